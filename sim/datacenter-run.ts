@@ -3,7 +3,7 @@
  * phase without faults, in which a leader must be elected, all agents agree and all watchers receive the last changes.
  */
 import { SimRandom, type ProcessLifetime } from "../src/platform/sim/index.ts";
-import type { ServerRules } from "../src/server/index.ts";
+import { SERVER_RULES, type ServerRules } from "../src/server/server-rules.ts";
 import type { Store } from "../src/server/state/index.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 import { CatalogChecker } from "./datacenter-catalog.ts";
@@ -140,7 +140,7 @@ class DatacenterScenario {
         this.#catalog.onFirstApplied(applied);
       },
       onEach: (instance, applied) => this.#locks.onApplied(instance, applied),
-      onRestored: ({ server }) => this.#watchers?.restored(server),
+      onRestored: ({ server }) => this.#watchers?.allowEarlyReturn(server),
     });
     const rulesOf = (agent: SimAgent, lifetime: ProcessLifetime): Partial<ServerRules> => {
       const observer = this.#observer;
@@ -148,8 +148,15 @@ class DatacenterScenario {
       const context = { datacenter: this.#datacenter, agent, lifetime, observer, storeInstance };
       const mutated = mutation(context);
       const newStore = mutated.newStore ?? (() => new ObservedStore(observer, storeInstance));
+      const { answersLocally } = { ...SERVER_RULES, ...mutated };
       return {
         ...mutated,
+        answersLocally: (call) => {
+          const isLocal = answersLocally(call);
+          if (!isLocal && call.consistency === "stale")
+            this.#watchers?.allowEarlyReturn(agent.name);
+          return isLocal;
+        },
         newStore: () => {
           const store = newStore();
           this.#stores.set(agent.name, store);

@@ -2,7 +2,8 @@
  * Clients with blocking queries: each repeats one query at one agent. The checks:
  *
  *   1. The index of a server's own store does not decrease until the server restarts.
- *   2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as in Consul.
+ *   2. A blocking query returns early only with a new index. Installing a snapshot wakes all queries, as in Consul. A server
+ *      that is behind forwards stale queries: those return early if the connection to the leader ends, or the leader restores.
  *   3. No change is lost: soon after the last change, every watcher has the current result.
  *   4. A server that has answered a stale query answers all later ones until it restarts, also without a leader. Only a
  *      watcher with a newer state than the server's gets an error.
@@ -47,8 +48,8 @@ export class Watcher {
   #index = 0;
   #indexStartCount = 0;
   seen: string | undefined;
-  /** When the agent last installed a snapshot. */
-  restoredMs = -Infinity;
+  /** When the agent last installed a snapshot, or forwarded a stale query. Queries of that time may return early. */
+  interruptedMs = -Infinity;
   #isStopped = false;
 
   constructor(
@@ -112,7 +113,7 @@ export class Watcher {
         );
       }
       const isEarly =
-        clock.now() - startedMs < (this.#waitS * 1000) / 2 && this.restoredMs < startedMs;
+        clock.now() - startedMs < (this.#waitS * 1000) / 2 && this.interruptedMs < startedMs;
       const isSame = this.#index > 0 && index === this.#index && isSameStart;
       if (this.#isStale && isSame && isEarly) {
         this.#onViolation(`${this.agent.name} answers ${this.query} early with the same index`);
@@ -153,10 +154,10 @@ export class Watchers {
     for (const watcher of this.#watchers) watcher.stop();
   }
 
-  /** Notes that a server installed a snapshot. */
-  restored(server: string): void {
+  /** Notes that the current queries of a server may return early. */
+  allowEarlyReturn(server: string): void {
     for (const watcher of this.#watchers) {
-      if (watcher.agent.name === server) watcher.restoredMs = this.#clock.now();
+      if (watcher.agent.name === server) watcher.interruptedMs = this.#clock.now();
     }
   }
 

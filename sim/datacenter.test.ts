@@ -38,6 +38,11 @@ test.each(RANGES)(
   },
 );
 
+// A restarted server forwards a stale query, and the leader crashes.
+test("a forwarded query may return early without a change", { timeout: TIMEOUT_MS }, async () => {
+  expect((await runDatacenter({ seed: 460_578_775_531 })).violation).toBeUndefined();
+});
+
 test("the same seed causes the same network traffic", { timeout: TIMEOUT_MS }, async () => {
   const [once, again] = [await runDatacenter({ seed: "a" }), await runDatacenter({ seed: "a" })];
   expect(again).toEqual(once);

@@ -21,7 +21,8 @@ const CACHE_DIR = join(DIR, `code-cache-${process.arch}-${process.version}`);
 const V8_INTERRUPT_BUDGET = { 11: { startup: 200_000, default: 67_584 } };
 /** Then the default applies, so that rarely called functions are optimized too: checks need a sixth less time. */
 const STARTUP_MS = 10_000;
-const budget = V8_INTERRUPT_BUDGET[Number.parseInt(process.versions.v8, 10)];
+const v8Major = Number.parseInt(process.versions.v8, 10);
+const budget = V8_INTERRUPT_BUDGET[v8Major];
 let hasDefaultFlags = budget === undefined;
 // Loaded only if it is needed.
 const { setFlagsFromString } = hasDefaultFlags ? {} : require("node:v8");
@@ -44,6 +45,13 @@ function withDefaultFlags(work) {
   }
 }
 
+/**
+ * In Node 20, `{ ...record, added }` takes 40 times as long as in later versions, and each result has a hidden class of its own, which
+ * slows down all code that reads it. `{ ...null, ...record, added }` avoids that. scripts/bundle.mjs marks these literals.
+ */
+const withFastCopies = (source) =>
+  v8Major === 11 ? source.replaceAll("/*copy*/", "...null,") : source;
+
 /** Loaded modules by file name. */
 const loaded = new Map();
 
@@ -52,7 +60,7 @@ function load(name) {
   if (cached !== undefined) return cached.exports;
   const path = join(DIR, name);
   // A chunk is a function of (require, module, exports, __filename) in ASCII (scripts/bundle.mjs).
-  const source = bytesOf(path).latin1Slice();
+  const source = withFastCopies(bytesOf(path).latin1Slice());
   const cachedData = cacheOf(name);
   const script = withDefaultFlags(() => new Script(source, { filename: path, cachedData }));
   const module = { script, exports: {} };

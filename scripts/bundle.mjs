@@ -8,6 +8,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
+import { parseAst } from "rolldown/parseAst";
 import { buildUi } from "./build-ui.mjs";
 import { bundleLicenses } from "./licenses.mjs";
 
@@ -19,6 +20,20 @@ function toAscii(code) {
     /[^\0-\x7f]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
+}
+
+/** Marks the object literals that copy an object and then set properties. bin/launch.cjs changes them for Node 20. */
+function withMarkedCopies(code) {
+  const starts = [];
+  const visit = (node) => {
+    if (node === null || typeof node !== "object") return;
+    const [first, second] = node.type === "ObjectExpression" ? node.properties : [];
+    if (first?.type === "SpreadElement" && second !== undefined) starts.push(first.start);
+    for (const child of Object.values(node)) visit(child);
+  };
+  visit(parseAst(code));
+  const cuts = [0, ...starts.toSorted((a, b) => a - b)];
+  return cuts.map((cut, at) => code.slice(cut, cuts[at + 1])).join("/*copy*/");
 }
 
 const bundle = await rolldown({
@@ -45,7 +60,7 @@ const dir = path("dist/bin");
 rmSync(dir, { recursive: true, force: true });
 mkdirSync(dir, { recursive: true });
 for (const { fileName, code } of output) {
-  const wrapped = `(function(require,module,exports,__filename){${code}\n})`;
+  const wrapped = `(function(require,module,exports,__filename){${withMarkedCopies(code)}\n})`;
   writeFileSync(join(dir, fileName), toAscii(wrapped));
 }
 const ui = await buildUi();

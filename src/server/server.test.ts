@@ -248,8 +248,7 @@ test("destroying a session and stopping the server clear their timers", async ()
   await expect(create(server, {})).rejects.toThrow("No cluster leader");
 });
 
-test("tombstones keep a prefix's index until they are reaped", async () => {
-  const { platform, server } = await start();
+function keysOf(server: Server) {
   const write = (op: "set" | "delete", key: string) => {
     const { body } = kvs(op, key);
     if (!("DirEnt" in body)) throw new Error("not a KVS command");
@@ -257,6 +256,33 @@ test("tombstones keep a prefix's index until they are reaped", async () => {
   };
   const indexOf = async (Key: string): Promise<number> =>
     (await server.delegate.call("KVS.List", query({ Key }))).meta.Index;
+  return { write, indexOf };
+}
+
+test("thousands of tombstones are reaped by several commands, and newer ones stay", async () => {
+  const { platform, server } = await start();
+  const { write, indexOf } = keysOf(server);
+  await write("set", "p/stays");
+  const beforeDeletes = await indexOf("p/");
+  await write("set", "q/stays");
+  for (let number = 0; number < 3000; number += 1) {
+    await write("set", `p/${number}`);
+    await write("delete", `p/${number}`);
+  }
+  await platform.clock.run(TOMBSTONE_TTL_MS - 1000);
+  await write("set", "q/new");
+  await write("delete", "q/new");
+  const { lastIndex } = server.consensus;
+  await platform.clock.run(32_000);
+  expect(server.consensus.lastIndex).toBe(lastIndex + 3);
+  expect(await indexOf("p/")).toBe(beforeDeletes);
+  expect(await indexOf("q/")).toBe(lastIndex);
+  await server[Symbol.asyncDispose]();
+});
+
+test("tombstones keep a prefix's index until they are reaped", async () => {
+  const { platform, server } = await start();
+  const { write, indexOf } = keysOf(server);
   await write("set", "p/a");
   await write("set", "p/b");
   await write("delete", "p/b");

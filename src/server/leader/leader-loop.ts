@@ -5,7 +5,13 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { ZERO_SESSION, type AutopilotConfig, type Command } from "../../model/index.ts";
-import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
+import {
+  DisposableScope,
+  yieldToEvents,
+  type Clock,
+  type Logger,
+  type Meter,
+} from "../../platform/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { timed } from "../server-metrics.ts";
 import { indexRow, type ApplyEffects, type Store } from "../state/index.ts";
@@ -14,6 +20,8 @@ import { TombstoneGc } from "./tombstone-gc.ts";
 
 /** Delay after leadership could not be established, as in Consul. */
 const RETRY_MS = 5000;
+/** Tombstones of one command, which is applied within a few milliseconds. A million at once would block all servers for seconds. */
+const REAPED_TOGETHER = 1024;
 
 export interface LeaderLoopOptions {
   readonly clock: Clock;
@@ -216,9 +224,17 @@ export class LeaderLoop implements AsyncDisposable {
     });
   }
 
-  #reapTombstones(ReapIndex: number): Promise<void> {
-    const { datacenter: Datacenter, apply } = this.#options;
-    const body = { Datacenter, Op: "reap", ReapIndex } as const;
-    return timed(this.#options, "leader.reapTombstones", () => apply({ type: "Tombstone", body }));
+  async #reapTombstones(upToIndex: number): Promise<void> {
+    const { datacenter: Datacenter, apply, store, clock } = this.#options;
+    for (;;) {
+      const ReapIndex = Math.min(
+        upToIndex,
+        store.view().tombstoneIndexAt(REAPED_TOGETHER) ?? Infinity,
+      );
+      const body = { Datacenter, Op: "reap", ReapIndex } as const;
+      await timed(this.#options, "leader.reapTombstones", () => apply({ type: "Tombstone", body }));
+      if (ReapIndex === upToIndex) return;
+      await yieldToEvents(clock);
+    }
   }
 }

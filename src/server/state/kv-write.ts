@@ -8,7 +8,7 @@ import {
   type KvsRequest,
   type TombstoneRequest,
 } from "../../model/index.ts";
-import { indexRow } from "./tables.ts";
+import { indexRow, type TombstoneRecord } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const EMPTY = new Uint8Array();
@@ -162,7 +162,10 @@ export function reapTombstones(tx: WriteTx, { Op, ReapIndex }: TombstoneRequest)
     throw refused(`Invalid Tombstone operation '${Op}'`);
   }
   const { tombstones } = tx.tables;
-  for (const { Key, Index } of tombstones.rows.values()) {
-    if (Index <= ReapIndex) tx.remove(tombstones, Key);
+  const reaped: TombstoneRecord[] = [];
+  for (const [, tombstone] of tombstones.index("byIndex").entries()) {
+    if (tombstone.Index > ReapIndex) break;
+    reaped.push(tombstone);
   }
+  tx.removeAll(tombstones, reaped);
 }

@@ -274,6 +274,14 @@ export class ReadView extends IndexView {
     }
     return highest;
   }
+  /** Returns the index of the tombstone that `count` older ones precede; undefined if there are fewer. */
+  tombstoneIndexAt(count: number): number | undefined {
+    let olderCount = 0;
+    for (const [, { Index }] of this.#tables.tombstones.index("byIndex").entries()) {
+      if (olderCount++ === count) return Index;
+    }
+    return undefined;
+  }
 
   session(id: string): Session | undefined {
     this.#dependencies.add(dependency.session(id));

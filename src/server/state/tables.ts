@@ -84,22 +84,26 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
     },
   });
 const NONE: readonly string[] = [];
-/** Digits of an instant in milliseconds, so that the order of texts is that of the instants. */
-const INSTANT_DIGITS = 16;
+/** Digits of a safe integer, so that the order of texts is that of the numbers. */
+const NUMBER_DIGITS = 16;
+const numberedKey = (number: number, key: string): string =>
+  joinKey(String(number).padStart(NUMBER_DIGITS, "0"), key);
 const kvTable = (): Table<DirEntry, "bySession" | "byExpiry"> =>
   new Table({
     key: (entry) => entry.Key,
     indexes: {
       bySession: (entry) => (entry.Session === "" ? NONE : [joinKey(entry.Session, entry.Key)]),
       byExpiry: ({ ExpiresAt, Key }) =>
-        ExpiresAt === undefined
-          ? NONE
-          : [joinKey(String(ExpiresAt).padStart(INSTANT_DIGITS, "0"), Key)],
+        ExpiresAt === undefined ? NONE : [numberedKey(ExpiresAt, Key)],
     },
     keyOrder: new KeyComparator(),
   });
-const tombstoneTable = (): Table<TombstoneRecord> =>
-  new Table({ key: (tombstone) => tombstone.Key, indexes: {}, keyOrder: new KeyComparator() });
+const tombstoneTable = (): Table<TombstoneRecord, "byIndex"> =>
+  new Table({
+    key: (tombstone) => tombstone.Key,
+    indexes: { byIndex: ({ Index, Key }) => [numberedKey(Index, Key)] },
+    keyOrder: new KeyComparator(),
+  });
 const sessionTable = (): Table<Session, "byNode" | "byCheck"> =>
   new Table({
     key: (session) => session.ID,

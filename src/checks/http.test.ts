@@ -135,6 +135,15 @@ describe("an HTTP check has the status and output of Consul 1.8.7", () => {
     expect((await firstReport(platform, { HTTP: URL })).report).toBe(expected);
   });
 
+  test("for up to five informational responses", async () => {
+    const after = (count: number) =>
+      reportOfBytes(
+        `${"HTTP/1.1 100 Continue\r\n\r\n".repeat(count)}HTTP/1.1 204 No Content\r\n\r\n`,
+      );
+    expect(await after(5)).toMatch(/^passing/);
+    expect(await after(6)).toMatch(/^critical.*too many 1xx informational responses/);
+  });
+
   test("for a response with different lengths", async () => {
     const bytes = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok";
     expect(await reportOfBytes(bytes)).toMatch(/^critical: /);

@@ -24,10 +24,14 @@ const HEAD_END = /\r?\n\r?\n/;
 /** After these, another head follows. */
 const INFORMATIONAL = /^\S+ 1(?!01)\d\d/;
 
+/** As in Go. A server could send them without an end. */
+const INFORMATIONAL_MAX = 5;
+
 /** Returns a stream that reads from `stream` with repaired headers, and writes to it. Destroying it destroys `stream`. */
 export function repairResponse(stream: Duplex): Duplex {
   /** The incomplete head; undefined when the body has started. */
   let head: string | undefined = "";
+  let informationalCount = 0;
 
   function repair(chunk: Buffer): Buffer {
     if (head === undefined) return chunk;
@@ -39,6 +43,7 @@ export function repairResponse(stream: Duplex): Duplex {
       repaired += repairHead(current);
       head = head.slice(end.index + end[0].length);
       if (!INFORMATIONAL.test(current)) return Buffer.from(repaired + takeHead(), "latin1");
+      informationalCount += 1;
     }
     const isHead = head.startsWith(PROTOCOL.slice(0, head.length));
     if (!isHead || head.length > REPAIRED_MAX_BYTES) repaired += takeHead();
@@ -65,7 +70,9 @@ export function repairResponse(stream: Duplex): Duplex {
   });
   stream.on("data", (chunk: Buffer) => {
     const bytes = repair(chunk);
-    if (bytes.length > 0 && !repaired.push(bytes)) stream.pause();
+    if (informationalCount > INFORMATIONAL_MAX) {
+      repaired.destroy(new Error("net/http: too many 1xx informational responses"));
+    } else if (bytes.length > 0 && !repaired.push(bytes)) stream.pause();
   });
   stream.on("end", () => {
     repaired.push(Buffer.from(takeHead(), "latin1"));

@@ -3,7 +3,35 @@
  * the node's checks for each instance, so its size is their product. Where it is too large, the instances of that node have a
  * summary of them, and all others are complete.
  */
-import { ZERO_CHECK, type HealthCheck, type Node } from "./catalog.ts";
+import { ZERO_CHECK, type HealthCheck, type Node, type NodeService } from "./catalog.ts";
+
+/** Each check repeats the names of its node and service, and each instance the name, address and locality of its node. */
+const NAME_MAX_CHARS = 1024;
+
+function validateLengths(texts: Readonly<Record<string, string | undefined>>): string | undefined {
+  for (const [name, text = ""] of Object.entries(texts)) {
+    if (text.length > NAME_MAX_CHARS) return `${name} is longer than ${NAME_MAX_CHARS} characters`;
+  }
+  return undefined;
+}
+
+/** @returns an error text if a text is too long to be repeated, or undefined */
+export const validateNodeLengths = (
+  node: Pick<Node, "Node" | "Address" | "Datacenter" | "Locality">,
+): string | undefined =>
+  validateLengths({
+    "Node name": node.Node,
+    "Node address": node.Address,
+    "Node datacenter": node.Datacenter,
+    "Node region": node.Locality?.Region,
+    "Node zone": node.Locality?.Zone,
+  });
+
+/** @returns an error text if a text is too long to be repeated, or undefined */
+export const validateServiceLengths = (
+  service: Pick<NodeService, "ID" | "Service">,
+): string | undefined =>
+  validateLengths({ "Service ID": service.ID, "Service name": service.Service });
 
 /** Characters of the tags that each check of a service repeats. */
 const CHECK_TAGS_MAX_CHARS = 4096;

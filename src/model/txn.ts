@@ -14,7 +14,7 @@ import {
   ServiceConnect,
   ServicePort,
 } from "./catalog.ts";
-import { DirEntry, Session } from "./kv.ts";
+import { DirEntry, Session, isKvWrite } from "./kv.ts";
 import {
   alias,
   any,
@@ -155,3 +155,8 @@ export const ApiTxnOps = list(
   ),
 );
 export type ApiTxnOps = Static<typeof ApiTxnOps>;
+
+export function isTxnWrite({ KV, Node, Service, Check }: TxnOp): boolean {
+  if (KV !== null) return isKvWrite(KV.Verb);
+  return (Node ?? Service ?? Check)?.Verb !== "get";
+}

@@ -6,6 +6,7 @@ import { formatErrorList } from "../errors/index.ts";
 import type { ConnectProxyConfig, Weights } from "./catalog.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateMetadata } from "./metadata.ts";
+import { validateServiceLengths } from "./repeated-records.ts";
 import { validatePorts } from "./service-ports.ts";
 
 export type CheckType =
@@ -70,12 +71,14 @@ const isAlias = (def: CheckDefinition): boolean => def.AliasNode !== "" || def.A
 
 /** The invalid part of a service definition, which determines the caller's prefix, and the error text. */
 export interface ServiceProblem {
-  readonly aspect: "meta" | "weights" | "proxy" | "ports";
+  readonly aspect: "meta" | "weights" | "proxy" | "ports" | "name";
   readonly text: string;
 }
 
 /** Does not validate the checks: see `checksOfService` and `validateCheckDefinition`. */
 export function validateServiceDefinition(def: ServiceDefinition): ServiceProblem | undefined {
+  const name = validateServiceLengths({ ID: def.ID, Service: def.Name });
+  if (name !== undefined) return { aspect: "name", text: name };
   const meta = validateMetadata(def.Meta, { allowConsulPrefix: false });
   if (meta !== undefined) return { aspect: "meta", text: meta };
   const weights = def.Weights === null ? undefined : validateWeights(def.Weights);

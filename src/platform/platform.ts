@@ -76,6 +76,13 @@ export interface StreamListener extends AsyncDisposable {
 /** `peer` is not an IPv4-mapped IPv6 address; on a socket path it is `{ host: "", port: 0 }`. */
 export type Accept = (stream: Duplex, peer: IpAddress) => void;
 
+export interface ConnectOptions {
+  readonly signal: AbortSignal;
+  readonly tls?: TlsOptions;
+  /** The local IP address of the connection. Default: the system chooses it. A simulated host has only one. */
+  readonly fromHost?: string | undefined;
+}
+
 /** Streams are never half open: they end when the peer ends its side. An "error" event without a listener is ignored. */
 export interface Network {
   /**
@@ -94,10 +101,7 @@ export interface Network {
    * @throws {RollcallError} `net/dial` with the error text of Go's dialer
    *   (`dial tcp 127.0.0.1:1: connect: connection refused`), or the signal's reason
    */
-  connect(
-    remote: IpAddress | SocketPath,
-    options: { readonly signal: AbortSignal; readonly tls?: TlsOptions },
-  ): Promise<Duplex>;
+  connect(remote: IpAddress | SocketPath, options: ConnectOptions): Promise<Duplex>;
   /**
    * Starts TLS on a stream from `connect`. The peer must have a certificate for `serverName`. Takes ownership of the stream.
    * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import { noLogger, type Logger } from "../platform/index.ts";
+import { noLogger, RequestTurns, type Instant, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
@@ -64,16 +64,23 @@ function startStream(
   } as unknown as RpcHandlers;
   const { clock } = simPlatform({ seed: 1 });
   const replies = new ReplyQueue(new UnsentReplies(clock));
+  let busyMs = 0;
+  const turns = new RequestTurns({
+    after: clock.after.bind(clock),
+    now: () => (clock.now() + busyMs) as Instant,
+  });
   const memory = limit.addConnection(() => {});
   const stream = new ServerStream(peer, {
     logger,
     handlers,
     memory,
     replies,
+    turns,
     onRequest: () => {},
     scope,
   });
-  return { peer, stream, limit, clock };
+  const block = (durationMs: number): void => void (busyMs += durationMs);
+  return { peer, stream, limit, clock, block };
 }
 
 let seq = 0n;
@@ -342,4 +349,19 @@ test("refuses a message of more than 64 MiB in total, and buffers at most twice 
   stream.data(Buffer.concat([Buffer.from("a5546f6b656e", "hex"), sixtyMebibytes]));
   expect(peer.isDestroyed).toBe(true);
   expect(limit.totalBytes).toBe(0);
+});
+
+test("after a long request, the next one waits for another iteration of the event loop", async () => {
+  const keys: string[] = [];
+  const { stream, clock, limit, block } = startStream(async ({ Key }) => {
+    keys.push(Key);
+    block(300);
+    return nothing;
+  });
+  stream.data(Buffer.concat([request("a"), request("b")]));
+  await clock.settle();
+  expect(keys).toEqual(["a"]);
+  expect(limit.totalBytes).toBeGreaterThan(0);
+  await clock.run(0);
+  expect(keys).toEqual(["a", "b"]);
 });

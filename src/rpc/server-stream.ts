@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
-import { clientMessageOf, type Logger } from "../platform/index.ts";
+import { clientMessageOf, type Logger, type RequestTurns } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import type { ConnectionMemory, ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
@@ -46,6 +46,7 @@ export interface ServerStreamOptions {
   readonly logger: Logger;
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
+  readonly turns: RequestTurns;
   /** Those of the stream's connection. */
   readonly memory: ConnectionMemory;
   readonly replies: ReplyQueue;
@@ -66,7 +67,7 @@ export class ServerStream implements StreamEvents {
   #turnCount = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
-  /** Encodes the reply to the current call, while `ReplyQueue` delays it. */
+  /** Continues the stream, while `ReplyQueue` delays its reply or `RequestTurns` its next request. */
   #delayed: (() => void) | undefined;
   #peerHasEnded = false;
   #isClosed = false;
@@ -105,15 +106,31 @@ export class ServerStream implements StreamEvents {
     this.#stop();
   }
 
-  /** Handles requests until it must wait for a handler, for the client, or for more data. */
-  #next(): void {
-    while (!this.#isClosed && !this.#isWaiting && this.#replyBytes === 0) {
+  /**
+   * Handles requests until it must wait for a handler, for the client, for more data, or for its turn.
+   * @param hasTurn whether the first request has waited for its turn
+   */
+  #next(hasTurn = false): void {
+    for (; !this.#isClosed && !this.#isWaiting && this.#replyBytes === 0; hasTurn = false) {
+      if (!hasTurn && this.#reader.lengthBytes > 0 && !this.#options.turns.mayStart()) {
+        this.#waitForTurn();
+        break;
+      }
       const message = this.#takeRequest();
       if (message === undefined) break;
       this.#start(message);
     }
     const isIdle = !this.#isWaiting && this.#replyBytes === 0;
     if (this.#peerHasEnded && isIdle && !this.#isClosed) this.#end();
+  }
+
+  #waitForTurn(): void {
+    this.#delayed = () => {
+      this.#delayed = undefined;
+      this.#next(true);
+      this.#reportMemory();
+    };
+    this.#options.turns.wait(this.#delayed);
   }
 
   /** Whether the next request has to wait for the current one, or for the turns of other connections. */

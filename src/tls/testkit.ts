@@ -46,7 +46,11 @@ export function simulatedNetwork(): Network {
 }
 
 /** Simulated time, and real sockets by default. */
-export async function configurator(settings: TlsConfig, network = nodePlatform().network) {
+export async function configurator(
+  settings: TlsConfig,
+  network = nodePlatform().network,
+  bindAddr = "0.0.0.0",
+) {
   const { clock } = simPlatform({ seed: 1 });
   const { disk } = nodePlatform();
   const lines: string[] = [];
@@ -55,7 +59,7 @@ export async function configurator(settings: TlsConfig, network = nodePlatform()
   const tls = new TlsConfigurator({
     platform: { clock, network },
     logger,
-    config: testConfig,
+    config: { ...testConfig, bindAddr },
     loaded: await loadTls(disk, settings),
   });
   return { tls, lines, clock, disk };

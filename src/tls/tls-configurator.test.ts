@@ -146,6 +146,18 @@ test("connects without TLS if verify_outgoing is not set, whatever certificates 
   expect(await firstText(stream)).toBe("plain");
 });
 
+// Other systems have only one loopback address.
+test.runIf(process.platform === "linux").each([
+  ["127.0.0.2", "127.0.0.2"],
+  ["0.0.0.0", "127.0.0.1"],
+  ["::1", "127.0.0.1"],
+])("with bind_addr %s, connects to servers from %s", async (bindAddr, expected) => {
+  const { tls } = await configurator(tlsConfig("client"), undefined, bindAddr);
+  const listener = scope.use(await listen((stream, peer) => stream.end(peer.host)));
+  const stream = await tls.rpc.connect(hostPort(listener.address), "dc1", signal);
+  expect(await firstText(stream)).toBe(expected);
+});
+
 test("logs equal failures of handshakes once a minute", async () => {
   const { address, lines, clock } = await serveRpc([""]);
   const { tls } = await configurator(tlsConfig("", outgoing));

@@ -57,7 +57,7 @@ const HTTP_PROTOCOLS = ["h2", "http/1.1"] as const;
 interface TlsConfiguratorOptions {
   readonly platform: Pick<Platform, "clock" | "network">;
   readonly logger: Logger;
-  readonly config: Pick<RuntimeConfig, "datacenter" | "dnsDomain" | "limits">;
+  readonly config: Pick<RuntimeConfig, "bindAddr" | "datacenter" | "dnsDomain" | "limits">;
   readonly loaded: LoadedTls;
 }
 
@@ -169,7 +169,7 @@ export class TlsConfigurator {
     const { settings, rpc } = this.#loaded;
     const isConfigured = this.#files.rpc.context.ca !== undefined;
     const { cert: _cert, key: _key, ...context } = rpc.context;
-    const stream = await network.connect(ipAddress(address), { signal });
+    const stream = await this.#dial(address, signal);
     stream.write(NEW_CLIENT_BYTE);
     const tls = {
       context,
@@ -344,10 +344,20 @@ export class TlsConfigurator {
     });
   }
 
+  /** Connects from `bind_addr`, as Consul does: servers recognize each other by it, and firewalls may require it. */
+  #dial(address: string, signal: AbortSignal): Promise<Duplex> {
+    const { platform, config } = this.#options;
+    const remote = ipAddress(address);
+    const isAny = config.bindAddr === "0.0.0.0" || config.bindAddr === "::";
+    const isSameFamily = config.bindAddr.includes(":") === remote.host.includes(":");
+    const fromHost = !isAny && isSameFamily ? config.bindAddr : undefined;
+    return platform.network.connect(remote, { signal, fromHost });
+  }
+
   async #connectRpc(address: string, datacenter: string, signal: AbortSignal): Promise<Duplex> {
     const { platform } = this.#options;
     const { settings, rpc } = this.#loaded;
-    const stream = await platform.network.connect(ipAddress(address), { signal });
+    const stream = await this.#dial(address, signal);
     if (!settings.rpc.verifyOutgoing) return stream;
     stream.write(TLS_BYTE);
     const serverName = this.#serverName(datacenter);

@@ -75,7 +75,7 @@ export class Connections implements AsyncDisposable {
   readonly #perClient = new Map<string, number>();
   readonly #unread = new UnreadResponses();
   /** Of the requests that Node's HTTP servers parse. */
-  readonly bodyBudget = new BodyBudget();
+  readonly bodyBudget: BodyBudget;
   #sweep: Disposable | undefined;
   #sweepDelayMs = 0;
   #isClosing = false;
@@ -85,6 +85,7 @@ export class Connections implements AsyncDisposable {
 
   constructor(options: ConnectionOptions) {
     this.#clock = options.clock;
+    this.bodyBudget = new BodyBudget(options.clock);
     this.#maxPerClient = options.maxPerClient;
   }
 

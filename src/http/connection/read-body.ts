@@ -36,12 +36,13 @@ export function readBody(
       sizeBytes: 0,
       reject: () => settle(() => reject(new RollcallError("request/too-large", BUDGET_TEXT))),
     };
-    const settle = (complete: () => void): void => {
+    const settle = (end: () => void): void => {
       budget.remove(body);
       request.off("data", onData);
       request.off("end", onEnd);
       request.off("close", onClose);
-      complete();
+      end();
+      chunks.length = 0;
     };
     let smallCount = 0;
     const onData = (chunk: Buffer): void => {
@@ -57,11 +58,19 @@ export function readBody(
       chunks.push(chunk);
       budget.add(body, chunk.length);
     };
-    const onEnd = (): void =>
-      settle(() => resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks)));
+    const complete = (): void =>
+      resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
+    const onEnd = (): void => {
+      request.off("close", onClose);
+      budget.whenUsable(() => settle(complete));
+    };
     const onClose = (): void => settle(() => reject(new RollcallError("request/aborted")));
     if (request.readableEnded) {
       resolve(new Uint8Array());
+      return;
+    }
+    if (request.destroyed) {
+      onClose();
       return;
     }
     request.on("data", onData);

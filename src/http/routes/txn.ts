@@ -6,7 +6,7 @@ import {
   DEFAULT_SERVICE,
   goQuote,
   int,
-  isKvWrite,
+  isTxnWrite,
   struct,
   text,
   TxnResponse,
@@ -41,7 +41,7 @@ type ApiTxnOp = NonNullable<NonNullable<ApiTxnOps>[number]>;
 
 async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   const ops = (await readOps(request)).flatMap((op) => toTxnOp(request, op));
-  if (ops.some(isWrite)) return write(request, ops);
+  if (ops.some(isTxnWrite)) return write(request, ops);
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
   noteDenial(request, value);
@@ -73,11 +73,6 @@ function noteDenial(request: HttpRequest, { Errors }: TxnResponse): void {
 }
 
 const statusOf = ({ Errors }: TxnResponse): number => ((Errors ?? []).length > 0 ? 409 : 200);
-
-function isWrite({ KV, Node, Service, Check }: TxnOp): boolean {
-  if (KV !== null) return isKvWrite(KV.Verb);
-  return (Node ?? Service ?? Check)?.Verb !== "get";
-}
 
 /** @throws {RollcallError} `request/too-large`, `request/bad` */
 async function readOps(request: HttpRequest): Promise<readonly ApiTxnOp[]> {

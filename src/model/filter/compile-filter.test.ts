@@ -435,9 +435,19 @@ test("refuses thousands of operators for thousands of records, but not for a few
   const check = { ...ZERO_CHECK, Output: "fine ".repeat(64) };
   const filter = (count: number) => Array.from({ length: count }, () => check).filter(matches);
   for (let i = 0; i < 5; i++) {
-    expect(filter(300)).toEqual([]);
+    expect(filter(50)).toEqual([]);
     // The budget is that of one evaluation.
     await Promise.resolve();
   }
   expect(() => filter(5000)).toThrow("too many operators for these records");
+});
+
+test("refuses many searches in long texts, but not a few", () => {
+  const checks = Array.from({ length: 200 }, () => ({ ...ZERO_CHECK, Notes: "a".repeat(400_000) }));
+  const filter = (count: number) => {
+    const expression = Array.from({ length: count }, () => "x in Notes").join(" or ");
+    return checks.filter(compileFilter(expression, HealthCheck));
+  };
+  expect(filter(4)).toEqual([]);
+  expect(() => filter(6)).toThrow("too many operators for these records");
 });

@@ -127,19 +127,31 @@ function invalidSelector(match: Match, depth: number): RollcallError {
   return new RollcallError("request/refused", `Selector ${goQuote(part)} is not valid`);
 }
 
-/** Operators that a filter can apply to all records together: about 200 ms. A search in 64 characters counts as one. */
+/** Operators that a filter can apply to all records together: about 200 ms. */
 const WORK_MAX = 10_000_000;
-const CHARS_SHIFT = 6;
+/** Characters that count as one operator, for usual texts and for the slowest searches. */
+const USUAL_CHARS = 64;
+const SLOWEST_CHARS = 8;
+/** Searches of a filter that count as usual ones. Their time is proportional to the size of the records in any case. */
+const USUAL_SEARCHES_MAX = 4;
 
 /** Limits the time for which one evaluation of a filter blocks the event loop. */
 class WorkBudget {
   #left = WORK_MAX;
+  #searchCount = 0;
+
+  /** Returns the number of characters that count as one operator, for the next operator of the expression. */
+  charsOf(operator: MatchOperator): number {
+    if (!MEMBERSHIP.includes(operator)) return USUAL_CHARS;
+    this.#searchCount += 1;
+    return this.#searchCount > USUAL_SEARCHES_MAX ? SLOWEST_CHARS : USUAL_CHARS;
+  }
 
   /** @throws {RollcallError} `request/refused` */
-  take(value: unknown): void {
+  take(value: unknown, chars: number): void {
     // All records are filtered in one turn: it ends before the microtask runs.
     if (this.#left === WORK_MAX) queueMicrotask(() => (this.#left = WORK_MAX));
-    const length = typeof value === "string" ? value.length >> CHARS_SHIFT : 0;
+    const length = typeof value === "string" ? Math.floor(value.length / chars) : 0;
     this.#left -= 1 + (Array.isArray(value) ? value.length : length);
     if (this.#left >= 0) return;
     const text = "Filter takes too long: it has too many operators for these records";
@@ -147,15 +159,14 @@ class WorkBudget {
   }
 }
 
-function limited(test: Test, work: WorkBudget): Test {
+function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Test {
+  const { work } = budget;
+  const test = operatorTest(match, schema, budget.regex);
+  const chars = work.charsOf(match.operator);
   return (value) => {
-    work.take(value);
+    work.take(value, chars);
     return test(value);
   };
-}
-
-function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Test {
-  return limited(operatorTest(match, schema, budget.regex), budget.work);
 }
 
 function operatorTest(match: Match, schema: FieldSchema, budget: RegexBudget): Test {

@@ -11,6 +11,7 @@ import type { Duplex } from "node:stream";
 import { bindError, dialError, errnoOf, lookupError, refusedDatagramError } from "../go-errors.ts";
 import type {
   Accept,
+  ConnectOptions,
   DatagramOptions,
   DatagramSocket,
   IpAddress,
@@ -19,7 +20,6 @@ import type {
   Receive,
   SocketPath,
   StreamListener,
-  TlsOptions,
 } from "../platform.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
@@ -164,18 +164,23 @@ function boundAddress(server: Server, local: IpAddress | SocketPath): IpAddress 
 
 async function connect(
   remote: IpAddress | SocketPath,
-  { signal, tls }: { readonly signal: AbortSignal; readonly tls?: TlsOptions },
+  { signal, tls, fromHost }: ConnectOptions,
 ): Promise<Duplex> {
   signal.throwIfAborted();
-  const stream = await dial(remote, signal);
+  const stream = await dial(remote, fromHost, signal);
   if (tls === undefined) return stream;
   return secure(stream, "path" in remote ? "" : remote.host, tls, signal);
 }
 
-function dial(remote: IpAddress | SocketPath, signal: AbortSignal): Promise<Socket> {
+function dial(
+  remote: IpAddress | SocketPath,
+  fromHost: string | undefined,
+  signal: AbortSignal,
+): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const stream = process.getBuiltinModule("node:net").connect({
       ...remote,
+      ...(fromHost === undefined ? {} : { localAddress: fromHost }),
       noDelay: true,
       ...KEEPALIVE,
       autoSelectFamily: true,

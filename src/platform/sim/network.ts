@@ -16,6 +16,7 @@ import {
 } from "../go-errors.ts";
 import type {
   Accept,
+  ConnectOptions,
   AcceptedTls,
   DatagramSocket,
   IpAddress,
@@ -24,7 +25,6 @@ import type {
   Receive,
   SocketPath,
   StreamListener,
-  TlsOptions,
 } from "../platform.ts";
 import type { SimLinks } from "./links.ts";
 import { streamPair, type Transmit } from "./stream.ts";
@@ -105,10 +105,7 @@ export class SimNetwork implements Network {
     return incoming.listener(bound.address, () => listeners.release(bound));
   }
 
-  async connect(
-    remote: IpAddress | SocketPath,
-    { signal, tls }: { readonly signal: AbortSignal; readonly tls?: TlsOptions },
-  ): Promise<Duplex> {
+  async connect(remote: IpAddress | SocketPath, { signal, tls }: ConnectOptions): Promise<Duplex> {
     const stream = await this.#dial(remote, signal);
     if (tls === undefined) return stream;
     const host = "path" in remote ? "" : remote.host;

@@ -1,6 +1,6 @@
 /** Answers do not depend on the content of records that the caller may not read. */
 import { expect, test } from "vitest";
-import { ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import { ZERO_KV_ENTRY, ZERO_POLICY, ZERO_TOKEN, type TxnOp } from "../../model/index.ts";
 import type { MethodName, QueryMeta } from "../../rpc/index.ts";
 import { kvs, query, registration } from "../endpoints/testkit.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
@@ -117,4 +117,40 @@ test("the index of a hidden service differs from that of an unknown one", async 
     return (await delegate.call("Catalog.ServiceNodes", query(args))).meta.Index;
   };
   expect(await indexOf("payroll")).not.toBe(await indexOf("unknown"));
+});
+
+const tree = (Key: string): TxnOp => ({
+  KV: { Verb: "get-tree", DirEnt: { ...ZERO_KV_ENTRY, Key }, HasEmptyResult: false },
+  Node: null,
+  Service: null,
+  Check: null,
+});
+
+test("the size limit of a transaction does not count hidden keys", async () => {
+  const { apply, delegate, token: Token } = await setUp(KEYS);
+  const Value = Buffer.alloc(500_000);
+  for (const Key of ["mine/a", "secret/a"]) {
+    apply({
+      type: "KVS",
+      body: { Datacenter: "dc1", Op: "set", DirEnt: { ...ZERO_KV_ENTRY, Key, Value } },
+    });
+  }
+  const errorsOf = async (last: TxnOp) => {
+    const Ops = [...Array.from({ length: 67 }, () => tree("mine/")), last];
+    return (await delegate.call("Txn.Read", query({ Ops, Token }))).value.Errors;
+  };
+  const get = { ...tree(""), KV: { ...tree("secret/a").KV, Verb: "get" } } as TxnOp;
+  expect(await errorsOf(tree("mine/"))).toHaveLength(1);
+  expect(await errorsOf(tree("secret/"))).toBeNull();
+  expect(await errorsOf(get)).toBeNull();
+});
+
+test("a transaction cannot read hidden trees many times, whether they exist or not", async () => {
+  const { delegate, token: Token } = await setUp(KEYS);
+  const errorsOf = async (...prefixes: string[]) =>
+    (await delegate.call("Txn.Read", query({ Ops: prefixes.map(tree), Token }))).value.Errors;
+  expect(await errorsOf("s", "sa", "sab", "sabc", "sb", "sc", "sd", "t")).toBeNull();
+  expect(await errorsOf("sabcd", "s", "sb", "sa", "sab", "sabc")).toMatchObject([
+    { OpIndex: 0, What: expect.stringContaining("more than 4 get-tree operations") },
+  ]);
 });

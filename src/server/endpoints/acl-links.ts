@@ -137,8 +137,8 @@ const sorted = <T>(records: readonly T[], nameOf: (record: T) => string): readon
 export const listOrNull = <T>(items: readonly T[]): readonly T[] | null =>
   items.length === 0 ? null : items;
 
-/** Returns the records with these IDs, without the unknown ones. */
+/** Returns the records with these IDs, each once, without the unknown ones. */
 export const findAll = <T>(
   ids: readonly string[] | null,
   find: (id: string) => T | undefined,
-): readonly T[] => (ids ?? []).map(find).filter((found) => found !== undefined);
+): readonly T[] => [...new Set(ids?.map(find))].filter((found) => found !== undefined);

@@ -34,7 +34,7 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
     ...POLICY_RESULT,
   })),
   "ACL.PolicyBatchRead": queryHandler(({ PolicyIDs }) => ({
-    cacheKey: cacheKeyOf("ACL.PolicyBatchRead", ...(PolicyIDs ?? [])),
+    cacheKey: cacheKeyOf("ACL.PolicyBatchRead", JSON.stringify(PolicyIDs)),
     evaluate: ({ acl }) => ({ Policies: findAll(PolicyIDs, (id) => acl.policy(id)) }),
     ...POLICY_RESULT,
   })),

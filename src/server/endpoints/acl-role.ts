@@ -32,7 +32,7 @@ export const aclRoleHandlers: Omit<Handlers<"ACL.Role">, "ACL.RoleResolve"> = {
     ...ROLE_RESULT,
   })),
   "ACL.RoleBatchRead": queryHandler(({ RoleIDs }) => ({
-    cacheKey: cacheKeyOf("ACL.RoleBatchRead", ...(RoleIDs ?? [])),
+    cacheKey: cacheKeyOf("ACL.RoleBatchRead", JSON.stringify(RoleIDs)),
     evaluate: ({ acl }) => ({ Roles: findAll(RoleIDs, (id) => acl.role(id)) }),
     ...ROLE_RESULT,
   })),

@@ -37,7 +37,7 @@ const readToken = queryHandler(({ TokenID, TokenIDType, Datacenter }: TokenQuery
 });
 
 const readTokens = queryHandler(({ AccessorIDs }: BatchArgs) => ({
-  cacheKey: cacheKeyOf("ACL.TokenBatchRead", ...(AccessorIDs ?? [])),
+  cacheKey: cacheKeyOf("ACL.TokenBatchRead", JSON.stringify(AccessorIDs)),
   evaluate: ({ acl }) => ({
     Tokens: findAll(AccessorIDs, (id) => acl.token(id)),
     Redacted: false,

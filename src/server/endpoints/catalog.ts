@@ -7,7 +7,9 @@ import {
   NodeService as NodeServiceSchema,
   ServiceNode as ServiceNodeSchema,
   validateMeshFields,
+  validateNodeLengths,
   validatePorts,
+  validateServiceLengths,
   validateUuid,
   withDefaultPort,
   withoutMetadata,
@@ -50,6 +52,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
+    const tooLong = validateNodeLengths(request);
+    if (tooLong !== undefined) throw refused(tooLong);
     const result = await context.apply({
       type: "Register",
       body: {
@@ -197,7 +201,7 @@ export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 
 function serviceWithDefaults(given: NodeService): NodeService {
-  const fault = validateMeshFields(given) ?? validatePorts(given);
+  const fault = validateServiceLengths(given) ?? validateMeshFields(given) ?? validatePorts(given);
   if (fault !== undefined) throw refused(fault);
   const service = withDefaultPort(given);
   const ID = service.ID === "" ? service.Service : service.ID;

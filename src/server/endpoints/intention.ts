@@ -21,6 +21,8 @@ const RESULT = {
 
 /** Services in one query for matches. A proxy asks for its own. */
 const MATCHED_NAMES_MAX = 100;
+/** Intentions that the result of one such query can contain again: all names can match the same ones. */
+const REPEATED_MAX = 10_000;
 
 /** Returns the intention with its ID and times. */
 function prepare(
@@ -90,7 +92,16 @@ export const intentionHandlers: Handlers<"Intention"> = {
       cacheKey: cacheKeyOf("Intention.Match", By, ...Names),
       evaluate: ({ intentions }) => {
         const all = intentions.all();
-        return { Matches: Names.map((name) => matchIntentions(all, By, name)) };
+        const found = new Set<Intention>();
+        let count = 0;
+        const Matches = Names.map((name) => {
+          const matches = matchIntentions(all, By, name);
+          for (const intention of matches) found.add(intention);
+          count += matches.length;
+          if (count - found.size <= REPEATED_MAX) return matches;
+          throw refused("the names match the same intentions too often: ask for fewer names");
+        });
+        return { Matches };
       },
       ...RESULT,
       weight: ({ Matches }) => 1 + Matches.flat().length,

@@ -7,6 +7,7 @@ import {
   MILLISECOND,
   parseDuration,
   validateUuidPrefix,
+  ZERO_SESSION,
   type Session,
 } from "../../model/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
@@ -25,7 +26,8 @@ export const sessionHandlers: Handlers<"Session"> = {
   "Session.Apply": async (context, { Op, Session: given }) => {
     if (Op === "create") validate(context, given);
     else requireUuid(given.ID);
-    const Session = Op === "create" ? withNewId(context, given) : given;
+    // Everybody may destroy an unknown session, and must not fill the log with its other fields.
+    const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
     const body = { Datacenter: context.datacenter, Op, Session };
     valueOf(await context.apply({ type: "Session", body }));
     return Session.ID;

@@ -4,9 +4,13 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import {
+  compareKeys,
   goQuote,
+  isTxnWrite,
   validateMeshFields,
+  validateNodeLengths,
   validatePorts,
+  validateServiceLengths,
   validateUuid,
   withDefaultPort,
   type DirEntry,
@@ -14,7 +18,7 @@ import {
   type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
-import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
+import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import type { ReadView } from "../state/index.ts";
 import { ANY_ADDRESSES } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
@@ -28,6 +32,8 @@ const OPS_MAX = 1000;
  * request would make the leader encode gigabytes.
  */
 const READ_MAX_BYTES = 32 * 1024 * 1024;
+/** Limits the work for keys that do not count, because the caller may not read them. */
+const SAME_TREES_MAX = 4;
 /** Approximate size of a record without its texts. */
 const RECORD_BYTES = 100;
 /** Each is an entry in the log. */
@@ -43,6 +49,13 @@ export const txnHandlers: Handlers<"Txn"> = {
     for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
     const Errors = validate(context, Ops, caller);
     if (Errors.length > 0) return { Results: null, Errors };
+    if (!Ops.some(isTxnWrite)) {
+      // Reads need no permission, so they must not fill the log. An empty command shows that this server is still the leader.
+      valueOf(
+        await context.apply({ type: "Txn", body: { Datacenter: context.datacenter, Ops: [] } }),
+      );
+      return read(context, Ops, caller);
+    }
     const applied = withoutIgnored(caller, Ops);
     const exists = expectedKeys(context.store.view(), applied);
     for (let attempt = 1; ; attempt += 1) {
@@ -66,15 +79,17 @@ export const txnHandlers: Handlers<"Txn"> = {
   "Txn.Read": async (context, { Ops, Token }) => {
     requireFewOps(Ops);
     const caller = await context.acl?.tokens.resolve(Token);
-    const Errors = validate(context, Ops, caller);
-    const meta = metaOf(context, 1);
-    if (Errors.length > 0) return { value: { Results: null, Errors }, meta };
-    const applied = withoutIgnored(caller, Ops);
-    const exists = expectedKeys(context.store.view(), applied);
-    const value = context.store.readTxn(withoutGetOrEmpty(applied, exists));
-    return { value: readable(caller, value, Ops, applied), meta };
+    return { value: read(context, Ops, caller), meta: metaOf(context, 1) };
   },
 };
+
+function read(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnResponse {
+  const Errors = validate(context, ops, caller);
+  if (Errors.length > 0) return { Results: null, Errors };
+  const applied = withoutIgnored(caller, ops);
+  const exists = expectedKeys(context.store.view(), applied);
+  return readable(caller, context.store.readTxn(withoutGetOrEmpty(applied, exists)), ops, applied);
+}
 
 function requireFewOps({ length }: readonly TxnOp[]): void {
   if (length <= OPS_MAX) return;
@@ -111,11 +126,19 @@ function validate(context: EndpointContext, ops: readonly TxnOp[], caller: Calle
       denied.find((error) => error.OpIndex === OpIndex)?.What;
     return What === undefined ? [] : [{ OpIndex, What }];
   });
-  return faults.length > 0 ? faults : sizeFaults(context, ops);
+  return faults.length > 0 ? faults : sizeFaults(context, ops, caller);
 }
 
-/** Returns an error for the first operation that exceeds the limit. */
-function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[]): TxnError[] {
+/**
+ * Returns an error for the first operation that exceeds a limit. Records that the caller may not read do not count: otherwise the
+ * error would tell their names and sizes.
+ */
+function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnError[] {
+  const overlapping = caller === undefined ? undefined : findOverlappingTree(caller, ops);
+  if (overlapping !== undefined) {
+    const What = `the transaction reads the same keys with more than ${SAME_TREES_MAX} get-tree operations`;
+    return [{ OpIndex: overlapping, What }];
+  }
   const view = store.view();
   const sizes = new Map<object, number>();
   const sizeOf = (record: object): number => {
@@ -125,7 +148,9 @@ function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[]): TxnError
   };
   let totalBytes = 0;
   for (const [OpIndex, op] of ops.entries()) {
+    if (caller !== undefined && isIgnored(caller, op)) continue;
     for (const { Key, Value } of entriesReadBy(view, op)) {
+      if (caller !== undefined && !canReadKey(caller, Key)) continue;
       totalBytes += RECORD_BYTES + Key.length + (Value?.length ?? 0);
     }
     const record = catalogRecordReadBy(view, op);
@@ -136,6 +161,25 @@ function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[]): TxnError
     }
   }
   return [];
+}
+
+/** Returns the index of a `get-tree` whose keys too many operations read, although the caller may not see all of them. */
+function findOverlappingTree(
+  { authorizer }: ResolvedToken,
+  ops: readonly TxnOp[],
+): number | undefined {
+  const trees = ops.flatMap(({ KV }, at) => {
+    if (KV?.Verb !== "get-tree") return [];
+    const { Key: prefix } = KV.DirEnt;
+    return authorizer.allowsPrefix("key", prefix, "read") ? [] : [{ prefix, at }];
+  });
+  /** In the order of the keys, each tree follows those that contain it. */
+  let containing: readonly string[] = [];
+  for (const { prefix, at } of trees.toSorted((a, b) => compareKeys(a.prefix, b.prefix))) {
+    containing = [...containing.filter((other) => prefix.startsWith(other)), prefix];
+    if (containing.length > SAME_TREES_MAX) return at;
+  }
+  return undefined;
 }
 
 function entriesReadBy(view: ReadView, { KV }: TxnOp): readonly DirEntry[] {
@@ -199,12 +243,17 @@ function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefin
   if (Verb === "get") return undefined;
   if (Node.Node === "") return "Must provide node";
   const fault = Node.ID === "" ? undefined : validateUuid(Node.ID);
-  return fault === undefined ? undefined : `Bad node ID: ${fault}`;
+  if (fault !== undefined) return `Bad node ID: ${fault}`;
+  return isDeletion(Verb) ? undefined : validateNodeLengths(Node);
 }
+
+/** A snapshot of Consul can contain records that cannot be written here. They can still be deleted. */
+const isDeletion = (verb: string): boolean => verb === "delete" || verb === "delete-cas";
 
 function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string | undefined {
   if (Verb === "get") return undefined;
-  const fault = validateMeshFields(Service) ?? validatePorts(Service);
+  const tooLong = isDeletion(Verb) ? undefined : validateServiceLengths(Service);
+  const fault = tooLong ?? validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return "Must provide service name with ID";
   return ANY_ADDRESSES.has(Service.Address) ? "Invalid service address" : undefined;

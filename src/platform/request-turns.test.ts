@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import type { Instant } from "./platform.ts";
+import { RequestTurns } from "./request-turns.ts";
+import { simPlatform } from "./sim/index.ts";
+
+/** Receives requests of these durations together. Returns the order of the requests and of the iterations of the event loop. */
+async function orderOf(durationsMs: readonly number[]): Promise<string> {
+  const { clock } = simPlatform({ seed: 1 });
+  let busyMs = 0;
+  const turns = new RequestTurns({
+    after: clock.after.bind(clock),
+    now: () => (clock.now() + busyMs) as Instant,
+  });
+  const order: string[] = [];
+  const iterate = (): void => {
+    if (order.at(-1) !== "|") order.push("|");
+    if (!order.includes(String(durationsMs.length - 1))) clock.after(0, iterate);
+  };
+  clock.after(0, iterate);
+  for (const [number, durationMs] of durationsMs.entries()) {
+    const handle = async (): Promise<void> => {
+      order.push(String(number));
+      await Promise.resolve();
+      busyMs += durationMs;
+    };
+    if (turns.mayStart()) await handle();
+    else turns.wait(() => void handle());
+  }
+  await clock.run(1);
+  expect(clock.timerCount).toBe(0);
+  return order.join("");
+}
+
+test("starts short requests at once", async () => {
+  expect(await orderOf([1, 1, 1, 1])).toBe("0123|");
+});
+
+test("starts one long request in each iteration of the event loop, in order", async () => {
+  expect(await orderOf([300, 300, 1, 1, 300, 300])).toBe("0|1|234|5|");
+});

@@ -1,0 +1,58 @@
+/**
+ * Limits the time for which one iteration of the event loop starts requests. A request can take tenths of a second, and a client can
+ * make dozens of them complete in the same instant. Without turns, a leader would miss its heartbeats.
+ *
+ * The time is measured by the clock, so it contains the promises of a request. To save timers, only one iteration in `TURN_MS` is
+ * measured; after a long request, this time has always passed.
+ */
+import type { Clock, Instant } from "./platform.ts";
+
+const TURN_MS = 50;
+/** Waiting requests that one turn can start. */
+const STARTED_MAX = 256;
+
+export class RequestTurns {
+  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #waiting: (() => void)[] = [];
+  #startedAt = -Infinity as Instant;
+  #isMeasuring = false;
+
+  constructor(clock: Pick<Clock, "now" | "after">) {
+    this.#clock = clock;
+  }
+
+  /** Reports whether a request may start now. Otherwise the caller must `wait`. */
+  mayStart(): boolean {
+    if (this.#isMeasuring) return this.#waiting.length === 0 && !this.#isOver;
+    if (this.#isOver) this.#startTurn();
+    return true;
+  }
+
+  /** Calls `start` in a later turn, in the order of the calls. The caller limits the memory of waiting requests. */
+  wait(start: () => void): void {
+    this.#waiting.push(start);
+  }
+
+  get #isOver(): boolean {
+    return this.#clock.now() - this.#startedAt >= TURN_MS;
+  }
+
+  /** Each waiting request has a timer of its own, because the promises of one timer run before the next timer. */
+  #startTurn(): void {
+    const clock = this.#clock;
+    this.#startedAt = clock.now();
+    this.#isMeasuring = true;
+    const count = Math.min(this.#waiting.length, STARTED_MAX);
+    for (let at = 0; at < count; at += 1) {
+      clock.after(0, () => {
+        // Other work can take longer than a turn in every iteration, so the time of the waiting requests begins here.
+        if (at === 0) this.#startedAt = clock.now();
+        if (!this.#isOver) this.#waiting.shift()?.();
+      });
+    }
+    clock.after(0, () => {
+      this.#isMeasuring = false;
+      if (this.#waiting.length > 0) this.#startTurn();
+    });
+  }
+}

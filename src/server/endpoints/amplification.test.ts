@@ -1,0 +1,88 @@
+/** Small requests cannot cause large results, and requests without permissions cannot cause large log entries. */
+import { expect, test } from "vitest";
+import {
+  DEFAULT_SERVICE,
+  Node as NodeSchema,
+  ZERO_INTENTION,
+  ZERO_KV_ENTRY,
+  ZERO_POLICY,
+  ZERO_SESSION,
+  ZERO_TOKEN,
+  type Command,
+  type TxnOp,
+} from "../../model/index.ts";
+import { zeroValue } from "../../model/zero-value.ts";
+import { aclUnderTest } from "../access/testkit.ts";
+import { encodeCommand } from "../state/index.ts";
+import { endpointsUnderTest, query, registration } from "./testkit.ts";
+
+const LONG = "x".repeat(1025);
+const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
+
+test.each([
+  ["Node name", { Node: LONG }, {}],
+  ["Node address", { Address: LONG }, {}],
+  ["Node region", { Locality: { Region: LONG, Zone: "" } }, {}],
+  ["Node zone", { Locality: { Region: "", Zone: LONG } }, {}],
+  ["Service ID", {}, { ID: LONG }],
+  ["Service name", {}, { Service: LONG }],
+])("refuses a long text that other records would repeat: %s", async (name, ofNode, ofService) => {
+  const { delegate } = endpointsUnderTest(1);
+  const What = `${name} is longer than 1024 characters`;
+  const service = { ID: "web", Service: "web", ...ofService };
+  const request = { ...registration("n1", { service }), ...ofNode };
+  await expect(delegate.call("Catalog.Register", request)).rejects.toThrow(What);
+
+  const Node = { ...zeroValue(NodeSchema), Node: "n1", ...ofNode };
+  const Ops = [
+    { ...NO_OP, Node: { Verb: "set", Node } },
+    { ...NO_OP, Service: { Verb: "set", Node: "n1", Service: { ...DEFAULT_SERVICE, ...service } } },
+  ];
+  const { Errors } = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  expect(Errors).toMatchObject([{ What }]);
+});
+
+test("returns a policy once, however often its ID is repeated", async () => {
+  const { call, delegate } = await aclUnderTest();
+  const policy = await call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p" } });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
+  const { SecretID: Token } = await call("ACL.TokenSet", { ACLToken, Create: true });
+  const args = query({ PolicyIDs: Array.from({ length: 1000 }, () => policy.ID), Token });
+  expect((await delegate.call("ACL.PolicyResolve", args)).value.Policies).toEqual([policy]);
+});
+
+test("refuses names that match the same intentions thousands of times", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  for (let at = 0; at < 200; at += 1) {
+    const Intention = {
+      ...ZERO_INTENTION,
+      SourceName: `s${at}`,
+      DestinationName: "*",
+      Action: "allow",
+    } as const;
+    await delegate.call("Intention.Apply", { Datacenter: "", Op: "create", Intention });
+  }
+  const match = (length: number) => {
+    const Names = Array.from({ length }, (_, at) => `web${at}`);
+    return delegate.call("Intention.Match", query({ By: "destination" as const, Names }));
+  };
+  expect((await match(50)).value.Matches.flat()).toHaveLength(10_000);
+  await expect(match(100)).rejects.toThrow("ask for fewer names");
+});
+
+test("writes that need no permission append only small commands", async () => {
+  const { delegate, store } = await aclUnderTest();
+  const commands: Command[] = [];
+  const apply = store.apply.bind(store);
+  store.apply = (index, command) => {
+    commands.push(command);
+    return apply(index, command);
+  };
+  const large = "x".repeat(100_000);
+  const Session = { ...ZERO_SESSION, ID: "11111111-1111-4111-8111-111111111111", Name: large };
+  await delegate.call("Session.Apply", { Datacenter: "dc1", Op: "destroy", Session });
+  const DirEnt = { ...ZERO_KV_ENTRY, Key: "a", Session: large };
+  const Ops = [{ ...NO_OP, KV: { Verb: "get-tree", DirEnt, HasEmptyResult: false } }];
+  await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  expect(commands.map((command) => encodeCommand(command).length < 1000)).toEqual([true, true]);
+});

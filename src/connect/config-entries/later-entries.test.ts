@@ -30,7 +30,7 @@ test.each([
   ],
   [
     { ...intentions(...Array.from({ length: 1000 }, () => ({ Name: "a" }))), Meta: LARGE_META },
-    "The intentions for 1000 sources are larger than 10000000 bytes",
+    "The intentions for 1000 sources are larger than 2500000 bytes",
   ],
   [
     intentions({ Name: "a", Action: "deny", Permissions: [get] }),

@@ -26,8 +26,8 @@ export function normalizeIntentions(entry: ServiceIntentions): ServiceIntentions
 
 /** Approximate size of an intention without the name and the metadata of its entry. */
 const INTENTION_BYTES = 1000;
-/** Servers write the intentions of an entry at once, and each repeats the name and the metadata. */
-const INTENTIONS_MAX_BYTES = 10_000_000;
+/** Servers write the intentions of an entry at once, 0.1 ms for each, and each repeats the name and the metadata. */
+const INTENTIONS_MAX_BYTES = 2_500_000;
 
 export function validateIntentions(entry: ServiceIntentions): string | undefined {
   const { Name, Sources, Meta } = entry;

@@ -45,6 +45,8 @@ interface LoggedRequest {
   readonly target: Target;
 }
 
+/** Searching a megabyte of parameters for tokens would take seconds. */
+const LOGGED_QUERY_CHARS = 2048;
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
 export class Dispatcher {
@@ -239,7 +241,7 @@ function logFields(logged: LoggedRequest): LogFields {
   const { method, path, from } = describe(logged);
   return {
     method,
-    url: rawQuery === "" ? path : `${path}?${withoutTokens(rawQuery)}`,
+    url: rawQuery === "" ? path : `${path}?${withoutTokens(rawQuery.slice(0, LOGGED_QUERY_CHARS))}`,
     from,
   };
 }

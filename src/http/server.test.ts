@@ -334,6 +334,12 @@ describe("with restrictions in the configuration", () => {
     },
   );
 
+  test("logs only the start of a long query string", async () => {
+    strict.lines.length = 0;
+    await strict.send({ path: `/v1/status/peers?${"a&".repeat(20_000)}` });
+    expect(strict.lines[0]?.fields["url"]).toBe(`/v1/status/peers?${"a&".repeat(1024)}`);
+  });
+
   test("hides a token in the log if the path contains a question mark", async () => {
     strict.lines.length = 0;
     await strict.send({ path: "/v1/kv/a%3Fb?token=s3cret" });

@@ -160,3 +160,12 @@ test("encodes strings that JSON.parse decodes to the same text", () => {
     }),
   );
 });
+
+test.each([63, 64, 65, 128, 1000])(
+  "encodes a list of %i items completely in one call",
+  (length) => {
+    const items = Array.from({ length }, (_, at) => [at]);
+    expect(jsonEncoder(list(list(int())))(items)).toBe(JSON.stringify(items));
+    expect(jsonEncoder(list(list(int())), "pretty")(items)).toBe(JSON.stringify(items, null, 4));
+  },
+);

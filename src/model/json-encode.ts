@@ -162,15 +162,36 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
   }
 }
 
+/**
+ * V8 keeps all parts of a text that `+` has built until the whole response is written, and collecting millions of them takes longer than
+ * the encoding. `join` copies the parts, so long lists are joined in groups of this number of items.
+ */
+const JOINED_ITEMS = 64;
+
 function listEncoder(encode: Encode, { first, next, last }: Layout): Encode {
   return (value) => {
+    const items = value as readonly unknown[];
+    if (items.length >= JOINED_ITEMS) return `[${first}${joinItems(items, encode, next)}${last}]`;
     let out = "";
-    for (const item of value as readonly unknown[]) {
+    for (const item of items) {
       out += out === "" ? first : next;
       out += encode(item);
     }
     return out === "" ? "[]" : `[${out}${last}]`;
   };
+}
+
+function joinItems(items: readonly unknown[], encode: Encode, separator: string): string {
+  const groups: string[] = [];
+  for (let at = 0; at < items.length; at += JOINED_ITEMS) {
+    groups.push(
+      items
+        .slice(at, at + JOINED_ITEMS)
+        .map((item) => encode(item))
+        .join(separator),
+    );
+  }
+  return groups.join(separator);
 }
 
 /**

@@ -28,3 +28,8 @@ test("indents like JSON.stringify", () => {
     }),
   );
 });
+
+test("indents at most 32 levels", () => {
+  const lines = prettyJson(`${"[".repeat(200)}1${"]".repeat(200)}`).split("\n");
+  expect(lines[200]).toBe(`${" ".repeat(128)}1`);
+});

@@ -56,12 +56,13 @@ export function prettyJson(text: string, level = 0): string {
 
 const isClosing = (code: number): boolean => code === CLOSE_OBJECT || code === CLOSE_LIST;
 
-/** Precomputed for common depths. */
-const NEW_LINES = Array.from({ length: 16 }, (_, depth) => `\n${INDENT.repeat(depth)}`);
+/** Deeper values have no more indentation: it could make a text a thousand times as long. */
+const DEPTH_MAX = 32;
+const NEW_LINES = Array.from({ length: DEPTH_MAX + 1 }, (_, depth) => `\n${INDENT.repeat(depth)}`);
 
 /** Returns a line break and the indentation for a depth. */
 export function newLine(depth: number): string {
-  return NEW_LINES[depth] ?? `\n${INDENT.repeat(depth)}`;
+  return NEW_LINES[Math.min(depth, DEPTH_MAX)] ?? "\n";
 }
 
 /** Returns the index of the quote that closes the string starting at `open`. */

@@ -89,8 +89,9 @@ function compileValue(schema: FieldSchema, layout: Layout): Encode {
     case "time":
       return (value) => `"${formatTime(value as GoTime)}"`;
     case "int":
-    case "float":
       return encodeNumber;
+    case "float":
+      return schema["x-bits"] === 32 ? encodeFloat32 : encodeNumber;
     case "uint64":
       return (value) => (value as bigint).toString();
     case "text":
@@ -134,6 +135,19 @@ function structEncoder(
     }
     return out === "" ? "{}" : `{${out}${last}}`;
   };
+}
+
+/** Digits that identify every number of 32 bits. */
+const FLOAT32_DIGITS = 9;
+
+/** Writes the fewest digits that identify a number of 32 bits: 99.99, not 99.98999786376953. */
+function encodeFloat32(value: unknown): string {
+  const exact = Math.fround(value as number);
+  for (let digits = 1; digits <= FLOAT32_DIGITS; digits++) {
+    const rounded = Number(exact.toPrecision(digits));
+    if (Math.fround(rounded) === exact) return encodeNumber(rounded);
+  }
+  return encodeNumber(exact);
 }
 
 /** Go's omitempty omits 0, false, "", null, and empty lists and maps, but never structs. */

@@ -26,10 +26,12 @@ function validateListener(
   const services = Services ?? [];
   const at = `(listener on port ${Port})`;
   if (services.length === 0) return `No service declared for listener with port ${Port}`;
+  if (services.length > 1 && Protocol === "tcp") {
+    return `Multiple services per listener are only supported for protocol = 'http' ${at}`;
+  }
   const hosts = new Set<string>();
   for (const { Name, Hosts } of services) {
-    if (Name === "") return `Service name cannot be blank ${at}`;
-    if (Name === "*" && Protocol !== "http") {
+    if (Name === "*" && Protocol === "tcp") {
       return `Wildcard service name is only valid for protocol = 'http' ${at}`;
     }
     if (Name === "*" && Hosts?.length) {
@@ -38,6 +40,7 @@ function validateListener(
     if (Protocol === "tcp" && Hosts?.length) {
       return `Associating hosts to a service is not supported for the tcp protocol ${at}`;
     }
+    if (Name === "") return `Service name cannot be blank ${at}`;
     for (const host of Hosts ?? []) {
       if (hosts.has(host)) return `Hosts must be unique within a specific listener ${at}`;
       hosts.add(host);
@@ -45,8 +48,7 @@ function validateListener(
       if (error !== undefined) return error;
     }
   }
-  if (services.length === 1 || Protocol !== "tcp") return undefined;
-  return `Multiple services per listener are only supported for protocol = 'http' ${at}`;
+  return undefined;
 }
 
 const HOST = /^(\*\.)?[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/i;

@@ -25,10 +25,14 @@ export function validateResolver(entry: ServiceResolver): string | undefined {
 const hasSubset = ({ Subsets }: ServiceResolver, name: string): boolean =>
   name === "" || Object.hasOwn(Subsets ?? {}, name);
 
-function validateRedirect({ Redirect, Failover }: ServiceResolver): string | undefined {
+function validateRedirect(entry: ServiceResolver): string | undefined {
+  const { Name, Redirect, Failover } = entry;
   if (Redirect === null) return undefined;
   if (Object.keys(Failover ?? {}).length > 0) return "Redirect and Failover cannot both be set";
   const { Service, ServiceSubset, Namespace, Datacenter } = Redirect;
+  if (Service === Name && !hasSubset(entry, ServiceSubset) && Service !== "") {
+    return `Redirect.ServiceSubset "${ServiceSubset}" is not a valid subset of "${Service}"`;
+  }
   if (Service !== "") return undefined;
   if (ServiceSubset !== "") return "Redirect.ServiceSubset defined without Redirect.Service";
   if (Namespace !== "") return "Redirect.Namespace defined without Redirect.Service";

@@ -20,5 +20,5 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     hundredths += Math.round(Weight * 100);
   }
   if (hundredths === 10_000) return undefined;
-  return `the sum of all split weights must be 100, not ${(hundredths / 100).toFixed(6)}`;
+  return `the sum of all split weights must be 100, not ${Math.fround(hundredths / 100).toFixed(6)}`;
 }

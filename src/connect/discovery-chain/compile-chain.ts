@@ -148,8 +148,8 @@ class ChainCompiler {
     return key;
   }
 
+  /** The protocol of a service with a splitter is ignored: only that of its destinations counts. */
   #splitterOrResolver(service: string): string {
-    this.#requireProtocol(service);
     const splitter = this.#permitsRouting() ? this.#find("service-splitter", service) : undefined;
     return splitter === undefined ? this.#resolver(this.#local(service)) : this.#splitter(splitter);
   }

@@ -13,13 +13,12 @@ export function requireNoCycle(nodes: NodesByKey, start: string): void {
   const finished = new Set<string>();
   const visit = (key: string): void => {
     if (finished.has(key)) return;
-    const first = path.indexOf(key);
+    const isRepeated = path.includes(key);
     path.push(key);
-    if (first >= 0) {
-      throw refused(`detected circular reference: [${path.slice(first).join(" -> ")}]`);
-    }
+    if (isRepeated) throw refused(`detected circular reference: [${path.join(" -> ")}]`);
     const node = nodes.get(key);
-    if (node !== undefined) for (const next of nextKeys(node)) visit(next);
+    // Of several cycles, Consul reports the one behind the last route or split.
+    if (node !== undefined) for (const next of nextKeys(node).toReversed()) visit(next);
     path.pop();
     finished.add(key);
   };

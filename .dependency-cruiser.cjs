@@ -47,7 +47,7 @@ const MODULES = {
   "agent/telemetry": ["config", ...BASE],
   "agent/watches": ["config", "model", ...BASE],
   agent: [
-    "connect/csr", "connect/proxy-config", "connect/xds", "agent/telemetry", "agent/watches", "http", "http-client", "dns", "discover", "server", "server/external", "checks", "tls", "acl", "config", "rpc", "rpc/wire",
+    "connect/config-entries", "connect/csr", "connect/proxy-config", "connect/xds", "agent/telemetry", "agent/watches", "http", "http-client", "dns", "discover", "server", "server/external", "checks", "tls", "acl", "config", "rpc", "rpc/wire",
     "gossip", "gossip/wire", "gossip/serf", "gossip/serf/wire", "model", "model/filter", "msgpack", ...BASE,
   ],
   embed: ["agent", "config", ...BASE],

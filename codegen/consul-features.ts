@@ -213,7 +213,11 @@ export const CONFIG_ENTRIES: Versions = {
     proxy-defaults.Mode proxy-defaults.TransparentProxy
   `),
   "1.11": words(`
-    exported-services
+    exported-services service-router.Routes.Destination.RequestHeaders
+    service-router.Routes.Destination.ResponseHeaders service-splitter.Splits.RequestHeaders
+    service-splitter.Splits.ResponseHeaders ingress-gateway.Listeners.Services.RequestHeaders
+    ingress-gateway.Listeners.Services.ResponseHeaders ingress-gateway.Listeners.TLS
+    ingress-gateway.TLS.SDS
   `),
   "1.13": words(`
     service-defaults.Destination
@@ -236,7 +240,11 @@ export const CONFIG_ENTRIES: Versions = {
     service-defaults.MutualTLSMode service-defaults.EnvoyExtensions proxy-defaults.AccessLogs
     proxy-defaults.EnvoyExtensions service-resolver.RequestTimeout mesh.TLS
     mesh.HTTP.SanitizeXForwardedClientCert mesh.HTTP.Incoming mesh.Peering
-    mesh.TLS.Incoming.ECDHCurves inference-gateway
+    mesh.TLS.Incoming.ECDHCurves inference-gateway service-router.Routes.Destination.RetryOn
+    service-router.Routes.Destination.IdleTimeout service-router.Routes.Match.HTTP.CaseInsensitive
+    ingress-gateway.Defaults ingress-gateway.TLS.TLSMinVersion
+    ingress-gateway.Listeners.Services.MaxConnections
+    terminating-gateway.Services.DisableAutoHostRewrite
   `),
 };
 

@@ -87,7 +87,7 @@ interface Difference {
   /** The version of Consul that responds like Rollcall; undefined if none is known. */
   readonly since?: string;
   /** @param changed the entries as they would be after the change */
-  readonly explains: (outcomes: Outcomes, changed: Entries) => boolean;
+  readonly explains: (outcomes: Outcomes, changed: Entries, request: string) => boolean;
 }
 
 const DIFFERENCES: readonly Difference[] = [
@@ -106,6 +106,17 @@ const DIFFERENCES: readonly Difference[] = [
       return listener?.Protocol === "http2" || listener?.Protocol === "grpc";
     },
   },
+  {
+    name: "Rollcall refuses a host with a space",
+    explains: ({ ours }) => ours.body === 'Host "a b" must be a valid DNS hostname',
+  },
+  {
+    name: "Rollcall refuses another protocol for the service of a TCP listener",
+    explains: ({ ours, theirs }, _, request) =>
+      !request.includes("ingress-gateway") &&
+      theirs.status === 200 &&
+      String(ours.body).endsWith('does not match defined listener protocol "tcp"'),
+  },
 ];
 
 const counts: Record<string, number> = {};
@@ -116,7 +127,7 @@ function compare(request: string, outcomes: Outcomes, entries: Entries): void {
   const same = outcomes.ours.status === 200 ? "same success" : "same refusal";
   const name = isDeepStrictEqual(outcomes.ours, outcomes.theirs)
     ? same
-    : DIFFERENCES.find(({ explains }) => explains(outcomes, entries))?.name;
+    : DIFFERENCES.find(({ explains }) => explains(outcomes, entries, request))?.name;
   if (name !== undefined) counts[name] = (counts[name] ?? 0) + 1;
   else unexplained.push(JSON.stringify({ request, ...outcomes, entries: [...entries.values()] }));
 }
@@ -187,7 +198,7 @@ async function unlink(address: string): Promise<readonly string[]> {
 }
 
 const timeout = 60_000 + SETS * 1000;
-test(`refuses and compiles like Consul (seed ${SEED})`, { timeout }, async () => {
+test(`refuses and compiles like Consul (seed ${SEED})`, { timeout, retry: 0 }, async () => {
   const random = new SimRandom(`config entries ${SEED}`);
   for (let set = 0; set < SETS && unexplained.length < 10; set++) {
     await compareSet(random.fork(String(set)));

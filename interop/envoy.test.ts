@@ -163,12 +163,13 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     open?.destroy();
   });
 
-  test("routes by path and header, splits traffic, and retries", async () => {
+  test("routes by path and header, splits traffic, retries, and changes headers", async () => {
     let failures = 0;
     for (const [index, version] of ["v1", "v2"].entries()) {
       const server = createHttpServer((incoming, response) => {
         if (incoming.url === "/flaky" && failures++ % 2 === 0) response.statusCode = 503;
-        response.end(version);
+        const { "x-via": via, "x-secret": secret } = incoming.headers;
+        response.end(incoming.url === "/Headers" ? JSON.stringify({ via, secret }) : version);
       });
       servers.push(server.listen(5010 + index, HOST));
     }
@@ -186,8 +187,8 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         Kind: "service-splitter",
         Name: "api",
         Splits: [
-          { Weight: 90, ServiceSubset: "v1" },
-          { Weight: 10, ServiceSubset: "v2" },
+          { Weight: 90, ServiceSubset: "v1", RequestHeaders: { Set: { "x-via": "split" } } },
+          { Weight: 10, ServiceSubset: "v2", RequestHeaders: { Set: { "x-via": "split" } } },
         ],
       },
       {
@@ -202,6 +203,12 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
           {
             Match: { HTTP: { PathExact: "/flaky" } },
             Destination: { ServiceSubset: "v1", NumRetries: 2, RetryOnStatusCodes: [503] },
+          },
+          {
+            Match: { HTTP: { PathExact: "/headers", CaseInsensitive: true } },
+            Destination: {
+              RequestHeaders: { Add: { "x-via": "route %PROTOCOL%" }, Remove: ["x-secret"] },
+            },
           },
         ],
       },
@@ -222,6 +229,9 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(await request(9192, "/new/x")).toBe("200 v2");
     expect(await request(9192, "/", { "x-version": "v2" })).toBe("200 v2");
     for (let i = 0; i < 5; i++) expect(await request(9192, "/flaky")).toBe("200 v1");
+    expect(await request(9192, "/Headers", { "x-via": "client", "x-secret": "1" })).toBe(
+      '200 {"via":"split,route HTTP/1.1"}',
+    );
     const Permissions = [
       { Action: "deny", HTTP: { PathPrefix: "/admin" } },
       { Action: "allow", HTTP: { PathPrefix: "/" } },
@@ -251,8 +261,25 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     await put("/v1/config", {
       Kind: "ingress-gateway",
       Name: "edge",
+      Defaults: { MaxConnections: 77, PassiveHealthCheck: { MaxFailures: 9 } },
       Listeners: [
-        { Port: 8080, Protocol: "http", Services: [{ Name: "api", Hosts: ["api.example.com"] }] },
+        {
+          Port: 8080,
+          Protocol: "http",
+          Services: [
+            {
+              Name: "api",
+              Hosts: ["api.example.com"],
+              RequestHeaders: { Add: { "x-via": "gateway" } },
+            },
+          ],
+        },
+        {
+          Port: 8081,
+          Protocol: "http",
+          TLS: { Enabled: true, TLSMinVersion: "TLSv1_3" },
+          Services: [{ Name: "*" }, { Name: "api" }],
+        },
         { Port: 9000, Protocol: "tcp", Services: [{ Name: "db" }] },
       ],
     });
@@ -262,6 +289,16 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
       (response) => response === "200 v2",
     );
     expect(await request(8080, "/", { host: "other.example.com" })).toMatch(/^404/);
+    expect(await request(8080, "/Headers", { host: "api.example.com" })).toMatch(/,gateway"/);
+    const secure = ["curl", "-sk", "-H", "Host: api.ingress.consul", `https://${HOST}:8081/new`];
+    await eventually(
+      "a listener has TLS",
+      () => run(secure),
+      ({ stdout }) => stdout === "v2",
+    );
+    expect((await run([...secure, "--tls-max", "1.2"])).stdout).toBe("");
+    const clusters = await run(["curl", "-s", `http://${HOST}:19020/clusters`]);
+    expect(clusters.stdout).toContain("default_priority::max_connections::77");
     const socket = await openEcho(9000);
     expect(socket).toBeDefined();
     socket?.destroy();

@@ -157,7 +157,14 @@ export class RandomConfigEntries {
 
   #ingress(protocol: string) {
     const host = (): string =>
-      this.#mostly(this.#oneOf("a.example", "b.example", "*.example"), "*", "a.*", "a b");
+      this.#mostly(
+        this.#oneOf("a.example", "b.example", "*.example"),
+        "*",
+        "a.*",
+        "a..b",
+        "a_b.example:80",
+        "a b",
+      );
     const Listeners = this.#several(0, 2, () => ({
       Port: this.#random.between(8000, 8009),
       Protocol: this.#mostly(this.#oneOf(protocol, protocol, "tcp", undefined), "udp"),

@@ -27,6 +27,30 @@ const goDuration = omitEmpty(duration({ output: "string" }));
 /** Fields that Consul 1.8 does not have. */
 const later = <T extends TSchema>(field: T): T => extension(omitEmpty(field));
 
+/** When proxies exclude instances that fail. */
+const PassiveHealthCheck = struct("PassiveHealthCheck", {
+  Interval: omitEmpty(duration()),
+  MaxFailures: omitEmpty(int()),
+  EnforcingConsecutive5xx: omitEmpty(nullableInt()),
+  MaxEjectionPercent: omitEmpty(nullableInt()),
+  BaseEjectionTime: omitEmpty(duration()),
+});
+
+/** Values can contain Envoy's variables, such as `%DOWNSTREAM_REMOTE_ADDRESS%`. */
+const HeaderModifiers = struct("HTTPHeaderModifiers", {
+  Add: omitEmpty(map(text(), { description: "Appended to the values that a header has" })),
+  Set: omitEmpty(map(text(), { description: "Replace the values that a header has" })),
+  Remove: omitEmpty(list(text())),
+});
+export type HeaderModifiers = Static<typeof HeaderModifiers>;
+
+const HEADER_CHANGES = {
+  RequestHeaders: later(pointer(HeaderModifiers)),
+  ResponseHeaders: later(pointer(HeaderModifiers)),
+};
+/** The fields of routes, splits and services of ingress gateways that change headers. */
+export type HeaderChanges = Readonly<Record<keyof typeof HEADER_CHANGES, HeaderModifiers | null>>;
+
 /** How the proxies of a service reach one of its upstreams, or all of them. */
 const UpstreamConfig = struct("UpstreamConfig", {
   Name: omitEmpty(text({ description: "Only in Overrides" })),
@@ -42,17 +66,7 @@ const UpstreamConfig = struct("UpstreamConfig", {
       }),
     ),
   ),
-  PassiveHealthCheck: omitEmpty(
-    pointer(
-      struct("PassiveHealthCheck", {
-        Interval: omitEmpty(duration()),
-        MaxFailures: omitEmpty(int()),
-        EnforcingConsecutive5xx: omitEmpty(nullableInt()),
-        MaxEjectionPercent: omitEmpty(nullableInt()),
-        BaseEjectionTime: omitEmpty(duration()),
-      }),
-    ),
-  ),
+  PassiveHealthCheck: omitEmpty(pointer(PassiveHealthCheck)),
   EnvoyListenerJSON: omitEmpty(text()),
   EnvoyClusterJSON: omitEmpty(text()),
 });
@@ -110,6 +124,7 @@ export const ServiceRoute = struct("ServiceRoute", {
               PathExact: omitEmpty(text()),
               PathPrefix: omitEmpty(text()),
               PathRegex: omitEmpty(text()),
+              CaseInsensitive: later(bool({ description: "Applies to PathExact and PathPrefix" })),
               Header: omitEmpty(list(HeaderMatch)),
               QueryParam: omitEmpty(list(RouteQueryParam)),
               Methods: omitEmpty(list(text())),
@@ -130,6 +145,9 @@ export const ServiceRoute = struct("ServiceRoute", {
         NumRetries: omitEmpty(int()),
         RetryOnConnectFailure: omitEmpty(bool()),
         RetryOnStatusCodes: omitEmpty(list(int())),
+        RetryOn: later(list(text(), { description: "Conditions of Envoy, such as 5xx or reset" })),
+        IdleTimeout: later(duration({ output: "string" })),
+        ...HEADER_CHANGES,
       }),
     ),
   ),
@@ -144,11 +162,12 @@ export const ServiceRouter = struct("ServiceRouterConfigEntry", {
 });
 export type ServiceRouter = Static<typeof ServiceRouter>;
 
-const ServiceSplit = struct("ServiceSplit", {
+export const ServiceSplit = struct("ServiceSplit", {
   Weight: float32({ description: "Percentage, in steps of 0.01" }),
   Service: omitEmpty(text()),
   ServiceSubset: omitEmpty(text()),
   Namespace: omitEmpty(text()),
+  ...HEADER_CHANGES,
 });
 export const ServiceSplitter = struct("ServiceSplitterConfigEntry", {
   ...HEAD,
@@ -243,22 +262,44 @@ export const ServiceResolver = struct("ServiceResolverConfigEntry", {
 });
 export type ServiceResolver = Static<typeof ServiceResolver>;
 
+const GatewayTlsConfig = struct("GatewayTLSConfig", {
+  Enabled: bool(),
+  TLSMinVersion: later(text({ description: "TLSv1_0 to TLSv1_3, or TLS_AUTO" })),
+  TLSMaxVersion: later(text()),
+  CipherSuites: later(list(text(), { description: "Up to TLS 1.2" })),
+});
+export type GatewayTlsConfig = Static<typeof GatewayTlsConfig>;
+
+const INGRESS_LIMITS = {
+  MaxConnections: later(int()),
+  MaxPendingRequests: later(int()),
+  MaxConcurrentRequests: later(int()),
+  PassiveHealthCheck: later(pointer(PassiveHealthCheck)),
+};
+/** Limits of an ingress gateway for a service. 0: that of `Defaults`, or of Envoy. */
+const IngressLimits = struct("IngressServiceConfig", INGRESS_LIMITS);
+export type IngressLimits = Static<typeof IngressLimits>;
+
 export const IngressGateway = struct("IngressGatewayConfigEntry", {
   ...HEAD,
-  TLS: struct("GatewayTLSConfig", { Enabled: bool() }),
+  TLS: GatewayTlsConfig,
   Listeners: list(
     struct("IngressListener", {
       Port: int(),
       Protocol: text(),
+      TLS: later(pointer(GatewayTlsConfig)),
       Services: list(
         struct("IngressService", {
           Name: text(),
           Hosts: list(text()),
+          ...HEADER_CHANGES,
+          ...INGRESS_LIMITS,
           Meta: omitEmpty(map(text())),
         }),
       ),
     }),
   ),
+  Defaults: later(pointer(IngressLimits)),
   ...META,
   ...INDEXES,
 });

@@ -1,6 +1,6 @@
 /** Discovery chains: how a proxy reaches a service (Consul HTTP API, "Discovery Chain"). */
 import { MeshGatewayConfig } from "./catalog.ts";
-import { LoadBalancer, ServiceResolverSubset, ServiceRoute } from "./config-entry.ts";
+import { LoadBalancer, ServiceResolverSubset, ServiceRoute, ServiceSplit } from "./config-entry.ts";
 import {
   bool,
   duration,
@@ -28,7 +28,14 @@ export const DiscoveryNode = struct("DiscoveryGraphNode", {
     ),
   ),
   Splits: omitEmpty(
-    list(struct("DiscoverySplit", { Weight: omitEmpty(float32()), NextNode: omitEmpty(text()) })),
+    list(
+      struct("DiscoverySplit", {
+        /** Only of splits that change headers. */
+        Definition: extension(omitEmpty(pointer(ServiceSplit))),
+        Weight: omitEmpty(float32()),
+        NextNode: omitEmpty(text()),
+      }),
+    ),
   ),
   Resolver: omitEmpty(
     pointer(

@@ -1,4 +1,6 @@
 /** Reads which services an ingress gateway makes reachable: its config entry has the gateway's name. */
+import { listenerTls } from "../../connect/config-entries/index.ts";
+import { ingressSettings } from "../../connect/proxy-config/index.ts";
 import type { IngressListener } from "../../connect/xds/index.ts";
 import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
@@ -10,7 +12,6 @@ export interface Ingress {
   /** For the certificate, if clients connect with TLS. */
   readonly dnsNames: readonly string[];
 }
-type Service = NonNullable<NonNullable<IngressGateway["Listeners"]>[number]["Services"]>[number];
 
 const ALL = "*";
 
@@ -25,52 +26,49 @@ export function readIngress(
   const answer = readQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
   const entry = answer.Entry as IngressGateway | null;
-  const isSecure = entry?.TLS.Enabled ?? false;
+  if (entry === null) return { listeners: [], dnsNames: [] };
   const listeners: IngressListener[] = [];
-  for (const { Port: port, Protocol, Services } of entry?.Listeners ?? []) {
+  for (const { Port: port, Protocol, TLS, Services } of entry.Listeners ?? []) {
     const protocol = Protocol || "tcp";
-    const services = (Services ?? []).flatMap((service) =>
-      service.Name === ALL
-        ? readAll(context, protocol, Token, read)
-        : [readService(context, service, Token, read)],
-    );
+    const services = (Services ?? []).flatMap((service) => {
+      const reach = (DestinationName: string): IngressService | undefined => {
+        const Config = ingressSettings(service, entry.Defaults);
+        const upstream = readUpstream(
+          context,
+          { ...UPSTREAM, DestinationName, Config },
+          Token,
+          read,
+        );
+        return upstream && { hosts: service.Hosts ?? [], headers: service, upstream };
+      };
+      if (service.Name !== ALL) return [reach(service.Name)];
+      // A service with settings of its own must not appear twice: Envoy refuses repeated hosts.
+      const isOther = (name: string): boolean =>
+        Services?.every((one) => one.Name !== name) ?? true;
+      const names = readServiceNames(context, Token, read)?.filter(isOther);
+      return names === undefined ? [undefined] : withProtocol(names.map(reach), protocol);
+    });
     if (services.includes(undefined)) return undefined;
     const known = services as IngressListener["services"];
-    listeners.push({ port, protocol, isSecure, services: known });
+    listeners.push({ port, protocol, tls: listenerTls(entry.TLS, TLS), services: known });
   }
-  return { listeners, dnsNames: isSecure ? dnsNamesOf(context, listeners) : [] };
+  const secure = listeners.filter(({ tls }) => tls.Enabled);
+  const hasTls = entry.TLS.Enabled || secure.length > 0;
+  return { listeners, dnsNames: hasTls ? dnsNamesOf(context, secure) : [] };
 }
 
 type IngressService = IngressListener["services"][number];
 
-function readService(
-  context: SnapshotContext,
-  { Name, Hosts }: Pick<Service, "Name" | "Hosts">,
-  Token: string,
-  read: Read,
-): IngressService | undefined {
-  const upstream = readUpstream(context, { ...UPSTREAM, DestinationName: Name }, Token, read);
-  return upstream === undefined ? undefined : { hosts: Hosts ?? [], upstream };
-}
-
-/** Returns all services of the mesh with this protocol. */
-function readAll(
-  context: SnapshotContext,
+/** Returns the services of the mesh with this protocol, and those that are not known yet. */
+function withProtocol(
+  services: readonly (IngressService | undefined)[],
   protocol: string,
-  Token: string,
-  read: Read,
 ): readonly (IngressService | undefined)[] {
-  const names = readServiceNames(context, Token, read);
-  if (names === undefined) return [undefined];
-  return names
-    .map((Name) => readService(context, { Name, Hosts: [] }, Token, read))
-    .filter((service) => {
-      if (service === undefined) return true;
-      const { chain, instances } = service.upstream;
-      return (
-        chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0)
-      );
-    });
+  return services.filter((service) => {
+    if (service === undefined) return true;
+    const { chain, instances } = service.upstream;
+    return chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0);
+  });
 }
 
 const UPSTREAM: Upstream = {
@@ -96,6 +94,8 @@ function dnsNamesOf(
 ): readonly string[] {
   const { datacenter, dnsDomain } = config();
   const domain = dnsDomain.replace(/\.$/, "");
-  const hosts = listeners.flatMap(({ services }) => services.flatMap((service) => service.hosts));
+  const hosts = listeners
+    .flatMap(({ services }) => services.flatMap((service) => service.hosts))
+    .map((host) => host.replace(/\.?(:\d+)?$/, ""));
   return [...new Set([`*.ingress.${domain}`, `*.ingress.${datacenter}.${domain}`, ...hosts])];
 }

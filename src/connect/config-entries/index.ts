@@ -10,3 +10,4 @@ export {
 } from "./validate-change.ts";
 export { normalizeConfigEntry } from "./validate-entry.ts";
 export { ENVOY_CIPHER_SUITES } from "./validate-mesh.ts";
+export { listenerTls } from "./validate-gateway.ts";

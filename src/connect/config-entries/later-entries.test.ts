@@ -11,6 +11,18 @@ const get = { Action: "allow", HTTP: { Methods: ["get"] } };
 const resolver = (fields: object) => ({ Kind: "service-resolver", Name: "web", ...fields });
 const balanced = (LoadBalancer: object) => resolver({ LoadBalancer });
 const upstreams = (UpstreamConfig: object) => ({ ...HTTP, UpstreamConfig });
+const routed = (Destination: object) => ({
+  Kind: "service-router",
+  Name: "web",
+  Routes: [{ Destination }],
+});
+const setting = (value: string) => routed({ RequestHeaders: { Set: { a: value } } });
+const ingress = (service: object, listener: object = {}, gateway: object = {}) => ({
+  Kind: "ingress-gateway",
+  Name: "edge",
+  Listeners: [{ Port: 80, Protocol: "http", Services: [{ Name: "web", ...service }], ...listener }],
+  ...gateway,
+});
 const LARGE_META = Object.fromEntries(
   Array.from({ length: 64 }, (_, i) => [`k${i}`, "x".repeat(512)]),
 );
@@ -82,6 +94,42 @@ test.each([
     resolver({ Failover: { "*": { Service: "db", Targets: [{ Service: "db" }] } } }),
     'Bad Failover["*"]: Targets cannot be set with Service',
   ],
+  [routed({ RetryOn: ["5xx", "reset"], IdleTimeout: "1s" }), "true"],
+  [routed({ RetryOn: ["4xx"] }), 'Route[0] contains an invalid retry condition: "4xx"'],
+  [routed({ IdleTimeout: "-1s" }), "Route[0] IdleTimeout cannot be negative"],
+  [setting("100%% %HOSTNAME% %REQ(:path?x):9% %START_TIME(%s.%3f)%"), "true"],
+  [
+    setting("100%"),
+    'Route[0] RequestHeaders value of "a" contains a % that starts no supported variable; write %% for the character',
+  ],
+  [setting("%NO%"), 'Route[0] RequestHeaders value of "a" contains the unsupported variable %NO%'],
+  [setting("a\r\nb: c"), 'Route[0] RequestHeaders value of "a" contains a control character'],
+  [
+    routed({ ResponseHeaders: { Remove: [":status"] } }),
+    'Route[0] ResponseHeaders cannot change the header ":status"',
+  ],
+  [
+    {
+      Kind: "service-splitter",
+      Name: "web",
+      Splits: [{ Weight: 100, RequestHeaders: { Add: { Host: "a" } } }],
+    },
+    'Splits[0] RequestHeaders cannot change the header "Host"',
+  ],
+  [ingress({ RequestHeaders: { Remove: ["a"] }, MaxConnections: 5 }), "true"],
+  [
+    ingress({ RequestHeaders: { Remove: ["a"] } }, { Protocol: "tcp" }),
+    "Headers can be changed only for http, http2 and grpc protocols (listener on port 80)",
+  ],
+  [ingress({}, {}, { Defaults: { MaxConnections: -1 } }), "max connections cannot be negative"],
+  [
+    ingress({}, { TLS: { TLSMaxVersion: "TLSv1_2" } }, { TLS: { TLSMinVersion: "TLSv1_3" } }),
+    "configuring max version TLSv1_2 less than the configured min version TLSv1_3 is invalid (listener on port 80)",
+  ],
+  [
+    ingress({ Hosts: ["*"] }, { TLS: { Enabled: true } }),
+    "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN",
+  ],
   [upstreams({ Defaults: { Limits: { MaxConnections: 0 } } }), "true"],
   [{ ...HTTP, Expose: { Paths: [{ Path: "/", ParsedFromCheck: false }] } }, "true"],
   [
@@ -102,6 +150,21 @@ test.each([
   expect(new EntryList().put(entry)).toEqual({ status: 400, body });
 });
 
+test("a service that only splits requests has the protocol of its destinations", () => {
+  const entries = new EntryList();
+  const Splits = [{ Weight: 100, Service: "web" }];
+  for (const entry of [
+    HTTP,
+    { Kind: "service-splitter", Name: "all", Splits },
+    ingress({ Name: "all" }),
+  ]) {
+    expect(entries.put(entry)).toEqual({ status: 200, body: "true" });
+  }
+  expect(entries.put({ ...HTTP, Protocol: "grpc" }).body).toBe(
+    'service "all" has protocol "grpc", which does not match defined listener protocol "http"',
+  );
+});
+
 test("a change of the protocol is refused while permissions need it", () => {
   const entries = new EntryList();
   entries.put(HTTP);
@@ -114,6 +177,9 @@ test.each([
   [HTTP, undefined],
   [permitted(get), undefined],
   [{ Kind: "mesh" }, "mesh"],
+  [setting("b"), "RequestHeaders"],
+  [ingress({}, {}, { TLS: { Enabled: true } }), undefined],
+  [ingress({}, {}, { TLS: { TLSMinVersion: "TLSv1_3" } }), "TLSMinVersion"],
   [{ ...HTTP, MaxInboundConnections: 5 }, "MaxInboundConnections"],
   [resolver({ Failover: { "*": { Targets: [{ Service: "a" }] } } }), "Targets"],
 ])("finds what Consul 1.8 does not know in %j: %s", (entry, field) => {

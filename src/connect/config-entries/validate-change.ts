@@ -7,6 +7,7 @@ import type {
   ConfigEntry,
   ConfigEntryKind,
   ConfigEntryOf,
+  DiscoveryChain,
   IngressGateway,
   ServiceIntentions,
 } from "../../model/index.ts";
@@ -50,26 +51,31 @@ export function* validateConfigEntryChange(
     return;
   }
   if (kind === "ingress-gateway") {
-    if (next !== undefined) requireListenerProtocols(changed.find, next as IngressGateway);
+    if (next !== undefined) yield* requireListenerProtocols(changed.find, next as IngressGateway);
     return;
   }
-  for (const service of affectedServices(
-    changed,
-    name === GLOBAL && kind === "proxy-defaults",
-    name,
-  )) {
-    // The names of datacenters do not decide whether a chain is valid.
-    const request = { service, datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" };
-    compileDiscoveryChain(request, changed.find);
+  const isGlobal = name === GLOBAL && kind === "proxy-defaults";
+  const affected = affectedServices(changed, isGlobal, name);
+  for (const service of affected) {
+    compileChain(changed.find, service);
     yield;
   }
+  const folded = new Set([...affected].map((service) => service.toLowerCase()));
+  const isAffected = (service: string): boolean => isGlobal || folded.has(service.toLowerCase());
   for (const gateway of changed.list("ingress-gateway")) {
-    requireListenerProtocols(changed.find, gateway);
+    yield* requireListenerProtocols(changed.find, gateway, isAffected);
   }
   for (const intentions of changed.list("service-intentions")) {
     requireHttpForPermissions(changed.find, intentions);
   }
 }
+
+/** The names of datacenters do not decide whether a chain is valid. */
+const compileChain = (find: FindEntry, service: string): DiscoveryChain =>
+  compileDiscoveryChain(
+    { service, datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" },
+    find,
+  );
 
 /** Proxies can apply permissions only to HTTP requests. */
 export function requireHttpForPermissions(
@@ -135,10 +141,17 @@ export function referencesOf(entry: ConfigEntry): readonly string[] {
   return [entry.Redirect, ...failovers, ...targets].map((to) => to?.Service ?? "");
 }
 
-function requireListenerProtocols(find: FindEntry, { Listeners }: IngressGateway): void {
+/** Compares with the protocol of the chain: a service that only splits requests has that of its destinations. */
+function* requireListenerProtocols(
+  find: FindEntry,
+  { Listeners }: IngressGateway,
+  isAffected: (service: string) => boolean = () => true,
+): Generator<void> {
   for (const { Protocol, Services } of Listeners ?? []) {
     for (const { Name } of Services ?? []) {
-      const protocol = Name === "*" ? Protocol : protocolOf(find, Name);
+      if (Name === "*" || !isAffected(Name)) continue;
+      const protocol = compileChain(find, Name).Protocol;
+      yield;
       if (protocol === Protocol) continue;
       throw refused(
         `service "${Name}" has protocol "${protocol}", which does not match defined listener protocol "${Protocol}"`,

@@ -32,13 +32,18 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
   return errors.length === 0 ? undefined : formatErrorList(errors);
 }
 
-function upstreamErrors(
-  { Name, PassiveHealthCheck: check, Limits }: UpstreamConfig,
-  use: "override" | "defaults",
-): readonly string[] {
+function upstreamErrors(config: UpstreamConfig, use: "override" | "defaults"): readonly string[] {
+  const { Name } = config;
   if (use === "defaults" && Name !== "") return ["Name must be empty"];
   if (use === "override" && Name === "") return ["Name is required"];
   if (Name === "*") return ["Wildcard name is not supported"];
+  return limitErrors(config);
+}
+
+export function limitErrors({
+  PassiveHealthCheck: check,
+  Limits,
+}: Pick<UpstreamConfig, "PassiveHealthCheck" | "Limits">): readonly string[] {
   const isPercentage = (value: number | null | undefined): boolean =>
     (value ?? 0) >= 0 && (value ?? 0) <= 100;
   const isNegative = (value: number | null | undefined): boolean => (value ?? 0) < 0;

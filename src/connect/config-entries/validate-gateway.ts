@@ -1,10 +1,32 @@
 /** Validates the entries of ingress and terminating gateways. */
-import type { IngressGateway, TerminatingGateway } from "../../model/index.ts";
+import type {
+  GatewayTlsConfig,
+  IngressGateway,
+  IngressLimits,
+  TerminatingGateway,
+} from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
+import { limitErrors } from "./validate-defaults.ts";
+import { validateHeaderChanges } from "./validate-headers.ts";
+import { validateTls } from "./validate-mesh.ts";
 
 type Listener = NonNullable<IngressGateway["Listeners"]>[number];
 
-export function validateIngress({ Listeners, TLS }: IngressGateway): string | undefined {
+/** Returns the TLS settings of a listener: its own ones, and otherwise those of its gateway. */
+export const listenerTls = (
+  gateway: GatewayTlsConfig,
+  own: GatewayTlsConfig | null,
+): GatewayTlsConfig => ({
+  Enabled: gateway.Enabled || own?.Enabled === true,
+  TLSMinVersion: own?.TLSMinVersion || gateway.TLSMinVersion,
+  TLSMaxVersion: own?.TLSMaxVersion || gateway.TLSMaxVersion,
+  CipherSuites: own?.CipherSuites?.length ? own.CipherSuites : gateway.CipherSuites,
+});
+
+export function validateIngress({ Listeners, TLS, Defaults }: IngressGateway): string | undefined {
+  const ofGateway =
+    validateGatewayTls(TLS) ?? (Defaults === null ? undefined : validateLimits(Defaults));
+  if (ofGateway !== undefined) return ofGateway;
   const ports = new Set<number>();
   for (const listener of Listeners ?? []) {
     const { Port, Protocol } = listener;
@@ -13,10 +35,32 @@ export function validateIngress({ Listeners, TLS }: IngressGateway): string | un
     if (Protocol !== "tcp" && !isHttpLike(Protocol)) {
       return `protocol must be 'tcp', 'http', 'http2', or 'grpc'. '${Protocol}' is an unsupported protocol`;
     }
-    const error = validateListener(listener, TLS.Enabled);
+    const tls = listenerTls(TLS, listener.TLS);
+    const error = validateListener(listener, tls.Enabled) ?? validateSettings(listener, tls);
     if (error !== undefined) return error;
   }
   return undefined;
+}
+
+const validateGatewayTls = (tls: GatewayTlsConfig): string | undefined =>
+  validateTls({ ...tls, ECDHCurves: null });
+
+const validateLimits = ({ PassiveHealthCheck, ...Limits }: IngressLimits): string | undefined =>
+  limitErrors({ PassiveHealthCheck, Limits })[0];
+
+/** Validates the fields that Consul 1.8 does not have. */
+function validateSettings(
+  { Port, Protocol, Services }: Listener,
+  tls: GatewayTlsConfig,
+): string | undefined {
+  const errors = (Services ?? []).map((service) => {
+    const changesHeaders = service.RequestHeaders !== null || service.ResponseHeaders !== null;
+    if (changesHeaders && Protocol === "tcp")
+      return "Headers can be changed only for http, http2 and grpc protocols";
+    return validateHeaderChanges(service) ?? validateLimits(service);
+  });
+  const error = validateGatewayTls(tls) ?? errors.find((one) => one !== undefined);
+  return error === undefined ? undefined : `${error} (listener on port ${Port})`;
 }
 
 function validateListener(
@@ -51,7 +95,8 @@ function validateListener(
   return undefined;
 }
 
-const HOST = /^(\*\.)?[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/i;
+/** Consul accepts almost any character. Underscores and ports are in use. */
+const HOST = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*\.?(:\d{1,5})?$/;
 
 /** `*` matches every host, `*.a.b` every subdomain. */
 function validateHost(host: string, isTlsEnabled: boolean): string | undefined {

@@ -41,7 +41,7 @@ export function validateMesh({ TLS, TransparentProxy }: Mesh): string | undefine
   return undefined;
 }
 
-function validateTls({
+export function validateTls({
   TLSMinVersion,
   TLSMaxVersion,
   CipherSuites,

@@ -1,6 +1,7 @@
 /** Normalizes and validates a `service-splitter`: its weights add up to 100. */
 import type { ServiceSplitter } from "../../model/index.ts";
 import { roundWeight } from "../discovery-chain/index.ts";
+import { validateHeaderChanges } from "./validate-headers.ts";
 
 export const normalizeSplitter = (entry: ServiceSplitter): ServiceSplitter => ({
   ...entry,
@@ -11,7 +12,10 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
   if (!Splits?.length) return "no splits configured";
   const destinations = new Set<string>();
   let hundredths = 0;
-  for (const { Weight, Service, ServiceSubset, Namespace } of Splits) {
+  for (const [i, split] of Splits.entries()) {
+    const { Weight, Service, ServiceSubset, Namespace } = split;
+    const error = validateHeaderChanges(split);
+    if (error !== undefined) return `Splits[${i}] ${error}`;
     const destination = `service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}"`;
     if (destinations.has(destination)) {
       return `split destination occurs more than once: ${destination}`;

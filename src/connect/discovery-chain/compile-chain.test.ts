@@ -52,3 +52,23 @@ test.each(recordings)("$title", ({ entries: written, requests }) => {
   }
   expect(new Set(hashes).size).toBe(hashes.length);
 });
+
+test("a nested split has the header changes of both splitters; its own take precedence", () => {
+  const entries = new EntryList();
+  const split = (Name: string, Service: string, RequestHeaders: object) =>
+    entries.put({
+      Kind: "service-splitter",
+      Name,
+      Splits: [{ Weight: 100, Service, RequestHeaders }],
+    });
+  entries.put({ Kind: "service-defaults", Name: "c", Protocol: "http" });
+  split("b", "c", { Set: { both: "inner" }, Remove: ["x"] });
+  split("a", "b", { Set: { both: "outer", outer: "1" }, Remove: ["y"] });
+  const request = { service: "a", datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" };
+  const { Nodes, StartNode } = compileDiscoveryChain(request, entries.find);
+  expect(Nodes?.[StartNode]?.Splits?.[0]?.Definition?.RequestHeaders).toEqual({
+    Add: {},
+    Set: { both: "inner", outer: "1" },
+    Remove: ["y", "x"],
+  });
+});

@@ -76,13 +76,13 @@ class ChainCompiler {
   compile(): DiscoveryChain {
     const { service, datacenter, overrides = {} } = this.#request;
     const start = this.#start();
+    requireNoCycle(this.#nodes, start);
     const types = new Set([...this.#nodes.values()].map(({ Type }) => Type));
     if ((types.has("router") || types.has("splitter")) && !isHttpLike(this.#protocol)) {
       throw refused(
         `discovery chain "${service}" uses a protocol "${this.#protocol}" that does not permit advanced routing or splitting behavior`,
       );
     }
-    requireNoCycle(this.#nodes, start);
     const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes), start);
     requireShortNames(nodes);
     const protocol = overrides.protocol || this.#protocol;
@@ -168,13 +168,15 @@ class ChainCompiler {
     this.#add(key, { ...node, Splits: null });
     this.#add(key, {
       ...node,
-      Splits: (Splits ?? []).map(({ Weight, Service, ServiceSubset }) => {
+      Splits: (Splits ?? []).map((split) => {
+        const { Weight, Service, ServiceSubset, RequestHeaders, ResponseHeaders } = split;
         const name = Service || Name;
         const NextNode =
           name !== Name && ServiceSubset === ""
             ? this.#splitterOrResolver(name)
             : this.#resolver(this.#local(name, ServiceSubset));
-        return { Weight, NextNode };
+        const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
+        return { Definition: changesHeaders ? split : null, Weight, NextNode };
       }),
     });
     return key;
@@ -284,7 +286,12 @@ class ChainCompiler {
     const Targets = destinations
       .map((destination) => redirect(target, destination))
       .filter((destination) => targetId(destination) !== target.ID)
-      .map((destination) => this.#resolve(destination).target.ID);
+      .map((destination) => {
+        const resolved = this.#resolve(destination);
+        // As in Consul, an override that differs from this target's timeout changes the hash.
+        this.#connectTimeout(resolved.entry);
+        return resolved.target.ID;
+      });
     return Targets.length === 0 ? null : { Targets };
   }
 
@@ -314,6 +321,7 @@ const routeToAll = (Service: string): ServiceRoute => ({
       PathExact: "",
       PathPrefix: "/",
       PathRegex: "",
+      CaseInsensitive: false,
       Header: null,
       QueryParam: null,
       Methods: null,
@@ -328,6 +336,10 @@ const routeToAll = (Service: string): ServiceRoute => ({
     NumRetries: 0,
     RetryOnConnectFailure: false,
     RetryOnStatusCodes: null,
+    RetryOn: null,
+    IdleTimeout: 0,
+    RequestHeaders: null,
+    ResponseHeaders: null,
   },
 });
 

@@ -1,6 +1,6 @@
 /** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
 import { refused } from "../../errors/index.ts";
-import type { DiscoveryNode, LoadBalancer } from "../../model/index.ts";
+import type { DiscoveryNode, HeaderModifiers, LoadBalancer } from "../../model/index.ts";
 
 export type NodesByKey = ReadonlyMap<string, DiscoveryNode>;
 
@@ -47,6 +47,40 @@ function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): Loa
   return balancers.find(isHashBased) ?? null;
 }
 
+type Split = NonNullable<DiscoveryNode["Splits"]>[number];
+
+/** Each nested split repeats the headers of the splits before it. */
+const NESTED_HEADERS_MAX_CHARS = 1024 * 1024;
+/** Envoy's limit for one route or split. */
+export const HEADERS_MAX = 1000;
+
+/** Returns the header changes of two splits that a request passes. The inner one takes precedence. */
+function mergeDefinitions(
+  outer: Split["Definition"],
+  inner: Split["Definition"],
+): Split["Definition"] {
+  if (outer === null || inner === null) return inner ?? outer;
+  return {
+    ...inner,
+    RequestHeaders: mergeModifiers(outer.RequestHeaders, inner.RequestHeaders),
+    ResponseHeaders: mergeModifiers(outer.ResponseHeaders, inner.ResponseHeaders),
+  };
+}
+
+function mergeModifiers(
+  outer: HeaderModifiers | null,
+  inner: HeaderModifiers | null,
+): HeaderModifiers | null {
+  if (outer === null || inner === null) return inner ?? outer;
+  const merged = {
+    Add: { ...outer.Add, ...inner.Add },
+    Set: { ...outer.Set, ...inner.Set },
+    Remove: [...new Set([...(outer.Remove ?? []), ...(inner.Remove ?? [])])],
+  };
+  if (Object.keys(merged.Add).length + Object.keys(merged.Set).length <= HEADERS_MAX) return merged;
+  throw refused(`nested splitters change more than ${HEADERS_MAX} headers`);
+}
+
 /**
  * Replaces each split whose next node is a splitter by that node's splits. The graph has no cycle.
  * @throws {RollcallError} `request/refused` if there are too many
@@ -54,10 +88,18 @@ function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): Loa
 export function flattenSplitters(nodes: NodesByKey): NodesByKey {
   const flat = new Map<string, DiscoveryNode["Splits"]>();
   let count = 0;
+  let headerChars = 0;
+  const requireFewHeaders = (definition: Split["Definition"]): void => {
+    headerChars += definition === null ? 0 : JSON.stringify(definition).length;
+    if (headerChars <= NESTED_HEADERS_MAX_CHARS) return;
+    throw refused(
+      `the headers of nested splitters have more than ${NESTED_HEADERS_MAX_CHARS} characters`,
+    );
+  };
   const splitsOf = (key: string, { Splits }: DiscoveryNode): DiscoveryNode["Splits"] => {
     const known = flat.get(key);
     if (known !== undefined) return known;
-    const splits: NonNullable<DiscoveryNode["Splits"]>[number][] = [];
+    const splits: Split[] = [];
     for (const split of Splits ?? []) {
       const next = nodes.get(split.NextNode);
       const nested = next?.Type === "splitter" ? splitsOf(split.NextNode, next) : null;
@@ -66,8 +108,11 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
         throw refused(`${key} splits requests into more than ${SPLITS_MAX} parts`);
       }
       if (nested === null) splits.push(split);
-      for (const { Weight, NextNode } of nested ?? []) {
-        splits.push({ Weight: roundWeight((split.Weight * Weight) / 100), NextNode });
+      for (const inner of nested ?? []) {
+        const Definition = mergeDefinitions(split.Definition, inner.Definition);
+        requireFewHeaders(Definition);
+        const Weight = roundWeight((split.Weight * inner.Weight) / 100);
+        splits.push({ Definition, Weight, NextNode: inner.NextNode });
       }
     }
     flat.set(key, splits);

@@ -28,7 +28,7 @@ export function validatePermissions(
     const invalid = Methods?.find((method) => !METHODS.has(method));
     if (invalid !== undefined)
       return `${name}.HTTP.Methods contains an invalid method "${invalid}"`;
-    const error = validateHttpMatch({ ...HTTP, QueryParam: null });
+    const error = validateHttpMatch({ ...HTTP, QueryParam: null, CaseInsensitive: false });
     if (error !== undefined) {
       return `${name}.HTTP${error.startsWith("should") ? " " : "."}${error}`;
     }

@@ -1,3 +1,7 @@
 /** The effective configuration of proxies: what config entries add to their registrations. */
 export { mergeServiceConfig } from "./merge-service-config.ts";
-export { resolveServiceConfig, serviceConfigRequest } from "./resolve-service-config.ts";
+export {
+  ingressSettings,
+  resolveServiceConfig,
+  serviceConfigRequest,
+} from "./resolve-service-config.ts";

@@ -2,6 +2,7 @@
 import { refused } from "../../errors/index.ts";
 import {
   formatDuration,
+  type IngressLimits,
   type NodeService,
   type ServiceConfig,
   type UpstreamConfig,
@@ -103,13 +104,36 @@ const withoutNulls = (settings: Settings): Settings =>
 
 /** Returns the settings with the names that registrations have for them. */
 function upstreamSettings(config: UpstreamConfig): Settings {
-  const { Limits, PassiveHealthCheck: check, MeshGateway } = config;
+  const { MeshGateway } = config;
   return withoutZeros({
     protocol: config.Protocol,
     connect_timeout_ms: config.ConnectTimeoutMs,
     mesh_gateway: MeshGateway.Mode && { Mode: MeshGateway.Mode },
     envoy_listener_json: config.EnvoyListenerJSON,
     envoy_cluster_json: config.EnvoyClusterJSON,
+    ...limitSettings(config),
+  });
+}
+
+/** Returns the settings with which an ingress gateway reaches a service. */
+export function ingressSettings(own: IngressLimits, defaults: IngressLimits | null): Settings {
+  const limit = (name: Exclude<keyof IngressLimits, "PassiveHealthCheck">): number | null =>
+    own[name] || defaults?.[name] || null;
+  return limitSettings({
+    Limits: {
+      MaxConnections: limit("MaxConnections"),
+      MaxPendingRequests: limit("MaxPendingRequests"),
+      MaxConcurrentRequests: limit("MaxConcurrentRequests"),
+    },
+    PassiveHealthCheck: own.PassiveHealthCheck ?? defaults?.PassiveHealthCheck ?? null,
+  });
+}
+
+function limitSettings({
+  Limits,
+  PassiveHealthCheck: check,
+}: Pick<UpstreamConfig, "Limits" | "PassiveHealthCheck">): Settings {
+  return withoutZeros({
     limits:
       Limits &&
       withoutNulls({

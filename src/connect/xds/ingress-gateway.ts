@@ -3,6 +3,7 @@ import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
+import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -24,7 +25,7 @@ export function ingressResources(proxy: ProxySnapshot): ResourceMessages {
 }
 
 function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly TypedMessage[] {
-  const { port, protocol, services, isSecure } = listener;
+  const { port, protocol, services } = listener;
   const address = proxy.service.Address || "0.0.0.0";
   const [first] = services;
   const isHttp = isHttpLike(protocol);
@@ -40,7 +41,7 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
           }),
         }
       : tcpService(first);
-  const tls = isSecure ? { transport_socket: publicTls(proxy) } : {};
+  const tls = listener.tls.Enabled ? { transport_socket: publicTls(proxy, listener.tls) } : {};
   return [
     typed(LISTENER, {
       name: `${name}:${hostPort({ host: address, port })}`,
@@ -59,20 +60,22 @@ function tcpService({ upstream }: IngressService): { name: string; filter: Messa
   return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target)) };
 }
 
-const routesOf = ({ port, services }: IngressListener): TypedMessage =>
-  routeConfiguration(
+function routesOf({ port, services }: IngressListener): TypedMessage {
+  const declared = new Set(services.flatMap(({ hosts }) => hosts));
+  // Clients name the port if it is not the default one. A wildcard at the end matches it already.
+  const withPort = (domain: string): readonly string[] =>
+    /(\*|:\d+)$/.test(domain) || declared.has(`${domain}:${port}`)
+      ? [domain]
+      : [domain, `${domain}:${port}`];
+  return routeConfiguration(
     String(port),
-    services.map(({ hosts, upstream }) => {
+    services.map(({ hosts, headers, upstream }) => {
       const { ServiceName } = upstream.chain;
       const domains = hosts.length > 0 ? hosts : [`${ServiceName}.ingress.*`];
-      return virtualHost(
-        ServiceName,
-        upstream,
-        domains.flatMap((domain) => withPort(domain, port)),
-      );
+      return {
+        ...virtualHost(ServiceName, upstream, domains.flatMap(withPort)),
+        ...headerFields(headers),
+      };
     }),
   );
-
-/** Clients name the port if it is not the default one. A wildcard at the end matches it already. */
-const withPort = (domain: string, port: number): readonly string[] =>
-  domain.endsWith("*") ? [domain] : [domain, `${domain}:${port}`];
+}

@@ -3,6 +3,8 @@ import type {
   CheckServiceNode,
   ConnectProxyConfig,
   DiscoveryChain,
+  GatewayTlsConfig,
+  HeaderChanges,
   Intention,
   IssuedCertificate,
   Mesh,
@@ -61,13 +63,14 @@ export interface GatewayDestination {
 export interface IngressListener {
   readonly port: number;
   readonly protocol: string;
-  /** Whether clients connect with TLS. */
-  readonly isSecure: boolean;
+  /** How clients connect. */
+  readonly tls: GatewayTlsConfig;
   readonly services: readonly IngressService[];
 }
 export interface IngressService {
   /** Names of the service in requests. Empty: `NAME.ingress.*`. */
   readonly hosts: readonly string[];
+  readonly headers: HeaderChanges;
   readonly upstream: UpstreamSnapshot;
 }
 

@@ -1,6 +1,7 @@
 /** Routes: which cluster an HTTP request goes to. They follow from the discovery chain. */
 import type { DiscoveryNode, ServiceRoute } from "../../model/index.ts";
 import { clusterName } from "./clusters.ts";
+import { headerFields } from "./header-changes.ts";
 import { hashing } from "./load-balancing.ts";
 import { headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -32,6 +33,7 @@ function routesOf(upstream: UpstreamSnapshot): readonly Message[] {
   return (start.Routes ?? []).map(({ Definition, NextNode }) => ({
     match: matchOf(Definition?.Match?.HTTP),
     route: { ...destinationOf(upstream, NextNode), ...settingsOf(Definition) },
+    ...headerFields(Definition?.Destination),
   }));
 }
 
@@ -42,9 +44,10 @@ function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Message {
   if (node?.Type !== "splitter") {
     return { cluster: clusterName(upstream, node?.Resolver?.Target ?? ""), ...settings };
   }
-  const clusters = (node.Splits ?? []).map(({ Weight, NextNode }) => ({
+  const clusters = (node.Splits ?? []).map(({ Definition, Weight, NextNode }) => ({
     ...destinationName(upstream, NextNode),
     weight: Math.round(Weight * WEIGHT_UNIT),
+    ...headerFields(Definition),
   }));
   return { weighted_clusters: { clusters }, ...settings };
 }
@@ -78,6 +81,7 @@ function matchOf(http: HttpMatch | null | undefined): Message {
   });
   return {
     ...path,
+    ...(http?.CaseInsensitive ? { case_sensitive: false } : {}),
     ...(headers.length === 0 ? {} : { headers }),
     ...(parameters.length === 0 ? {} : { query_parameters: parameters }),
   };
@@ -86,19 +90,22 @@ function matchOf(http: HttpMatch | null | undefined): Message {
 function settingsOf(definition: Route["Definition"]): Message {
   const { PrefixRewrite, RequestTimeout, NumRetries, RetryOnConnectFailure, RetryOnStatusCodes } =
     definition?.Destination ?? {};
+  const { RetryOn, IdleTimeout } = definition?.Destination ?? {};
   const codes = RetryOnStatusCodes ?? [];
   const retryOn = [
+    ...(RetryOn ?? []),
     ...(RetryOnConnectFailure ? ["connect-failure"] : []),
     ...(codes.length > 0 ? ["retriable-status-codes"] : []),
   ];
   const retries = {
-    ...(retryOn.length === 0 ? {} : { retry_on: retryOn.join(",") }),
+    ...(retryOn.length === 0 ? {} : { retry_on: [...new Set(retryOn)].join(",") }),
     ...(NumRetries ? { num_retries: NumRetries } : {}),
     ...(codes.length === 0 ? {} : { retriable_status_codes: codes }),
   };
   return {
     ...(PrefixRewrite ? { prefix_rewrite: PrefixRewrite } : {}),
     ...(RequestTimeout ? { timeout: milliseconds(RequestTimeout / 1e6) } : {}),
+    ...(IdleTimeout ? { idle_timeout: milliseconds(IdleTimeout / 1e6) } : {}),
     ...(Object.keys(retries).length === 0 ? {} : { retry_policy: retries }),
   };
 }

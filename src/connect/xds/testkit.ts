@@ -8,6 +8,7 @@ import {
 } from "../../model/index.ts";
 import type { SimRandom } from "../../platform/sim/index.ts";
 import { createAuthorityKey, issueLeaf, issueRoot, readSigner } from "../ca/index.ts";
+import { FORMAT_VARIABLES } from "../config-entries/validate-format.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "../discovery-chain/index.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -141,6 +142,24 @@ export function randomSnapshot(
   });
   const path = (): object =>
     oneOf({ PathExact: `/${text()}` }, { PathPrefix: `/${text()}` }, { PathRegex: "/[a-z]+" }, {});
+  const format = (): string =>
+    oneOf(
+      text(),
+      "",
+      "100%%",
+      "%REQ(:path?x-a):9%%RESP(x-b)%%TRAILER(x-c)%",
+      "%START_TIME(%Y-%m-%dT%H:%M:%S.%3f)% %ENVIRONMENT(HOME)%",
+      [...FORMAT_VARIABLES].map((name) => `%${name}%`).join(" "),
+    );
+  const modifiers = (): object => ({
+    Add: maybe(() => ({ "x-a": format() })),
+    Set: maybe(() => ({ "X-B": format(), "x-c": format() })),
+    Remove: maybe(() => ["x-d"]),
+  });
+  const headers = (): object => ({
+    RequestHeaders: maybe(modifiers),
+    ResponseHeaders: maybe(modifiers),
+  });
   const protocol = oneOf("tcp", "http", "http2", "grpc");
   for (const Name of SERVICES)
     mesh.entries.put({ Kind: "service-defaults", Name, Protocol: protocol });
@@ -161,8 +180,8 @@ export function randomSnapshot(
     () => ({
       Kind: "service-splitter",
       Splits: [
-        { Weight: 99.5, ServiceSubset: maybe(subset) },
-        { Weight: 0.5, Service: service() },
+        { Weight: 99.5, ServiceSubset: maybe(subset), ...headers() },
+        { Weight: 0.5, Service: service(), ...headers() },
       ],
     }),
     () => ({
@@ -171,6 +190,7 @@ export function randomSnapshot(
         Match: {
           HTTP: {
             ...path(),
+            CaseInsensitive: maybe(() => true),
             Header: some(header),
             QueryParam: some(() => ({
               Name: text(),
@@ -186,6 +206,9 @@ export function randomSnapshot(
           NumRetries: random.between(0, 2),
           RetryOnConnectFailure: maybe(() => true),
           RetryOnStatusCodes: maybe(() => [502, 503]),
+          RetryOn: some(() => oneOf("5xx", "connect-failure", "unavailable")),
+          IdleTimeout: maybe(() => "90s"),
+          ...headers(),
         },
       })),
     }),

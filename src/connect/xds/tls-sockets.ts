@@ -2,6 +2,7 @@
  * Mutual TLS between proxies. Certificates are resources of their own, to which listeners and clusters refer: a new
  * certificate closes no connections.
  */
+import type { GatewayTlsConfig } from "../../model/index.ts";
 import { ENVOY_CIPHER_SUITES } from "../config-entries/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
@@ -73,16 +74,23 @@ export const serverTls = (proxy: Pick<ProxySnapshot, "mesh"> & Identity): Messag
     }),
   );
 
-/** Accepts clients outside of the mesh, which have no certificate. */
-export const publicTls = ({ mesh }: Pick<ProxySnapshot, "mesh">): Message =>
-  tlsSocket(
+/**
+ * Accepts clients outside of the mesh, which have no certificate. The gateway's versions and cipher suites replace those of the
+ * mesh together, since a mixture of both could be invalid.
+ */
+export function publicTls({ mesh }: Pick<ProxySnapshot, "mesh">, own: GatewayTlsConfig): Message {
+  const ofMesh = mesh?.TLS?.Incoming;
+  const hasOwn =
+    `${own.TLSMinVersion}${own.TLSMaxVersion}` !== "" || Boolean(own.CipherSuites?.length);
+  return tlsSocket(
     typed(`${TLS}.DownstreamTlsContext`, {
       common_tls_context: {
-        ...tlsParameters(mesh?.TLS?.Incoming),
+        ...tlsParameters(hasOwn ? { ...own, ECDHCurves: ofMesh?.ECDHCurves ?? null } : ofMesh),
         tls_certificate_sds_secret_configs: [secretConfig("leaf")],
       },
     }),
   );
+}
 
 export interface ServerIdentity {
   readonly sni: string;

@@ -6,14 +6,17 @@ import {
   get as httpGet,
   type Server as HttpServer,
 } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Agent } from "../src/agent/index.ts";
+import { FORMAT_VARIABLES } from "../src/connect/config-entries/validate-format.ts";
 import { createAdsServer, encodeResources, sidecarResources } from "../src/connect/xds/index.ts";
 import { Mesh, randomSnapshot } from "../src/connect/xds/testkit.ts";
+import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
@@ -50,6 +53,7 @@ async function startSidecar(
     readonly ID?: string;
     readonly Port: number;
     readonly Meta?: object;
+    readonly Checks?: readonly object[];
   },
   adminPort: number,
   Upstreams: readonly object[] = [],
@@ -205,6 +209,14 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
             Destination: { ServiceSubset: "v1", NumRetries: 2, RetryOnStatusCodes: [503] },
           },
           {
+            Match: { HTTP: { PathExact: "/variables" } },
+            Destination: {
+              ResponseHeaders: {
+                Set: { all: [...FORMAT_VARIABLES].map((name) => `%${name}%`).join() },
+              },
+            },
+          },
+          {
             Match: { HTTP: { PathExact: "/headers", CaseInsensitive: true } },
             Destination: {
               RequestHeaders: { Add: { "x-via": "route %PROTOCOL%" }, Remove: ["x-secret"] },
@@ -250,6 +262,42 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     // The expected 60 and four standard deviations.
     expect(counts["200 v2"]).toBeGreaterThan(30);
     expect(counts["200 v2"]).toBeLessThan(90);
+  });
+
+  test("runs the HTTP and gRPC checks of a service through its proxy", async () => {
+    const grpc = createHttp2Server();
+    grpc.on("stream", (stream) => {
+      stream.on("error", () => {}).resume();
+      stream.respond(
+        { ":status": 200, "content-type": "application/grpc" },
+        { waitForTrailers: true },
+      );
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      // A HealthCheckResponse with the status SERVING.
+      stream.end(Uint8Array.of(0, 0, 0, 0, 2, 8, 1));
+    });
+    const web = createHttpServer((_, response) => response.end("up"));
+    servers.push(web.listen(5020, HOST), grpc.listen(5021, HOST));
+    await put("/v1/config", { Kind: "service-defaults", Name: "hidden", Expose: { Checks: true } });
+    // Nothing listens at this address: only the proxy reaches the service.
+    const Checks = [
+      {
+        CheckID: "by-http",
+        Name: "http",
+        HTTP: "http://127.0.26.8:5020/health?full",
+        Interval: "1s",
+      },
+      { CheckID: "by-grpc", Name: "grpc", GRPC: "127.0.26.8:5021", Interval: "1s" },
+    ];
+    envoys.push(await startSidecar({ Name: "hidden", Port: 5020, Checks }, 19_021));
+    const checks = await eventually(
+      "both checks pass",
+      async () => (await http(HOST, "/v1/health/checks/hidden")).json() as readonly HealthCheck[],
+      (all) => all.length === 2 && all.every(({ Status }) => Status === "passing"),
+    );
+    const port = checks.find(({ CheckID }) => CheckID === "by-http")?.ExposedPort ?? 0;
+    expect(await request(port, "/health")).toBe("200 up");
+    expect(await request(port, "/secret")).toMatch(/^404/);
   });
 
   test("an ingress gateway connects clients outside of the mesh to services", async () => {

@@ -1,6 +1,6 @@
 /** The interface between the agent and its checks. */
 import type { CheckDefinition, CheckStatus, HealthCheck } from "../model/index.ts";
-import type { Logger, Platform, TlsOptions } from "../platform/index.ts";
+import type { IpAddress, Logger, Platform, TlsOptions } from "../platform/index.ts";
 import type { Timetable } from "./timetable.ts";
 
 export interface CheckResult {
@@ -21,6 +21,8 @@ export interface CheckContext {
   readonly tls?: () => TlsOptions;
   /** Port of the agent's HTTP API. HTTP checks are not redirected to it. */
   readonly apiPort?: number;
+  /** Returns the address of a proxy to which the next run of an HTTP or gRPC check connects instead of its target. */
+  readonly exposedAt?: () => IpAddress | undefined;
   /** Receives every result that passes the thresholds, even if nothing changed. */
   readonly report: (result: CheckResult) => void;
   /** Required by alias checks without `AliasNode`. */

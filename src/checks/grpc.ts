@@ -11,7 +11,7 @@ import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./activ
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { callUnary, rpcError } from "./grpc-call.ts";
 
-const HEALTH_CHECK_PATH = "/grpc.health.v1.Health/Check";
+export const GRPC_HEALTH_PATH = "/grpc.health.v1.Health/Check";
 const SERVICE_FIELD = (1 << 3) | 2;
 const STATUS_FIELD = BigInt((1 << 3) | 0);
 const SERVING = 1n;
@@ -47,13 +47,13 @@ async function checkHealth(
   if (parsed.kind === "invalid") throw connectionError(parsed.message);
   const tls = definition.GRPCUseTLS ? { tls: tlsOptionsOf(context, HTTP2_ONLY) } : {};
   const stream = await platform.network
-    .connect(parsed.address, { signal, ...tls })
+    .connect(context.exposedAt?.() ?? parsed.address, { signal, ...tls })
     .catch((error: unknown) => {
       throw connectionError(messageOf(error));
     });
   const authority = address.startsWith(":") ? `localhost${address}` : address;
   const message = encodeHealthRequest(service);
-  const call = { authority, path: HEALTH_CHECK_PATH, message, timeoutMs };
+  const call = { authority, path: GRPC_HEALTH_PATH, message, timeoutMs };
   const isHealthy = isServing(await callUnary(stream, call, signal));
   if (isHealthy === undefined) {
     throw rpcError("Internal", "grpc: failed to unmarshal the received message unexpected EOF");

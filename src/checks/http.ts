@@ -24,7 +24,8 @@ import {
   type HttpUrl,
   type OutgoingRequest,
 } from "../http-client/index.ts";
-import type { CheckDefinition, CheckStatus } from "../model/index.ts";
+import type { CheckStatus } from "../model/index.ts";
+import { hostPort } from "../platform/index.ts";
 import { startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { textOf } from "./output.ts";
@@ -56,7 +57,7 @@ export function startHttp(context: CheckContext): RunningCheck {
   const method = Method === "" ? "GET" : Method;
 
   async function run(signal: AbortSignal): Promise<CheckResult> {
-    const response = await sendWithRedirects(context, buildRequest(definition, method), signal);
+    const response = await sendWithRedirects(context, buildRequest(context, method), signal);
     if (typeof response === "string") return { status: "critical", output: response };
     const { statusCode, statusText, body, bodyProblem } = response;
     if (bodyProblem !== undefined) {
@@ -79,7 +80,10 @@ function checkStatusOf(statusCode: number): CheckStatus {
 }
 
 /** @returns an error message if the method or the URL is invalid */
-function buildRequest(definition: CheckDefinition, method: string): OutgoingRequest | string {
+function buildRequest(
+  { definition, exposedAt }: CheckContext,
+  method: string,
+): OutgoingRequest | string {
   if (!isToken(method)) return `net/http: invalid method ${JSON.stringify(method)}`;
   const parsed = parseUrl(definition.HTTP);
   if (parsed.kind === "invalid") return parsed.problem;
@@ -92,8 +96,9 @@ function buildRequest(definition: CheckDefinition, method: string): OutgoingRequ
     if (RESERVED_HEADERS.has(lowerName)) continue;
     headers[lowerName] = [...(headers[lowerName] ?? []), ...values];
   }
+  const proxy = exposedAt?.();
   return {
-    url: parsed.url,
+    url: proxy === undefined ? parsed.url : { ...parsed.url, authority: hostPort(proxy) },
     method,
     headers: { ...DEFAULT_HEADERS, ...headers },
     host,

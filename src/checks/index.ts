@@ -9,6 +9,7 @@ export type {
 } from "./check-context.ts";
 export { decisiveChecks } from "./alias.ts";
 export { daemonAddress, DEFAULT_DOCKER_HOST } from "./docker.ts";
+export { GRPC_HEALTH_PATH } from "./grpc.ts";
 export { startCheck } from "./start-check.ts";
 export {
   criticalSince,

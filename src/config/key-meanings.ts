@@ -194,6 +194,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "ports.sidecar_min_port":
       "First port for sidecars whose definition has none. 0: their definitions must have one.",
     "ports.sidecar_max_port": "Last port for such sidecars.",
+    "ports.expose_min_port":
+      "First port on which proxies with `expose { checks = true }` serve checks.",
+    "ports.expose_max_port": "Last port for such checks.",
     "unix_sockets.user": "Owner of Unix sockets: a name or a number.",
     "unix_sockets.group": "Group of Unix sockets: a number.",
     "unix_sockets.mode": "File mode of Unix sockets, octal.",

@@ -110,6 +110,7 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/agent/watches/watches.test.ts": ["watches"],
   "src/agent/local/sidecars.test.ts": below("ports", "sidecar_min_port sidecar_max_port"),
+  "src/agent/local/exposed-checks.test.ts": below("ports", "expose_min_port expose_max_port"),
   "src/agent/local/proxy-settings.test.ts": ["enable_central_service_config"],
   "src/agent/remote-exec.test.ts": ["disable_remote_exec"],
   "src/agent/tokens.test.ts": [
@@ -177,7 +178,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   "agents do not ask servers whether ACLs are enabled": words("acl.disabled_ttl acl_disabled_ttl"),
   "needs the service mesh": words(`default_intention_policy
     ports.proxy_min_port ports.proxy_max_port
-    ports.expose_min_port ports.expose_max_port tls.grpc.* primary_gateways primary_gateways_interval
+    tls.grpc.* primary_gateways primary_gateways_interval
     config_entries.bootstrap connect.enable_mesh_gateway_wan_federation peering.enabled
     xds.update_max_per_second connect.virtual_ip_cidr_v4 connect.virtual_ip_cidr_v6
     performance.grpc_keepalive_interval performance.grpc_keepalive_timeout performance.enable_xds_load_balancing`),

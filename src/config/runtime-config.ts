@@ -223,6 +223,9 @@ export interface RuntimeConfig {
     /** Range of the ports of sidecars that define none; -1: there is no range. */
     readonly sidecarMin: number;
     readonly sidecarMax: number;
+    /** Ports on which proxies expose checks. */
+    readonly exposeMin: number;
+    readonly exposeMax: number;
   };
   /** Owner (name or number), group (number) and mode (octal) of Unix sockets. "": the system's default. */
   readonly unixSockets: { readonly user: string; readonly group: string; readonly mode: string };

@@ -107,6 +107,8 @@ export const testConfig: RuntimeConfig = {
     server: 8300,
     sidecarMin: 21000,
     sidecarMax: 21255,
+    exposeMin: 21500,
+    exposeMax: 21755,
   },
   gossip: devGossip,
   unixSockets: { user: "", group: "", mode: "" },

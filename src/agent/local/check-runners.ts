@@ -12,7 +12,7 @@ import {
 } from "../../checks/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { CheckDefinition, HealthCheck } from "../../model/index.ts";
-import type { TlsOptions } from "../../platform/index.ts";
+import type { IpAddress, TlsOptions } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AliasedNodes } from "./aliased-nodes.ts";
 import { AliasedServices } from "./aliased-services.ts";
@@ -24,6 +24,8 @@ export interface CheckRunnersOptions extends RegistrationContext {
   readonly permissions: PermissionSource | undefined;
   /** Returns the TLS options of all checks. */
   readonly checkTls: () => TlsOptions;
+  /** Returns the address of the proxy through which a check runs; undefined if it runs directly. */
+  readonly exposedAt: (checkId: string) => IpAddress | undefined;
   /** Called when a status changed: the catalog should be updated at once. */
   readonly onStatusChange: () => void;
   /** Called when only the output changed: the update can wait. */
@@ -70,6 +72,7 @@ export class CheckRunners implements Disposable {
       timetable: this.#timetable,
       outputMaxBytes: ownMax > 0 ? Math.min(ownMax, outputMaxBytes) : outputMaxBytes,
       tls: this.#options.checkTls,
+      exposedAt: () => this.#options.exposedAt(CheckID),
       apiPort: ports.http,
       report: (result) => this.#report(CheckID, result),
       localChecks: this.#localChecks(CheckID, definition),

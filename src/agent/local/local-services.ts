@@ -276,6 +276,7 @@ export class LocalServices {
       Type: checkTypeOf(definition) ?? "",
       Interval: definition.Interval === 0 ? "" : formatDuration(definition.Interval),
       Timeout: definition.Timeout === 0 ? "" : formatDuration(definition.Timeout),
+      ExposedPort: entry?.check.ExposedPort ?? 0,
     };
     const isUnchanged =
       origin === "config" &&

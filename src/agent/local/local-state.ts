@@ -46,6 +46,9 @@ type RegistrationOptions = Pick<ServiceEntry, "token" | "origin"> &
   Partial<Pick<ServiceEntry, "isSidecar">>;
 type AddSettings = (proxy: NodeService) => NodeService;
 
+/** The path of a check, which a proxy serves to this agent. */
+export type CheckPath = NonNullable<NodeService["Proxy"]["Expose"]["Paths"]>[number];
+
 /** A record that was deregistered from this agent, or that it does not know. */
 export interface Removal {
   /** The token of the registration; "" if it is unknown. */
@@ -65,6 +68,8 @@ export class LocalState {
   readonly refusedChecks = new Set<string>();
   /** IDs of proxies whose settings have not been read from config entries since they were registered. */
   readonly unconfiguredProxies = new Set<string>();
+  /** IDs of proxies with `expose { checks = true }`. */
+  readonly exposingProxies = new Set<string>();
   /** Records to remove from the catalog, by ID. */
   readonly removedServices = new Map<string, Removal>();
   readonly removedChecks = new Map<string, Removal>();
@@ -76,6 +81,8 @@ export class LocalState {
   readonly #clock: Clock;
   /** Functions that add the settings of config entries to proxies, by service ID. */
   readonly #settings = new Map<string, AddSettings>();
+  /** By the ID of the proxy. */
+  readonly #checkPaths = new Map<string, readonly CheckPath[]>();
   /** By service ID. */
   readonly #listeners = new Map<string, Set<() => void>>();
 
@@ -98,6 +105,7 @@ export class LocalState {
     if (!isUnchanged) this.unsyncedServices.add(service.ID);
     this.#servicesByFoldedId.add(foldCase(service.ID), service.ID);
     this.#updateServiceFields(service);
+    this.#updateExposing(service);
     this.#notify(service.ID);
   }
 
@@ -110,8 +118,32 @@ export class LocalState {
     if (sameRecord(entry.service, service)) return false;
     this.services.set(id, new LocalService(service, entry));
     this.unsyncedServices.add(id);
+    this.#updateExposing(service);
     this.#notify(id);
     return true;
+  }
+
+  #updateExposing({ ID, Kind, Proxy }: NodeService): void {
+    if (Kind === "connect-proxy" && Proxy.Expose.Checks) this.exposingProxies.add(ID);
+    else this.exposingProxies.delete(ID);
+  }
+
+  checkPathsOf(proxyId: string): readonly CheckPath[] {
+    return this.#checkPaths.get(proxyId) ?? [];
+  }
+
+  setCheckPaths(proxyId: string, paths: readonly CheckPath[]): void {
+    if (paths.length === 0) this.#checkPaths.delete(proxyId);
+    else this.#checkPaths.set(proxyId, paths);
+    this.#notify(proxyId);
+  }
+
+  /** @param ExposedPort 0: the check runs directly */
+  setExposedPort(checkId: string, ExposedPort: number): void {
+    const entry = this.checks.get(checkId);
+    if (entry === undefined || entry.check.ExposedPort === ExposedPort) return;
+    this.checks.set(checkId, { ...entry, check: { ...entry.check, ExposedPort } });
+    this.unsyncedChecks.add(checkId);
   }
 
   removeService(id: string): void {
@@ -120,6 +152,7 @@ export class LocalState {
     this.services.delete(id);
     this.#settings.delete(id);
     this.unconfiguredProxies.delete(id);
+    this.exposingProxies.delete(id);
     this.unsyncedServices.delete(id);
     this.#servicesByFoldedId.delete(foldCase(id), id);
     this.removedServices.set(id, { token: entry.token, serviceId: "" });

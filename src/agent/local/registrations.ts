@@ -4,6 +4,7 @@ import { pause, type Clock } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AntiEntropy, type AntiEntropyOptions } from "./anti-entropy.ts";
 import { CheckRunners, type CheckRunnersOptions } from "./check-runners.ts";
+import { ExposedChecks } from "./exposed-checks.ts";
 import { LocalServices } from "./local-services.ts";
 import { ProxySettings } from "./proxy-settings.ts";
 import type { LocalState } from "./local-state.ts";
@@ -46,10 +47,19 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     delegate,
     onChange: () => void antiEntropy.syncChanges(),
   });
-  const configureProxies = (): Promise<void> => proxySettings.update();
+  const exposedChecks = new ExposedChecks(options);
+  // Every change of a registration starts a sync. Checks are exposed also while no server responds.
+  const configureProxies = async (): Promise<void> => {
+    try {
+      await proxySettings.update();
+    } finally {
+      exposedChecks.update();
+    }
+  };
   const antiEntropy = new AntiEntropy({ ...options, delegate, configureProxies });
   const runners = new CheckRunners({
     ...options,
+    exposedAt: (id) => exposedChecks.addressOf(id),
     onStatusChange: () => void antiEntropy.syncChanges(),
     onOutputChange: (id) => antiEntropy.outputChanged(id),
     onOverdue: (service, check) => {

@@ -46,7 +46,7 @@ export function faultOf({
 
 export interface ProxyConfigurationOptions extends SnapshotContext {
   readonly id: string;
-  readonly state: Pick<LocalState, "services" | "onChange">;
+  readonly state: Pick<LocalState, "services" | "onChange" | "checkPathsOf">;
   readonly sources: SharedSources;
   readonly queue: RebuildQueue;
   /** Called when the last Envoy has disconnected. */
@@ -107,7 +107,9 @@ export class ProxyConfiguration implements Disposable {
       ),
     );
     if (snapshot === undefined) return;
-    const resources = this.#encode(snapshot, resourcesOf);
+    const { state, id, config } = this.#options;
+    const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
+    const resources = this.#encode({ ...snapshot, checks }, resourcesOf);
     if (resources === undefined) return;
     this.#resources = resources;
     for (const subscriber of this.#subscribers) subscriber.update(resources);

@@ -15,7 +15,7 @@ const AUTHORIZE_EVERY_MS = 300_000;
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 
 export interface ProxyConfigurationsOptions extends SnapshotContext {
-  readonly state: Pick<LocalState, "services" | "onChange">;
+  readonly state: Pick<LocalState, "services" | "onChange" | "checkPathsOf">;
   /** undefined: access control is disabled */
   readonly permissions: PermissionSource | undefined;
 }

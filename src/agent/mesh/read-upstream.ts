@@ -14,7 +14,10 @@ import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
 
 export interface SnapshotContext extends SourceOptions {
-  readonly config: () => Pick<RuntimeConfig, "acl" | "datacenter" | "dnsDomain" | "tokens">;
+  readonly config: () => Pick<
+    RuntimeConfig,
+    "acl" | "advertiseAddr" | "datacenter" | "dnsDomain" | "tokens"
+  >;
 }
 /** Follows a value from its first use on. */
 export type Read = Dependencies["read"];

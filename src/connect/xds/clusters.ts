@@ -1,6 +1,6 @@
 /** Clusters: to which instances a proxy connects, and how. */
 import { spiffeUri } from "../csr/index.ts";
-import type { DiscoveryNode, DiscoveryTarget } from "../../model/index.ts";
+import { ipVersion, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
 import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
 import { blockIn, durationIn, isHttp2, milliseconds, numberIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -162,6 +162,12 @@ export const localAddressCluster = (
 
 export const socketAddress = (address: string, port: number): Message => ({
   socket_address: { address, port_value: port },
+});
+
+/** Returns the range that contains only this IP address. */
+export const addressRange = (address: string): Message => ({
+  address_prefix: address,
+  prefix_len: ipVersion(address) === 4 ? 32 : 128,
 });
 
 /** Returns the settings of a cluster whose instances speak HTTP/2. */

@@ -2,31 +2,48 @@
  * Paths of a service that its proxy serves without TLS and authorization, for checks and metrics (Consul docs: "Expose Paths").
  * Paths with the same port share a listener.
  */
+import { ipVersion } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
-import { LOCAL_APP, localAddressCluster, socketAddress } from "./clusters.ts";
+import {
+  addressRange,
+  LOCAL_APP,
+  localAddressCluster,
+  protocolOptions,
+  socketAddress,
+} from "./clusters.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER } from "./listeners.ts";
-import { typed, type TypedMessage } from "./messages.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
-
-type Path = NonNullable<ProxySnapshot["service"]["Proxy"]["Expose"]["Paths"]>[number];
+import { typed, type Message, type TypedMessage } from "./messages.ts";
+import { isHttp2, textIn } from "./proxy-settings.ts";
+import type { ExposedPath, ProxySnapshot } from "./proxy-snapshot.ts";
 
 interface ExposedPaths {
   readonly clusters: readonly TypedMessage[];
   readonly listeners: readonly TypedMessage[];
 }
 
-export function exposedPaths({ service }: ProxySnapshot): ExposedPaths {
-  const { Expose, LocalServiceAddress, LocalServicePort } = service.Proxy;
-  const paths = (Expose.Paths ?? []).filter(({ ListenerPort }) => ListenerPort > 0);
+export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
+  const { Config, Expose, LocalServiceAddress, LocalServicePort } = service.Proxy;
+  const paths = [...(Expose.Paths ?? []), ...(checks?.paths ?? [])].filter(
+    ({ ListenerPort }) => ListenerPort > 0,
+  );
   const host = LocalServiceAddress || "127.0.0.1";
-  const isOther = ({ LocalPathPort }: Path): boolean =>
-    LocalPathPort > 0 && LocalPathPort !== LocalServicePort;
-  const clusterOf = (path: Path): string =>
-    isOther(path) ? `exposed_cluster_${path.LocalPathPort}` : LOCAL_APP;
-  const ports = new Set(paths.filter(isOther).map(({ LocalPathPort }) => LocalPathPort));
+  const clusters = new Map<string, TypedMessage>();
+  const clusterOf = ({ LocalPathPort, Protocol }: ExposedPath): string => {
+    const port = LocalPathPort > 0 ? LocalPathPort : LocalServicePort;
+    const hasSameProtocol =
+      Protocol === "" || isHttp2(Protocol) === isHttp2(textIn(Config, "protocol"));
+    if (port === LocalServicePort && (hasSameProtocol || port === 0)) return LOCAL_APP;
+    const name = `exposed_cluster_${port}${isHttp2(Protocol) ? "_http2" : ""}`;
+    clusters.set(
+      name,
+      localAddressCluster(name, socketAddress(host, port), protocolOptions(Protocol)),
+    );
+    return name;
+  };
+  const onlyAgent = sourcesMatch([checks?.agentAddress ?? "", service.Address]);
   const address = service.Address || "0.0.0.0";
-  const byPort = new Map<number, Path[]>();
+  const byPort = new Map<number, ExposedPath[]>();
   for (const path of paths) {
     const known = byPort.get(path.ListenerPort);
     if (known === undefined) byPort.set(path.ListenerPort, [path]);
@@ -45,6 +62,7 @@ export function exposedPaths({ service }: ProxySnapshot): ExposedPaths {
       traffic_direction: "INBOUND",
       filter_chains: [
         {
+          ...(ofPort.every((path) => checks?.paths.includes(path)) ? onlyAgent : {}),
           filters: [
             httpConnections({
               statPrefix: name,
@@ -56,10 +74,15 @@ export function exposedPaths({ service }: ProxySnapshot): ExposedPaths {
       ],
     });
   });
-  return {
-    clusters: [...ports].map((port) =>
-      localAddressCluster(`exposed_cluster_${port}`, socketAddress(host, port)),
-    ),
-    listeners,
-  };
+  return { clusters: [...clusters.values()], listeners };
+}
+
+/** Matches connections from loopback and from these addresses. Ignores texts that are not IP addresses. */
+function sourcesMatch(addresses: readonly string[]): Message {
+  const others = [...new Set(["::1", ...addresses])].filter((address) => ipVersion(address) !== 0);
+  const source_prefix_ranges = [
+    { address_prefix: "127.0.0.0", prefix_len: 8 },
+    ...others.map(addressRange),
+  ];
+  return { filter_chain_match: { source_prefix_ranges } };
 }

@@ -27,6 +27,8 @@ export interface ProxySnapshot {
   /** Changes when open connections must be closed; see `authorization.ts`. */
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
+  /** The checks that the agent runs through the proxy. */
+  readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
   /** Name of the service that a terminating gateway represents; undefined for other proxies, which represent only one. */
   readonly identity?: string;
   /** Only of terminating gateways. */
@@ -74,6 +76,7 @@ export interface IngressService {
   readonly upstream: UpstreamSnapshot;
 }
 
+export type ExposedPath = NonNullable<ConnectProxyConfig["Expose"]["Paths"]>[number];
 export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 
 export interface UpstreamSnapshot {

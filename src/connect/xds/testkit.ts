@@ -149,7 +149,7 @@ export function randomSnapshot(
       "100%%",
       "%REQ(:path?x-a):9%%RESP(x-b)%%TRAILER(x-c)%",
       "%START_TIME(%Y-%m-%dT%H:%M:%S.%3f)% %ENVIRONMENT(HOME)%",
-      [...FORMAT_VARIABLES].map((name) => `%${name}%`).join(" "),
+      `%${oneOf(...FORMAT_VARIABLES)}%`,
     );
   const modifiers = (): object => ({
     Add: maybe(() => ({ "x-a": format() })),
@@ -258,6 +258,16 @@ export function randomSnapshot(
   );
   const action = (): "allow" | "deny" => oneOf("allow", "deny");
   return mesh.snapshot(proxy, {
+    checks: {
+      agentAddress: oneOf("127.0.0.1", "10.0.0.1", "::1", "2001:db8::1"),
+      paths: some(text).map((name, index) => ({
+        Path: `/${name}`,
+        ListenerPort: 10_020 + index,
+        LocalPathPort: random.between(1, 3),
+        Protocol: oneOf("http", "http2"),
+        ParsedFromCheck: true,
+      })),
+    },
     generation: oneOf("1", "2"),
     isAllowedByDefault: oneOf(true, false),
     intentions: some(() => ({

@@ -1,0 +1,77 @@
+/** Checks that run through the proxy of their service. interop/envoy.test.ts runs them through Envoy. */
+import { expect, test } from "vitest";
+import type { HealthCheck } from "../../model/index.ts";
+import { startTestAgent, type TestAgent } from "../testkit.ts";
+
+const httpCheck = (CheckID: string, HTTP = "http://127.0.0.1:80/health") => ({
+  CheckID,
+  Name: CheckID,
+  HTTP,
+  Interval: "1s",
+});
+const EXPOSING = { SidecarService: { Proxy: { Expose: { Checks: true } } } };
+
+const register = (agent: TestAgent, body: object) => agent.put("/v1/agent/service/register", body);
+const checksOf = async (agent: TestAgent, service = "web"): Promise<readonly HealthCheck[]> =>
+  (await agent.get(`/v1/health/checks/${service}`)) as readonly HealthCheck[];
+
+async function portsOf(agent: TestAgent): Promise<Record<string, number>> {
+  await agent.platform.clock.settle();
+  return Object.fromEntries((await checksOf(agent)).map((one) => [one.CheckID, one.ExposedPort]));
+}
+
+test("HTTP and gRPC checks without TLS connect to the proxy, until it is deregistered", async () => {
+  await using agent = await startTestAgent("");
+  const Checks = [
+    httpCheck("http"),
+    { CheckID: "grpc", Name: "grpc", GRPC: "127.0.0.1:81/a", Interval: "1s" },
+    httpCheck("https", "https://127.0.0.1:82/"),
+    { CheckID: "tcp", Name: "tcp", TCP: "127.0.0.1:83", Interval: "1s" },
+  ];
+  await register(agent, { Name: "web", Port: 80, Checks, Connect: EXPOSING });
+  expect(await portsOf(agent)).toEqual({ http: 21_500, grpc: 21_501, https: 0, tcp: 0 });
+  const dialedPorts = async (): Promise<readonly string[]> => {
+    await agent.platform.clock.run(3000);
+    const checks = (await agent.get("/v1/agent/checks")) as Record<string, HealthCheck>;
+    return ["http", "grpc"].map(
+      (id) => /dial tcp [\d.]+:(\d+)/.exec(checks[id]?.Output ?? "")?.[1] ?? "",
+    );
+  };
+  expect(await dialedPorts()).toEqual(["21500", "21501"]);
+  await agent.put("/v1/agent/service/deregister/web-sidecar-proxy");
+  expect(await portsOf(agent)).toEqual({ http: 0, grpc: 0, https: 0, tcp: 0 });
+  expect(await dialedPorts()).toEqual(["80", "81"]);
+});
+
+// ports.expose_min_port and ports.expose_max_port
+test("a check keeps its port; a check without one gets the next that is released", async () => {
+  await using agent = await startTestAgent(
+    "ports { expose_min_port = 5000 expose_max_port = 5001 }",
+  );
+  const web = { Name: "web", Port: 80, Connect: EXPOSING };
+  await register(agent, { ...web, Checks: [httpCheck("a"), httpCheck("b"), httpCheck("c")] });
+  expect(await portsOf(agent)).toEqual({ a: 5000, b: 5001, c: 0 });
+  await register(agent, { ...web, Checks: [httpCheck("c"), httpCheck("b")] });
+  await agent.put("/v1/agent/check/deregister/a");
+  expect(await portsOf(agent)).toEqual({ b: 5001, c: 5000 });
+});
+
+test("a config entry exposes checks", async () => {
+  await using agent = await startTestAgent("");
+  await register(agent, { Name: "web", Checks: [httpCheck("a")], Connect: { SidecarService: {} } });
+  expect(await portsOf(agent)).toEqual({ a: 0 });
+  await agent.put("/v1/config", { Kind: "proxy-defaults", Expose: { Checks: true } });
+  expect(await portsOf(agent)).toEqual({ a: 21_500 });
+});
+
+test("a proxy does not expose the checks of a service with another name", async () => {
+  await using agent = await startTestAgent("");
+  await register(agent, { Name: "web", Checks: [httpCheck("a")] });
+  const Proxy = {
+    DestinationServiceName: "other",
+    DestinationServiceID: "web",
+    Expose: { Checks: true },
+  };
+  await register(agent, { Kind: "connect-proxy", Name: "proxy", Port: 1, Proxy });
+  expect(await portsOf(agent)).toEqual({ a: 0 });
+});

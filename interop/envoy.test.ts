@@ -242,7 +242,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(await request(9192, "/", { "x-version": "v2" })).toBe("200 v2");
     for (let i = 0; i < 5; i++) expect(await request(9192, "/flaky")).toBe("200 v1");
     expect(await request(9192, "/Headers", { "x-via": "client", "x-secret": "1" })).toBe(
-      '200 {"via":"split,route HTTP/1.1"}',
+      '200 {"via":"split, route HTTP/1.1"}',
     );
     const Permissions = [
       { Action: "deny", HTTP: { PathPrefix: "/admin" } },
@@ -337,7 +337,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
       (response) => response === "200 v2",
     );
     expect(await request(8080, "/", { host: "other.example.com" })).toMatch(/^404/);
-    expect(await request(8080, "/Headers", { host: "api.example.com" })).toMatch(/,gateway"/);
+    expect(await request(8080, "/Headers", { host: "api.example.com" })).toMatch(/, gateway"/);
     const secure = ["curl", "-sk", "-H", "Host: api.ingress.consul", `https://${HOST}:8081/new`];
     await eventually(
       "a listener has TLS",

@@ -4,7 +4,6 @@
  */
 import { run } from "./programs.ts";
 
-const NETWORK = "10.77.0";
 const PREFIX = `rc${process.pid}`;
 const SWITCH = `${PREFIX}-switch`;
 const HOST_LINK = `${PREFIX}h`;
@@ -28,14 +27,20 @@ export async function findNamespaceError(): Promise<string | undefined> {
 
 export class Machines implements AsyncDisposable {
   readonly #addresses = new Map<string, string>();
+  readonly #network: string;
   #lastHost = 1;
 
-  static async create(names: readonly string[]): Promise<Machines> {
-    const machines = new Machines();
+  private constructor(network: string) {
+    this.#network = network;
+  }
+
+  /** @param network the first three numbers of all addresses. Test files run in parallel, so each uses another one. */
+  static async create(names: readonly string[], network = "10.77.0"): Promise<Machines> {
+    const machines = new Machines(network);
     await ip(
       `netns add ${SWITCH}`,
       `link add ${HOST_LINK} type veth peer name host netns ${SWITCH}`,
-      `addr add ${NETWORK}.1/24 dev ${HOST_LINK}`,
+      `addr add ${network}.1/24 dev ${HOST_LINK}`,
       `link set ${HOST_LINK} up`,
       ...names.flatMap((name) => [
         `netns add ${netns(name)}`,
@@ -65,7 +70,7 @@ export class Machines implements AsyncDisposable {
   /** Gives a machine an address that has not been used before. */
   async changeAddress(name: string): Promise<void> {
     this.#lastHost += 1;
-    const address = `${NETWORK}.${this.#lastHost}`;
+    const address = `${this.#network}.${this.#lastHost}`;
     const previous = this.#addresses.get(name);
     await ipInside(netns(name), [
       ...(previous === undefined ? [] : [`addr del ${previous}/24 dev eth0`]),

@@ -209,6 +209,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Encrypts and authorizes the connections of a service",
     load: async () => (await import("./connect/proxy.ts")).connectProxy,
   },
+  "connect redirect-traffic": {
+    synopsis: "Redirects the connections of a service through its transparent proxy",
+    load: async () => (await import("./connect/redirect-traffic.ts")).connectRedirectTraffic,
+  },
   debug: {
     synopsis: "Records metrics, logs and the state of an agent in an archive",
     load: async () => (await import("./debug.ts")).debug,
@@ -438,7 +442,6 @@ const NO_PEERING = "cluster peering is not implemented";
 /** Commands and groups of Consul that Rollcall does not implement, with the reason. */
 export const UNSUPPORTED_COMMANDS: Readonly<Record<string, string>> = {
   "connect expose": 'write an ingress-gateway entry with "config write" instead',
-  "connect redirect-traffic": "transparent proxies are not implemented",
   "operator utilization": "it reports the usage of Consul Enterprise to its manufacturer",
   peering: NO_PEERING,
   resource: "it belongs to an experimental API of Consul",

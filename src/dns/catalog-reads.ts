@@ -61,7 +61,11 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
   return { ...allNodesQuery(dns), ServiceName: "", ServiceTags: [], ServiceAddress: address };
 }
 
-type CatalogMethod = "Health.ServiceNodes" | "Catalog.NodeServices" | "PreparedQuery.Execute";
+type CatalogMethod =
+  | "Health.ServiceNodes"
+  | "Health.ConnectNodes"
+  | "Catalog.NodeServices"
+  | "PreparedQuery.Execute";
 
 /** @returns undefined if the datacenter or the prepared query is unknown */
 export async function readCatalog<M extends CatalogMethod>(

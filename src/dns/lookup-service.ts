@@ -4,7 +4,14 @@
  * A reply contains all instances; truncate.ts selects some of them for each query. Unless other names had to be
  * resolved, a reply depends only on the catalog value, the question and the configuration, and can be cached.
  */
-import { parseDuration, portNamed, SECOND, type CheckServiceNode } from "../model/index.ts";
+import {
+  parseDuration,
+  parseIp,
+  portNamed,
+  SECOND,
+  virtualIpOf,
+  type CheckServiceNode,
+} from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
 import {
   addressRecord,
@@ -104,6 +111,23 @@ function noData({ zone }: ServiceQuestion): BuiltReply {
   return { reply: negativeReply("NOERROR", zone), reusable: false };
 }
 
+/** `<service>.virtual`: the address at which transparent proxies reach a service. */
+export function virtualIpReply(
+  nodes: readonly CheckServiceNode[],
+  question: Pick<ServiceQuestion, "config" | "name" | "service" | "type" | "zone">,
+): BuiltReply {
+  const { name, type, zone } = question;
+  const ip = parseIp(nodes.map(({ Service }) => virtualIpOf(Service)).find(Boolean) ?? "");
+  if (ip === undefined || !matchesType(ip, type)) {
+    return {
+      reply: negativeReply(ip === undefined ? "NXDOMAIN" : "NOERROR", zone),
+      reusable: false,
+    };
+  }
+  const answers = [toAnswer(addressRecord(name, ip, serviceTtlS(question)))];
+  return { reply: reply({ answers }), reusable: true };
+}
+
 /** Returns the addresses of all instances that have one, without resolving names. */
 export function addressesReply(
   nodes: readonly CheckServiceNode[],
@@ -129,7 +153,7 @@ export async function queryReply(
 }
 
 /** Finds `service_ttl`: for the exact name, else for the longest `prefix*`, else for `*`. */
-function serviceTtlS({ config, service }: ServiceQuestion): number {
+function serviceTtlS({ config, service }: Pick<ServiceQuestion, "config" | "service">): number {
   const ttls = config.dns.serviceTtlS;
   const exact = Object.hasOwn(ttls, service) ? ttls[service] : undefined;
   if (exact !== undefined) return exact;

@@ -21,6 +21,9 @@ function show(lookup: Lookup): string {
       const port = lookup.port === undefined ? "" : ` port ${lookup.port}`;
       return `service ${lookup.service}${tag}${port}${inDc(lookup.datacenter)}`;
     }
+    case "connect":
+    case "virtual":
+      return `${lookup.kind} ${lookup.service}${inDc(lookup.datacenter)}`;
     case "node":
       return `node ${lookup.node}${inDc(lookup.datacenter)}`;
     case "query":
@@ -104,7 +107,8 @@ web.query.consul                   A     query web
 nearest.web.query.dc2.consul       A     query nearest.web in dc2
 web.query.a.b.consul               A     nxdomain
 query.consul                       A     empty-non-terminal
-web.connect.consul                 A     nxdomain
+web.connect.consul                 A     connect web
+x.web.virtual.dc2.consul           A     virtual web in dc2
 web.ingress.consul                 A     nxdomain
 web.query.dc2.dc.consul            A     query web in dc2
 _web._tcp.query.consul             SRV   query web

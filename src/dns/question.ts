@@ -7,6 +7,8 @@
  *     prod.web.service.dc2.consul       service "web" with tag "prod" in dc2
  *     web.service.http.port.dc2.dc.consul   port "http" of service "web" in dc2
  *     _web._tcp.service.consul          service "web" (RFC 2782; a second label other than _tcp is a tag)
+ *     web.connect.consul                the proxies of service "web"
+ *     web.virtual.consul                its virtual IP
  *     n1.rack2.node.consul              node "n1.rack2"
  *     nearest.web.query.consul          prepared query "nearest.web"; also _nearest.web._tcp.query
  *     0a000001.addr.consul              the address 10.0.0.1
@@ -26,6 +28,7 @@ interface Scope {
 export type Lookup =
   | Readonly<{ kind: "node"; node: string } & Scope>
   | Readonly<{ kind: "service"; service: string; tag: string | undefined } & Scope>
+  | Readonly<{ kind: "connect" | "virtual"; service: string } & Scope>
   /** `query` is the name or ID of a prepared query. */
   | Readonly<{ kind: "query"; query: string } & Scope>
   | Readonly<{ kind: "address"; address: IpBytes }>
@@ -98,13 +101,18 @@ const parseQueryLookup = inScope((name, scope) => {
   return { kind: "query", query, ...scope };
 });
 
-/** Service mesh is not supported, so `connect` and `ingress` names do not exist. */
+/** Ignores labels to the left of the service. */
+const parseMeshLookup = (kind: "connect" | "virtual"): LookupParser =>
+  inScope((name, scope) => ({ kind, service: name.at(-1) ?? "", ...scope }));
+
+/** The gateways of services are not listed, so `ingress` names do not exist. */
 const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>([
   ["service", parseServiceLookup],
   ["node", inScope((name, scope) => ({ kind: "node", node: name.join("."), ...scope }))],
   ["query", parseQueryLookup],
   ["addr", parseAddressLookup],
-  ["connect", () => NXDOMAIN],
+  ["connect", parseMeshLookup("connect")],
+  ["virtual", parseMeshLookup("virtual")],
   ["ingress", () => NXDOMAIN],
 ]);
 

@@ -28,7 +28,7 @@ import { compileReply, type CompiledReply } from "./compile.ts";
 import { KnownDatacenters } from "./known-datacenters.ts";
 import { nodeReply } from "./lookup-node.ts";
 import { ReverseLookup } from "./lookup-reverse.ts";
-import { queryReply, serviceReply } from "./lookup-service.ts";
+import { queryReply, serviceReply, virtualIpReply } from "./lookup-service.ts";
 import { zoneReply } from "./lookup-zone.ts";
 import type { Question } from "./message-decode.ts";
 import { findSharedSuffix, isWithin, labelsOf, type Name } from "./names.ts";
@@ -71,7 +71,7 @@ export interface ParsedQuestion {
 }
 
 type CatalogRead =
-  | Readonly<{ kind: "service"; query: HealthServiceQuery }>
+  | Readonly<{ kind: "service" | "mesh"; query: HealthServiceQuery }>
   | Readonly<{ kind: "node"; query: NodeQuery }>
   | Readonly<{ kind: "query"; query: PreparedQueryExecution }>
   | Readonly<{ kind: "none" }>;
@@ -133,6 +133,11 @@ function readOf(lookup: Lookup, config: RuntimeConfig): CatalogRead {
   if (kind === "service") {
     const { service, tag, datacenter } = lookup;
     return { kind, query: serviceQuery(dns, service, tag, datacenter) };
+  }
+  if (kind === "connect" || kind === "virtual") {
+    const query = serviceQuery(dns, lookup.service, undefined, lookup.datacenter);
+    // A service keeps its virtual IP while no instance is healthy.
+    return { kind: "mesh", query: kind === "virtual" ? { ...query, Status: "any" } : query };
   }
   if (kind === "node") return { kind, query: nodeQuery(dns, lookup.node, lookup.datacenter) };
   if (kind === "query") {
@@ -271,6 +276,11 @@ export class Resolver {
     switch (kind) {
       case "service":
         return { kind, value: await readCatalog(delegate, "Health.ServiceNodes", read.query) };
+      case "mesh":
+        return {
+          kind: "service",
+          value: await readCatalog(delegate, "Health.ConnectNodes", read.query),
+        };
       case "node":
         return { kind, value: await readCatalog(delegate, "Catalog.NodeServices", read.query) };
       case "query": {
@@ -299,13 +309,18 @@ export class Resolver {
       ? Number.POSITIVE_INFINITY
       : RESOLVED_RECORDS_PLAIN_MAX;
     switch (lookup.kind) {
-      case "service": {
+      case "service":
+      case "connect": {
         const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
         const { answerMax } = nesting.names;
         const question = { ...asked, zone, config, resolvedRecordsMax, answerMax };
         return serviceReply(nodes, question, resolveName, this.#randomInt);
+      }
+      case "virtual": {
+        const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
+        return virtualIpReply(nodes, { name, type, service: lookup.service, zone, config });
       }
       case "node": {
         const node = result.kind === "node" ? result.value?.NodeServices?.Node : undefined;

@@ -72,10 +72,26 @@ const UpstreamConfig = struct("UpstreamConfig", {
 });
 export type UpstreamConfig = Static<typeof UpstreamConfig>;
 
+/** How a service reaches its upstreams. */
+export const PROXY_MODE = {
+  Mode: later(text({ description: "transparent, or direct: through the ports of its upstreams" })),
+  TransparentProxy: later(
+    pointer(
+      struct("TransparentProxyConfig", {
+        OutboundListenerPort: omitEmpty(int({ description: "Default: 15001" })),
+        DialedDirectly: omitEmpty(
+          bool({ description: "Whether clients can connect to single instances" }),
+        ),
+      }),
+    ),
+  ),
+};
+
 /** Settings of one service. */
 export const ServiceDefaults = struct("ServiceConfigEntry", {
   ...HEAD,
   Protocol: omitEmpty(text({ description: "tcp (default), http, http2 or grpc" })),
+  ...PROXY_MODE,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
   ExternalSNI: omitEmpty(text({ description: "Name of a service outside the mesh, for TLS" })),
@@ -99,6 +115,7 @@ export type ServiceDefaults = Static<typeof ServiceDefaults>;
 export const ProxyDefaults = struct("ProxyConfigEntry", {
   ...HEAD,
   Config: omitEmpty(map(any())),
+  ...PROXY_MODE,
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
   ...META,
@@ -361,7 +378,9 @@ const MeshTlsConfig = struct("MeshDirectionalTLSConfig", {
 export const Mesh = struct("MeshConfigEntry", {
   ...HEAD,
   TransparentProxy: struct("TransparentProxyMeshConfig", {
-    MeshDestinationsOnly: bool({ description: "Must be false: there are no transparent proxies" }),
+    MeshDestinationsOnly: bool({
+      description: "Whether transparent proxies close connections to addresses outside of the mesh",
+    }),
   }),
   TLS: omitEmpty(
     pointer(

@@ -35,6 +35,7 @@ export * from "./remote-exec.ts";
 export * from "./same-record.ts";
 export * from "./schema.ts";
 export * from "./service-config.ts";
+export * from "./transparent-proxy.ts";
 export * from "./service-ports.ts";
 export * from "./sidecar.ts";
 export * from "./state-change.ts";

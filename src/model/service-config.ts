@@ -1,5 +1,6 @@
 /** The settings that config entries contain for the proxies of one service, as servers send them to agents. */
 import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
+import { PROXY_MODE } from "./config-entry.ts";
 import { any, list, map, struct, text, type Static } from "./schema.ts";
 
 export const ServiceId = struct("ServiceID", { ID: text() });
@@ -7,6 +8,7 @@ export const ServiceId = struct("ServiceID", { ID: text() });
 export const ServiceConfig = struct("ServiceConfigResponse", {
   Expose: ExposeConfig,
   MeshGateway: MeshGatewayConfig,
+  ...PROXY_MODE,
   ProxyConfig: map(any()),
   /** By the names of upstreams, for agents that send names. */
   UpstreamConfigs: map(map(any())),

@@ -425,6 +425,7 @@ export function createDelegate(
     consulServer: () =>
       lookup.all.find(({ id, tags }) => id !== base.self.id && tags.Features["pv"] === undefined)
         ?.name,
+    hasVirtualIps: config.http.apiCompatibility === "current",
     lockFences: base.lockFences,
     lockQueues,
     agentTasks,

@@ -9,6 +9,7 @@ import {
   Node,
   NodeService,
   sameRecord,
+  VIRTUAL_IP_TAG,
   withStoredExtensions,
   ZERO_CHECK,
 } from "../../model/index.ts";
@@ -89,7 +90,13 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
 
 /** Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the catalog. */
 export function sameService(remote: NodeService, service: NodeService): boolean {
-  const expected = { ...service, Tags: service.Tags ?? [] };
+  // The leader adds the virtual IP.
+  const virtual = remote.TaggedAddresses?.[VIRTUAL_IP_TAG];
+  const TaggedAddresses =
+    virtual === undefined
+      ? service.TaggedAddresses
+      : { ...service.TaggedAddresses, [VIRTUAL_IP_TAG]: virtual };
+  const expected = { ...service, TaggedAddresses, Tags: service.Tags ?? [] };
   const stored = { ...remote, Tags: remote.Tags ?? [] };
   return sameRecord(withStoredExtensions(NodeService, expected, remote), stored);
 }

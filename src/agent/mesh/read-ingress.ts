@@ -5,7 +5,7 @@ import type { IngressListener } from "../../connect/xds/index.ts";
 import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readQuery, readServiceNames } from "./proxy-sources.ts";
-import { readUpstream, type Read, type SnapshotContext, type Upstream } from "./read-upstream.ts";
+import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 export interface Ingress {
   readonly listeners: readonly IngressListener[];
@@ -31,14 +31,9 @@ export function readIngress(
   for (const { Port: port, Protocol, TLS, Services } of entry.Listeners ?? []) {
     const protocol = Protocol || "tcp";
     const services = (Services ?? []).flatMap((service) => {
-      const reach = (DestinationName: string): IngressService | undefined => {
+      const reach = (name: string): IngressService | undefined => {
         const Config = ingressSettings(service, entry.Defaults);
-        const upstream = readUpstream(
-          context,
-          { ...UPSTREAM, DestinationName, Config },
-          Token,
-          read,
-        );
+        const upstream = readUpstream(context, { ...upstreamNamed(name), Config }, Token, read);
         return upstream && { hosts: service.Hosts ?? [], headers: service, upstream };
       };
       if (service.Name !== ALL) return [reach(service.Name)];
@@ -70,23 +65,6 @@ function withProtocol(
     return chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0);
   });
 }
-
-const UPSTREAM: Upstream = {
-  DestinationType: "",
-  DestinationNamespace: "",
-  DestinationName: "",
-  Datacenter: "",
-  LocalBindAddress: "",
-  LocalBindPort: 0,
-  Config: null,
-  MeshGateway: { Mode: "" },
-  DestinationPeer: "",
-  DestinationPort: "",
-  DestinationPartition: "",
-  LocalBindSocketPath: "",
-  LocalBindSocketMode: "",
-  IngressHosts: null,
-};
 
 function dnsNamesOf(
   { config }: SnapshotContext,

@@ -5,6 +5,7 @@ import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { leafSource, meshSource, readQuery, rootsSource } from "./proxy-sources.ts";
+import { readDialedServices } from "./read-dialed-services.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
 import { readPreparedQuery } from "./read-prepared-query.ts";
@@ -51,6 +52,11 @@ export function readSnapshot(
   const isComplete = (all: typeof upstreams): all is UpstreamSnapshot[] => !all.includes(undefined);
   if (proxy === undefined || ingress === undefined || linked === undefined) return undefined;
   if (!isComplete(upstreams)) return undefined;
+  const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
+  const dialed = isTransparent
+    ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
+    : [];
+  if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>
     services.map(({ upstream }) => upstream),
   );
@@ -58,6 +64,7 @@ export function readSnapshot(
     ...proxy,
     upstreams: [...upstreams, ...gatewayUpstreams],
     ingress: ingress.listeners,
+    ...(isTransparent ? { dialed } : {}),
     linked,
     destinations:
       service.Kind === "mesh-gateway"

@@ -21,7 +21,25 @@ export interface SnapshotContext extends SourceOptions {
 }
 /** Follows a value from its first use on. */
 export type Read = Dependencies["read"];
-export type Upstream = UpstreamSnapshot["upstream"];
+type Upstream = UpstreamSnapshot["upstream"];
+
+/** Returns an upstream without a listener and without settings. */
+export const upstreamNamed = (DestinationName: string): Upstream => ({
+  DestinationType: "",
+  DestinationNamespace: "",
+  DestinationName,
+  Datacenter: "",
+  LocalBindAddress: "",
+  LocalBindPort: 0,
+  Config: null,
+  MeshGateway: { Mode: "" },
+  DestinationPeer: "",
+  DestinationPort: "",
+  DestinationPartition: "",
+  LocalBindSocketPath: "",
+  LocalBindSocketMode: "",
+  IngressHosts: null,
+});
 
 /** Reads how a proxy reaches a service. Returns undefined until everything is known. */
 export function readUpstream(
@@ -116,11 +134,11 @@ interface ProxyQuery {
 /** Returns the proxies of a service, and the terminating gateways that represent it. */
 export function readProxies(
   context: SnapshotContext,
-  { service: ServiceName, datacenter: Datacenter, Token, Filter }: ProxyQuery,
+  query: ProxyQuery,
   read: Read,
 ): readonly CheckServiceNode[] | undefined {
-  const request = { ...INSTANCES, Token, Datacenter, ServiceName, Filter };
-  const proxies = readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
+  const { service: ServiceName, datacenter: Datacenter, Token } = query;
+  const proxies = readMeshInstances(context, query, read);
   const kind = { ...DEFAULT_QUERY, Token, Datacenter, Kind: "terminating-gateway", Name: "" };
   const list = readQuery(context, "ConfigEntry.List", kind, read);
   if (proxies === undefined || list === undefined) return undefined;
@@ -131,6 +149,16 @@ export function readProxies(
     .map(({ Name }) => readServices(context, { Name, Datacenter, Token }, read));
   if (gateways.includes(undefined)) return undefined;
   return [...proxies, ...gateways.flatMap((all) => all ?? [])];
+}
+
+/** Returns the proxies of a service, and its instances that need none. */
+export function readMeshInstances(
+  context: SnapshotContext,
+  { service: ServiceName, datacenter: Datacenter, Token, Filter }: ProxyQuery,
+  read: Read,
+): readonly CheckServiceNode[] | undefined {
+  const request = { ...INSTANCES, Token, Datacenter, ServiceName, Filter };
+  return readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
 }
 
 const INSTANCES = {

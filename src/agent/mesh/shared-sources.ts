@@ -58,6 +58,7 @@ export class Dependencies implements Disposable {
   readonly #onChange: () => void;
   #used = new Map<string, Used<unknown>>();
   #next = new Map<string, Used<unknown>>();
+  #ofCompleteRun: ReadonlySet<string> = new Set();
 
   constructor(sources: SharedSources, onChange: () => void) {
     this.#sources = sources;
@@ -72,11 +73,18 @@ export class Dependencies implements Disposable {
     return used.value as T | undefined;
   }
 
-  /** Runs the computation, and releases the values that only earlier runs have read. */
-  run<T>(compute: () => T): T {
+  /**
+   * Runs the computation, and releases the values that only earlier runs have read. A run that returns undefined has stopped at
+   * an unknown value, so the values of the last complete run stay in use.
+   */
+  run<T>(compute: () => T | undefined): T | undefined {
     this.#next = new Map();
     const result = compute();
-    for (const [key, used] of this.#used) if (!this.#next.has(key)) used[Symbol.dispose]();
+    if (result !== undefined) this.#ofCompleteRun = new Set(this.#next.keys());
+    for (const [key, used] of this.#used) {
+      if (this.#ofCompleteRun.has(key)) this.#next.set(key, used);
+      else if (!this.#next.has(key)) used[Symbol.dispose]();
+    }
     this.#used = this.#next;
     return result;
   }

@@ -19,6 +19,8 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
 
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
   if (entry.Name === "") return "serviceName is required";
+  const ofMode = validateProxyMode(entry);
+  if (ofMode !== undefined) return ofMode;
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
@@ -30,6 +32,15 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
     errors.push(...ofDefaults.map((error) => `error in upstream defaults: ${error}`));
   }
   return errors.length === 0 ? undefined : formatErrorList(errors);
+}
+
+export function validateProxyMode({
+  Mode,
+  TransparentProxy,
+}: Pick<ServiceDefaults, "Mode" | "TransparentProxy">): string | undefined {
+  if (!["", "direct", "transparent"].includes(Mode)) return `Invalid Proxy Mode: "${Mode}"`;
+  const port = TransparentProxy?.OutboundListenerPort ?? 0;
+  return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
 }
 
 function upstreamErrors(config: UpstreamConfig, use: "override" | "defaults"): readonly string[] {

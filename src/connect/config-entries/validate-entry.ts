@@ -2,7 +2,7 @@
 import { formatErrorList, refused } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
-import { normalizeDefaults, validateDefaults } from "./validate-defaults.ts";
+import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions } from "./validate-intentions.ts";
 import { validateMesh } from "./validate-mesh.ts";
@@ -18,7 +18,10 @@ interface Rules<E> {
 
 const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
   "service-defaults": { normalize: normalizeDefaults, validate: validateDefaults },
-  "proxy-defaults": { normalize: (entry) => ({ ...entry, Name: GLOBAL }) },
+  "proxy-defaults": {
+    normalize: (entry) => ({ ...entry, Name: GLOBAL }),
+    validate: validateProxyMode,
+  },
   "service-router": { normalize: normalizeRouter, validate: validateRouter },
   "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },
   "service-resolver": { validate: validateResolver },

@@ -28,10 +28,7 @@ export const ENVOY_CIPHER_SUITES: Readonly<Record<string, string>> = {
 /** Names of key exchange groups that Envoy knows. It refuses listeners with others. */
 const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
 
-export function validateMesh({ TLS, TransparentProxy }: Mesh): string | undefined {
-  if (TransparentProxy.MeshDestinationsOnly) {
-    return "TransparentProxy.MeshDestinationsOnly: transparent proxies are not supported";
-  }
+export function validateMesh({ TLS }: Mesh): string | undefined {
   for (const direction of ["Incoming", "Outgoing"] as const) {
     const config = TLS?.[direction] ?? null;
     const error = config === null ? undefined : validateTls(config);

@@ -2,6 +2,7 @@
 export { mergeServiceConfig } from "./merge-service-config.ts";
 export {
   ingressSettings,
+  isService,
   resolveServiceConfig,
   serviceConfigRequest,
 } from "./resolve-service-config.ts";

@@ -2,8 +2,13 @@
  * Merges the settings of config entries into the registration of a proxy. Settings of the registration take precedence
  * (Consul: agent/configentry/merge_service_config.go).
  */
-import type { ConnectProxyConfig, NodeService, ServiceConfig } from "../../model/index.ts";
-import { isService } from "./resolve-service-config.ts";
+import {
+  transparentSettings,
+  type ConnectProxyConfig,
+  type NodeService,
+  type ServiceConfig,
+} from "../../model/index.ts";
+import { isService, mergeTransparent } from "./resolve-service-config.ts";
 
 type Settings = Readonly<Record<string, unknown>>;
 type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
@@ -24,6 +29,7 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       ...Proxy,
       Config: merge(Proxy.Config, config.ProxyConfig),
       MeshGateway,
+      ...(proxy.Kind === "connect-proxy" ? mergeMode(Proxy, config) : {}),
       Expose: {
         Checks: Proxy.Expose.Checks || config.Expose.Checks,
         Paths: Proxy.Expose.Paths?.length ? Proxy.Expose.Paths : config.Expose.Paths,
@@ -35,6 +41,19 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
             : upstream,
         ) ?? null,
     },
+  };
+}
+
+function mergeMode(
+  proxy: ConnectProxyConfig,
+  { Mode, TransparentProxy: central }: ServiceConfig,
+): Pick<ConnectProxyConfig, "Mode" | "TransparentProxy"> {
+  return {
+    Mode: proxy.Mode || Mode,
+    TransparentProxy:
+      central === null
+        ? proxy.TransparentProxy
+        : { ...mergeTransparent(transparentSettings(proxy), central) },
   };
 }
 

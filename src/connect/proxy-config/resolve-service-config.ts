@@ -5,6 +5,7 @@ import {
   type IngressLimits,
   type NodeService,
   type ServiceConfig,
+  type TransparentSettings,
   type UpstreamConfig,
 } from "../../model/index.ts";
 import { GLOBAL, type FindEntry } from "../discovery-chain/index.ts";
@@ -71,6 +72,11 @@ export function resolveServiceConfig(
   const ProxyConfig = { ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
+    Mode: own?.Mode || (global?.Mode ?? ""),
+    TransparentProxy: mergeTransparent(
+      own?.TransparentProxy ?? null,
+      global?.TransparentProxy ?? null,
+    ),
     MeshGateway: { Mode: own?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "") },
     Expose: {
       Checks: (own?.Expose.Checks ?? false) || (global?.Expose.Checks ?? false),
@@ -81,6 +87,18 @@ export function resolveServiceConfig(
     ),
     UpstreamIDConfigs: null,
   };
+}
+
+/** Returns null if neither has a setting. */
+export function mergeTransparent(
+  own: TransparentSettings | null,
+  defaults: TransparentSettings | null,
+): TransparentSettings | null {
+  const OutboundListenerPort = own?.OutboundListenerPort || (defaults?.OutboundListenerPort ?? 0);
+  const DialedDirectly = own?.DialedDirectly === true || defaults?.DialedDirectly === true;
+  return OutboundListenerPort === 0 && !DialedDirectly
+    ? null
+    : { OutboundListenerPort, DialedDirectly };
 }
 
 type Settings = Readonly<Record<string, unknown>>;

@@ -9,6 +9,7 @@ export { encodeResources, sidecarResources, withoutCustomMessages } from "./prox
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {
+  DialedService,
   GatewayDestination,
   IngressListener,
   LinkedService,

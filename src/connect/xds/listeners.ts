@@ -94,36 +94,37 @@ export function upstreamName(upstream: Upstream): string {
 
 /** Accepts connections of the service to an upstream. */
 export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapshot): TypedMessage {
-  const { upstream, chain } = snapshot;
+  const { upstream } = snapshot;
   const custom = textIn(upstream.Config, "envoy_listener_json");
   if (custom !== "" && isDefaultChain(snapshot)) return parseTyped(LISTENER, custom);
   const name = upstreamName(upstream);
   const path = upstream.LocalBindSocketPath;
   const address = upstream.LocalBindAddress || "127.0.0.1";
-  const { Datacenter } = chain;
-  const statPrefix = `upstream.${name}.default.default.${Datacenter}`;
-  const start = chain.Nodes?.[chain.StartNode];
-  const log = accessLog(proxy);
   return typed(LISTENER, {
     name: `${name}:${path || hostPort({ host: address, port: upstream.LocalBindPort })}`,
     address: path === "" ? socketAddress(address, upstream.LocalBindPort) : pipeOf(upstream),
     traffic_direction: "OUTBOUND",
-    filter_chains: [
-      {
-        filters: [
-          isHttpLike(chain.Protocol)
-            ? httpConnections({
-                statPrefix,
-                protocol: chain.Protocol,
-                routes: name,
-                tracing: tracingOf(proxy),
-                log,
-              })
-            : tcpProxy(statPrefix, clusterName(snapshot, start?.Resolver?.Target ?? ""), log),
-        ],
-      },
-    ],
+    filter_chains: [{ filters: [upstreamFilter(proxy, snapshot)] }],
   });
+}
+
+/** Passes the connections or requests of the service on to an upstream. */
+export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot): Message {
+  const { upstream, chain } = snapshot;
+  const name = upstreamName(upstream);
+  const statPrefix = `upstream.${name}.default.default.${chain.Datacenter}`;
+  const log = accessLog(proxy);
+  if (isHttpLike(chain.Protocol)) {
+    return httpConnections({
+      statPrefix,
+      protocol: chain.Protocol,
+      routes: name,
+      tracing: tracingOf(proxy),
+      log,
+    });
+  }
+  const start = chain.Nodes?.[chain.StartNode];
+  return tcpProxy(statPrefix, clusterName(snapshot, start?.Resolver?.Target ?? ""), log);
 }
 
 const pipeOf = ({ LocalBindSocketPath: path, LocalBindSocketMode: mode }: Upstream): Message => ({

@@ -25,6 +25,10 @@ export const typed = (type: string, message: Message = {}): TypedMessage => ({
   ...message,
 });
 
+/** A message without fields, which the source of envoy-api.ts does not contain. */
+export const ORIGINAL_DESTINATION_FILTER =
+  "envoy.extensions.filters.listener.original_dst.v3.OriginalDst";
+
 const root = new protobuf.Root();
 const isLoaded = new Set<string>();
 let definitions: ReadonlyMap<string, string> | undefined;
@@ -32,9 +36,10 @@ let definitions: ReadonlyMap<string, string> | undefined;
 /** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
 function typeOf(name: string): Type {
   definitions ??= new Map(
-    ENVOY_API.trim()
-      .split("\n")
-      .map((line) => [line.split(" ", 1)[0] as string, line]),
+    [...ENVOY_API.trim().split("\n"), ORIGINAL_DESTINATION_FILTER].map((line) => [
+      line.split(" ", 1)[0] as string,
+      line,
+    ]),
   );
   if (!definitions.has(name)) throw refused(`unknown type of an Envoy message: ${name}`);
   if (!isLoaded.has(name)) load(name, definitions);

@@ -8,7 +8,8 @@ import { upstreamEndpoints } from "./endpoints.ts";
 import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import { encodeTyped, type TypedMessage } from "./messages.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
+import { outboundResources } from "./outbound-listener.ts";
+import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
 
@@ -16,12 +17,20 @@ import { secretsOf } from "./tls-sockets.ts";
 export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
 
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
-  const { upstreams } = proxy;
+  const { dialed } = proxy;
+  const upstreams = [
+    ...new Set([...proxy.upstreams, ...(dialed ?? []).map(({ upstream }) => upstream)]),
+  ];
+  // The upstreams of a transparent proxy need no address of their own.
+  const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
+    dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
   const exposed = exposedPaths(proxy);
+  const outbound = outboundResources(proxy);
   return {
     cluster: [
       localCluster(proxy),
       ...exposed.clusters,
+      ...outbound.clusters,
       ...upstreams.flatMap((one) => upstreamClusters(proxy, one)),
     ],
     endpoints: upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
@@ -31,7 +40,8 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
     listener: [
       publicListener(proxy),
       ...exposed.listeners,
-      ...upstreams.map((one) => upstreamListener(proxy, one)),
+      ...outbound.listeners,
+      ...upstreams.filter(hasListener).map((one) => upstreamListener(proxy, one)),
     ],
     routes: upstreams
       .filter(({ chain }) => isHttpLike(chain.Protocol))
@@ -44,15 +54,19 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
 
 /** Removes the settings that contain messages of Envoy. */
 export function withoutCustomMessages(proxy: ProxySnapshot): ProxySnapshot {
-  const { service, upstreams } = proxy;
+  const { service, upstreams, dialed } = proxy;
   const Proxy = { ...service.Proxy, Config: withoutJson(service.Proxy.Config) };
+  const strip = (one: UpstreamSnapshot): UpstreamSnapshot => ({
+    ...one,
+    upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
+  });
   return {
     ...proxy,
     service: { ...service, Proxy },
-    upstreams: upstreams.map((one) => ({
-      ...one,
-      upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
-    })),
+    upstreams: upstreams.map(strip),
+    ...(dialed === undefined
+      ? {}
+      : { dialed: dialed.map((one) => ({ ...one, upstream: strip(one.upstream) })) }),
   };
 }
 

@@ -27,6 +27,8 @@ export interface ProxySnapshot {
   /** Changes when open connections must be closed; see `authorization.ts`. */
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
+  /** Only of transparent proxies. Also has the services in `upstreams`, unless they are in other datacenters. */
+  readonly dialed?: readonly DialedService[];
   /** The checks that the agent runs through the proxy. */
   readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
   /** Name of the service that a terminating gateway represents; undefined for other proxies, which represent only one. */
@@ -38,7 +40,14 @@ export interface ProxySnapshot {
   /** Only of ingress gateways. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
   /** The settings of the whole mesh; null if there are none. */
-  readonly mesh: Pick<Mesh, "TLS" | "HTTP"> | null;
+  readonly mesh: Pick<Mesh, "TLS" | "HTTP" | "TransparentProxy"> | null;
+}
+
+/** A service that a transparent proxy reaches at one of its addresses. */
+export interface DialedService {
+  readonly upstream: UpstreamSnapshot;
+  /** Those of the service itself, even if its chain leads to others. */
+  readonly instances: readonly CheckServiceNode[];
 }
 
 /** A service without a proxy, which a terminating gateway represents. */

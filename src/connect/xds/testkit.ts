@@ -2,7 +2,9 @@
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import {
   DEFAULT_SERVICE,
+  Node,
   ZERO_PROXY,
+  zeroValue,
   type CheckServiceNode,
   type NodeService,
 } from "../../model/index.ts";
@@ -257,7 +259,32 @@ export function randomSnapshot(
     { Port: 10_000, Address: "127.0.26.9" },
   );
   const action = (): "allow" | "deny" => oneOf("allow", "deny");
+  const address = () => ({
+    Address: oneOf("240.0.0.1", "240.0.0.2", "10.0.0.1", "::1", "0::1", "127.0.0.1", "a.example"),
+    Port: 1,
+  });
+  const instance = (): CheckServiceNode => ({
+    Node: { ...zeroValue(Node), Address: "10.0.0.2" },
+    Service: sidecarOf(
+      "b",
+      { TransparentProxy: { DialedDirectly: oneOf(true, false) } },
+      {
+        Address: address().Address,
+        TaggedAddresses: { "consul-virtual": address(), virtual: address() },
+      },
+    ),
+    Checks: [],
+  });
+  mesh.entries.put({
+    Kind: "mesh",
+    TransparentProxy: { MeshDestinationsOnly: random.float() < 0.3 },
+  });
+  const dialed = ["b", "d"].map((name) => ({
+    upstream: mesh.upstream(upstreamTo(name, 0)),
+    instances: some(instance),
+  }));
   return mesh.snapshot(proxy, {
+    ...maybe(() => ({ dialed })),
     checks: {
       agentAddress: oneOf("127.0.0.1", "10.0.0.1", "::1", "2001:db8::1"),
       paths: some(text).map((name, index) => ({

@@ -35,6 +35,7 @@ import {
   withNonNullTags,
 } from "./list-options.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler, type Query } from "./blocking-query.ts";
+import { withVirtualIp } from "./virtual-ip.ts";
 
 const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
@@ -50,6 +51,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
+    const service = request.Service && serviceWithDefaults(request.Service);
     const result = await context.apply({
       type: "Register",
       body: {
@@ -59,7 +61,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         Address: request.Address,
         TaggedAddresses: request.TaggedAddresses,
         NodeMeta: request.NodeMeta,
-        Service: request.Service === null ? null : serviceWithDefaults(request.Service),
+        Service:
+          service !== null && context.hasVirtualIps
+            ? withVirtualIp(context.store, service)
+            : service,
         Check: null,
         Checks: checksWithDefaults(request),
         Locality: request.Locality,

@@ -67,6 +67,8 @@ export interface EndpointContext {
   readonly keyVersions: (key: string) => readonly KeyVersion[] | undefined;
   /** Returns the name of a server that runs Consul; undefined if all run Rollcall. Consul stores no later fields, and does not expire keys. */
   readonly consulServer: () => string | undefined;
+  /** Whether services of the mesh get virtual IPs. Consul 1.8 has none. */
+  readonly hasVirtualIps: boolean;
   readonly lockFences: Pick<LockFences, "isCurrent">;
   readonly lockQueues: LockQueues;
   readonly agentTasks: AgentTasks;

@@ -96,6 +96,7 @@ export function endpointsUnderTest(
     },
     lockDelayMs,
     consulServer: () => others.consulServer,
+    hasVirtualIps: true,
     lockFences,
     lockQueues: new LockQueues({ clock: platform.clock, store, lockDelayMs }),
     agentTasks,

@@ -20,6 +20,7 @@ import { ANY_ADDRESSES } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
+import { withVirtualIp } from "./virtual-ip.ts";
 
 /** More than agents accept from their clients. Each takes the leader several microseconds. */
 const OPS_MAX = 1000;
@@ -36,7 +37,7 @@ const ATTEMPTS_MAX = 5;
 export const txnHandlers: Handlers<"Txn"> = {
   "Txn.Apply": async (context, { Ops: given, Token = "" }) => {
     requireFewOps(given);
-    const Ops = given.map(withDefaults);
+    const Ops = given.map((op) => withAssignedAddress(context, withDefaults(op)));
     const caller = await context.acl?.tokens.resolve(Token);
     const keysToLock = Ops.flatMap(({ KV }) => (KV?.Verb === "lock" ? [KV.DirEnt.Key] : []));
     // A lock must not overtake a command in flight that starts a lock delay.
@@ -222,4 +223,9 @@ function withDefaults(op: TxnOp): TxnOp {
     return { ...op, Check: { ...op.Check, Check: { ...check, CheckID: check.Name } } };
   }
   return op;
+}
+
+function withAssignedAddress({ hasVirtualIps, store }: EndpointContext, op: TxnOp): TxnOp {
+  if (!hasVirtualIps || (op.Service?.Verb !== "set" && op.Service?.Verb !== "cas")) return op;
+  return { ...op, Service: { ...op.Service, Service: withVirtualIp(store, op.Service.Service) } };
 }

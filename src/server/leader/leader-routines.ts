@@ -3,6 +3,7 @@
  * replication, replicates ACLs from the primary datacenter, maintains ACL tokens and the mesh's certificate authority.
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import {
   DEFAULT_AUTOPILOT,
   MILLISECOND,
@@ -18,7 +19,7 @@ import type { DisposableScope, Logger, Meter, Platform } from "../../platform/in
 import type { Delegate, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import { AclReplicator, replicationStatus } from "./acl-replicator.ts";
-import type { CaContext } from "../endpoints/index.ts";
+import { missingVirtualIps, type CaContext } from "../endpoints/index.ts";
 import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
@@ -84,8 +85,21 @@ export class LeaderRoutines {
     if (ca !== undefined && !config.devMode && isUsed) {
       scope.use(maintainCa({ clock: platform.clock, logger: logger.named("connect"), ca }));
     }
+    if (config.http.apiCompatibility === "current") void this.#addVirtualIps();
     this.#replicators = this.#newReplicators().map((replicator) => scope.use(replicator));
     scope.defer(() => (this.#replicators = []));
+  }
+
+  /** Agents do not register an unchanged instance again, so it would never get its address. Ends when the leadership does. */
+  async #addVirtualIps(): Promise<void> {
+    const { store, config, apply, logger } = this.#options;
+    try {
+      for (const command of missingVirtualIps(store, config.datacenter)) await apply(command);
+    } catch (error) {
+      logger.warn("Cannot add virtual IPs to services; the next leader continues", {
+        error: messageOf(error),
+      });
+    }
   }
 
   /** Returns false if any server in the Raft configuration runs Consul, or has failed: it may run Consul too. */

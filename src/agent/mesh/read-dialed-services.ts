@@ -1,0 +1,87 @@
+/** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
+import { isService, mergeServiceConfig } from "../../connect/proxy-config/index.ts";
+import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { foldCase, type NodeService } from "../../model/index.ts";
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { readQuery, readServiceNames } from "./proxy-sources.ts";
+import {
+  readMeshInstances,
+  readUpstream,
+  upstreamNamed,
+  type Read,
+  type SnapshotContext,
+} from "./read-upstream.ts";
+
+/** Each needs a blocking query. Names are taken in alphabetical order. */
+const CANDIDATES_MAX = 2000;
+
+/**
+ * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
+ * out: it must not delay changes of intentions and certificates.
+ * @param registered the upstreams of the registration
+ */
+export function readDialedServices(
+  context: SnapshotContext,
+  { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
+  registered: readonly UpstreamSnapshot[],
+  read: Read,
+): readonly DialedService[] | undefined {
+  const { datacenter } = context.config();
+  const permitted = readPermittedNames(context, proxy.Proxy.DestinationServiceName, Token, read);
+  if (permitted === undefined) return undefined;
+  const explicit = new Map(
+    registered
+      .filter(
+        ({ upstream }) => isService(upstream) && ["", datacenter].includes(upstream.Datacenter),
+      )
+      .map((one) => [one.upstream.DestinationName, one]),
+  );
+  const others = permitted
+    .filter((name) => !explicit.has(name))
+    .toSorted()
+    .slice(0, CANDIDATES_MAX);
+  const instancesOf = (service: string) =>
+    readMeshInstances(context, { service, datacenter, Token, Filter: "" }, read) ?? [];
+  const inMesh = others.filter((name) => instancesOf(name).length > 0);
+  const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
+  const UpstreamIDs = inMesh.map((ID) => ({ ID }));
+  const request = { ...DEFAULT_QUERY, Token, Name, UpstreamIDs, Upstreams: null, MeshGateway };
+  const settings = readQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+  if (settings === undefined) return undefined;
+  const withUpstreams = {
+    ...proxy,
+    Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
+  };
+  const implicit = (mergeServiceConfig(withUpstreams, settings).Proxy.Upstreams ?? []).flatMap(
+    (upstream) => readUpstream(context, upstream, Token, read) ?? [],
+  );
+  return [...explicit.values(), ...implicit].map((upstream) => ({
+    upstream,
+    instances: instancesOf(upstream.upstream.DestinationName),
+  }));
+}
+
+/** Returns the services to which the source may connect, or send some requests. */
+function readPermittedNames(
+  context: SnapshotContext,
+  source: string,
+  Token: string,
+  read: Read,
+): readonly string[] | undefined {
+  const match = { ...DEFAULT_QUERY, Token, By: "source", Names: [source] } as const;
+  const intentions = readQuery(context, "Intention.Match", match, read)?.Matches[0];
+  const names = readServiceNames(context, Token, read);
+  if (intentions === undefined || names === undefined) return undefined;
+  // Of several for the same destination, the first one decides.
+  const decisions = new Map(
+    intentions
+      .toReversed()
+      .map(({ DestinationName, Action, Permissions }) => [
+        foldCase(DestinationName),
+        Action === "allow" || Boolean(Permissions?.length),
+      ]),
+  );
+  const { acl } = context.config();
+  const fallback = decisions.get("*") ?? (!acl.enabled || acl.defaultPolicy === "allow");
+  return names.filter((name) => decisions.get(foldCase(name)) ?? fallback);
+}

@@ -1,0 +1,170 @@
+/** `rollcall connect redirect-traffic`: redirects the connections of a network namespace through a transparent proxy, with iptables. */
+import {
+  any,
+  DEFAULT_OUTBOUND_PORT,
+  ExposeConfig,
+  int,
+  jsonDecoder,
+  map,
+  struct,
+  text,
+  transparentSettings,
+} from "../../model/index.ts";
+import { createApiClient } from "../api-client.ts";
+import { describeExitError, startProgram } from "../child-program.ts";
+import { clientFlags } from "../client-flags.ts";
+import {
+  checkArgumentCount,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
+import { flag } from "../flags.ts";
+import { redirectRules, type Redirection } from "./redirect-rules.ts";
+
+const decodeProxy = jsonDecoder(
+  struct("AgentService", {
+    Kind: text(),
+    Port: int(),
+    Proxy: struct("ConnectProxyConfig", {
+      DestinationServiceID: text(),
+      Config: map(any()),
+      Expose: ExposeConfig,
+      TransparentProxy: map(any()),
+    }),
+  }),
+  { unknown: "ignore" },
+);
+const decodeChecks = jsonDecoder(
+  map(struct("AgentCheck", { ServiceID: text(), ExposedPort: int() })),
+  { unknown: "ignore" },
+);
+
+export const connectRedirectTraffic: Command = {
+  name: "connect redirect-traffic",
+  usage: `
+Usage: rollcall connect redirect-traffic [options]
+
+  Redirects all TCP connections over IPv4 of this network namespace through a
+  transparent proxy. Needs iptables, and the permission to change its rules.
+  Run it in the namespace of one service, not in that of the machine.
+
+  With the ports of a registered proxy, whose Envoy runs as the user 1234:
+
+      $ rollcall connect redirect-traffic -proxy-uid=1234 -proxy-id=web-sidecar-proxy`,
+  flags: [
+    ...clientFlags,
+    flag("text", "consul-dns-ip", "IP address of the agent that gets all DNS queries."),
+    flag(
+      "int",
+      "consul-dns-port",
+      "Its DNS port. If set, only queries to port 53 of that address are redirected.",
+    ),
+    flag(
+      "list",
+      "exclude-inbound-port",
+      "Port that is reached without the proxy. May be repeated.",
+    ),
+    flag(
+      "list",
+      "exclude-outbound-cidr",
+      "Network that is reached without the proxy. May be repeated.",
+    ),
+    flag(
+      "list",
+      "exclude-outbound-port",
+      "Port of other machines that is reached without the proxy. May be repeated.",
+    ),
+    flag("list", "exclude-uid", "User whose connections are not redirected. May be repeated."),
+    flag("text", "netns", "Path of another network namespace. Needs nsenter."),
+    flag("text", "proxy-id", "ID of the proxy, whose registration contains the ports."),
+    flag("int", "proxy-inbound-port", "Port of the proxy's public listener, instead of -proxy-id."),
+    flag("int", "proxy-outbound-port", "Port of the proxy's outbound listener. Default: 15001."),
+    flag("text", "proxy-uid", "ID of the user that Envoy runs as. Required."),
+  ],
+  async run(context) {
+    const { flags, args, stdout } = context;
+    checkArgumentCount(args, 0);
+    const proxyUid = flags.text("proxy-uid");
+    if (proxyUid === "") throw new Failure("-proxy-uid is required");
+    const ports = await portsOf(context);
+    const dns = { host: flags.text("consul-dns-ip"), port: flags.int("consul-dns-port") };
+    const rules = redirectRules({
+      ...ports,
+      proxyUid,
+      excludedInboundPorts: [...ports.excludedInboundPorts, ...flags.list("exclude-inbound-port")],
+      excludedOutboundPorts: flags.list("exclude-outbound-port"),
+      excludedOutboundCidrs: flags.list("exclude-outbound-cidr"),
+      excludedUids: flags.list("exclude-uid"),
+      dns:
+        dns.host === "" && dns.port === 0 ? undefined : { ...dns, host: dns.host || "127.0.0.1" },
+    });
+    for (const rule of rules) await runIptables(context, rule);
+    stdout("Successfully applied traffic redirection rules\n");
+    return 0;
+  },
+};
+
+type Ports = Pick<Redirection, "inboundPort" | "outboundPort" | "excludedInboundPorts">;
+
+async function portsOf(context: CommandContext): Promise<Ports> {
+  const { flags } = context;
+  const id = flags.text("proxy-id");
+  const inboundPort = flags.int("proxy-inbound-port");
+  const outboundPort = flags.int("proxy-outbound-port") || DEFAULT_OUTBOUND_PORT;
+  if (id === "") {
+    if (inboundPort === 0)
+      throw new Failure("either -proxy-id or -proxy-inbound-port are required");
+    return { inboundPort, outboundPort, excludedInboundPorts: [] };
+  }
+  if (inboundPort !== 0 || outboundPort !== DEFAULT_OUTBOUND_PORT) {
+    throw new Failure(
+      "-proxy-inbound-port or -proxy-outbound-port cannot be provided together with -proxy-id",
+    );
+  }
+  return registeredPorts(context, id);
+}
+
+/** The other listeners of the proxy must stay reachable: those for metrics, exposed paths and checks. */
+async function registeredPorts(context: CommandContext, id: string): Promise<Ports> {
+  using api = await createApiClient(context);
+  const fetch = (path: string) =>
+    prefixErrors("failed to fetch proxy service from Consul Agent", api.fetch("GET", path));
+  const { Kind, Port, Proxy } = decodeProxy(await fetch(`/v1/agent/service/${id}`));
+  if (Kind !== "connect-proxy") throw new Failure(`service ${id} is not a proxy service`);
+  const checks = Proxy.Expose.Checks
+    ? Object.values(decodeChecks(await fetch("/v1/agent/checks")) ?? {})
+    : [];
+  const ofMetrics = ["envoy_prometheus_bind_addr", "envoy_stats_bind_addr"].map((key) => {
+    const address = Proxy.Config?.[key];
+    return typeof address === "string" ? Number(address.split(":").at(-1)) : 0;
+  });
+  const others = [
+    ...ofMetrics,
+    ...(Proxy.Expose.Paths ?? []).map(({ ListenerPort }) => ListenerPort),
+    ...checks
+      .filter(({ ServiceID }) => ServiceID === Proxy.DestinationServiceID)
+      .map(({ ExposedPort }) => ExposedPort),
+  ];
+  return {
+    inboundPort: Number(Proxy.Config?.["bind_port"]) || Port,
+    outboundPort: transparentSettings(Proxy).OutboundListenerPort || DEFAULT_OUTBOUND_PORT,
+    excludedInboundPorts: others.filter((port) => port > 0).map(String),
+  };
+}
+
+async function runIptables(context: CommandContext, rule: readonly string[]): Promise<void> {
+  const namespace = context.flags.text("netns");
+  const iptables = ["iptables", "--wait", "-t", "nat", ...rule] as const;
+  const argv =
+    namespace === "" ? iptables : (["nsenter", `--net=${namespace}`, "--", ...iptables] as const);
+  const prefix = "Error setting up traffic redirection rules:";
+  const child = await startProgram(context, { argv, env: {}, stdin: "none" }).catch(
+    (error: unknown) => {
+      throw new Failure((error as Error).message.replace("Error starting handler:", prefix));
+    },
+  );
+  const reason = describeExitError(await child.ended);
+  if (reason !== undefined) throw new Failure(`${prefix} ${argv.join(" ")}: ${reason}`);
+}

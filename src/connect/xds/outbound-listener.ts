@@ -1,0 +1,141 @@
+/**
+ * The listener of a transparent proxy, to which iptables redirects all connections of the service. The address that the service has
+ * dialed selects the upstream (Consul docs: "Transparent Proxy").
+ */
+import {
+  DEFAULT_OUTBOUND_PORT,
+  ipText,
+  isVirtualIp,
+  parseIp,
+  transparentSettings,
+  virtualIpOf,
+  type CheckServiceNode,
+} from "../../model/index.ts";
+import { spiffeUri } from "../csr/index.ts";
+import { accessLog } from "./access-logs.ts";
+import { addressRange, CLUSTER, socketAddress } from "./clusters.ts";
+import { LISTENER, tcpProxy, upstreamFilter } from "./listeners.ts";
+import { ORIGINAL_DESTINATION_FILTER, typed, type Message, type TypedMessage } from "./messages.ts";
+import type { DialedService, ProxySnapshot } from "./proxy-snapshot.ts";
+import { clientTls } from "./tls-sockets.ts";
+
+const LOOPBACK = "127.0.0.1";
+const OUTSIDE_MESH = "original-destination";
+
+interface OutboundResources {
+  readonly clusters: readonly TypedMessage[];
+  readonly listeners: readonly TypedMessage[];
+}
+
+/** Returns no resources for other proxies. */
+export function outboundResources(proxy: ProxySnapshot): OutboundResources {
+  const { service, dialed, mesh } = proxy;
+  if (dialed === undefined) return { clusters: [], listeners: [] };
+  const port = transparentSettings(service.Proxy).OutboundListenerPort || DEFAULT_OUTBOUND_PORT;
+  const log = accessLog(proxy);
+  const chains = new FilterChains();
+  // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
+  chains.add([LOOPBACK], []);
+  for (const { upstream, instances } of dialed) {
+    chains.add(
+      instances.map(({ Service }) => virtualIpOf(Service) ?? ""),
+      [upstreamFilter(proxy, upstream)],
+    );
+  }
+  // Registrations choose the following addresses themselves, so those must not be virtual IPs of other services.
+  for (const { upstream, instances } of dialed) {
+    const addresses = instances.map(
+      ({ Service }) => Service.TaggedAddresses?.["virtual"]?.Address ?? "",
+    );
+    chains.add(
+      addresses.filter((address) => !isVirtualIp(address)),
+      [upstreamFilter(proxy, upstream)],
+    );
+  }
+  const direct = dialed.filter(({ instances }) => instances.some(isDialedDirectly));
+  for (const one of direct) {
+    const addresses = one.instances
+      .filter(isDialedDirectly)
+      .map(({ Node, Service }) => Service.Address || Node.Address);
+    const name = passthroughName(proxy, one);
+    chains.add(
+      addresses.filter((address) => !isVirtualIp(address)),
+      [tcpProxy(`upstream.${name}`, name, log)],
+    );
+  }
+  const isMeshOnly = mesh?.TransparentProxy.MeshDestinationsOnly ?? false;
+  const listener = typed(LISTENER, {
+    name: `outbound_listener:${LOOPBACK}:${port}`,
+    address: socketAddress(LOOPBACK, port),
+    traffic_direction: "OUTBOUND",
+    listener_filters: [
+      {
+        name: "envoy.filters.listener.original_dst",
+        typed_config: typed(ORIGINAL_DESTINATION_FILTER),
+      },
+    ],
+    filter_chains: chains.all,
+    ...(isMeshOnly
+      ? {}
+      : {
+          default_filter_chain: {
+            filters: [tcpProxy(`upstream.${OUTSIDE_MESH}`, OUTSIDE_MESH, log)],
+          },
+        }),
+  });
+  const clusters = [
+    originalDestination(OUTSIDE_MESH),
+    ...direct.map((one) => passthroughCluster(proxy, one)),
+  ];
+  return { clusters, listeners: [listener] };
+}
+
+/** Envoy refuses a listener in which two chains match the same address, so the first one keeps it. */
+class FilterChains {
+  readonly all: Message[] = [];
+  readonly #used = new Set<string>();
+
+  /** Ignores texts that are not IP addresses. */
+  add(addresses: readonly string[], filters: readonly Message[]): void {
+    const ips = addresses.flatMap((address) => {
+      const ip = parseIp(address);
+      return ip === undefined ? [] : [ipText(ip)];
+    });
+    // Sorted: Envoy closes the connections of a chain that changes.
+    const unused = [...new Set(ips)].filter((ip) => !this.#used.has(ip)).toSorted();
+    // A chain for each address, so that a new instance changes no other chain.
+    for (const ip of unused) {
+      this.#used.add(ip);
+      this.all.push({ filter_chain_match: { prefix_ranges: [addressRange(ip)] }, filters });
+    }
+  }
+}
+
+const isDialedDirectly = ({ Service }: CheckServiceNode): boolean =>
+  transparentSettings(Service.Proxy).DialedDirectly;
+
+const serverName = (
+  { datacenter, trustDomain }: ProxySnapshot,
+  { upstream }: DialedService,
+): string => `${upstream.chain.ServiceName}.default.${datacenter}.internal.${trustDomain}`;
+const passthroughName = (proxy: ProxySnapshot, service: DialedService): string =>
+  `passthrough~${serverName(proxy, service)}`;
+
+/** Connects to the address that the service has dialed. */
+const originalDestination = (name: string, settings: Message = {}): TypedMessage =>
+  typed(CLUSTER, {
+    name,
+    type: "ORIGINAL_DST",
+    lb_policy: "CLUSTER_PROVIDED",
+    connect_timeout: "5s",
+    ...settings,
+  });
+
+/** The instance redirects the connection to its own proxy. */
+function passthroughCluster(proxy: ProxySnapshot, dialed: DialedService): TypedMessage {
+  const { trustDomain, datacenter } = proxy;
+  const service = dialed.upstream.chain.ServiceName;
+  const uri = { exact: spiffeUri({ kind: "service", trustDomain, datacenter, service }) };
+  const transport_socket = clientTls(proxy, { sni: serverName(proxy, dialed), uri });
+  return originalDestination(passthroughName(proxy, dialed), { transport_socket });
+}

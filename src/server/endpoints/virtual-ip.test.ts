@@ -1,0 +1,87 @@
+import { expect, test } from "vitest";
+import { DEFAULT_SERVICE, virtualIpOf, ZERO_PROXY, type NodeService } from "../../model/index.ts";
+import { endpointsUnderTest } from "./testkit.ts";
+import { missingVirtualIps } from "./virtual-ip.ts";
+
+const proxyOf = (name: string, ID: string, address?: string): NodeService => ({
+  ...DEFAULT_SERVICE,
+  Kind: "connect-proxy",
+  ID,
+  Service: "proxy",
+  Port: 21_000,
+  TaggedAddresses:
+    address === undefined ? null : { "consul-virtual": { Address: address, Port: 1 } },
+  Proxy: { ...ZERO_PROXY, DestinationServiceName: name },
+});
+
+function catalog() {
+  const { delegate, store, apply } = endpointsUnderTest();
+  const request = (Service: NodeService) => ({
+    Datacenter: "dc1",
+    ID: "",
+    Node: "n",
+    Address: "10.0.0.1",
+    TaggedAddresses: null,
+    NodeMeta: null,
+    Locality: null,
+    Service,
+    Check: null,
+    Checks: null,
+    SkipNodeUpdate: false,
+  });
+  const addressOf = (id: string): string | undefined =>
+    virtualIpOf(store.view().service("n", id)?.Service ?? DEFAULT_SERVICE);
+  const register = async (service: NodeService): Promise<string | undefined> => {
+    await delegate.call("Catalog.Register", request(service));
+    return addressOf(service.ID);
+  };
+  /** Writes like a leader that assigns no addresses. */
+  const write = (service: NodeService) => apply({ type: "Register", body: request(service) });
+  return { delegate, store, apply, addressOf, register, write };
+}
+
+test("all instances of a service in the mesh have one address; other services have none", async () => {
+  const { register } = catalog();
+  const address = await register(proxyOf("web", "1"));
+  expect(address).toMatch(/^2[45]\d\./);
+  expect(await register(proxyOf("WEB", "2"))).toBe(address);
+  expect(
+    await register({ ...DEFAULT_SERVICE, ID: "3", Service: "web", Connect: { Native: true } }),
+  ).toBe(address);
+  expect(await register({ ...DEFAULT_SERVICE, ID: "4", Service: "web" })).toBeUndefined();
+  expect(await register(proxyOf("db", "5"))).not.toBe(address);
+});
+
+test("a service keeps its second address after the owner of its first one is gone", async () => {
+  const first = await catalog().register(proxyOf("web", "1"));
+  const { delegate, register, write } = catalog();
+  write(proxyOf("other", "0", first));
+  const second = await register(proxyOf("web", "1"));
+  expect(second).not.toBe(first);
+  await delegate.call("Catalog.Deregister", {
+    Datacenter: "dc1",
+    Node: "n",
+    ServiceID: "0",
+    CheckID: "",
+  });
+  expect(await register(proxyOf("web", "2"))).toBe(second);
+});
+
+test("a registration or transaction cannot choose the address of another service", async () => {
+  const { delegate, register, addressOf } = catalog();
+  const ofWeb = await register(proxyOf("web", "1"));
+  const own = await register(proxyOf("other", "2", ofWeb));
+  expect(own).not.toBe(ofWeb);
+  const Service = { Verb: "set", Node: "n", Service: proxyOf("other", "3", ofWeb) } as const;
+  const Ops = [{ KV: null, Node: null, Service, Check: null, Intention: null }];
+  await delegate.call("Txn.Apply", { Datacenter: "dc1", Ops });
+  expect(addressOf("3")).toBe(own);
+});
+
+test("adds the addresses of instances that Consul has written", async () => {
+  const { store, apply, write, addressOf } = catalog();
+  write(proxyOf("web", "1"));
+  for (const command of missingVirtualIps(store, "dc1")) apply(command);
+  expect(addressOf("1")).toBe(await catalog().register(proxyOf("web", "1")));
+  expect([...missingVirtualIps(store, "dc1")]).toEqual([]);
+});

@@ -186,7 +186,7 @@ export class RandomConfigEntries {
         { CAFile: this.#mostly("ca.pem", ""), CertFile: "a.pem", KeyFile: "a.key" },
       ),
     }));
-    return { Kind: "terminating-gateway", Name: "exit", Services };
+    return { Kind: "terminating-gateway", Name: this.#oneOf("exit", "edge"), Services };
   }
 
   #destination(): object {

@@ -168,6 +168,14 @@ test("a service that only splits requests has the protocol of its destinations",
   );
 });
 
+test("two kinds of gateways cannot have the same name", () => {
+  const entries = new EntryList();
+  entries.put({ Kind: "ingress-gateway", Name: "edge" });
+  expect(entries.put({ Kind: "terminating-gateway", Name: "edge" }).body).toMatch(
+    /^cannot create a "terminating-gateway"/,
+  );
+});
+
 test("a change of the protocol is refused while permissions need it", () => {
   const entries = new EntryList();
   entries.put(HTTP);

@@ -45,6 +45,7 @@ export function* validateConfigEntryChange(
 ): Generator<void> {
   const changed = withChange(entries, change);
   const { kind, name, next } = change;
+  if (next !== undefined) requireOneGatewayKind(entries.find, change);
   if (kind === "terminating-gateway" || kind === "mesh") return;
   if (kind === "service-intentions") {
     if (next !== undefined) requireHttpForPermissions(changed.find, next as ServiceIntentions);
@@ -68,6 +69,16 @@ export function* validateConfigEntryChange(
   for (const intentions of changed.list("service-intentions")) {
     requireHttpForPermissions(changed.find, intentions);
   }
+}
+
+/** A server of Consul would refuse the log entry, and differ from the others afterwards. */
+function requireOneGatewayKind(find: FindEntry, { kind, name }: ConfigEntryChange): void {
+  if (kind !== "ingress-gateway" && kind !== "terminating-gateway") return;
+  const other = kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
+  if (find(other, name) === undefined) return;
+  throw refused(
+    `cannot create a "${kind}" config entry with name "${name}", a "${other}" config entry with that name already exists`,
+  );
 }
 
 /** The names of datacenters do not decide whether a chain is valid. */

@@ -54,11 +54,18 @@ function toComparable(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, toComparable(part)]));
 }
 
-/** Resolves with the records once they are the same on all servers. Replication may cause differences for a short time. */
-export async function expectSameRecords(addresses: readonly string[]): Promise<Records> {
-  return waitUntilSame(addresses, async (address) =>
-    recordsOf(await downloadSnapshot(address, "stale")),
-  );
+/**
+ * Resolves with the records once they are the same on all servers. Replication may cause differences for a short time.
+ * @param tables default: all
+ */
+export async function expectSameRecords(
+  addresses: readonly string[],
+  tables?: readonly string[],
+): Promise<Records> {
+  return waitUntilSame(addresses, async (address) => {
+    const records = Object.entries(recordsOf(await downloadSnapshot(address, "stale")));
+    return Object.fromEntries(records.filter(([name]) => tables?.includes(name) ?? true));
+  });
 }
 
 async function waitUntilSame<T>(

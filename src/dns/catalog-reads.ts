@@ -64,6 +64,7 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
 type CatalogMethod =
   | "Health.ServiceNodes"
   | "Health.ConnectNodes"
+  | "Health.IngressNodes"
   | "Catalog.NodeServices"
   | "PreparedQuery.Execute";
 

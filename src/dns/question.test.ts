@@ -22,6 +22,7 @@ function show(lookup: Lookup): string {
       return `service ${lookup.service}${tag}${port}${inDc(lookup.datacenter)}`;
     }
     case "connect":
+    case "ingress":
     case "virtual":
       return `${lookup.kind} ${lookup.service}${inDc(lookup.datacenter)}`;
     case "node":
@@ -93,7 +94,7 @@ _tcp.service.consul                SRV   empty-non-terminal
 service.a.b.consul                 A     nxdomain
 addr.a.b.consul                    A     nxdomain
 a.b.consul                         A     nxdomain
-connect.consul                     A     nxdomain
+connect.consul                     A     empty-non-terminal
 node.node.consul                   A     node node
 0a000001.addr.consul               A     address 0a000001
 0a000001.addr.dc9.x.consul         A     address 0a000001
@@ -109,7 +110,7 @@ web.query.a.b.consul               A     nxdomain
 query.consul                       A     empty-non-terminal
 web.connect.consul                 A     connect web
 x.web.virtual.dc2.consul           A     virtual web in dc2
-web.ingress.consul                 A     nxdomain
+web.ingress.consul                 A     ingress web
 web.query.dc2.dc.consul            A     query web in dc2
 _web._tcp.query.consul             SRV   query web
 _nearest.web._tcp.query.consul     SRV   query nearest.web

@@ -8,6 +8,7 @@
  *     web.service.http.port.dc2.dc.consul   port "http" of service "web" in dc2
  *     _web._tcp.service.consul          service "web" (RFC 2782; a second label other than _tcp is a tag)
  *     web.connect.consul                the proxies of service "web"
+ *     web.ingress.consul                its ingress gateways
  *     web.virtual.consul                its virtual IP
  *     n1.rack2.node.consul              node "n1.rack2"
  *     nearest.web.query.consul          prepared query "nearest.web"; also _nearest.web._tcp.query
@@ -25,10 +26,12 @@ interface Scope {
   readonly port: string | undefined;
 }
 
+type MeshKeyword = "connect" | "ingress" | "virtual";
+
 export type Lookup =
   | Readonly<{ kind: "node"; node: string } & Scope>
   | Readonly<{ kind: "service"; service: string; tag: string | undefined } & Scope>
-  | Readonly<{ kind: "connect" | "virtual"; service: string } & Scope>
+  | Readonly<{ kind: MeshKeyword; service: string } & Scope>
   /** `query` is the name or ID of a prepared query. */
   | Readonly<{ kind: "query"; query: string } & Scope>
   | Readonly<{ kind: "address"; address: IpBytes }>
@@ -102,10 +105,9 @@ const parseQueryLookup = inScope((name, scope) => {
 });
 
 /** Ignores labels to the left of the service. */
-const parseMeshLookup = (kind: "connect" | "virtual"): LookupParser =>
+const parseMeshLookup = (kind: MeshKeyword): LookupParser =>
   inScope((name, scope) => ({ kind, service: name.at(-1) ?? "", ...scope }));
 
-/** The gateways of services are not listed, so `ingress` names do not exist. */
 const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>([
   ["service", parseServiceLookup],
   ["node", inScope((name, scope) => ({ kind: "node", node: name.join("."), ...scope }))],
@@ -113,7 +115,7 @@ const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>
   ["addr", parseAddressLookup],
   ["connect", parseMeshLookup("connect")],
   ["virtual", parseMeshLookup("virtual")],
-  ["ingress", () => NXDOMAIN],
+  ["ingress", parseMeshLookup("ingress")],
 ]);
 
 /** @param labels the lower-case labels of the question's name, without the empty last one */

@@ -71,7 +71,7 @@ export interface ParsedQuestion {
 }
 
 type CatalogRead =
-  | Readonly<{ kind: "service" | "mesh"; query: HealthServiceQuery }>
+  | Readonly<{ kind: "service" | "mesh" | "ingress"; query: HealthServiceQuery }>
   | Readonly<{ kind: "node"; query: NodeQuery }>
   | Readonly<{ kind: "query"; query: PreparedQueryExecution }>
   | Readonly<{ kind: "none" }>;
@@ -134,6 +134,8 @@ function readOf(lookup: Lookup, config: RuntimeConfig): CatalogRead {
     const { service, tag, datacenter } = lookup;
     return { kind, query: serviceQuery(dns, service, tag, datacenter) };
   }
+  if (kind === "ingress")
+    return { kind, query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
   if (kind === "connect" || kind === "virtual") {
     const query = serviceQuery(dns, lookup.service, undefined, lookup.datacenter);
     // A service keeps its virtual IP while no instance is healthy.
@@ -276,6 +278,11 @@ export class Resolver {
     switch (kind) {
       case "service":
         return { kind, value: await readCatalog(delegate, "Health.ServiceNodes", read.query) };
+      case "ingress":
+        return {
+          kind: "service",
+          value: await readCatalog(delegate, "Health.IngressNodes", read.query),
+        };
       case "mesh":
         return {
           kind: "service",
@@ -310,6 +317,7 @@ export class Resolver {
       : RESOLVED_RECORDS_PLAIN_MAX;
     switch (lookup.kind) {
       case "service":
+      case "ingress":
       case "connect": {
         const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
         const { service, port, datacenter } = lookup;

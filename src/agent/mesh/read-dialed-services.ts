@@ -1,11 +1,11 @@
 /** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
 import { isService, mergeServiceConfig } from "../../connect/proxy-config/index.ts";
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
-import { foldCase, type NodeService } from "../../model/index.ts";
+import { foldCase, type CheckServiceNode, type NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readQuery, readServiceNames } from "./proxy-sources.ts";
 import {
-  readMeshInstances,
+  readProxies,
   readUpstream,
   upstreamNamed,
   type Read,
@@ -14,6 +14,9 @@ import {
 
 /** Each needs a blocking query. Names are taken in alphabetical order. */
 const CANDIDATES_MAX = 2000;
+
+/** The addresses of a terminating gateway are not those of its services. */
+const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
 
 /**
  * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
@@ -41,7 +44,7 @@ export function readDialedServices(
     .toSorted()
     .slice(0, CANDIDATES_MAX);
   const instancesOf = (service: string) =>
-    readMeshInstances(context, { service, datacenter, Token, Filter: "" }, read) ?? [];
+    readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter(isOwn) ?? [];
   const inMesh = others.filter((name) => instancesOf(name).length > 0);
   const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
   const UpstreamIDs = inMesh.map((ID) => ({ ID }));

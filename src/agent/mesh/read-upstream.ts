@@ -6,7 +6,6 @@ import {
   type CheckServiceNode,
   type DiscoveryChain,
   type DiscoveryTarget,
-  type TerminatingGateway,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
@@ -131,28 +130,8 @@ interface ProxyQuery {
   readonly Filter: string;
 }
 
-/** Returns the proxies of a service, and the terminating gateways that represent it. */
+/** Returns the proxies of a service, its instances that need none, and the terminating gateways that represent it. */
 export function readProxies(
-  context: SnapshotContext,
-  query: ProxyQuery,
-  read: Read,
-): readonly CheckServiceNode[] | undefined {
-  const { service: ServiceName, datacenter: Datacenter, Token } = query;
-  const proxies = readMeshInstances(context, query, read);
-  const kind = { ...DEFAULT_QUERY, Token, Datacenter, Kind: "terminating-gateway", Name: "" };
-  const list = readQuery(context, "ConfigEntry.List", kind, read);
-  if (proxies === undefined || list === undefined) return undefined;
-  const represents = (name: string): boolean =>
-    name === ServiceName || (name === "*" && proxies.length === 0);
-  const gateways = (list.Entries as readonly TerminatingGateway[])
-    .filter(({ Services }) => (Services ?? []).some(({ Name }) => represents(Name)))
-    .map(({ Name }) => readServices(context, { Name, Datacenter, Token }, read));
-  if (gateways.includes(undefined)) return undefined;
-  return [...proxies, ...gateways.flatMap((all) => all ?? [])];
-}
-
-/** Returns the proxies of a service, and its instances that need none. */
-export function readMeshInstances(
   context: SnapshotContext,
   { service: ServiceName, datacenter: Datacenter, Token, Filter }: ProxyQuery,
   read: Read,

@@ -2,6 +2,7 @@
 import {
   bool,
   DeregisterRequest,
+  GatewayService,
   list,
   map,
   Node,
@@ -25,6 +26,7 @@ import {
   NODE_META_PARAMETERS,
   nodeMetaFilters,
   queryOptions,
+  READ_PARAMETERS,
   refuseNamespace,
   requireParameter,
   TOKEN_PARAMETERS,
@@ -186,6 +188,19 @@ async function listNodeServices(request: HttpRequest): Promise<HttpResponse> {
   return respond(nodeServiceListBody(translated), discoveryHeaders(meta, args));
 }
 
+const GATEWAY_SERVICES = list(GatewayService);
+const gatewayServicesBody = jsonBody(GATEWAY_SERVICES);
+
+async function listGatewayServices(request: HttpRequest): Promise<HttpResponse> {
+  refuseNamespace(request);
+  const args = {
+    ...queryOptions(request),
+    ServiceName: requireParameter(request, "Missing gateway name"),
+  };
+  const { value, meta } = await read(request, "Catalog.GatewayServices", args);
+  return respond(gatewayServicesBody(value.Services), discoveryHeaders(meta, args));
+}
+
 const TAG = "Catalog";
 const SUCCESS = { 200: { description: "Always true", schema: bool() } };
 
@@ -288,6 +303,19 @@ export const catalogRoutes = [
       responses: { 200: { description: "Both null for an unknown node", schema: NodeServiceList } },
       counter: "catalog_node_service_list",
       handle: listNodeServices,
+    },
+  }),
+  defineRoute("/v1/catalog/gateway-services/:gateway", TAG, {
+    GET: {
+      summary: "List the services of an ingress or terminating gateway",
+      permission: "by-server",
+      query: READ_PARAMETERS,
+      responseHeaders: "index and consistency",
+      responses: {
+        200: { description: "Sorted by name; null if there are none", schema: GATEWAY_SERVICES },
+      },
+      counter: "catalog_gateway_services",
+      handle: listGatewayServices,
     },
   }),
 ];

@@ -113,7 +113,7 @@ async function listChecksInState(request: HttpRequest): Promise<HttpResponse> {
 
 async function listInstances(
   request: HttpRequest,
-  method: "Health.ServiceNodes" | "Health.ConnectNodes",
+  method: "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes",
 ): Promise<HttpResponse> {
   refuseNamespace(request);
   const { query } = request;
@@ -220,6 +220,16 @@ export const healthRoutes = [
       responseHeaders: "index and consistency",
       responses: SERVICE_RESPONSES,
       handle: (request) => listInstances(request, "Health.ConnectNodes"),
+    },
+  }),
+  defineRoute("/v1/health/ingress/:service", TAG, {
+    GET: {
+      summary: "List the ingress gateways of a service, with their nodes and checks",
+      permission: "by-server",
+      query: SERVICE_PARAMETERS,
+      responseHeaders: "index and consistency",
+      responses: SERVICE_RESPONSES,
+      handle: (request) => listInstances(request, "Health.IngressNodes"),
     },
   }),
   defineRoute("/v1/health/state/:state", TAG, {

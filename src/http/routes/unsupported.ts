@@ -3,7 +3,7 @@
  * feature is not used: reads find nothing.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { any, CheckServiceNode, list, map, type Static, type TSchema } from "../../model/index.ts";
+import { any, list, map, type Static, type TSchema } from "../../model/index.ts";
 import type { QueryMeta } from "../../rpc/index.ts";
 import {
   queryOptions,
@@ -11,7 +11,7 @@ import {
   refuseNamespace,
   requireParameter,
 } from "../query-options.ts";
-import { discoveryHeaders, FAILED_READ_HEADERS, indexHeaders } from "../read.ts";
+import { FAILED_READ_HEADERS, indexHeaders } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, type Method, type Operation, type Route } from "../route.ts";
@@ -50,15 +50,13 @@ async function emptyMeta(request: HttpRequest, Datacenter: string): Promise<Quer
 interface EmptyReadOptions {
   /** Error text if the path parameter is empty. */
   readonly missing?: string;
-  /** Whether the response has the headers of catalog and health reads. */
-  readonly isDiscovery?: boolean;
 }
 
 /** Returns a read that finds nothing. */
 function emptyRead<T extends TSchema>(
   schema: T,
   value: Static<T>,
-  { missing, isDiscovery = false }: EmptyReadOptions = {},
+  { missing }: EmptyReadOptions = {},
 ): Operation {
   const body = jsonBody(schema)(value);
   const handle: Operation["handle"] = async (request) => {
@@ -69,10 +67,9 @@ function emptyRead<T extends TSchema>(
     const options = queryOptions(request);
     request.errorHeaders = FAILED_READ_HEADERS;
     const meta = await emptyMeta(request, options.Datacenter);
-    return respond(body, isDiscovery ? discoveryHeaders(meta, options) : indexHeaders(meta));
+    return respond(body, indexHeaders(meta));
   };
-  const responseHeaders = isDiscovery ? "index and consistency" : "index";
-  return { ...unsupported(handle, schema), responseHeaders };
+  return { ...unsupported(handle, schema), responseHeaders: "index" };
 }
 
 async function getFederationState(request: HttpRequest): Promise<HttpResponse> {
@@ -105,22 +102,6 @@ const ENDPOINTS: Readonly<Record<string, Readonly<Record<string, Operations>>>> 
     "/v1/internal/federation-states": { GET: emptyRead(LIST, []) },
     "/v1/internal/federation-states/mesh-gateways": { GET: emptyRead(OBJECT, {}) },
     "/v1/internal/federation-state/:datacenter": { GET: unsupported(getFederationState) },
-  },
-  Health: {
-    "/v1/health/ingress/:service": {
-      GET: emptyRead(list(CheckServiceNode), [], {
-        missing: "Missing service name",
-        isDiscovery: true,
-      }),
-    },
-  },
-  Catalog: {
-    "/v1/catalog/gateway-services/:gateway": {
-      GET: {
-        ...emptyRead(LIST, null, { missing: "Missing gateway name", isDiscovery: true }),
-        counter: "catalog_gateway_services",
-      },
-    },
   },
   "Web interface": {
     "/v1/internal/ui/gateway-services-nodes/:gateway": {

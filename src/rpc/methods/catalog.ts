@@ -3,6 +3,7 @@ import {
   bool,
   DeregisterRequest,
   extension,
+  GatewayService,
   list,
   map,
   msgpackCodec,
@@ -174,6 +175,16 @@ export const CATALOG = {
     reply: SERVICE_NODES,
     targetFor: ({ Connect }: WireServiceQuery) =>
       Connect ? "Catalog.ConnectNodes" : "Catalog.ServiceNodes",
+  }),
+  "Catalog.GatewayServices": query<
+    QueryOptions & { readonly ServiceName: string },
+    { readonly Services: readonly GatewayService[] | null }
+  >({
+    args: queryArgs({ ServiceName: text() }),
+    reply: answer(
+      { Services: list(GatewayService) },
+      { toWire: (value) => value, fromWire: ({ Services }) => ({ Services }) },
+    ),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
     args: queryArgs({ Node: text() }),

@@ -59,11 +59,12 @@ const INSTANCE_QUERY = {
 };
 type WireInstanceQuery = WireQuery & Values<typeof INSTANCE_QUERY>;
 
-const instanceArgs = (Connect: boolean) =>
+const instanceArgs = (kind: "service" | "connect" | "ingress") =>
   convertedQueryArgs<typeof INSTANCE_QUERY, HealthServiceQuery>(INSTANCE_QUERY, {
     toWire: (args, datacenter) => ({
       ...fromServiceQuery(args, datacenter),
-      Connect,
+      Connect: kind === "connect",
+      Ingress: kind === "ingress",
       Status: args.Status === "any" ? "" : args.Status,
     }),
     fromWire: (wire) => ({
@@ -96,8 +97,7 @@ const INSTANCES = answer(
     ),
   },
   {
-    toWire: ({ Nodes, Excluded }: Instances, args: WireInstanceQuery) => {
-      if (isForGateways(args)) return { Nodes: [], StatusKept: 1, Excluded: [] };
+    toWire: ({ Nodes, Excluded }: Instances) => {
       return {
         Nodes,
         StatusKept: 1,
@@ -120,12 +120,10 @@ const INSTANCES = answer(
   },
 );
 
-/**
- * Whether a request is for the ingress gateways of the service. There are none, since they need configuration entries.
- * Consul ignores `Ingress` if one of the other two is set.
- */
-function isForGateways({ Ingress, Connect, TagFilter }: WireInstanceQuery): boolean {
-  return Ingress && !Connect && !TagFilter;
+/** Consul ignores `Ingress` if one of the other two is set. */
+function methodOf({ Ingress, Connect, TagFilter }: WireInstanceQuery) {
+  if (Connect) return "Health.ConnectNodes";
+  return Ingress && !TagFilter ? "Health.IngressNodes" : "Health.ServiceNodes";
 }
 
 function filterByStatus(
@@ -161,15 +159,20 @@ const CHECKS = listAnswer("HealthChecks", HealthCheck);
 
 export const HEALTH = {
   "Health.ServiceNodes": query<HealthServiceQuery, Instances>({
-    args: instanceArgs(false),
+    args: instanceArgs("service"),
     reply: INSTANCES,
-    targetFor: ({ Connect }: WireInstanceQuery) =>
-      Connect ? "Health.ConnectNodes" : "Health.ServiceNodes",
+    targetFor: methodOf,
   }),
   /** The instances through which the service is reached over the mesh. */
   "Health.ConnectNodes": query<HealthServiceQuery, Instances>({
     wireName: "Health.ServiceNodes",
-    args: instanceArgs(true),
+    args: instanceArgs("connect"),
+    reply: INSTANCES,
+  }),
+  /** The ingress gateways that lead to the service. */
+  "Health.IngressNodes": query<HealthServiceQuery, Instances>({
+    wireName: "Health.ServiceNodes",
+    args: instanceArgs("ingress"),
     reply: INSTANCES,
   }),
   "Health.NodeChecks": query<NodeQuery, Checks>({

@@ -26,7 +26,6 @@ async function replyTo(name: string, args: object): Promise<Uint8Array> {
 }
 
 test.each([
-  ["Catalog.GatewayServices", { ServiceName: "g" }, { ...META, Services: null }],
   ["Catalog.ServiceList", {}, { ...META, Services: [{ Name: "consul" }] }],
   ["FederationState.ListMeshGateways", {}, { ...META, DatacenterNodes: {} }],
   ["Internal.GatewayServiceDump", { ServiceName: "g" }, { ...META, Dump: null }],

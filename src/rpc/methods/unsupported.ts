@@ -73,7 +73,6 @@ export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
     "FederationState.Apply",
   ]),
 
-  "Catalog.GatewayServices": emptyQuery({ Services: ANYTHING }, { Services: null }),
   "Internal.GatewayServiceDump": emptyQuery({ Dump: ANYTHING }, { Dump: null }),
   "FederationState.Get": emptyQuery({ State: ANYTHING }, { State: null }),
   "FederationState.List": emptyQuery({ States: ANYTHING }, { States: [] }),

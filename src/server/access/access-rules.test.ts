@@ -3,6 +3,7 @@
  * whose rule lets everything through is found.
  */
 import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import {
   AclAuthMethod,
   AclBindingRule,
@@ -106,6 +107,11 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   apply(configEntryCommand("upsert", resolver));
   const defaults = { ...zeroValue(ServiceDefaults), Kind: "service-defaults", Name: "web" };
   apply(configEntryCommand("upsert", { ...defaults, Protocol: MARK }));
+  const gateway = { ID: "g", Service: "p", Kind: "ingress-gateway", Tags: [MARK] };
+  apply({ type: "Register", body: registration("n1", { service: gateway, meta }) });
+  const Listeners = [{ Port: 80, Protocol: MARK, Services: [{ Name: "web" }] }];
+  const ingress = JSON.stringify({ Kind: "ingress-gateway", Name: "p", Listeners });
+  apply(configEntryCommand("upsert", decodeConfigEntry(ingress)));
   return { ...acl, denied: SecretID };
 }
 
@@ -137,6 +143,8 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Catalog.NodeServiceList": NODE,
   "Health.ServiceNodes": SERVICE,
   "Health.ConnectNodes": SERVICE,
+  "Health.IngressNodes": SERVICE,
+  "Catalog.GatewayServices": { ServiceName: "p" },
   "Health.NodeChecks": NODE,
   "Health.ServiceChecks": SERVICE,
   "Health.ChecksInState": { State: "any", NodeMetaFilters: {} },

@@ -127,6 +127,12 @@ export const catalogAccess: AccessRules<"Catalog"> = {
     canReadService(caller, ServiceName)
       ? filterServiceNodes(caller, ServiceName)
       : filterValue<ServiceNodes>(caller, () => ({ ServiceNodes: [] })),
+  "Catalog.GatewayServices": (caller, { ServiceName }) => {
+    requireAccess(caller, "service", ServiceName, "read");
+    return filterValue(caller, ({ Services }) => ({
+      Services: Services?.filter(({ Service }) => canReadService(caller, Service.Name)) ?? null,
+    }));
+  },
   /** A node that the caller may not see looks like an unknown one. */
   "Catalog.NodeServices": (caller, { Node }) =>
     canReadAllServicesOnNode(caller.authorizer, Node)
@@ -156,13 +162,16 @@ export const catalogAccess: AccessRules<"Catalog"> = {
         }),
 };
 
+/** Finding the proxies or gateways of a service needs access to the service itself, too. */
+const filterProxies: AccessRules<"Health">["Health.ConnectNodes"] = (caller, { ServiceName }) =>
+  canReadService(caller, ServiceName)
+    ? filterInstances(caller, ServiceName)
+    : filterValue<Instances>(caller, () => ({ Nodes: [], Excluded: [] }));
+
 export const healthAccess: AccessRules<"Health"> = {
   "Health.ServiceNodes": (caller, { ServiceName }) => filterInstances(caller, ServiceName),
-  /** Finding the proxies of a service needs access to the service itself, too. */
-  "Health.ConnectNodes": (caller, { ServiceName }) =>
-    canReadService(caller, ServiceName)
-      ? filterInstances(caller, ServiceName)
-      : filterValue<Instances>(caller, () => ({ Nodes: [], Excluded: [] })),
+  "Health.ConnectNodes": filterProxies,
+  "Health.IngressNodes": filterProxies,
   "Health.NodeChecks": (caller, { Node }) =>
     filterChecks(caller, canReadAllServicesOnNode(caller.authorizer, Node)),
   "Health.ServiceChecks": (caller, { ServiceName }) =>

@@ -22,6 +22,7 @@ import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode, canReadService } from "../access/index.ts";
+import { connectInstances, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
   FilterCache,
@@ -161,11 +162,20 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
   "Catalog.ConnectNodes": queryHandler((args, caller) => ({
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
-      view.meshInstances(args.ServiceName),
+      connectInstances(view, args.ServiceName),
     ),
     index: withCentralConfigIndex(args, (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services),
+      indexes.index(indexRow.nodes, indexRow.services, indexRow.gatewayServices),
     ),
+  })),
+  "Catalog.GatewayServices": queryHandler(({ ServiceName }) => ({
+    cacheKey: cacheKeyOf("Catalog.GatewayServices", ServiceName),
+    evaluate: (view) => {
+      const services = servicesOfGateway(view, ServiceName);
+      return { Services: services.length === 0 ? null : services };
+    },
+    index: (indexes) => indexes.index(indexRow.services, indexRow.configEntries),
+    weight: ({ Services }) => Services?.length ?? 0,
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);

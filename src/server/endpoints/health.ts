@@ -17,6 +17,7 @@ import type {
 import { canReadCheck, canReadInstance } from "../access/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
+import { connectInstances, gatewaysOf } from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import {
@@ -47,11 +48,18 @@ export const healthHandlers: Handlers<"Health"> = {
   /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
   "Health.ConnectNodes": queryHandler((args, caller) => ({
     ...instancesQuery("Health.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
-      view.meshInstances(args.ServiceName),
+      connectInstances(view, args.ServiceName),
     ),
     index: withCentralConfigIndex(args, (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services, indexRow.checks),
+      indexes.index(indexRow.nodes, indexRow.services, indexRow.checks, indexRow.gatewayServices),
     ),
+  })),
+  "Health.IngressNodes": queryHandler((args, caller) => ({
+    ...instancesQuery("Health.IngressNodes", { ...args, ServiceTags: [] }, caller, (view) =>
+      gatewaysOf(view, "ingress-gateway", args.ServiceName),
+    ),
+    index: (indexes) =>
+      indexes.index(indexRow.nodes, indexRow.services, indexRow.checks, indexRow.configEntries),
   })),
   "Health.NodeChecks": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = readableFilter(checkFilters, Filter, caller, canReadCheck);

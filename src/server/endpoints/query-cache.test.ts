@@ -66,6 +66,8 @@ const ROWS: Rows = {
     { ...of, Filter: 'Node.Meta.rack == "r1" or Checks.Status == "warning"' },
   ]),
   "Health.ConnectNodes": ofServices,
+  "Health.IngressNodes": ofServices,
+  "Catalog.GatewayServices": [{ ServiceName: "web" }],
   "Health.NodeChecks": ofNodes,
   "Health.ServiceChecks": ofServices,
   "Health.ChecksInState": ["any", ...STATUSES].flatMap((State) => [

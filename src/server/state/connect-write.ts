@@ -8,6 +8,7 @@ import { recordDecoder } from "./acl-view.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getRecords, getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
+import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const decodeIntention = recordDecoder(Intention);
@@ -136,7 +137,6 @@ function nextSerial(tx: WriteTx): number {
 
 /** Kinds that configure which services a gateway exposes. */
 const GATEWAY_KINDS: ReadonlySet<string> = new Set(["ingress-gateway", "terminating-gateway"]);
-const GATEWAY_SERVICES = "gateway-services";
 
 /**
  * Does not check that the entry keeps discovery chains valid: that is up to the server that writes the command.
@@ -160,7 +160,7 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
     if (op === "upsert-cas" && knownIndex !== getIndex(entry, "ModifyIndex")) return false;
     tx.putOpaque("configEntries", entry);
   }
-  if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(GATEWAY_SERVICES);
+  if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
   return op === "delete" ? null : true;
 }
 

@@ -153,6 +153,7 @@ export const indexRow = {
   aclBootstrap: "acl-token-bootstrap",
   caRoots: "connect-ca-roots",
   configEntries: "config-entries",
+  gatewayServices: "gateway-services",
   intentions: "connect-intentions",
   aclTokens: "acl-tokens",
   aclPolicies: "acl-policies",

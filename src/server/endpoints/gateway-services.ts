@@ -1,0 +1,97 @@
+/** The services of ingress and terminating gateways. Consul keeps them in a table; here they follow from config entries and the catalog. */
+import { protocolOf } from "../../connect/discovery-chain/index.ts";
+import { refused } from "../../errors/index.ts";
+import {
+  compareKeys,
+  CONSUL_SERVICE,
+  foldCase,
+  GatewayService,
+  zeroValue,
+  type IngressGateway,
+  type TerminatingGateway,
+} from "../../model/index.ts";
+import type { ReadView, ServiceRecord } from "../state/index.ts";
+
+type Gateway = IngressGateway | TerminatingGateway;
+type GatewayKind = "ingress-gateway" | "terminating-gateway";
+
+const ALL = "*";
+const ZERO = zeroValue(GatewayService);
+
+/** Returns the services of an entry as it names them, wildcards included. */
+function declaredServices(entry: Gateway): readonly GatewayService[] {
+  const { Kind: GatewayKind, Name, CreateIndex, ModifyIndex } = entry;
+  const common = { ...ZERO, Gateway: { Name }, GatewayKind, CreateIndex, ModifyIndex };
+  if (!("Listeners" in entry)) {
+    return (entry.Services ?? []).map(({ Name: name, ...tls }) => ({
+      ...common,
+      ...tls,
+      Service: { Name: name },
+    }));
+  }
+  return (entry.Listeners ?? []).flatMap(({ Port, Protocol, Services }) =>
+    (Services ?? []).map(({ Name: name, Hosts }) => ({
+      ...common,
+      Service: { Name: name },
+      Port,
+      Protocol,
+      Hosts,
+    })),
+  );
+}
+
+/** A wildcard covers registered services: for ingress those with the listener's protocol, otherwise those without a proxy. */
+function isCovered(view: ReadView, wildcard: GatewayService, name: string): boolean {
+  if (name === CONSUL_SERVICE || !view.instances(name).some(({ Service }) => Service.Kind === ""))
+    return false;
+  return wildcard.GatewayKind === "ingress-gateway"
+    ? protocolOf(view.configEntries.find, name) === wildcard.Protocol
+    : view.meshInstances(name).length === 0;
+}
+
+/** Sorted by name and port. */
+export function servicesOfGateway(view: ReadView, gateway: string): readonly GatewayService[] {
+  view.dependOnCatalog();
+  const { find } = view.configEntries;
+  const entries = [find("ingress-gateway", gateway), find("terminating-gateway", gateway)];
+  const declared = entries.flatMap((entry) => (entry === undefined ? [] : declaredServices(entry)));
+  const keyOf = (name: string, port: number): string => `${port} ${foldCase(name)}`;
+  const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
+  const expand = (one: GatewayService): readonly GatewayService[] =>
+    one.Service.Name !== ALL
+      ? [one]
+      : Object.keys(view.tagsByService())
+          .filter((name) => !named.has(keyOf(name, one.Port)) && isCovered(view, one, name))
+          .map((Name) => ({ ...one, Service: { Name }, FromWildcard: true }));
+  const services: GatewayService[] = [];
+  for (const one of declared) {
+    for (const service of expand(one)) services.push(service);
+    if (services.length > SERVICES_MAX)
+      throw refused(`the gateway has more than ${SERVICES_MAX} services`);
+  }
+  return services.toSorted(
+    (a, b) => compareKeys(a.Service.Name, b.Service.Name) || a.Port - b.Port,
+  );
+}
+
+/** Each wildcard repeats the whole catalog. */
+const SERVICES_MAX = 100_000;
+
+/** Returns the instances of the gateways that lead to a service. */
+export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): ServiceRecord[] {
+  view.dependOnCatalog();
+  const leadsToService = (one: GatewayService): boolean =>
+    one.Service.Name === ALL
+      ? isCovered(view, one, service)
+      : foldCase(one.Service.Name) === foldCase(service);
+  return view.configEntries
+    .list(kind)
+    .filter((entry) => declaredServices(entry).some(leadsToService))
+    .flatMap(({ Name }) => view.instances(Name).filter(({ Service }) => Service.Kind === kind));
+}
+
+/** Returns everything through which the mesh reaches a service: its proxies, native instances and terminating gateways. */
+export const connectInstances = (view: ReadView, service: string): ServiceRecord[] => [
+  ...view.meshInstances(service),
+  ...gatewaysOf(view, "terminating-gateway", service),
+];

@@ -13,3 +13,4 @@ export { withReloadableKeys, withTokens } from "./runtime-config.ts";
 export type * from "./runtime-config.ts";
 export { syslogFacility } from "./syslog-facility.ts";
 export { hideSecrets, withoutSecretParts, withoutSecrets } from "./hide-secrets.ts";
+export { allowsConnectionsByDefault } from "./runtime-config.ts";

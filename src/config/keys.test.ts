@@ -112,6 +112,7 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/agent/local/sidecars.test.ts": below("ports", "sidecar_min_port sidecar_max_port"),
   "src/agent/local/exposed-checks.test.ts": below("ports", "expose_min_port expose_max_port"),
   "src/agent/local/proxy-settings.test.ts": ["enable_central_service_config"],
+  "src/agent/mesh/default-intention-policy.test.ts": ["default_intention_policy"],
   "src/agent/remote-exec.test.ts": ["disable_remote_exec"],
   "src/agent/tokens.test.ts": [
     ...below(
@@ -176,7 +177,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
     "tls.https.verify_outgoing tls.https.verify_server_hostname",
   ),
   "agents do not ask servers whether ACLs are enabled": words("acl.disabled_ttl acl_disabled_ttl"),
-  "needs the service mesh": words(`default_intention_policy
+  "needs the service mesh": words(`
     ports.proxy_min_port ports.proxy_max_port
     tls.grpc.* primary_gateways primary_gateways_interval
     config_entries.bootstrap connect.enable_mesh_gateway_wan_federation peering.enabled

@@ -388,7 +388,7 @@ export const KEYS: readonly KeyRow[] = [
   derived("acl_enable_key_list_policy", "flag", false),
   derived("enable_acl_replication", "flag", false),
   derived("acl_enforce_version_8", "flag"),
-  unsupported("default_intention_policy", "text", ""),
+  copied("default_intention_policy", "text", "", "defaultIntentionPolicy"),
 
   derived("audit.enabled", "flag", false),
   derived("audit.sink", "block"),

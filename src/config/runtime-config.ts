@@ -351,6 +351,8 @@ export interface RuntimeConfig {
   readonly disableCoordinates: boolean;
   /** Whether the registrations of proxies include settings from config entries. */
   readonly enableCentralServiceConfig: boolean;
+  /** "": as `acl.default_policy`. */
+  readonly defaultIntentionPolicy: "" | "allow" | "deny";
   readonly enableDebug: boolean;
   readonly ui: {
     readonly isEnabled: boolean;
@@ -383,6 +385,14 @@ export interface RuntimeConfig {
   readonly replicate: readonly KvReplication[];
   /** Not validated until the agent starts the watches. */
   readonly watches: readonly Readonly<Record<string, unknown>>[];
+}
+
+/** Returns whether a service may connect to another one if no intention applies. */
+export function allowsConnectionsByDefault({
+  acl,
+  defaultIntentionPolicy,
+}: Pick<RuntimeConfig, "acl" | "defaultIntentionPolicy">): boolean {
+  return (defaultIntentionPolicy || (acl.enabled ? acl.defaultPolicy : "allow")) === "allow";
 }
 
 /** A configuration with its warnings. */

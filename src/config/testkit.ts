@@ -210,6 +210,7 @@ export const testConfig: RuntimeConfig = {
   },
   disableCoordinates: false,
   enableCentralServiceConfig: true,
+  defaultIntentionPolicy: "",
   enableDebug: false,
   ui: { isEnabled: false, directory: "", contentPath: "/ui/", dashboardUrls: {} },
   services: [],

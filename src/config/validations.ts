@@ -114,6 +114,10 @@ const RULES: readonly Rule[] = [
     ["1.8", "current"].includes(http.apiCompatibility)
       ? undefined
       : `api_compatibility must be "1.8" or "current", not ${goQuote(http.apiCompatibility)}`,
+  ({ defaultIntentionPolicy: policy }) =>
+    ["", "allow", "deny"].includes(policy)
+      ? undefined
+      : `default_intention_policy must be "allow" or "deny", not ${goQuote(policy)}`,
   nonNegative("dns_config.udp_answer_limit"),
   nonNegative("dns_config.a_record_limit"),
   ({ dnsAltDomain, datacenter }) => {

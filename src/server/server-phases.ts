@@ -426,6 +426,7 @@ export function createDelegate(
       lookup.all.find(({ id, tags }) => id !== base.self.id && tags.Features["pv"] === undefined)
         ?.name,
     hasVirtualIps: config.http.apiCompatibility === "current",
+    defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: base.lockFences,
     lockQueues,
     agentTasks,

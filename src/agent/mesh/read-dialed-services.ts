@@ -1,4 +1,5 @@
 /** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
+import { allowsConnectionsByDefault } from "../../config/index.ts";
 import { isService, mergeServiceConfig } from "../../connect/proxy-config/index.ts";
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { foldCase, type CheckServiceNode, type NodeService } from "../../model/index.ts";
@@ -84,7 +85,6 @@ function readPermittedNames(
         Action === "allow" || Boolean(Permissions?.length),
       ]),
   );
-  const { acl } = context.config();
-  const fallback = decisions.get("*") ?? (!acl.enabled || acl.defaultPolicy === "allow");
+  const fallback = decisions.get("*") ?? allowsConnectionsByDefault(context.config());
   return names.filter((name) => decisions.get(foldCase(name)) ?? fallback);
 }

@@ -1,4 +1,5 @@
 /** Reads everything that the configuration of a proxy depends on. */
+import { allowsConnectionsByDefault } from "../../config/index.ts";
 import type { Access, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
@@ -79,7 +80,7 @@ function readIdentity(
   request: Required<Pick<LeafRequest, "service" | "token" | "dnsNames">>,
   read: Read,
 ): Omit<ProxySnapshot, "generation" | "service" | "upstreams"> | undefined {
-  const { acl, datacenter } = context.config();
+  const { datacenter } = context.config();
   const { service, token: Token } = request;
   const roots = read("roots", rootsSource(context));
   const leaf = read(JSON.stringify(["leaf", request]), leafSource(context, request));
@@ -97,7 +98,7 @@ function readIdentity(
     ]),
     leaf,
     intentions: intentions.Matches[0] ?? [],
-    isAllowedByDefault: !acl.enabled || acl.defaultPolicy === "allow",
+    isAllowedByDefault: allowsConnectionsByDefault(context.config()),
     mesh: mesh.Entry as Mesh | null,
   };
 }

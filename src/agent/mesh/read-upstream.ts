@@ -15,7 +15,7 @@ import type { Dependencies } from "./shared-sources.ts";
 export interface SnapshotContext extends SourceOptions {
   readonly config: () => Pick<
     RuntimeConfig,
-    "acl" | "advertiseAddr" | "datacenter" | "dnsDomain" | "tokens"
+    "acl" | "advertiseAddr" | "datacenter" | "defaultIntentionPolicy" | "dnsDomain" | "tokens"
   >;
 }
 /** Follows a value from its first use on. */

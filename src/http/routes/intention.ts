@@ -174,7 +174,10 @@ async function decide(
     const Reason = `Matched intention: ${intentionText(deciding)}`;
     return { Authorized: deciding.Action === "allow", Reason };
   }
-  const { acl } = request.config;
+  const { acl, defaultIntentionPolicy } = request.config;
+  if (defaultIntentionPolicy !== "") {
+    return { Authorized: defaultIntentionPolicy === "allow", Reason: "Default intention policy" };
+  }
   if (!acl.enabled) {
     return { Authorized: true, Reason: "ACLs disabled, access is allowed by default" };
   }

@@ -69,6 +69,8 @@ export interface EndpointContext {
   readonly consulServer: () => string | undefined;
   /** Whether services of the mesh get virtual IPs. Consul 1.8 has none. */
   readonly hasVirtualIps: boolean;
+  /** "": the default policy of ACLs applies. */
+  readonly defaultIntentionPolicy: "" | "allow" | "deny";
   readonly lockFences: Pick<LockFences, "isCurrent">;
   readonly lockQueues: LockQueues;
   readonly agentTasks: AgentTasks;

@@ -96,9 +96,10 @@ export const intentionHandlers: Handlers<"Intention"> = {
       weight: ({ Matches }) => 1 + Matches.flat().length,
     };
   }),
-  "Intention.Check": ({ store, acl }, { Source, Destination }) => {
+  "Intention.Check": ({ store, acl, defaultIntentionPolicy }, { Source, Destination }) => {
     const deciding = decidingIntention(store.view().intentions.all(), Source, Destination);
     if (deciding !== undefined) return { Allowed: deciding.Action === "allow" };
+    if (defaultIntentionPolicy !== "") return { Allowed: defaultIntentionPolicy === "allow" };
     return { Allowed: acl === undefined || acl.tokens.allowsByDefault };
   },
 };

@@ -97,6 +97,7 @@ export function endpointsUnderTest(
     lockDelayMs,
     consulServer: () => others.consulServer,
     hasVirtualIps: true,
+    defaultIntentionPolicy: "",
     lockFences,
     lockQueues: new LockQueues({ clock: platform.clock, store, lockDelayMs }),
     agentTasks,

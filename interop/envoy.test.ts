@@ -399,7 +399,12 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
       servers.push(server.listen(5040, host));
     }
     const entries = [
-      { Kind: "proxy-defaults", Name: "global", MeshGateway: { Mode: "local" } },
+      {
+        Kind: "proxy-defaults",
+        Name: "global",
+        MeshGateway: { Mode: "local" },
+        AccessLogs: { Enabled: true, TextFormat: "logged %UPSTREAM_CLUSTER%" },
+      },
       { Kind: "service-resolver", Name: "stock", Failover: { "*": { Datacenters: ["dc2"] } } },
     ];
     for (const entry of entries) await put("/v1/config", entry);
@@ -412,7 +417,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         `-admin-bind=${host}:${19_050 + index}`,
         ...own,
       ];
-      const options = ["--", "--concurrency", "1"];
+      const options = ["--", "--concurrency", "1", "--file-flush-interval-msec", "100"];
       envoys.push(new Program([ROLLCALL, "connect", "envoy", ...gateway, ...options]));
     }
     const stock = { Name: "stock", Port: 5040 };
@@ -430,6 +435,9 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     await answers("dc1");
     await put("/v1/agent/service/maintenance/stock-sidecar-proxy?enable=true", {});
     await answers("dc2");
+    const logs = async (): Promise<boolean> =>
+      envoys.some(({ output }) => output.includes("logged dc2.internal."));
+    await eventually("the gateway logs the connection", logs, Boolean, 60_000);
     await remote[Symbol.asyncDispose]();
     rmSync(directory, { recursive: true });
   });

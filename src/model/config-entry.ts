@@ -27,6 +27,8 @@ const goDuration = omitEmpty(duration({ output: "string" }));
 /** Fields that Consul 1.8 does not have. */
 const later = <T extends TSchema>(field: T): T => extension(omitEmpty(field));
 
+const BALANCE = "exact_balance: all threads of Envoy get the same number of connections";
+
 /** When proxies exclude instances that fail. */
 const PassiveHealthCheck = struct("PassiveHealthCheck", {
   Interval: omitEmpty(duration()),
@@ -67,6 +69,7 @@ const UpstreamConfig = struct("UpstreamConfig", {
     ),
   ),
   PassiveHealthCheck: omitEmpty(pointer(PassiveHealthCheck)),
+  BalanceOutboundConnections: omitEmpty(text({ description: BALANCE })),
   EnvoyListenerJSON: omitEmpty(text()),
   EnvoyClusterJSON: omitEmpty(text()),
 });
@@ -106,16 +109,30 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
   MaxInboundConnections: later(int()),
   LocalConnectTimeoutMs: later(int()),
   LocalRequestTimeoutMs: later(int()),
+  BalanceInboundConnections: later(text({ description: BALANCE })),
   ...META,
   ...INDEXES,
 });
 export type ServiceDefaults = Static<typeof ServiceDefaults>;
+
+/** How proxies log connections and requests. */
+export const AccessLogsConfig = struct("AccessLogsConfig", {
+  Enabled: omitEmpty(bool()),
+  DisableListenerLogs: omitEmpty(
+    bool({ description: "Whether connections that no listener accepts are left out" }),
+  ),
+  Type: omitEmpty(text({ description: "stdout (default), stderr or file" })),
+  Path: omitEmpty(text()),
+  JSONFormat: omitEmpty(text()),
+  TextFormat: omitEmpty(text()),
+});
 
 /** Settings of all proxies. Its name is always `global`. */
 export const ProxyDefaults = struct("ProxyConfigEntry", {
   ...HEAD,
   Config: omitEmpty(map(any())),
   ...PROXY_MODE,
+  AccessLogs: later(pointer(AccessLogsConfig)),
   MeshGateway: MeshGatewayConfig,
   Expose: ExposeConfig,
   ...META,

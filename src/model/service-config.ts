@@ -1,11 +1,12 @@
 /** The settings that config entries contain for the proxies of one service, as servers send them to agents. */
 import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
-import { PROXY_MODE } from "./config-entry.ts";
-import { any, list, map, struct, text, type Static } from "./schema.ts";
+import { AccessLogsConfig, PROXY_MODE } from "./config-entry.ts";
+import { any, extension, list, map, pointer, struct, text, type Static } from "./schema.ts";
 
 export const ServiceId = struct("ServiceID", { ID: text() });
 
 export const ServiceConfig = struct("ServiceConfigResponse", {
+  AccessLogs: extension(pointer(AccessLogsConfig)),
   Expose: ExposeConfig,
   MeshGateway: MeshGatewayConfig,
   ...PROXY_MODE,

@@ -23,6 +23,7 @@ const ingress = (service: object, listener: object = {}, gateway: object = {}) =
   Listeners: [{ Port: 80, Protocol: "http", Services: [{ Name: "web", ...service }], ...listener }],
   ...gateway,
 });
+const logging = (AccessLogs: object) => ({ Kind: "proxy-defaults", AccessLogs });
 const LARGE_META = Object.fromEntries(
   Array.from({ length: 64 }, (_, i) => [`k${i}`, "x".repeat(512)]),
 );
@@ -81,6 +82,14 @@ test.each([
   ],
   [{ Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } }, "true"],
   [{ ...HTTP, Mode: "transparent", TransparentProxy: { DialedDirectly: true } }, "true"],
+  [logging({ Enabled: true, JSONFormat: '{"path":"%REQ(:path)%"}' }), "true"],
+  [logging({ Type: "file" }), "path must be specified when using file type access logs"],
+  [logging({ JSONFormat: "[]" }), "invalid access log json for JSON format"],
+  [logging({ TextFormat: "%NO%" }), "access log format contains the unsupported variable %NO%"],
+  [
+    { ...HTTP, BalanceInboundConnections: "even" },
+    "invalid value for balance_inbound_connections: even",
+  ],
   [{ Kind: "proxy-defaults", Mode: "hidden" }, 'Invalid Proxy Mode: "hidden"'],
   [
     { ...HTTP, TransparentProxy: { OutboundListenerPort: 65_536 } },

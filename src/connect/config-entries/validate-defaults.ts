@@ -21,6 +21,8 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
   if (entry.Name === "") return "serviceName is required";
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
+  if (!isBalance(entry.BalanceInboundConnections))
+    return `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`;
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
@@ -43,11 +45,15 @@ export function validateProxyMode({
   return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
 }
 
+const isBalance = (text: string): boolean => text === "" || text === "exact_balance";
+
 function upstreamErrors(config: UpstreamConfig, use: "override" | "defaults"): readonly string[] {
   const { Name } = config;
   if (use === "defaults" && Name !== "") return ["Name must be empty"];
   if (use === "override" && Name === "") return ["Name is required"];
   if (Name === "*") return ["Wildcard name is not supported"];
+  if (!isBalance(config.BalanceOutboundConnections))
+    return [`invalid value for balance_outbound_connections: ${config.BalanceOutboundConnections}`];
   return limitErrors(config);
 }
 

@@ -2,6 +2,7 @@
 import { formatErrorList, refused } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
+import { validateAccessLogs } from "./validate-access-logs.ts";
 import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions } from "./validate-intentions.ts";
@@ -20,7 +21,7 @@ const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
   "service-defaults": { normalize: normalizeDefaults, validate: validateDefaults },
   "proxy-defaults": {
     normalize: (entry) => ({ ...entry, Name: GLOBAL }),
-    validate: validateProxyMode,
+    validate: (entry) => validateProxyMode(entry) ?? validateAccessLogs(entry),
   },
   "service-router": { normalize: normalizeRouter, validate: validateRouter },
   "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },

@@ -29,6 +29,10 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       ...Proxy,
       Config: merge(Proxy.Config, config.ProxyConfig),
       MeshGateway,
+      AccessLogs:
+        config.AccessLogs === null || Object.keys(Proxy.AccessLogs ?? {}).length > 0
+          ? Proxy.AccessLogs
+          : { ...config.AccessLogs },
       ...(proxy.Kind === "connect-proxy" ? mergeMode(Proxy, config) : {}),
       Expose: {
         Checks: Proxy.Expose.Checks || config.Expose.Checks,

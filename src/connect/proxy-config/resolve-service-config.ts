@@ -68,10 +68,12 @@ export function resolveServiceConfig(
     max_inbound_connections: own?.MaxInboundConnections,
     local_connect_timeout_ms: own?.LocalConnectTimeoutMs,
     local_request_timeout_ms: own?.LocalRequestTimeoutMs,
+    balance_inbound_connections: own?.BalanceInboundConnections,
   });
   const ProxyConfig = { ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
+    AccessLogs: global?.AccessLogs ?? null,
     Mode: own?.Mode || (global?.Mode ?? ""),
     TransparentProxy: mergeTransparent(
       own?.TransparentProxy ?? null,
@@ -127,6 +129,7 @@ function upstreamSettings(config: UpstreamConfig): Settings {
     protocol: config.Protocol,
     connect_timeout_ms: config.ConnectTimeoutMs,
     mesh_gateway: MeshGateway.Mode && { Mode: MeshGateway.Mode },
+    balance_outbound_connections: config.BalanceOutboundConnections,
     envoy_listener_json: config.EnvoyListenerJSON,
     envoy_cluster_json: config.EnvoyClusterJSON,
     ...limitSettings(config),

@@ -36,14 +36,26 @@ const DEFAULT_FORMAT = {
   upstream_transport_failure_reason: "%UPSTREAM_TRANSPORT_FAILURE_REASON%",
 };
 
-/** Returns the field `access_log` of a filter; no field if the proxy logs nothing. */
-export function accessLog({ service }: Pick<ProxySnapshot, "service">): Message {
-  const settings = new Map(
+type Proxy = Pick<ProxySnapshot, "service">;
+
+/** Names are in CamelCase or snake_case. */
+const settingsOf = ({ service }: Proxy): ReadonlyMap<string, unknown> =>
+  new Map(
     Object.entries(service.Proxy.AccessLogs ?? {}).map(([key, value]) => [
       key.toLowerCase().replaceAll("_", ""),
       value,
     ]),
   );
+
+/** Returns the field `access_log` of a listener, for the connections that match none of its filter chains. */
+export const listenerLog = (proxy: Proxy): Message =>
+  settingsOf(proxy).get("disablelistenerlogs") === true
+    ? {}
+    : accessLog(proxy, { filter: { response_flag_filter: { flags: ["NR"] } } });
+
+/** Returns the field `access_log` of a filter; no field if the proxy logs nothing. */
+export function accessLog(proxy: Proxy, fields: Message = {}): Message {
+  const settings = settingsOf(proxy);
   if (settings.get("enabled") !== true) return {};
   const text = (key: string): string => {
     const value = settings.get(key);
@@ -57,7 +69,7 @@ export function accessLog({ service }: Pick<ProxySnapshot, "service">): Message 
       ? { json_format: json === "" ? DEFAULT_FORMAT : parseFormat(json) }
       : { text_format_source: { inline_string: `${text("textformat")}\n` } };
   const logger = typed(type, { ...(isFile ? { path: text("path") } : {}), log_format });
-  return { access_log: [{ name: "Consul Listener Log", typed_config: logger }] };
+  return { access_log: [{ name: "Consul Listener Log", typed_config: logger, ...fields }] };
 }
 
 function parseFormat(json: string): unknown {

@@ -1,5 +1,6 @@
 /** The listeners of terminating and mesh gateways, one for each address (Consul docs: "Gateway Options"). */
 import { hostPort } from "../../platform/index.ts";
+import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
 import { LISTENER } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -56,6 +57,7 @@ export const gatewayListeners = (
           typed_config: typed("envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector"),
         },
       ],
+      ...listenerLog(gateway),
       ...chains,
     }),
   );

@@ -1,6 +1,7 @@
 /** Ingress gateways: accept requests from outside the mesh, and connect as themselves to services. */
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
+import { accessLog } from "./access-logs.ts";
 import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { headerFields } from "./header-changes.ts";
@@ -38,9 +39,10 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
             statPrefix: `ingress_upstream_${port}`,
             protocol,
             routes: String(port),
+            log: accessLog(proxy),
           }),
         }
-      : tcpService(first);
+      : tcpService(first, accessLog(proxy));
   const tls = listener.tls.Enabled ? { transport_socket: publicTls(proxy, listener.tls) } : {};
   return [
     typed(LISTENER, {
@@ -52,12 +54,12 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
   ];
 }
 
-function tcpService({ upstream }: IngressService): { name: string; filter: Message } {
+function tcpService({ upstream }: IngressService, log: Message): { name: string; filter: Message } {
   const { chain } = upstream;
   const target = chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? "";
   const name = chain.ServiceName;
   const statPrefix = `upstream.${name}.default.default.${chain.Datacenter}`;
-  return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target)) };
+  return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target), log) };
 }
 
 function routesOf({ port, services }: IngressListener): TypedMessage {

@@ -39,9 +39,14 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
     name: `public_listener:${hostPort({ host: address, port })}`,
     address: socketAddress(address, port),
     traffic_direction: "INBOUND",
+    ...balancingOf(textIn(Proxy.Config, "balance_inbound_connections")),
     filter_chains: [{ name: proxy.generation, transport_socket: serverTls(proxy), filters }],
   });
 }
+
+/** Returns how a listener distributes its connections over the threads of Envoy. */
+const balancingOf = (setting: string): Message =>
+  setting === "exact_balance" ? { connection_balance_config: { exact_balance: {} } } : {};
 
 /** Connections are authorized and encrypted, whatever the setting contains. */
 function customPublicListener(proxy: ProxySnapshot, json: string): TypedMessage {
@@ -104,6 +109,7 @@ export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapsho
     name: `${name}:${path || hostPort({ host: address, port: upstream.LocalBindPort })}`,
     address: path === "" ? socketAddress(address, upstream.LocalBindPort) : pipeOf(upstream),
     traffic_direction: "OUTBOUND",
+    ...balancingOf(textIn(upstream.Config, "balance_outbound_connections")),
     filter_chains: [{ filters: [upstreamFilter(proxy, snapshot)] }],
   });
 }

@@ -2,6 +2,7 @@
  * Mesh gateways: pass connections between datacenters on without decrypting them. The name in the TLS handshake tells the
  * datacenter and the service: `[subset.]service.default.dc.internal.trust-domain`.
  */
+import { accessLog } from "./access-logs.ts";
 import { CLUSTER } from "./clusters.ts";
 import { endpointOf } from "./endpoints.ts";
 import { gatewayListeners } from "./gateway-addresses.ts";
@@ -16,10 +17,10 @@ export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {
   const remote = destinations.filter((one) => one.datacenter !== datacenter);
   const chains = remote.map(({ name }): Message => ({
     filter_chain_match: { server_names: [`*.${name}`] },
-    filters: [tcpProxy(`mesh_gateway_remote.${name}`, name)],
+    filters: [tcpProxy(`mesh_gateway_remote.${name}`, name, accessLog(gateway))],
   }));
   // The name is that of the cluster.
-  const local = { filters: [SNI_CLUSTER, tcpProxy("mesh_gateway_local", "")] };
+  const local = { filters: [SNI_CLUSTER, tcpProxy("mesh_gateway_local", "", accessLog(gateway))] };
   return {
     cluster: destinations.map(clusterOf),
     endpoints: destinations.map((one) => endpointsOf(one, datacenter)),

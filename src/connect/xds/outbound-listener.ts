@@ -12,7 +12,7 @@ import {
   type CheckServiceNode,
 } from "../../model/index.ts";
 import { spiffeUri } from "../csr/index.ts";
-import { accessLog } from "./access-logs.ts";
+import { accessLog, listenerLog } from "./access-logs.ts";
 import { addressRange, CLUSTER, socketAddress } from "./clusters.ts";
 import { LISTENER, tcpProxy, upstreamFilter } from "./listeners.ts";
 import { ORIGINAL_DESTINATION_FILTER, typed, type Message, type TypedMessage } from "./messages.ts";
@@ -74,6 +74,7 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
         typed_config: typed(ORIGINAL_DESTINATION_FILTER),
       },
     ],
+    ...listenerLog(proxy),
     filter_chains: chains.all,
     ...(isMeshOnly
       ? {}

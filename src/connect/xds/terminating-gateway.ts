@@ -4,6 +4,7 @@
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { ipVersion, type CheckServiceNode, type DiscoveryTarget } from "../../model/index.ts";
+import { accessLog } from "./access-logs.ts";
 import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";
 import { CLUSTER, protocolOptions } from "./clusters.ts";
 import { endpointOf } from "./endpoints.ts";
@@ -63,9 +64,13 @@ function filterChainOf({ proxy, chain, target }: Linked): Message {
               hasPermissions: hasPermissions(proxy),
               identity,
               routes,
+              log: accessLog(proxy),
             }),
           ]
-        : [authorizationFilter("tcp", identity), tcpProxy(statPrefix, target.Name)],
+        : [
+            authorizationFilter("tcp", identity),
+            tcpProxy(statPrefix, target.Name, accessLog(proxy)),
+          ],
   };
 }
 

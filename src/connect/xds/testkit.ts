@@ -221,6 +221,7 @@ export function randomSnapshot(
   const upstream = (name: string, port: number): Upstream =>
     upstreamTo(name, port, {
       Config: {
+        balance_outbound_connections: maybe(() => "exact_balance"),
         limits: maybe(() => ({ max_connections: random.between(0, 8), max_pending_requests: "7" })),
         passive_health_check: maybe(() => ({
           interval: "22s",
@@ -236,6 +237,7 @@ export function randomSnapshot(
         protocol,
         local_connect_timeout_ms: maybe(() => 1234),
         local_request_timeout_ms: maybe(() => random.between(0, 1) * 1500),
+        balance_inbound_connections: maybe(() => "exact_balance"),
         max_inbound_connections: maybe(() => 7),
       },
       AccessLogs: oneOf<Record<string, unknown>>(

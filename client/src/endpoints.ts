@@ -341,6 +341,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: NodeServiceList;
   };
+  /** List the services of an ingress or terminating gateway. */
+  "GET /v1/catalog/gateway-services/:gateway": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly GatewayService[] | null;
+  };
   /** List the checks of a node and its services. */
   "GET /v1/health/node/:node": {
     readonly query: ReadQuery & {
@@ -388,6 +394,29 @@ export interface Endpoints {
   };
   /** List the mesh-capable instances of a service, with their nodes and checks. */
   "GET /v1/health/connect/:service": {
+    readonly query: ReadQuery & {
+      /** Filter expression that the returned objects must match */
+      readonly filter?: string;
+      /** Include the settings of config entries in proxies */
+      readonly "merge-central-config"?: boolean;
+      /** Tag of the instances; can be repeated */
+      readonly tag?: string | readonly string[];
+      /** Node metadata that must match, as key:value; can be repeated */
+      readonly "node-meta"?: string | readonly string[];
+      /** Sort by estimated round-trip time from this node; _agent for the agent's own node */
+      readonly near?: string;
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
+      /** Only healthy instances; true if empty */
+      readonly passing?: boolean;
+      /** Also list the excluded instances and the reasons; with dns, for a DNS response */
+      readonly explain?: string;
+    };
+    readonly body: undefined;
+    readonly answer: readonly CheckServiceNode[] | ExplainedInstances | InstancesInDns | null;
+  };
+  /** List the ingress gateways of a service, with their nodes and checks. */
+  "GET /v1/health/ingress/:service": {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
@@ -1760,6 +1789,17 @@ export interface ACLTokenRoleLinkInput {
   readonly Name?: string;
 }
 
+export interface AccessLogsConfig {
+  readonly Enabled?: boolean;
+  /** Whether connections that no listener accepts are left out */
+  readonly DisableListenerLogs?: boolean;
+  /** stdout (default), stderr or file */
+  readonly Type?: string;
+  readonly Path?: string;
+  readonly JSONFormat?: string;
+  readonly TextFormat?: string;
+}
+
 export interface AclBootstrapResponse {
   readonly ID: string;
   /** Public ID. Empty for a legacy token that no leader has upgraded */
@@ -2259,6 +2299,7 @@ export interface DiscoveryRoute {
 }
 
 export interface DiscoverySplit {
+  readonly Definition?: ServiceSplit | null;
   readonly Weight?: number;
   readonly NextNode?: string;
 }
@@ -2367,8 +2408,30 @@ export interface GatewayConfig {
   readonly Addresses?: readonly string[] | null;
 }
 
+export interface GatewayService {
+  readonly Gateway: ServiceName;
+  readonly Service: ServiceName;
+  readonly GatewayKind: string;
+  readonly Port?: number;
+  readonly Protocol?: string;
+  readonly Hosts?: readonly string[] | null;
+  readonly CAFile?: string;
+  readonly CertFile?: string;
+  readonly KeyFile?: string;
+  readonly SNI?: string;
+  /** Whether the config entry names it with * */
+  readonly FromWildcard?: boolean;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
 export interface GatewayTLSConfig {
   readonly Enabled: boolean;
+  /** TLSv1_0 to TLSv1_3, or TLS_AUTO */
+  readonly TLSMinVersion?: string;
+  readonly TLSMaxVersion?: string;
+  /** Up to TLS 1.2 */
+  readonly CipherSuites?: readonly string[] | null;
 }
 
 export interface GaugeValue {
@@ -2395,6 +2458,14 @@ export interface HTTPHeaderMatchInput {
   readonly Suffix?: string;
   readonly Regex?: string;
   readonly Invert?: boolean;
+}
+
+export interface HTTPHeaderModifiers {
+  /** Appended to the values that a header has */
+  readonly Add?: Readonly<Record<string, string>> | null;
+  /** Replace the values that a header has */
+  readonly Set?: Readonly<Record<string, string>> | null;
+  readonly Remove?: readonly string[] | null;
 }
 
 export interface HashPolicy {
@@ -2533,6 +2604,7 @@ export interface IngressGatewayConfigEntry {
   readonly Name: string;
   readonly TLS: GatewayTLSConfig;
   readonly Listeners: readonly IngressListener[] | null;
+  readonly Defaults?: IngressServiceConfig | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -2541,13 +2613,27 @@ export interface IngressGatewayConfigEntry {
 export interface IngressListener {
   readonly Port: number;
   readonly Protocol: string;
+  readonly TLS?: GatewayTLSConfig | null;
   readonly Services: readonly IngressService[] | null;
 }
 
 export interface IngressService {
   readonly Name: string;
   readonly Hosts: readonly string[] | null;
+  readonly RequestHeaders?: HTTPHeaderModifiers | null;
+  readonly ResponseHeaders?: HTTPHeaderModifiers | null;
+  readonly MaxConnections?: number;
+  readonly MaxPendingRequests?: number;
+  readonly MaxConcurrentRequests?: number;
+  readonly PassiveHealthCheck?: PassiveHealthCheck | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+}
+
+export interface IngressServiceConfig {
+  readonly MaxConnections?: number;
+  readonly MaxPendingRequests?: number;
+  readonly MaxConcurrentRequests?: number;
+  readonly PassiveHealthCheck?: PassiveHealthCheck | null;
 }
 
 export interface InstancesInDns {
@@ -2997,6 +3083,10 @@ export interface ProxyConfigEntry {
   readonly Kind: string;
   readonly Name: string;
   readonly Config?: Readonly<Record<string, unknown>> | null;
+  /** transparent, or direct: through the ports of its upstreams */
+  readonly Mode?: string;
+  readonly TransparentProxy?: TransparentProxyConfig | null;
+  readonly AccessLogs?: AccessLogsConfig | null;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
@@ -3170,6 +3260,9 @@ export interface ServiceConfigEntry {
   readonly Name: string;
   /** tcp (default), http, http2 or grpc */
   readonly Protocol?: string;
+  /** transparent, or direct: through the ports of its upstreams */
+  readonly Mode?: string;
+  readonly TransparentProxy?: TransparentProxyConfig | null;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
@@ -3186,6 +3279,8 @@ export interface ServiceConfigEntry {
   readonly MaxInboundConnections?: number;
   readonly LocalConnectTimeoutMs?: number;
   readonly LocalRequestTimeoutMs?: number;
+  /** exact_balance: all threads of Envoy get the same number of connections */
+  readonly BalanceInboundConnections?: string;
   readonly Meta?: Readonly<Record<string, string>> | null;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -3232,6 +3327,10 @@ export interface ServiceIntentionsConfigEntry {
   readonly Meta?: Readonly<Record<string, string>> | null;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
+}
+
+export interface ServiceName {
+  readonly Name: string;
 }
 
 export interface ServiceNode {
@@ -3356,12 +3455,19 @@ export interface ServiceRouteDestination {
   readonly NumRetries?: number;
   readonly RetryOnConnectFailure?: boolean;
   readonly RetryOnStatusCodes?: readonly number[] | null;
+  /** Conditions of Envoy, such as 5xx or reset */
+  readonly RetryOn?: readonly string[] | null;
+  readonly IdleTimeout?: string;
+  readonly RequestHeaders?: HTTPHeaderModifiers | null;
+  readonly ResponseHeaders?: HTTPHeaderModifiers | null;
 }
 
 export interface ServiceRouteHTTPMatch {
   readonly PathExact?: string;
   readonly PathPrefix?: string;
   readonly PathRegex?: string;
+  /** Applies to PathExact and PathPrefix */
+  readonly CaseInsensitive?: boolean;
   readonly Header?: readonly HTTPHeaderMatch[] | null;
   readonly QueryParam?: readonly ServiceRouteHTTPMatchQueryParam[] | null;
   readonly Methods?: readonly string[] | null;
@@ -3393,6 +3499,8 @@ export interface ServiceSplit {
   readonly Service?: string;
   readonly ServiceSubset?: string;
   readonly Namespace?: string;
+  readonly RequestHeaders?: HTTPHeaderModifiers | null;
+  readonly ResponseHeaders?: HTTPHeaderModifiers | null;
 }
 
 export interface ServiceSplitterConfigEntry {
@@ -3584,8 +3692,15 @@ export interface TerminatingGatewayConfigEntry {
   readonly ModifyIndex: number;
 }
 
+export interface TransparentProxyConfig {
+  /** Default: 15001 */
+  readonly OutboundListenerPort?: number;
+  /** Whether clients can connect to single instances */
+  readonly DialedDirectly?: boolean;
+}
+
 export interface TransparentProxyMeshConfig {
-  /** Must be false: there are no transparent proxies */
+  /** Whether transparent proxies close connections to addresses outside of the mesh */
   readonly MeshDestinationsOnly: boolean;
 }
 
@@ -3640,6 +3755,8 @@ export interface UpstreamConfig {
   readonly MeshGateway: MeshGatewayConfig;
   readonly Limits?: UpstreamLimits | null;
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
+  /** exact_balance: all threads of Envoy get the same number of connections */
+  readonly BalanceOutboundConnections?: string;
   readonly EnvoyListenerJSON?: string;
   readonly EnvoyClusterJSON?: string;
 }

@@ -91,6 +91,10 @@ export interface Settings {
     readonly sidecar_min_port?: number;
     /** Last port for such sidecars. Default: 21255. */
     readonly sidecar_max_port?: number;
+    /** First port on which proxies with `expose { checks = true }` serve checks. Default: 21500. */
+    readonly expose_min_port?: number;
+    /** Last port for such checks. Default: 21755. */
+    readonly expose_max_port?: number;
   };
   readonly unix_sockets?: {
     /** Owner of Unix sockets: a name or a number. */
@@ -1271,6 +1275,8 @@ export interface Settings {
   /** Deprecated name of `acl.enable_token_replication`. Default: false. */
   readonly enable_acl_replication?: boolean;
   readonly acl_enforce_version_8?: boolean;
+  /** Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, or `allow` without ACLs. Set it on all agents. */
+  readonly default_intention_policy?: string;
   readonly audit?: {
     /** Writes a JSON line for each write and each denied request to the files of `audit.sink`. Default: false. */
     readonly enabled?: boolean;

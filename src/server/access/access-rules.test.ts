@@ -382,6 +382,8 @@ test("a recording contains the smallest policy for each method", async () => {
     Catalog.NodeServiceList: node "n1" read; service_prefix "" read
     Health.ServiceNodes: node_prefix "" read; service "web" read
     Health.ConnectNodes: node_prefix "" read; service "p" read; service "web" read
+    Health.IngressNodes: node_prefix "" read; service "p" read; service "web" read
+    Catalog.GatewayServices: service "p" read; service "web" read
     Health.NodeChecks: node "n1" read; service_prefix "" read
     Health.ServiceChecks: node_prefix "" read; service "web" read
     Health.ChecksInState: node_prefix "" read; service_prefix "" read
@@ -427,7 +429,7 @@ test("a recording contains the smallest policy for each method", async () => {
     ConfigEntry.Delete: service "web" write
     ConfigEntry.Get: service "web" read
     ConfigEntry.List: service "web" read
-    ConfigEntry.ListAll: service "web" read
+    ConfigEntry.ListAll: service "p" read; service "web" read
     ConfigEntry.ResolveServiceConfig: service "web" read
     DiscoveryChain.Get: service "web" read
     Intention.Apply: service "web" { policy = "read" intentions = "write" }

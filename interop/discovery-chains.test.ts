@@ -100,7 +100,7 @@ const DIFFERENCES: readonly Difference[] = [
     name: "listeners for HTTP/2 and gRPC can have several services",
     since: "1.12",
     explains: ({ theirs }, changed) => {
-      const { Listeners = [] } = (changed.get("ingress-gateway/edge") ?? {}) as IngressGateway;
+      const { Listeners } = (changed.get("ingress-gateway/edge") ?? {}) as IngressGateway;
       const port = /^Multiple services .* port (\d+)/.exec(String(theirs.body))?.[1];
       const listener = Listeners?.find(({ Port }) => String(Port) === port);
       return listener?.Protocol === "http2" || listener?.Protocol === "grpc";

@@ -50,7 +50,8 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
 };
 
 /** Names without records, but with names below them. After Consul's NXDOMAIN, strict resolvers do not query the names below (RFC 8020). */
-const EMPTY_NON_TERMINAL = /^((node|service|query|addr)\.)?(consul|zone\.test) (A|SRV|ANY)$/;
+const EMPTY_NON_TERMINAL =
+  /^((node|service|query|addr|connect|ingress)\.)?(consul|zone\.test) (A|SRV|ANY)$/;
 
 const SOA = expect.stringContaining(" IN SOA ") as string;
 

@@ -128,6 +128,9 @@ export class FakeCatalog implements Delegate {
     if (method === "Health.ServiceNodes") {
       return this.#readHealthy(args as Methods["Health.ServiceNodes"]["args"]);
     }
+    // The recorded catalog has no proxies and no gateways.
+    if (method === "Health.ConnectNodes" || method === "Health.IngressNodes")
+      return { Nodes: [], Excluded: [] };
     if (method === "Catalog.NodeServices") {
       const { Node } = args as Methods["Catalog.NodeServices"]["args"];
       const found = this.#nodes.get(Node.toLowerCase());

@@ -52,7 +52,8 @@ Usage: rollcall connect redirect-traffic [options]
 
   With the ports of a registered proxy, whose Envoy runs as the user 1234:
 
-      $ rollcall connect redirect-traffic -proxy-uid=1234 -proxy-id=web-sidecar-proxy`,
+      $ rollcall connect redirect-traffic -proxy-uid=1234 \\
+          -proxy-id=web-sidecar-proxy`,
   flags: [
     ...clientFlags,
     flag("text", "consul-dns-ip", "IP address of the agent that gets all DNS queries."),

@@ -22,7 +22,7 @@ import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode, canReadService } from "../access/index.ts";
-import { connectInstances, servicesOfGateway } from "./gateway-services.ts";
+import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
   FilterCache,
@@ -168,13 +168,14 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       indexes.index(indexRow.nodes, indexRow.services, indexRow.gatewayServices),
     ),
   })),
-  "Catalog.GatewayServices": queryHandler(({ ServiceName }) => ({
-    cacheKey: cacheKeyOf("Catalog.GatewayServices", ServiceName),
+  "Catalog.GatewayServices": queryHandler(({ ServiceName }, caller) => ({
+    cacheKey: cacheKeyOf("Catalog.GatewayServices", ServiceName, String(caller === undefined)),
     evaluate: (view) => {
       const services = servicesOfGateway(view, ServiceName);
-      return { Services: services.length === 0 ? null : services };
+      // Consul's ACL filter turns nil into an empty list.
+      return { Services: services.length === 0 && caller === undefined ? null : services };
     },
-    index: (indexes) => indexes.index(indexRow.services, indexRow.configEntries),
+    index: (indexes) => gatewayIndex(indexes, indexRow.services),
     weight: ({ Services }) => Services?.length ?? 0,
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {

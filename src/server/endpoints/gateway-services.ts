@@ -10,7 +10,7 @@ import {
   type IngressGateway,
   type TerminatingGateway,
 } from "../../model/index.ts";
-import type { ReadView, ServiceRecord } from "../state/index.ts";
+import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 
 type Gateway = IngressGateway | TerminatingGateway;
 type GatewayKind = "ingress-gateway" | "terminating-gateway";
@@ -95,3 +95,9 @@ export const connectInstances = (view: ReadView, service: string): ServiceRecord
   ...view.meshInstances(service),
   ...gatewaysOf(view, "terminating-gateway", service),
 ];
+
+/** Returns the index of a result that follows from config entries and these rows. It is empty until the first entry of a gateway. */
+export const gatewayIndex = (indexes: IndexView, ...rows: readonly string[]): number =>
+  indexes.index(indexRow.gatewayServices) === 0
+    ? 0
+    : indexes.index(indexRow.configEntries, ...rows);

@@ -17,7 +17,7 @@ import type {
 import { canReadCheck, canReadInstance } from "../access/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
-import { connectInstances, gatewaysOf } from "./gateway-services.ts";
+import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import {
@@ -58,8 +58,7 @@ export const healthHandlers: Handlers<"Health"> = {
     ...instancesQuery("Health.IngressNodes", { ...args, ServiceTags: [] }, caller, (view) =>
       gatewaysOf(view, "ingress-gateway", args.ServiceName),
     ),
-    index: (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services, indexRow.checks, indexRow.configEntries),
+    index: (indexes) => gatewayIndex(indexes, indexRow.nodes, indexRow.services, indexRow.checks),
   })),
   "Health.NodeChecks": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = readableFilter(checkFilters, Filter, caller, canReadCheck);

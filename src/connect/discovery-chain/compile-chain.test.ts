@@ -72,3 +72,12 @@ test("a nested split has the header changes of both splitters; its own take prec
     Remove: ["y", "x"],
   });
 });
+
+test("an override that disables a splitter changes the hash, even with the service's own protocol", () => {
+  const entries = new EntryList();
+  entries.put({ Kind: "service-defaults", Name: "b", Protocol: "http" });
+  entries.put({ Kind: "service-splitter", Name: "a", Splits: [{ Weight: 100, Service: "b" }] });
+  const request = { service: "a", datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" };
+  const chain = compileDiscoveryChain({ ...request, overrides: { protocol: "tcp" } }, entries.find);
+  expect(chain.CustomizationHash).not.toBe("");
+});

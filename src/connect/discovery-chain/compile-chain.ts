@@ -102,7 +102,7 @@ class ChainCompiler {
   /** Adds all nodes, and returns the key of the first one. */
   #start(): string {
     const { service } = this.#request;
-    const router = this.#permitsRouting() ? this.#find("service-router", service) : undefined;
+    const router = this.#unlessDisabled(this.#find("service-router", service));
     if (router === undefined) return this.#splitterOrResolver(service);
     this.#requireProtocol(service);
     return this.#router(router);
@@ -117,10 +117,12 @@ class ChainCompiler {
     throw refused(`discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`);
   }
 
-  /** An override with another protocol disables routers and splitters. */
-  #permitsRouting(): boolean {
+  /** An override with another protocol disables routers and splitters, which changes the chain. */
+  #unlessDisabled<E>(entry: E | undefined): E | undefined {
     const { protocol = "" } = this.#request.overrides ?? {};
-    return protocol === "" || isHttpLike(protocol);
+    if (entry === undefined || protocol === "" || isHttpLike(protocol)) return entry;
+    this.#effective = { ...this.#effective, protocol };
+    return undefined;
   }
 
   #router({ Name, Routes }: ServiceRouter): string {
@@ -150,7 +152,7 @@ class ChainCompiler {
 
   /** The protocol of a service with a splitter is ignored: only that of its destinations counts. */
   #splitterOrResolver(service: string): string {
-    const splitter = this.#permitsRouting() ? this.#find("service-splitter", service) : undefined;
+    const splitter = this.#unlessDisabled(this.#find("service-splitter", service));
     return splitter === undefined ? this.#resolver(this.#local(service)) : this.#splitter(splitter);
   }
 

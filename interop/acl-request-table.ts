@@ -74,7 +74,10 @@ const CATALOG: RandomRequests = {
   "GET /v1/health/checks/:service": (draw) => ({ suffix: draw(SERVICES) }),
   "GET /v1/health/service/:service": onService,
   "GET /v1/health/connect/:service": onService,
-  "GET /v1/health/ingress/:service": onService,
+  // With a tag, Consul lists the service instead of its gateways.
+  "GET /v1/health/ingress/:service": (draw) => ({
+    suffix: draw(SERVICES) + draw(["", "?passing"]),
+  }),
   "GET /v1/catalog/gateway-services/:gateway": (draw) => ({ suffix: draw(SERVICES) }),
   "GET /v1/health/state/:state": (draw) => ({ suffix: draw(["any", "passing", "warning"]) }),
   "GET /v1/internal/ui/nodes": none,

@@ -121,7 +121,8 @@ async function listInstances(
     ...queryOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
-    ServiceTags: query.all("tag"),
+    // With a tag, a server would list the service instead of its gateways.
+    ServiceTags: method === "Health.IngressNodes" ? [] : query.all("tag"),
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),

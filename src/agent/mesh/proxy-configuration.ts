@@ -1,5 +1,7 @@
 /** The configuration of one proxy. Follows everything that it depends on, as long as an Envoy uses it. */
 import {
+  differsOnlyInInstances,
+  encodeEndpoints,
   encodeResources,
   ingressResources,
   meshGatewayResources,
@@ -49,6 +51,8 @@ export interface ProxyConfigurationOptions extends SnapshotContext {
   readonly state: Pick<LocalState, "services" | "onChange" | "checkPathsOf">;
   readonly sources: SharedSources;
   readonly queue: RebuildQueue;
+  /** The endpoints that any proxy has encoded last. The proxies that a change concerns are rebuilt one after the other. */
+  readonly recent: { endpoints?: ResourceSet["endpoints"] };
   /** Called when the last Envoy has disconnected. */
   readonly onUnused: () => void;
 }
@@ -62,6 +66,8 @@ export class ProxyConfiguration implements Disposable {
   /** By the service that a terminating gateway represents; "" for other proxies. */
   readonly #generations = new Map<string, Generation>();
   #resources: ResourceSet | undefined;
+  /** The snapshot from which `#resources` follow; undefined if some of its settings were ignored. */
+  #snapshot: ProxySnapshot | undefined;
 
   constructor(options: ProxyConfigurationOptions) {
     this.#options = options;
@@ -115,11 +121,34 @@ export class ProxyConfiguration implements Disposable {
     for (const subscriber of this.#subscribers) subscriber.update(resources);
   }
 
+  /** Most changes concern only instances. Returns undefined after others. */
+  #withNewEndpoints(
+    previous: ProxySnapshot | undefined,
+    next: ProxySnapshot,
+  ): ResourceSet | undefined {
+    const resources = this.#resources;
+    if (
+      previous === undefined ||
+      resources === undefined ||
+      !differsOnlyInInstances(previous, next)
+    )
+      return undefined;
+    const { recent } = this.#options;
+    recent.endpoints = encodeEndpoints(next, [resources.endpoints, recent.endpoints]);
+    return { ...resources, endpoints: recent.endpoints };
+  }
+
   /** Returns undefined if a setting has a value that Envoy's messages cannot contain. The last resources stay in use. */
   #encode(snapshot: ProxySnapshot, resourcesOf: typeof sidecarResources): ResourceSet | undefined {
     const { id: proxy, logger } = this.#options;
+    const previous = this.#snapshot;
+    this.#snapshot = undefined;
     try {
-      return encodeResources(resourcesOf(snapshot), this.#resources);
+      const resources =
+        this.#withNewEndpoints(previous, snapshot) ??
+        encodeResources(resourcesOf(snapshot), this.#resources);
+      this.#snapshot = snapshot;
+      return resources;
     } catch (error) {
       // The proxy must still get new intentions and certificates.
       logger.error("Ignoring all envoy_..._json settings of a proxy: correct the invalid one", {

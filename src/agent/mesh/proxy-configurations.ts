@@ -4,7 +4,11 @@ import type { ProxySource, ProxySubscriber } from "../../connect/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
 import type { LocalState } from "../local/local-state.ts";
-import { faultOf, ProxyConfiguration } from "./proxy-configuration.ts";
+import {
+  faultOf,
+  ProxyConfiguration,
+  type ProxyConfigurationOptions,
+} from "./proxy-configuration.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
 import { RebuildQueue } from "./rebuild-queue.ts";
 import { SharedSources } from "./shared-sources.ts";
@@ -23,6 +27,7 @@ export interface ProxyConfigurationsOptions extends SnapshotContext {
 export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #options: ProxyConfigurationsOptions;
   readonly #sources = new SharedSources();
+  readonly #recent: ProxyConfigurationOptions["recent"] = {};
   readonly #queue: RebuildQueue;
   readonly #proxies = new Map<string, ProxyConfiguration>();
 
@@ -102,6 +107,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       id,
       sources: this.#sources,
       queue: this.#queue,
+      recent: this.#recent,
       onUnused: () => void this.#proxies.delete(id),
     });
     this.#proxies.set(id, created);

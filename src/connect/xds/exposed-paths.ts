@@ -41,7 +41,7 @@ export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
     );
     return name;
   };
-  const onlyAgent = sourcesMatch([checks?.agentAddress ?? "", service.Address]);
+  const onlyAgent = (): Message => sourcesMatch([checks?.agentAddress ?? "", service.Address]);
   const address = service.Address || "0.0.0.0";
   const byPort = new Map<number, ExposedPath[]>();
   for (const path of paths) {
@@ -62,7 +62,7 @@ export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
       traffic_direction: "INBOUND",
       filter_chains: [
         {
-          ...(ofPort.every((path) => checks?.paths.includes(path)) ? onlyAgent : {}),
+          ...(ofPort.every((path) => checks?.paths.includes(path)) ? onlyAgent() : {}),
           filters: [
             httpConnections({
               statPrefix: name,

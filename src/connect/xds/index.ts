@@ -5,7 +5,13 @@ export type { GrpcServer } from "./grpc-server.ts";
 export { loadMessageTypes } from "./messages.ts";
 export { nextGeneration, type Access, type Generation } from "./authorization.ts";
 export { ingressResources } from "./ingress-gateway.ts";
-export { encodeResources, sidecarResources, withoutCustomMessages } from "./proxy-resources.ts";
+export {
+  differsOnlyInInstances,
+  encodeEndpoints,
+  encodeResources,
+  sidecarResources,
+  withoutCustomMessages,
+} from "./proxy-resources.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {

@@ -1,6 +1,6 @@
 /** Effects of config entries on the resources of a proxy. */
 import { expect, test } from "vitest";
-import { encodeResources, sidecarResources } from "./proxy-resources.ts";
+import { differsOnlyInInstances, encodeResources, sidecarResources } from "./proxy-resources.ts";
 import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
 
 test("resources have the load balancer, the timeouts and the TLS settings of config entries", async () => {
@@ -41,4 +41,16 @@ test("resources have the load balancer, the timeouts and the TLS settings of con
   expect(text).not.toContain("forward_client_cert_details");
   // Every field exists in Envoy's messages.
   expect(encodeResources(messages).cluster.size).toBe(2);
+});
+
+test("only a change of instances leaves all resources but the endpoints as they are", async () => {
+  const mesh = await Mesh.create(1_767_225_600_000);
+  const db = upstreamTo("db", 9000);
+  const before = mesh.snapshot(sidecarOf("web", { Upstreams: [db] }));
+  const withoutInstances = { ...mesh.upstream(db), instances: new Map() };
+  expect(differsOnlyInInstances(before, { ...before, upstreams: [withoutInstances] })).toBe(true);
+  const intentions = [{ SourceName: "a", Action: "deny" }] as const;
+  expect(differsOnlyInInstances(before, { ...before, intentions })).toBe(false);
+  mesh.entries.put({ Kind: "service-resolver", Name: "db", ConnectTimeout: "1s" });
+  expect(differsOnlyInInstances(before, { ...before, upstreams: [mesh.upstream(db)] })).toBe(false);
 });

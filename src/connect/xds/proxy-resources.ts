@@ -1,5 +1,6 @@
 /** All resources of a proxy, encoded. */
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
 import { localCluster, upstreamClusters } from "./clusters.ts";
@@ -79,22 +80,43 @@ const withoutJson = (config: ProxySnapshot["service"]["Proxy"]["Config"]): typeo
  */
 export function encodeResources(messages: ResourceMessages, previous?: ResourceSet): ResourceSet {
   const types = Object.keys(messages) as readonly ResourceType[];
-  const entries = types.map((type) => [type, encodeAll(type, messages[type], previous?.[type])]);
+  const entries = types.map((type) => [type, encodeAll(type, messages[type], [previous?.[type]])]);
   return Object.fromEntries(entries) as ResourceSet;
 }
+
+/** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
+export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
+  const withoutInstances = (proxy: ProxySnapshot): object => ({
+    ...proxy,
+    upstreams: proxy.upstreams.map(({ upstream, chain }) => [upstream, chain]),
+  });
+  const isSidecar = one.service.Kind === "connect-proxy" && one.dialed === undefined;
+  return isSidecar && isDeepStrictEqual(withoutInstances(one), withoutInstances(other));
+}
+
+/** @param reusable endpoints of any proxies: those with the same content are not encoded again */
+export const encodeEndpoints = (
+  proxy: ProxySnapshot,
+  reusable: readonly (Resources | undefined)[],
+): Resources =>
+  encodeAll(
+    "endpoints",
+    proxy.upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
+    reusable,
+  );
 
 function encodeAll(
   type: ResourceType,
   messages: readonly TypedMessage[],
-  previous: Resources | undefined,
+  reusable: readonly (Resources | undefined)[],
 ): Resources {
   return new Map(
     messages.map((message): [string, Resource] => {
       const name = String(message["cluster_name"] ?? message["name"]);
       const hash = createHash("sha256").update(JSON.stringify(message));
       const version = hash.digest("hex").slice(0, 16);
-      const known = previous?.get(name);
-      if (known?.version === version) return [name, known];
+      const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
+      if (known !== undefined) return [name, known];
       // Envoy deletes the endpoints of a cluster when the cluster changes.
       const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
       return [name, { version, bytes: encodeTyped(message), ...child }];

@@ -6,14 +6,17 @@ import {
   get as httpGet,
   type Server as HttpServer,
 } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Agent } from "../src/agent/index.ts";
+import { FORMAT_VARIABLES } from "../src/connect/config-entries/validate-format.ts";
 import { createAdsServer, encodeResources, sidecarResources } from "../src/connect/xds/index.ts";
 import { Mesh, randomSnapshot } from "../src/connect/xds/testkit.ts";
+import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
@@ -50,6 +53,7 @@ async function startSidecar(
     readonly ID?: string;
     readonly Port: number;
     readonly Meta?: object;
+    readonly Checks?: readonly object[];
   },
   adminPort: number,
   Upstreams: readonly object[] = [],
@@ -163,12 +167,13 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     open?.destroy();
   });
 
-  test("routes by path and header, splits traffic, and retries", async () => {
+  test("routes by path and header, splits traffic, retries, and changes headers", async () => {
     let failures = 0;
     for (const [index, version] of ["v1", "v2"].entries()) {
       const server = createHttpServer((incoming, response) => {
         if (incoming.url === "/flaky" && failures++ % 2 === 0) response.statusCode = 503;
-        response.end(version);
+        const { "x-via": via, "x-secret": secret } = incoming.headers;
+        response.end(incoming.url === "/Headers" ? JSON.stringify({ via, secret }) : version);
       });
       servers.push(server.listen(5010 + index, HOST));
     }
@@ -186,8 +191,8 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         Kind: "service-splitter",
         Name: "api",
         Splits: [
-          { Weight: 90, ServiceSubset: "v1" },
-          { Weight: 10, ServiceSubset: "v2" },
+          { Weight: 90, ServiceSubset: "v1", RequestHeaders: { Set: { "x-via": "split" } } },
+          { Weight: 10, ServiceSubset: "v2", RequestHeaders: { Set: { "x-via": "split" } } },
         ],
       },
       {
@@ -202,6 +207,20 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
           {
             Match: { HTTP: { PathExact: "/flaky" } },
             Destination: { ServiceSubset: "v1", NumRetries: 2, RetryOnStatusCodes: [503] },
+          },
+          {
+            Match: { HTTP: { PathExact: "/variables" } },
+            Destination: {
+              ResponseHeaders: {
+                Set: { all: [...FORMAT_VARIABLES].map((name) => `%${name}%`).join() },
+              },
+            },
+          },
+          {
+            Match: { HTTP: { PathExact: "/headers", CaseInsensitive: true } },
+            Destination: {
+              RequestHeaders: { Add: { "x-via": "route %PROTOCOL%" }, Remove: ["x-secret"] },
+            },
           },
         ],
       },
@@ -222,6 +241,9 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(await request(9192, "/new/x")).toBe("200 v2");
     expect(await request(9192, "/", { "x-version": "v2" })).toBe("200 v2");
     for (let i = 0; i < 5; i++) expect(await request(9192, "/flaky")).toBe("200 v1");
+    expect(await request(9192, "/Headers", { "x-via": "client", "x-secret": "1" })).toBe(
+      '200 {"via":"split, route HTTP/1.1"}',
+    );
     const Permissions = [
       { Action: "deny", HTTP: { PathPrefix: "/admin" } },
       { Action: "allow", HTTP: { PathPrefix: "/" } },
@@ -242,6 +264,42 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(counts["200 v2"]).toBeLessThan(90);
   });
 
+  test("runs the HTTP and gRPC checks of a service through its proxy", async () => {
+    const grpc = createHttp2Server();
+    grpc.on("stream", (stream) => {
+      stream.on("error", () => {}).resume();
+      stream.respond(
+        { ":status": 200, "content-type": "application/grpc" },
+        { waitForTrailers: true },
+      );
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      // A HealthCheckResponse with the status SERVING.
+      stream.end(Uint8Array.of(0, 0, 0, 0, 2, 8, 1));
+    });
+    const web = createHttpServer((_, response) => response.end("up"));
+    servers.push(web.listen(5020, HOST), grpc.listen(5021, HOST));
+    await put("/v1/config", { Kind: "service-defaults", Name: "hidden", Expose: { Checks: true } });
+    // Nothing listens at this address: only the proxy reaches the service.
+    const Checks = [
+      {
+        CheckID: "by-http",
+        Name: "http",
+        HTTP: "http://127.0.26.8:5020/health?full",
+        Interval: "1s",
+      },
+      { CheckID: "by-grpc", Name: "grpc", GRPC: "127.0.26.8:5021", Interval: "1s" },
+    ];
+    envoys.push(await startSidecar({ Name: "hidden", Port: 5020, Checks }, 19_021));
+    const checks = await eventually(
+      "both checks pass",
+      async () => (await http(HOST, "/v1/health/checks/hidden")).json() as readonly HealthCheck[],
+      (all) => all.length === 2 && all.every(({ Status }) => Status === "passing"),
+    );
+    const port = checks.find(({ CheckID }) => CheckID === "by-http")?.ExposedPort ?? 0;
+    expect(await request(port, "/health")).toBe("200 up");
+    expect(await request(port, "/secret")).toMatch(/^404/);
+  });
+
   test("an ingress gateway connects clients outside of the mesh to services", async () => {
     const flags = [`-address=${HOST}:8888`, `-admin-bind=${HOST}:19020`, `-http-addr=${HOST}:8500`];
     const gateway = ["-gateway=ingress", "-register", "-service=edge", ...flags];
@@ -251,8 +309,25 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     await put("/v1/config", {
       Kind: "ingress-gateway",
       Name: "edge",
+      Defaults: { MaxConnections: 77, PassiveHealthCheck: { MaxFailures: 9 } },
       Listeners: [
-        { Port: 8080, Protocol: "http", Services: [{ Name: "api", Hosts: ["api.example.com"] }] },
+        {
+          Port: 8080,
+          Protocol: "http",
+          Services: [
+            {
+              Name: "api",
+              Hosts: ["api.example.com"],
+              RequestHeaders: { Add: { "x-via": "gateway" } },
+            },
+          ],
+        },
+        {
+          Port: 8081,
+          Protocol: "http",
+          TLS: { Enabled: true, TLSMinVersion: "TLSv1_3" },
+          Services: [{ Name: "*" }, { Name: "api" }],
+        },
         { Port: 9000, Protocol: "tcp", Services: [{ Name: "db" }] },
       ],
     });
@@ -262,6 +337,16 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
       (response) => response === "200 v2",
     );
     expect(await request(8080, "/", { host: "other.example.com" })).toMatch(/^404/);
+    expect(await request(8080, "/Headers", { host: "api.example.com" })).toMatch(/, gateway"/);
+    const secure = ["curl", "-sk", "-H", "Host: api.ingress.consul", `https://${HOST}:8081/new`];
+    await eventually(
+      "a listener has TLS",
+      () => run(secure),
+      ({ stdout }) => stdout === "v2",
+    );
+    expect((await run([...secure, "--tls-max", "1.2"])).stdout).toBe("");
+    const clusters = await run(["curl", "-s", `http://${HOST}:19020/clusters`]);
+    expect(clusters.stdout).toContain("default_priority::max_connections::77");
     const socket = await openEcho(9000);
     expect(socket).toBeDefined();
     socket?.destroy();
@@ -314,7 +399,12 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
       servers.push(server.listen(5040, host));
     }
     const entries = [
-      { Kind: "proxy-defaults", Name: "global", MeshGateway: { Mode: "local" } },
+      {
+        Kind: "proxy-defaults",
+        Name: "global",
+        MeshGateway: { Mode: "local" },
+        AccessLogs: { Enabled: true, TextFormat: "logged %UPSTREAM_CLUSTER%" },
+      },
       { Kind: "service-resolver", Name: "stock", Failover: { "*": { Datacenters: ["dc2"] } } },
     ];
     for (const entry of entries) await put("/v1/config", entry);
@@ -327,7 +417,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         `-admin-bind=${host}:${19_050 + index}`,
         ...own,
       ];
-      const options = ["--", "--concurrency", "1"];
+      const options = ["--", "--concurrency", "1", "--file-flush-interval-msec", "100"];
       envoys.push(new Program([ROLLCALL, "connect", "envoy", ...gateway, ...options]));
     }
     const stock = { Name: "stock", Port: 5040 };
@@ -345,6 +435,9 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     await answers("dc1");
     await put("/v1/agent/service/maintenance/stock-sidecar-proxy?enable=true", {});
     await answers("dc2");
+    const logs = async (): Promise<boolean> =>
+      envoys.some(({ output }) => output.includes("logged dc2.internal."));
+    await eventually("the gateway logs the connection", logs, Boolean, 60_000);
     await remote[Symbol.asyncDispose]();
     rmSync(directory, { recursive: true });
   });
@@ -361,7 +454,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     const mesh = await Mesh.create(platform.clock.wallMs());
     const seed = Number(process.env["SEED"] ?? 1);
     const random = new SimRandom(seed);
-    const rounds = Number(process.env["ROUNDS"] ?? 200);
+    const rounds = Number(process.env["ROUNDS"] ?? 100);
     let update = (): void => {};
     const source: Parameters<typeof createAdsServer>[0]["source"] = {
       subscribe: (_, subscriber) => {

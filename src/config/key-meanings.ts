@@ -194,6 +194,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "ports.sidecar_min_port":
       "First port for sidecars whose definition has none. 0: their definitions must have one.",
     "ports.sidecar_max_port": "Last port for such sidecars.",
+    "ports.expose_min_port":
+      "First port on which proxies with `expose { checks = true }` serve checks.",
+    "ports.expose_max_port": "Last port for such checks.",
     "unix_sockets.user": "Owner of Unix sockets: a name or a number.",
     "unix_sockets.group": "Group of Unix sockets: a number.",
     "unix_sockets.mode": "File mode of Unix sockets, octal.",
@@ -320,6 +323,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     enable_local_script_checks: "Enables script checks that are defined in configuration files.",
     enable_script_checks:
       "Enables all script checks, also from the HTTP API. Every client of the API can then run programs.",
+    default_intention_policy:
+      "Decision about connections to which no intention applies: `allow` or `deny`. Default: `acl.default_policy`, or `allow` without ACLs. Set it on all agents.",
     enable_central_service_config:
       "Adds the settings of config entries to the registrations of this agent's proxies.",
     check_update_interval:

@@ -21,6 +21,10 @@ function show(lookup: Lookup): string {
       const port = lookup.port === undefined ? "" : ` port ${lookup.port}`;
       return `service ${lookup.service}${tag}${port}${inDc(lookup.datacenter)}`;
     }
+    case "connect":
+    case "ingress":
+    case "virtual":
+      return `${lookup.kind} ${lookup.service}${inDc(lookup.datacenter)}`;
     case "node":
       return `node ${lookup.node}${inDc(lookup.datacenter)}`;
     case "query":
@@ -90,7 +94,7 @@ _tcp.service.consul                SRV   empty-non-terminal
 service.a.b.consul                 A     nxdomain
 addr.a.b.consul                    A     nxdomain
 a.b.consul                         A     nxdomain
-connect.consul                     A     nxdomain
+connect.consul                     A     empty-non-terminal
 node.node.consul                   A     node node
 0a000001.addr.consul               A     address 0a000001
 0a000001.addr.dc9.x.consul         A     address 0a000001
@@ -104,8 +108,9 @@ web.query.consul                   A     query web
 nearest.web.query.dc2.consul       A     query nearest.web in dc2
 web.query.a.b.consul               A     nxdomain
 query.consul                       A     empty-non-terminal
-web.connect.consul                 A     nxdomain
-web.ingress.consul                 A     nxdomain
+web.connect.consul                 A     connect web
+x.web.virtual.dc2.consul           A     virtual web in dc2
+web.ingress.consul                 A     ingress web
 web.query.dc2.dc.consul            A     query web in dc2
 _web._tcp.query.consul             SRV   query web
 _nearest.web._tcp.query.consul     SRV   query nearest.web

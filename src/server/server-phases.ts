@@ -425,6 +425,8 @@ export function createDelegate(
     consulServer: () =>
       lookup.all.find(({ id, tags }) => id !== base.self.id && tags.Features["pv"] === undefined)
         ?.name,
+    hasVirtualIps: config.http.apiCompatibility === "current",
+    defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: base.lockFences,
     lockQueues,
     agentTasks,

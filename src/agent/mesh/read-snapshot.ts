@@ -1,10 +1,12 @@
 /** Reads everything that the configuration of a proxy depends on. */
+import { allowsConnectionsByDefault } from "../../config/index.ts";
 import type { Access, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { leafSource, meshSource, readQuery, rootsSource } from "./proxy-sources.ts";
+import { readDialedServices } from "./read-dialed-services.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
 import { readPreparedQuery } from "./read-prepared-query.ts";
@@ -51,6 +53,11 @@ export function readSnapshot(
   const isComplete = (all: typeof upstreams): all is UpstreamSnapshot[] => !all.includes(undefined);
   if (proxy === undefined || ingress === undefined || linked === undefined) return undefined;
   if (!isComplete(upstreams)) return undefined;
+  const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
+  const dialed = isTransparent
+    ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
+    : [];
+  if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>
     services.map(({ upstream }) => upstream),
   );
@@ -58,6 +65,7 @@ export function readSnapshot(
     ...proxy,
     upstreams: [...upstreams, ...gatewayUpstreams],
     ingress: ingress.listeners,
+    ...(isTransparent ? { dialed } : {}),
     linked,
     destinations:
       service.Kind === "mesh-gateway"
@@ -72,7 +80,7 @@ function readIdentity(
   request: Required<Pick<LeafRequest, "service" | "token" | "dnsNames">>,
   read: Read,
 ): Omit<ProxySnapshot, "generation" | "service" | "upstreams"> | undefined {
-  const { acl, datacenter } = context.config();
+  const { datacenter } = context.config();
   const { service, token: Token } = request;
   const roots = read("roots", rootsSource(context));
   const leaf = read(JSON.stringify(["leaf", request]), leafSource(context, request));
@@ -90,7 +98,7 @@ function readIdentity(
     ]),
     leaf,
     intentions: intentions.Matches[0] ?? [],
-    isAllowedByDefault: !acl.enabled || acl.defaultPolicy === "allow",
+    isAllowedByDefault: allowsConnectionsByDefault(context.config()),
     mesh: mesh.Entry as Mesh | null,
   };
 }

@@ -6,7 +6,6 @@ import {
   type CheckServiceNode,
   type DiscoveryChain,
   type DiscoveryTarget,
-  type TerminatingGateway,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
@@ -14,11 +13,32 @@ import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
 
 export interface SnapshotContext extends SourceOptions {
-  readonly config: () => Pick<RuntimeConfig, "acl" | "datacenter" | "dnsDomain" | "tokens">;
+  readonly config: () => Pick<
+    RuntimeConfig,
+    "acl" | "advertiseAddr" | "datacenter" | "defaultIntentionPolicy" | "dnsDomain" | "tokens"
+  >;
 }
 /** Follows a value from its first use on. */
 export type Read = Dependencies["read"];
-export type Upstream = UpstreamSnapshot["upstream"];
+type Upstream = UpstreamSnapshot["upstream"];
+
+/** Returns an upstream without a listener and without settings. */
+export const upstreamNamed = (DestinationName: string): Upstream => ({
+  DestinationType: "",
+  DestinationNamespace: "",
+  DestinationName,
+  Datacenter: "",
+  LocalBindAddress: "",
+  LocalBindPort: 0,
+  Config: null,
+  MeshGateway: { Mode: "" },
+  DestinationPeer: "",
+  DestinationPort: "",
+  DestinationPartition: "",
+  LocalBindSocketPath: "",
+  LocalBindSocketMode: "",
+  IngressHosts: null,
+});
 
 /** Reads how a proxy reaches a service. Returns undefined until everything is known. */
 export function readUpstream(
@@ -110,24 +130,14 @@ interface ProxyQuery {
   readonly Filter: string;
 }
 
-/** Returns the proxies of a service, and the terminating gateways that represent it. */
+/** Returns the proxies of a service, its instances that need none, and the terminating gateways that represent it. */
 export function readProxies(
   context: SnapshotContext,
   { service: ServiceName, datacenter: Datacenter, Token, Filter }: ProxyQuery,
   read: Read,
 ): readonly CheckServiceNode[] | undefined {
   const request = { ...INSTANCES, Token, Datacenter, ServiceName, Filter };
-  const proxies = readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
-  const kind = { ...DEFAULT_QUERY, Token, Datacenter, Kind: "terminating-gateway", Name: "" };
-  const list = readQuery(context, "ConfigEntry.List", kind, read);
-  if (proxies === undefined || list === undefined) return undefined;
-  const represents = (name: string): boolean =>
-    name === ServiceName || (name === "*" && proxies.length === 0);
-  const gateways = (list.Entries as readonly TerminatingGateway[])
-    .filter(({ Services }) => (Services ?? []).some(({ Name }) => represents(Name)))
-    .map(({ Name }) => readServices(context, { Name, Datacenter, Token }, read));
-  if (gateways.includes(undefined)) return undefined;
-  return [...proxies, ...gateways.flatMap((all) => all ?? [])];
+  return readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
 }
 
 const INSTANCES = {

@@ -11,6 +11,19 @@ const get = { Action: "allow", HTTP: { Methods: ["get"] } };
 const resolver = (fields: object) => ({ Kind: "service-resolver", Name: "web", ...fields });
 const balanced = (LoadBalancer: object) => resolver({ LoadBalancer });
 const upstreams = (UpstreamConfig: object) => ({ ...HTTP, UpstreamConfig });
+const routed = (Destination: object) => ({
+  Kind: "service-router",
+  Name: "web",
+  Routes: [{ Destination }],
+});
+const setting = (value: string) => routed({ RequestHeaders: { Set: { a: value } } });
+const ingress = (service: object, listener: object = {}, gateway: object = {}) => ({
+  Kind: "ingress-gateway",
+  Name: "edge",
+  Listeners: [{ Port: 80, Protocol: "http", Services: [{ Name: "web", ...service }], ...listener }],
+  ...gateway,
+});
+const logging = (AccessLogs: object) => ({ Kind: "proxy-defaults", AccessLogs });
 const LARGE_META = Object.fromEntries(
   Array.from({ length: 64 }, (_, i) => [`k${i}`, "x".repeat(512)]),
 );
@@ -67,9 +80,20 @@ test.each([
     { Kind: "mesh", TLS: { Incoming: { ECDHCurves: ["X25519", "P-1"] } } },
     "error in incoming TLS configuration: unsupported ECDH curve: P-1, please specify some of [X25519MLKEM768, X25519, P-256, P-384, P-521]",
   ],
+  [{ Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } }, "true"],
+  [{ ...HTTP, Mode: "transparent", TransparentProxy: { DialedDirectly: true } }, "true"],
+  [logging({ Enabled: true, JSONFormat: '{"path":"%REQ(:path)%"}' }), "true"],
+  [logging({ Type: "file" }), "path must be specified when using file type access logs"],
+  [logging({ JSONFormat: "[]" }), "invalid access log json for JSON format"],
+  [logging({ TextFormat: "%NO%" }), "access log format contains the unsupported variable %NO%"],
   [
-    { Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } },
-    "TransparentProxy.MeshDestinationsOnly: transparent proxies are not supported",
+    { ...HTTP, BalanceInboundConnections: "even" },
+    "invalid value for balance_inbound_connections: even",
+  ],
+  [{ Kind: "proxy-defaults", Mode: "hidden" }, 'Invalid Proxy Mode: "hidden"'],
+  [
+    { ...HTTP, TransparentProxy: { OutboundListenerPort: 65_536 } },
+    "Invalid OutboundListenerPort: 65536",
   ],
   [balanced({ Policy: "maglev", HashPolicies: [{ SourceIP: true }] }), "true"],
   [balanced({ Policy: "first" }), 'Bad LoadBalancer policy: "first" is not supported'],
@@ -81,6 +105,42 @@ test.each([
   [
     resolver({ Failover: { "*": { Service: "db", Targets: [{ Service: "db" }] } } }),
     'Bad Failover["*"]: Targets cannot be set with Service',
+  ],
+  [routed({ RetryOn: ["5xx", "reset"], IdleTimeout: "1s" }), "true"],
+  [routed({ RetryOn: ["4xx"] }), 'Route[0] contains an invalid retry condition: "4xx"'],
+  [routed({ IdleTimeout: "-1s" }), "Route[0] IdleTimeout cannot be negative"],
+  [setting("100%% %HOSTNAME% %REQ(:path?x):9% %START_TIME(%s.%3f)%"), "true"],
+  [
+    setting("100%"),
+    'Route[0] RequestHeaders value of "a" contains a % that starts no supported variable; write %% for the character',
+  ],
+  [setting("%NO%"), 'Route[0] RequestHeaders value of "a" contains the unsupported variable %NO%'],
+  [setting("a\r\nb: c"), 'Route[0] RequestHeaders value of "a" contains a control character'],
+  [
+    routed({ ResponseHeaders: { Remove: [":status"] } }),
+    'Route[0] ResponseHeaders cannot change the header ":status"',
+  ],
+  [
+    {
+      Kind: "service-splitter",
+      Name: "web",
+      Splits: [{ Weight: 100, RequestHeaders: { Add: { Host: "a" } } }],
+    },
+    'Splits[0] RequestHeaders cannot change the header "Host"',
+  ],
+  [ingress({ RequestHeaders: { Remove: ["a"] }, MaxConnections: 5 }), "true"],
+  [
+    ingress({ RequestHeaders: { Remove: ["a"] } }, { Protocol: "tcp" }),
+    "Headers can be changed only for http, http2 and grpc protocols (listener on port 80)",
+  ],
+  [ingress({}, {}, { Defaults: { MaxConnections: -1 } }), "max connections cannot be negative"],
+  [
+    ingress({}, { TLS: { TLSMaxVersion: "TLSv1_2" } }, { TLS: { TLSMinVersion: "TLSv1_3" } }),
+    "configuring max version TLSv1_2 less than the configured min version TLSv1_3 is invalid (listener on port 80)",
+  ],
+  [
+    ingress({ Hosts: ["*"] }, { TLS: { Enabled: true } }),
+    "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN",
   ],
   [upstreams({ Defaults: { Limits: { MaxConnections: 0 } } }), "true"],
   [{ ...HTTP, Expose: { Paths: [{ Path: "/", ParsedFromCheck: false }] } }, "true"],
@@ -102,6 +162,29 @@ test.each([
   expect(new EntryList().put(entry)).toEqual({ status: 400, body });
 });
 
+test("a service that only splits requests has the protocol of its destinations", () => {
+  const entries = new EntryList();
+  const Splits = [{ Weight: 100, Service: "web" }];
+  for (const entry of [
+    HTTP,
+    { Kind: "service-splitter", Name: "all", Splits },
+    ingress({ Name: "all" }),
+  ]) {
+    expect(entries.put(entry)).toEqual({ status: 200, body: "true" });
+  }
+  expect(entries.put({ ...HTTP, Protocol: "grpc" }).body).toBe(
+    'service "all" has protocol "grpc", which does not match defined listener protocol "http"',
+  );
+});
+
+test("two kinds of gateways cannot have the same name", () => {
+  const entries = new EntryList();
+  entries.put({ Kind: "ingress-gateway", Name: "edge" });
+  expect(entries.put({ Kind: "terminating-gateway", Name: "edge" }).body).toMatch(
+    /^cannot create a "terminating-gateway"/,
+  );
+});
+
 test("a change of the protocol is refused while permissions need it", () => {
   const entries = new EntryList();
   entries.put(HTTP);
@@ -114,6 +197,9 @@ test.each([
   [HTTP, undefined],
   [permitted(get), undefined],
   [{ Kind: "mesh" }, "mesh"],
+  [setting("b"), "RequestHeaders"],
+  [ingress({}, {}, { TLS: { Enabled: true } }), undefined],
+  [ingress({}, {}, { TLS: { TLSMinVersion: "TLSv1_3" } }), "TLSMinVersion"],
   [{ ...HTTP, MaxInboundConnections: 5 }, "MaxInboundConnections"],
   [resolver({ Failover: { "*": { Targets: [{ Service: "a" }] } } }), "Targets"],
 ])("finds what Consul 1.8 does not know in %j: %s", (entry, field) => {

@@ -19,6 +19,10 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
 
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
   if (entry.Name === "") return "serviceName is required";
+  const ofMode = validateProxyMode(entry);
+  if (ofMode !== undefined) return ofMode;
+  if (!isBalance(entry.BalanceInboundConnections))
+    return `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`;
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
@@ -32,13 +36,31 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
   return errors.length === 0 ? undefined : formatErrorList(errors);
 }
 
-function upstreamErrors(
-  { Name, PassiveHealthCheck: check, Limits }: UpstreamConfig,
-  use: "override" | "defaults",
-): readonly string[] {
+export function validateProxyMode({
+  Mode,
+  TransparentProxy,
+}: Pick<ServiceDefaults, "Mode" | "TransparentProxy">): string | undefined {
+  if (!["", "direct", "transparent"].includes(Mode)) return `Invalid Proxy Mode: "${Mode}"`;
+  const port = TransparentProxy?.OutboundListenerPort ?? 0;
+  return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
+}
+
+const isBalance = (text: string): boolean => text === "" || text === "exact_balance";
+
+function upstreamErrors(config: UpstreamConfig, use: "override" | "defaults"): readonly string[] {
+  const { Name } = config;
   if (use === "defaults" && Name !== "") return ["Name must be empty"];
   if (use === "override" && Name === "") return ["Name is required"];
   if (Name === "*") return ["Wildcard name is not supported"];
+  if (!isBalance(config.BalanceOutboundConnections))
+    return [`invalid value for balance_outbound_connections: ${config.BalanceOutboundConnections}`];
+  return limitErrors(config);
+}
+
+export function limitErrors({
+  PassiveHealthCheck: check,
+  Limits,
+}: Pick<UpstreamConfig, "PassiveHealthCheck" | "Limits">): readonly string[] {
   const isPercentage = (value: number | null | undefined): boolean =>
     (value ?? 0) >= 0 && (value ?? 0) <= 100;
   const isNegative = (value: number | null | undefined): boolean => (value ?? 0) < 0;

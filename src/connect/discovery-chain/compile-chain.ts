@@ -76,13 +76,13 @@ class ChainCompiler {
   compile(): DiscoveryChain {
     const { service, datacenter, overrides = {} } = this.#request;
     const start = this.#start();
+    requireNoCycle(this.#nodes, start);
     const types = new Set([...this.#nodes.values()].map(({ Type }) => Type));
     if ((types.has("router") || types.has("splitter")) && !isHttpLike(this.#protocol)) {
       throw refused(
         `discovery chain "${service}" uses a protocol "${this.#protocol}" that does not permit advanced routing or splitting behavior`,
       );
     }
-    requireNoCycle(this.#nodes, start);
     const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes), start);
     requireShortNames(nodes);
     const protocol = overrides.protocol || this.#protocol;
@@ -102,7 +102,7 @@ class ChainCompiler {
   /** Adds all nodes, and returns the key of the first one. */
   #start(): string {
     const { service } = this.#request;
-    const router = this.#permitsRouting() ? this.#find("service-router", service) : undefined;
+    const router = this.#unlessDisabled(this.#find("service-router", service));
     if (router === undefined) return this.#splitterOrResolver(service);
     this.#requireProtocol(service);
     return this.#router(router);
@@ -117,10 +117,12 @@ class ChainCompiler {
     throw refused(`discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`);
   }
 
-  /** An override with another protocol disables routers and splitters. */
-  #permitsRouting(): boolean {
+  /** An override with another protocol disables routers and splitters, which changes the chain. */
+  #unlessDisabled<E>(entry: E | undefined): E | undefined {
     const { protocol = "" } = this.#request.overrides ?? {};
-    return protocol === "" || isHttpLike(protocol);
+    if (entry === undefined || protocol === "" || isHttpLike(protocol)) return entry;
+    this.#effective = { ...this.#effective, protocol };
+    return undefined;
   }
 
   #router({ Name, Routes }: ServiceRouter): string {
@@ -148,9 +150,9 @@ class ChainCompiler {
     return key;
   }
 
+  /** The protocol of a service with a splitter is ignored: only that of its destinations counts. */
   #splitterOrResolver(service: string): string {
-    this.#requireProtocol(service);
-    const splitter = this.#permitsRouting() ? this.#find("service-splitter", service) : undefined;
+    const splitter = this.#unlessDisabled(this.#find("service-splitter", service));
     return splitter === undefined ? this.#resolver(this.#local(service)) : this.#splitter(splitter);
   }
 
@@ -168,13 +170,15 @@ class ChainCompiler {
     this.#add(key, { ...node, Splits: null });
     this.#add(key, {
       ...node,
-      Splits: (Splits ?? []).map(({ Weight, Service, ServiceSubset }) => {
+      Splits: (Splits ?? []).map((split) => {
+        const { Weight, Service, ServiceSubset, RequestHeaders, ResponseHeaders } = split;
         const name = Service || Name;
         const NextNode =
           name !== Name && ServiceSubset === ""
             ? this.#splitterOrResolver(name)
             : this.#resolver(this.#local(name, ServiceSubset));
-        return { Weight, NextNode };
+        const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
+        return { Definition: changesHeaders ? split : null, Weight, NextNode };
       }),
     });
     return key;
@@ -284,7 +288,12 @@ class ChainCompiler {
     const Targets = destinations
       .map((destination) => redirect(target, destination))
       .filter((destination) => targetId(destination) !== target.ID)
-      .map((destination) => this.#resolve(destination).target.ID);
+      .map((destination) => {
+        const resolved = this.#resolve(destination);
+        // As in Consul, an override that differs from this target's timeout changes the hash.
+        this.#connectTimeout(resolved.entry);
+        return resolved.target.ID;
+      });
     return Targets.length === 0 ? null : { Targets };
   }
 
@@ -314,6 +323,7 @@ const routeToAll = (Service: string): ServiceRoute => ({
       PathExact: "",
       PathPrefix: "/",
       PathRegex: "",
+      CaseInsensitive: false,
       Header: null,
       QueryParam: null,
       Methods: null,
@@ -328,6 +338,10 @@ const routeToAll = (Service: string): ServiceRoute => ({
     NumRetries: 0,
     RetryOnConnectFailure: false,
     RetryOnStatusCodes: null,
+    RetryOn: null,
+    IdleTimeout: 0,
+    RequestHeaders: null,
+    ResponseHeaders: null,
   },
 });
 

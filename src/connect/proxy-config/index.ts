@@ -1,3 +1,8 @@
 /** The effective configuration of proxies: what config entries add to their registrations. */
 export { mergeServiceConfig } from "./merge-service-config.ts";
-export { resolveServiceConfig, serviceConfigRequest } from "./resolve-service-config.ts";
+export {
+  ingressSettings,
+  isService,
+  resolveServiceConfig,
+  serviceConfigRequest,
+} from "./resolve-service-config.ts";

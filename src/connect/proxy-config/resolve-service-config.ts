@@ -2,8 +2,10 @@
 import { refused } from "../../errors/index.ts";
 import {
   formatDuration,
+  type IngressLimits,
   type NodeService,
   type ServiceConfig,
+  type TransparentSettings,
   type UpstreamConfig,
 } from "../../model/index.ts";
 import { GLOBAL, type FindEntry } from "../discovery-chain/index.ts";
@@ -66,10 +68,17 @@ export function resolveServiceConfig(
     max_inbound_connections: own?.MaxInboundConnections,
     local_connect_timeout_ms: own?.LocalConnectTimeoutMs,
     local_request_timeout_ms: own?.LocalRequestTimeoutMs,
+    balance_inbound_connections: own?.BalanceInboundConnections,
   });
   const ProxyConfig = { ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
+    AccessLogs: global?.AccessLogs ?? null,
+    Mode: own?.Mode || (global?.Mode ?? ""),
+    TransparentProxy: mergeTransparent(
+      own?.TransparentProxy ?? null,
+      global?.TransparentProxy ?? null,
+    ),
     MeshGateway: { Mode: own?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "") },
     Expose: {
       Checks: (own?.Expose.Checks ?? false) || (global?.Expose.Checks ?? false),
@@ -80,6 +89,18 @@ export function resolveServiceConfig(
     ),
     UpstreamIDConfigs: null,
   };
+}
+
+/** Returns null if neither has a setting. */
+export function mergeTransparent(
+  own: TransparentSettings | null,
+  defaults: TransparentSettings | null,
+): TransparentSettings | null {
+  const OutboundListenerPort = own?.OutboundListenerPort || (defaults?.OutboundListenerPort ?? 0);
+  const DialedDirectly = own?.DialedDirectly === true || defaults?.DialedDirectly === true;
+  return OutboundListenerPort === 0 && !DialedDirectly
+    ? null
+    : { OutboundListenerPort, DialedDirectly };
 }
 
 type Settings = Readonly<Record<string, unknown>>;
@@ -103,13 +124,37 @@ const withoutNulls = (settings: Settings): Settings =>
 
 /** Returns the settings with the names that registrations have for them. */
 function upstreamSettings(config: UpstreamConfig): Settings {
-  const { Limits, PassiveHealthCheck: check, MeshGateway } = config;
+  const { MeshGateway } = config;
   return withoutZeros({
     protocol: config.Protocol,
     connect_timeout_ms: config.ConnectTimeoutMs,
     mesh_gateway: MeshGateway.Mode && { Mode: MeshGateway.Mode },
+    balance_outbound_connections: config.BalanceOutboundConnections,
     envoy_listener_json: config.EnvoyListenerJSON,
     envoy_cluster_json: config.EnvoyClusterJSON,
+    ...limitSettings(config),
+  });
+}
+
+/** Returns the settings with which an ingress gateway reaches a service. */
+export function ingressSettings(own: IngressLimits, defaults: IngressLimits | null): Settings {
+  const limit = (name: Exclude<keyof IngressLimits, "PassiveHealthCheck">): number | null =>
+    own[name] || defaults?.[name] || null;
+  return limitSettings({
+    Limits: {
+      MaxConnections: limit("MaxConnections"),
+      MaxPendingRequests: limit("MaxPendingRequests"),
+      MaxConcurrentRequests: limit("MaxConcurrentRequests"),
+    },
+    PassiveHealthCheck: own.PassiveHealthCheck ?? defaults?.PassiveHealthCheck ?? null,
+  });
+}
+
+function limitSettings({
+  Limits,
+  PassiveHealthCheck: check,
+}: Pick<UpstreamConfig, "Limits" | "PassiveHealthCheck">): Settings {
+  return withoutZeros({
     limits:
       Limits &&
       withoutNulls({

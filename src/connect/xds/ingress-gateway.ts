@@ -1,8 +1,10 @@
 /** Ingress gateways: accept requests from outside the mesh, and connect as themselves to services. */
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
+import { accessLog } from "./access-logs.ts";
 import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
+import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -24,7 +26,7 @@ export function ingressResources(proxy: ProxySnapshot): ResourceMessages {
 }
 
 function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly TypedMessage[] {
-  const { port, protocol, services, isSecure } = listener;
+  const { port, protocol, services } = listener;
   const address = proxy.service.Address || "0.0.0.0";
   const [first] = services;
   const isHttp = isHttpLike(protocol);
@@ -37,10 +39,11 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
             statPrefix: `ingress_upstream_${port}`,
             protocol,
             routes: String(port),
+            log: accessLog(proxy),
           }),
         }
-      : tcpService(first);
-  const tls = isSecure ? { transport_socket: publicTls(proxy) } : {};
+      : tcpService(first, accessLog(proxy));
+  const tls = listener.tls.Enabled ? { transport_socket: publicTls(proxy, listener.tls) } : {};
   return [
     typed(LISTENER, {
       name: `${name}:${hostPort({ host: address, port })}`,
@@ -51,28 +54,30 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
   ];
 }
 
-function tcpService({ upstream }: IngressService): { name: string; filter: Message } {
+function tcpService({ upstream }: IngressService, log: Message): { name: string; filter: Message } {
   const { chain } = upstream;
   const target = chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? "";
   const name = chain.ServiceName;
   const statPrefix = `upstream.${name}.default.default.${chain.Datacenter}`;
-  return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target)) };
+  return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target), log) };
 }
 
-const routesOf = ({ port, services }: IngressListener): TypedMessage =>
-  routeConfiguration(
+function routesOf({ port, services }: IngressListener): TypedMessage {
+  const declared = new Set(services.flatMap(({ hosts }) => hosts));
+  // Clients name the port if it is not the default one. A wildcard at the end matches it already.
+  const withPort = (domain: string): readonly string[] =>
+    /(\*|:\d+)$/.test(domain) || declared.has(`${domain}:${port}`)
+      ? [domain]
+      : [domain, `${domain}:${port}`];
+  return routeConfiguration(
     String(port),
-    services.map(({ hosts, upstream }) => {
+    services.map(({ hosts, headers, upstream }) => {
       const { ServiceName } = upstream.chain;
       const domains = hosts.length > 0 ? hosts : [`${ServiceName}.ingress.*`];
-      return virtualHost(
-        ServiceName,
-        upstream,
-        domains.flatMap((domain) => withPort(domain, port)),
-      );
+      return {
+        ...virtualHost(ServiceName, upstream, domains.flatMap(withPort)),
+        ...headerFields(headers),
+      };
     }),
   );
-
-/** Clients name the port if it is not the default one. A wildcard at the end matches it already. */
-const withPort = (domain: string, port: number): readonly string[] =>
-  domain.endsWith("*") ? [domain] : [domain, `${domain}:${port}`];
+}

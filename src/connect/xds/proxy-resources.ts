@@ -1,5 +1,6 @@
 /** All resources of a proxy, encoded. */
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
 import { localCluster, upstreamClusters } from "./clusters.ts";
@@ -8,7 +9,8 @@ import { upstreamEndpoints } from "./endpoints.ts";
 import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import { encodeTyped, type TypedMessage } from "./messages.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
+import { outboundResources } from "./outbound-listener.ts";
+import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
 
@@ -16,12 +18,20 @@ import { secretsOf } from "./tls-sockets.ts";
 export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
 
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
-  const { upstreams } = proxy;
+  const { dialed } = proxy;
+  const upstreams = [
+    ...new Set([...proxy.upstreams, ...(dialed ?? []).map(({ upstream }) => upstream)]),
+  ];
+  // The upstreams of a transparent proxy need no address of their own.
+  const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
+    dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
   const exposed = exposedPaths(proxy);
+  const outbound = outboundResources(proxy);
   return {
     cluster: [
       localCluster(proxy),
       ...exposed.clusters,
+      ...outbound.clusters,
       ...upstreams.flatMap((one) => upstreamClusters(proxy, one)),
     ],
     endpoints: upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
@@ -31,7 +41,8 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
     listener: [
       publicListener(proxy),
       ...exposed.listeners,
-      ...upstreams.map((one) => upstreamListener(proxy, one)),
+      ...outbound.listeners,
+      ...upstreams.filter(hasListener).map((one) => upstreamListener(proxy, one)),
     ],
     routes: upstreams
       .filter(({ chain }) => isHttpLike(chain.Protocol))
@@ -44,15 +55,19 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
 
 /** Removes the settings that contain messages of Envoy. */
 export function withoutCustomMessages(proxy: ProxySnapshot): ProxySnapshot {
-  const { service, upstreams } = proxy;
+  const { service, upstreams, dialed } = proxy;
   const Proxy = { ...service.Proxy, Config: withoutJson(service.Proxy.Config) };
+  const strip = (one: UpstreamSnapshot): UpstreamSnapshot => ({
+    ...one,
+    upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
+  });
   return {
     ...proxy,
     service: { ...service, Proxy },
-    upstreams: upstreams.map((one) => ({
-      ...one,
-      upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
-    })),
+    upstreams: upstreams.map(strip),
+    ...(dialed === undefined
+      ? {}
+      : { dialed: dialed.map((one) => ({ ...one, upstream: strip(one.upstream) })) }),
   };
 }
 
@@ -65,22 +80,43 @@ const withoutJson = (config: ProxySnapshot["service"]["Proxy"]["Config"]): typeo
  */
 export function encodeResources(messages: ResourceMessages, previous?: ResourceSet): ResourceSet {
   const types = Object.keys(messages) as readonly ResourceType[];
-  const entries = types.map((type) => [type, encodeAll(type, messages[type], previous?.[type])]);
+  const entries = types.map((type) => [type, encodeAll(type, messages[type], [previous?.[type]])]);
   return Object.fromEntries(entries) as ResourceSet;
 }
+
+/** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
+export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
+  const withoutInstances = (proxy: ProxySnapshot): object => ({
+    ...proxy,
+    upstreams: proxy.upstreams.map(({ upstream, chain }) => [upstream, chain]),
+  });
+  const isSidecar = one.service.Kind === "connect-proxy" && one.dialed === undefined;
+  return isSidecar && isDeepStrictEqual(withoutInstances(one), withoutInstances(other));
+}
+
+/** @param reusable endpoints of any proxies: those with the same content are not encoded again */
+export const encodeEndpoints = (
+  proxy: ProxySnapshot,
+  reusable: readonly (Resources | undefined)[],
+): Resources =>
+  encodeAll(
+    "endpoints",
+    proxy.upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
+    reusable,
+  );
 
 function encodeAll(
   type: ResourceType,
   messages: readonly TypedMessage[],
-  previous: Resources | undefined,
+  reusable: readonly (Resources | undefined)[],
 ): Resources {
   return new Map(
     messages.map((message): [string, Resource] => {
       const name = String(message["cluster_name"] ?? message["name"]);
       const hash = createHash("sha256").update(JSON.stringify(message));
       const version = hash.digest("hex").slice(0, 16);
-      const known = previous?.get(name);
-      if (known?.version === version) return [name, known];
+      const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
+      if (known !== undefined) return [name, known];
       // Envoy deletes the endpoints of a cluster when the cluster changes.
       const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
       return [name, { version, bytes: encodeTyped(message), ...child }];

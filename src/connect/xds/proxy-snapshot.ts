@@ -3,6 +3,8 @@ import type {
   CheckServiceNode,
   ConnectProxyConfig,
   DiscoveryChain,
+  GatewayTlsConfig,
+  HeaderChanges,
   Intention,
   IssuedCertificate,
   Mesh,
@@ -25,6 +27,10 @@ export interface ProxySnapshot {
   /** Changes when open connections must be closed; see `authorization.ts`. */
   readonly generation: string;
   readonly upstreams: readonly UpstreamSnapshot[];
+  /** Only of transparent proxies. Also has the services in `upstreams`, unless they are in other datacenters. */
+  readonly dialed?: readonly DialedService[];
+  /** The checks that the agent runs through the proxy. */
+  readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
   /** Name of the service that a terminating gateway represents; undefined for other proxies, which represent only one. */
   readonly identity?: string;
   /** Only of terminating gateways. */
@@ -34,7 +40,14 @@ export interface ProxySnapshot {
   /** Only of ingress gateways. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
   /** The settings of the whole mesh; null if there are none. */
-  readonly mesh: Pick<Mesh, "TLS" | "HTTP"> | null;
+  readonly mesh: Pick<Mesh, "TLS" | "HTTP" | "TransparentProxy"> | null;
+}
+
+/** A service that a transparent proxy reaches at one of its addresses. */
+export interface DialedService {
+  readonly upstream: UpstreamSnapshot;
+  /** Those of the service itself, even if its chain leads to others. */
+  readonly instances: readonly CheckServiceNode[];
 }
 
 /** A service without a proxy, which a terminating gateway represents. */
@@ -61,16 +74,18 @@ export interface GatewayDestination {
 export interface IngressListener {
   readonly port: number;
   readonly protocol: string;
-  /** Whether clients connect with TLS. */
-  readonly isSecure: boolean;
+  /** How clients connect. */
+  readonly tls: GatewayTlsConfig;
   readonly services: readonly IngressService[];
 }
 export interface IngressService {
   /** Names of the service in requests. Empty: `NAME.ingress.*`. */
   readonly hosts: readonly string[];
+  readonly headers: HeaderChanges;
   readonly upstream: UpstreamSnapshot;
 }
 
+export type ExposedPath = NonNullable<ConnectProxyConfig["Expose"]["Paths"]>[number];
 export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 
 export interface UpstreamSnapshot {

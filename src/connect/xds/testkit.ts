@@ -2,12 +2,15 @@
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import {
   DEFAULT_SERVICE,
+  Node,
   ZERO_PROXY,
+  zeroValue,
   type CheckServiceNode,
   type NodeService,
 } from "../../model/index.ts";
 import type { SimRandom } from "../../platform/sim/index.ts";
 import { createAuthorityKey, issueLeaf, issueRoot, readSigner } from "../ca/index.ts";
+import { FORMAT_VARIABLES } from "../config-entries/validate-format.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "../discovery-chain/index.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -141,6 +144,24 @@ export function randomSnapshot(
   });
   const path = (): object =>
     oneOf({ PathExact: `/${text()}` }, { PathPrefix: `/${text()}` }, { PathRegex: "/[a-z]+" }, {});
+  const format = (): string =>
+    oneOf(
+      text(),
+      "",
+      "100%%",
+      "%REQ(:path?x-a):9%%RESP(x-b)%%TRAILER(x-c)%",
+      "%START_TIME(%Y-%m-%dT%H:%M:%S.%3f)% %ENVIRONMENT(HOME)%",
+      `%${oneOf(...FORMAT_VARIABLES)}%`,
+    );
+  const modifiers = (): object => ({
+    Add: maybe(() => ({ "x-a": format() })),
+    Set: maybe(() => ({ "X-B": format(), "x-c": format() })),
+    Remove: maybe(() => ["x-d"]),
+  });
+  const headers = (): object => ({
+    RequestHeaders: maybe(modifiers),
+    ResponseHeaders: maybe(modifiers),
+  });
   const protocol = oneOf("tcp", "http", "http2", "grpc");
   for (const Name of SERVICES)
     mesh.entries.put({ Kind: "service-defaults", Name, Protocol: protocol });
@@ -161,8 +182,8 @@ export function randomSnapshot(
     () => ({
       Kind: "service-splitter",
       Splits: [
-        { Weight: 99.5, ServiceSubset: maybe(subset) },
-        { Weight: 0.5, Service: service() },
+        { Weight: 99.5, ServiceSubset: maybe(subset), ...headers() },
+        { Weight: 0.5, Service: service(), ...headers() },
       ],
     }),
     () => ({
@@ -171,6 +192,7 @@ export function randomSnapshot(
         Match: {
           HTTP: {
             ...path(),
+            CaseInsensitive: maybe(() => true),
             Header: some(header),
             QueryParam: some(() => ({
               Name: text(),
@@ -186,6 +208,9 @@ export function randomSnapshot(
           NumRetries: random.between(0, 2),
           RetryOnConnectFailure: maybe(() => true),
           RetryOnStatusCodes: maybe(() => [502, 503]),
+          RetryOn: some(() => oneOf("5xx", "connect-failure", "unavailable")),
+          IdleTimeout: maybe(() => "90s"),
+          ...headers(),
         },
       })),
     }),
@@ -196,6 +221,7 @@ export function randomSnapshot(
   const upstream = (name: string, port: number): Upstream =>
     upstreamTo(name, port, {
       Config: {
+        balance_outbound_connections: maybe(() => "exact_balance"),
         limits: maybe(() => ({ max_connections: random.between(0, 8), max_pending_requests: "7" })),
         passive_health_check: maybe(() => ({
           interval: "22s",
@@ -211,6 +237,7 @@ export function randomSnapshot(
         protocol,
         local_connect_timeout_ms: maybe(() => 1234),
         local_request_timeout_ms: maybe(() => random.between(0, 1) * 1500),
+        balance_inbound_connections: maybe(() => "exact_balance"),
         max_inbound_connections: maybe(() => 7),
       },
       AccessLogs: oneOf<Record<string, unknown>>(
@@ -234,7 +261,42 @@ export function randomSnapshot(
     { Port: 10_000, Address: "127.0.26.9" },
   );
   const action = (): "allow" | "deny" => oneOf("allow", "deny");
+  const address = () => ({
+    Address: oneOf("240.0.0.1", "240.0.0.2", "10.0.0.1", "::1", "0::1", "127.0.0.1", "a.example"),
+    Port: 1,
+  });
+  const instance = (): CheckServiceNode => ({
+    Node: { ...zeroValue(Node), Address: "10.0.0.2" },
+    Service: sidecarOf(
+      "b",
+      { TransparentProxy: { DialedDirectly: oneOf(true, false) } },
+      {
+        Address: address().Address,
+        TaggedAddresses: { "consul-virtual": address(), virtual: address() },
+      },
+    ),
+    Checks: [],
+  });
+  mesh.entries.put({
+    Kind: "mesh",
+    TransparentProxy: { MeshDestinationsOnly: random.float() < 0.3 },
+  });
+  const dialed = ["b", "d"].map((name) => ({
+    upstream: mesh.upstream(upstreamTo(name, 0)),
+    instances: some(instance),
+  }));
   return mesh.snapshot(proxy, {
+    ...maybe(() => ({ dialed })),
+    checks: {
+      agentAddress: oneOf("127.0.0.1", "10.0.0.1", "::1", "2001:db8::1"),
+      paths: some(text).map((name, index) => ({
+        Path: `/${name}`,
+        ListenerPort: 10_020 + index,
+        LocalPathPort: random.between(1, 3),
+        Protocol: oneOf("http", "http2"),
+        ParsedFromCheck: true,
+      })),
+    },
     generation: oneOf("1", "2"),
     isAllowedByDefault: oneOf(true, false),
     intentions: some(() => ({

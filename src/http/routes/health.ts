@@ -113,7 +113,7 @@ async function listChecksInState(request: HttpRequest): Promise<HttpResponse> {
 
 async function listInstances(
   request: HttpRequest,
-  method: "Health.ServiceNodes" | "Health.ConnectNodes",
+  method: "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes",
 ): Promise<HttpResponse> {
   refuseNamespace(request);
   const { query } = request;
@@ -121,7 +121,8 @@ async function listInstances(
     ...queryOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
-    ServiceTags: query.all("tag"),
+    // With a tag, a server would list the service instead of its gateways.
+    ServiceTags: method === "Health.IngressNodes" ? [] : query.all("tag"),
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
@@ -220,6 +221,16 @@ export const healthRoutes = [
       responseHeaders: "index and consistency",
       responses: SERVICE_RESPONSES,
       handle: (request) => listInstances(request, "Health.ConnectNodes"),
+    },
+  }),
+  defineRoute("/v1/health/ingress/:service", TAG, {
+    GET: {
+      summary: "List the ingress gateways of a service, with their nodes and checks",
+      permission: "by-server",
+      query: SERVICE_PARAMETERS,
+      responseHeaders: "index and consistency",
+      responses: SERVICE_RESPONSES,
+      handle: (request) => listInstances(request, "Health.IngressNodes"),
     },
   }),
   defineRoute("/v1/health/state/:state", TAG, {

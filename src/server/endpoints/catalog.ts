@@ -24,6 +24,7 @@ import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode, canReadService } from "../access/index.ts";
+import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
   FilterCache,
@@ -37,6 +38,7 @@ import {
   withNonNullTags,
 } from "./list-options.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler, type Query } from "./blocking-query.ts";
+import { withVirtualIp } from "./virtual-ip.ts";
 
 const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
@@ -54,6 +56,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     }
     const tooLong = validateNodeLengths(request);
     if (tooLong !== undefined) throw refused(tooLong);
+    const service = request.Service && serviceWithDefaults(request.Service);
     const result = await context.apply({
       type: "Register",
       body: {
@@ -63,7 +66,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         Address: request.Address,
         TaggedAddresses: request.TaggedAddresses,
         NodeMeta: request.NodeMeta,
-        Service: request.Service === null ? null : serviceWithDefaults(request.Service),
+        Service:
+          service !== null && context.hasVirtualIps
+            ? withVirtualIp(context.store, service)
+            : service,
         Check: null,
         Checks: checksWithDefaults(request),
         Locality: request.Locality,
@@ -160,11 +166,21 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
   "Catalog.ConnectNodes": queryHandler((args, caller) => ({
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
-      view.meshInstances(args.ServiceName),
+      connectInstances(view, args.ServiceName),
     ),
     index: withCentralConfigIndex(args, (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services),
+      indexes.index(indexRow.nodes, indexRow.services, indexRow.gatewayServices),
     ),
+  })),
+  "Catalog.GatewayServices": queryHandler(({ ServiceName }, caller) => ({
+    cacheKey: cacheKeyOf("Catalog.GatewayServices", ServiceName, String(caller === undefined)),
+    evaluate: (view) => {
+      const services = servicesOfGateway(view, ServiceName);
+      // Consul's ACL filter turns nil into an empty list.
+      return { Services: services.length === 0 && caller === undefined ? null : services };
+    },
+    index: (indexes) => gatewayIndex(indexes, indexRow.services),
+    weight: ({ Services }) => Services?.length ?? 0,
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);

@@ -96,6 +96,8 @@ export function endpointsUnderTest(
     },
     lockDelayMs,
     consulServer: () => others.consulServer,
+    hasVirtualIps: true,
+    defaultIntentionPolicy: "",
     lockFences,
     lockQueues: new LockQueues({ clock: platform.clock, store, lockDelayMs }),
     agentTasks,

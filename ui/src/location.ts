@@ -10,9 +10,10 @@ if (location.hash.startsWith("#/")) {
 }
 const current = signal(new URL(location.href));
 
-export const page = computed<Page>(() =>
-  pageOf(current.value.pathname.slice(base.pathname.length), agentSettings.datacenter),
-);
+/** A signal of its own, so that a change of the query string does not render everything that depends on the page. */
+const path = computed(() => current.value.pathname.slice(base.pathname.length));
+
+export const page = computed<Page>(() => pageOf(path.value, agentSettings.datacenter));
 const query = computed(() => current.value.searchParams);
 
 export const hrefOf = (to: Page, search: Readonly<Record<string, string>> = {}): string => {

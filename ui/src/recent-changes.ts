@@ -8,6 +8,8 @@ import { client } from "./connection.ts";
 import { useLive, type Live } from "./live-query.ts";
 
 const OBSERVED_MAX = 1000;
+/** As many as a server keeps. */
+const RECORDED_MAX = 10_000;
 const NONE_AFTER = Number.MAX_SAFE_INTEGER;
 
 const observed = signal<RecordedChanges>({ server: "", sinceMs: 0, changes: [] });
@@ -57,7 +59,7 @@ function readChanges(): Parameters<typeof useLive<RecordedChanges>>[1] {
     const request = { ...options, after: Number(index) };
     const answer = await client.peek().call("GET /v1/internal/ui/changes", request);
     const { Server: server, Since, Changes } = answer.value;
-    known = [...known, ...(Changes ?? [])];
+    known = [...known, ...(Changes ?? [])].slice(-RECORDED_MAX);
     const value = { server, sinceMs: parseTimeMs(Since), changes: known };
     // Consul's servers return at once.
     return { ...answer, value, index: server === "" ? "" : answer.index };

@@ -13,9 +13,9 @@ test("orders exact names, prefixes, starts of words and other matches, and broke
   ]);
 });
 
-test("searches 10,000 names within a frame", () => {
+test("returns the best of many matches", () => {
   const items = Array.from({ length: 10_000 }, (_, i) => ({ name: `service-${i}` }));
-  expect(searchNames(items, "99", 3).map(({ name }) => name)).toEqual([
+  expect(searchNames(items.toReversed(), "99", 3).map(({ name }) => name)).toEqual([
     "service-99",
     "service-990",
     "service-9900",

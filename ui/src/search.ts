@@ -18,15 +18,20 @@ export function searchNames<T extends Searchable>(
   max: number,
 ): readonly T[] {
   const wanted = text.trim().toLowerCase();
-  const found: { readonly item: T; readonly order: number }[] = [];
+  /** Sorted, and never longer than `max`: a single letter can match all names. */
+  const best: { readonly item: T; readonly order: number }[] = [];
   for (const item of items) {
     const rank = rankOf(item.name.toLowerCase(), wanted);
-    if (rank !== undefined) found.push({ item, order: rank * 2 + Number(item.isBroken !== true) });
+    if (rank === undefined) continue;
+    const order = rank * 2 + Number(item.isBroken !== true);
+    const lastBetter = best.findLastIndex(
+      (other) => other.order < order || (other.order === order && other.item.name <= item.name),
+    );
+    if (lastBetter + 1 >= max) continue;
+    best.splice(lastBetter + 1, 0, { item, order });
+    best.splice(max);
   }
-  return found
-    .toSorted((a, b) => a.order - b.order || (a.item.name < b.item.name ? -1 : 1))
-    .slice(0, max)
-    .map(({ item }) => item);
+  return best.map(({ item }) => item);
 }
 
 /** Parses `v2.web.service.dc1.consul`: the name of a service in DNS. */

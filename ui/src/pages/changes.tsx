@@ -42,7 +42,8 @@ function ChangeList({ dc, recorded }: ChangeListProps) {
   };
   // New lines would move the others under the pointer.
   if (!isHeld) shown.current = recorded;
-  const waiting = recorded.changes.length - shown.current.changes.length;
+  const lastShown = shown.current.changes.at(-1)?.Index ?? 0;
+  const waiting = recorded.changes.filter(({ Index }) => Index > lastShown).length;
   const filter = queryValue("filter").trim().toLowerCase();
   const kind = queryValue("kind");
   const at = queryValue("at");

@@ -1,14 +1,20 @@
 /**
  * A table that renders only the rows near the visible part of the page. All rows have the same height. The page scrolls, not the table.
  */
-import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { cloneElement, type ComponentChildren, type VNode } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { rowHeightPx } from "../preferences.ts";
 
 /** Tables up to this size are rendered completely, which also lets the browser search in them. */
 const COMPLETE_MAX = 150;
 /** Rendered rows above and below the visible ones. */
 const MARGIN_ROWS = 15;
+/** More new or removed rows than this are rendered in two steps, of which the first creates at most `CREATED_MAX`. */
+const CHANGED_MAX = 12;
+const CREATED_MAX = 4;
+
+const screenCount = (heightPx: number): number => Math.ceil(innerHeight / heightPx);
+const renderedCount = (heightPx: number): number => screenCount(heightPx) + 3 * MARGIN_ROWS;
 
 export interface RowsProps<T> {
   readonly label: string;
@@ -33,16 +39,16 @@ export function Rows<T>({
   const height = rowHeightPx.value;
   const isComplete = items.length <= COMPLETE_MAX;
   const [first, setFirst] = useState(0);
-  const [count, setCount] = useState(COMPLETE_MAX);
+  const [count, setCount] = useState(renderedCount(height));
 
-  useLayoutEffect(() => {
+  useEffect(() => {
     if (isComplete) return undefined;
     const update = (): void => {
       const top = table.current?.getBoundingClientRect().top ?? 0;
       const above = Math.floor(-top / height) - MARGIN_ROWS;
       // In steps, so that most scroll events change nothing.
       setFirst(Math.max(0, above - (above % MARGIN_ROWS)));
-      setCount(Math.ceil(innerHeight / height) + 3 * MARGIN_ROWS);
+      setCount(renderedCount(height));
     };
     update();
     addEventListener("scroll", update, { passive: true });
@@ -50,11 +56,18 @@ export function Rows<T>({
     return () => {
       removeEventListener("scroll", update);
       removeEventListener("resize", update);
+      setFirst(0);
     };
   }, [isComplete, height]);
 
   const from = isComplete ? 0 : Math.min(first, Math.max(0, items.length - count));
   const shown = isComplete ? items : items.slice(from, from + count);
+  const final = shown.map((item, at) => (
+    <Row key={keyOf(item)} index={from + at + 1} state={stateOf?.(item) ?? ""}>
+      {children(item)}
+    </Row>
+  ));
+  const rows = useFirstScreenFirst(final, screenCount(height));
   return (
     <div
       ref={table}
@@ -63,16 +76,52 @@ export function Rows<T>({
       aria-label={label}
       aria-rowcount={items.length}
       style={
-        isComplete ? {} : { height: `${items.length * height}px`, paddingTop: `${from * height}px` }
+        isComplete && rows === final
+          ? {}
+          : { height: `${items.length * height}px`, paddingTop: `${from * height}px` }
       }
     >
-      {shown.map((item, at) => (
-        <Row key={keyOf(item)} index={from + at + 1} state={stateOf?.(item) ?? ""}>
-          {children(item)}
-        </Row>
-      ))}
+      {rows}
     </div>
   );
+}
+
+/**
+ * Renders a very different list in two steps, so that a filter responds within a frame. The first step only changes the cells of the rows
+ * on the first screen: creating and removing rows takes several times as long. The second one follows after the paint.
+ */
+function useFirstScreenFirst(
+  final: readonly VNode<RowProps>[],
+  visibleCount: number,
+): readonly VNode<RowProps>[] {
+  const last = useRef({ final: [] as typeof final, rows: [] as typeof final });
+  const [, repaint] = useState(0);
+  const lastKeys = new Set(last.current.final.map(({ key }) => key as string));
+  const keptCount = final.filter(({ key }) => lastKeys.has(key as string)).length;
+  // Rows also change while the page scrolls, and then the first ones are not those of the screen.
+  const isAtTop = [final, last.current.final].every(([row]) => (row?.props.index ?? 1) === 1);
+  const isFinal = !isAtTop || Math.max(final.length, lastKeys.size) - keptCount <= CHANGED_MAX;
+  const { rows: existing } = last.current;
+  const firstCount = Math.min(visibleCount, existing.length + CREATED_MAX);
+  const rows = isFinal ? final : withCellsOf(final.slice(0, firstCount), existing);
+  last.current = { final, rows };
+  useEffect(() => {
+    if (!isFinal) repaint((n) => n + 1);
+  });
+  return rows;
+}
+
+/** Returns the existing rows, of which the first ones have the cells of the wanted rows. */
+function withCellsOf(
+  wanted: readonly VNode<RowProps>[],
+  existing: readonly VNode<RowProps>[],
+): readonly VNode<RowProps>[] {
+  const changed = wanted.map((row, at) => {
+    const reused = existing[at];
+    if (reused !== undefined) return cloneElement(reused, {}, row.props.children);
+    return existing.some(({ key }) => key === row.key) ? cloneElement(row, { key: at }) : row;
+  });
+  return [...changed, ...existing.slice(changed.length)];
 }
 
 interface RowProps {

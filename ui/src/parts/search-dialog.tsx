@@ -1,5 +1,6 @@
 /** One search for all objects and commands. Names come from memory. */
 import type { ACLToken, Session } from "@rollcall/client";
+import { computed } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { tokenName } from "../access.ts";
 import { agentSettings } from "../agent-settings.ts";
@@ -41,6 +42,8 @@ function OpenSearch() {
   const [selected, setSelected] = useState(0);
   const keys = useKeys(text.trim());
   const byId = useFoundById(text.trim());
+  // Prepares the lists of names before the first letter.
+  useEffect(() => void resultsOf("a", [], {}), []);
   const results = text.trim() === "" ? commands("") : resultsOf(text.trim(), keys, byId);
   const at = Math.min(selected, results.length - 1);
   const close = (): void => void (isSearchOpen.value = false);
@@ -159,6 +162,15 @@ function useFoundById(text: string): FoundById {
   return found;
 }
 
+const services = computed(() => {
+  const { attention = [], maintenance = [], healthy = [] } = overview.value ?? {};
+  return [...attention, ...maintenance, ...healthy].map((service, at) => ({
+    name: service.name,
+    isBroken: at < attention.length,
+    service,
+  }));
+});
+
 function resultsOf(
   text: string,
   keys: readonly string[],
@@ -175,13 +187,7 @@ function resultsOf(
     const search = { as: "dns", ...(dns.tag === "" ? {} : { tag: dns.tag }) };
     return [lookup(`What does DNS return for ${text}?`, hrefOf(to, search))];
   }
-  const { attention = [], maintenance = [], healthy = [] } = overview.value ?? {};
-  const services = [...attention, ...maintenance, ...healthy].map((service) => ({
-    name: service.name,
-    isBroken: attention.includes(service),
-    service,
-  }));
-  const found = searchNames(services, text, RESULTS_MAX).map(({ service }) =>
+  const found = searchNames(services.value, text, RESULTS_MAX).map(({ service }) =>
     serviceResult(service, dc),
   );
   return [
@@ -258,13 +264,16 @@ function nodeResults(text: string, dc: string): readonly Result[] {
   }));
 }
 
-function tagResults(text: string, dc: string): readonly Result[] {
+const tags = computed(() => {
   const counts = new Map<string, number>();
   for (const { Tags } of catalog.value.value?.Services ?? []) {
     for (const tag of Tags ?? []) counts.set(tag, (counts.get(tag) ?? 0) + 1);
   }
-  const tags = [...counts].map(([name, count]) => ({ name, count }));
-  return searchNames(tags, text, RESULTS_MAX).map(({ name, count }) => ({
+  return [...counts].map(([name, count]) => ({ name, count }));
+});
+
+function tagResults(text: string, dc: string): readonly Result[] {
+  return searchNames(tags.value, text, RESULTS_MAX).map(({ name, count }) => ({
     group: "Tags",
     name,
     detail: count === 1 ? "1 service" : `${count} services`,

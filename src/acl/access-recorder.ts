@@ -113,6 +113,10 @@ class RecordingAuthorizer implements Authorizer {
     return this.#authorizer.allowsAny(resource, access);
   }
 
+  allowsKeyOrBelow(key: string): boolean {
+    return this.#authorizer.allowsKeyOrBelow(key);
+  }
+
   explain(resource: AclResource, name: string, access: AclAccess): Decision {
     return this.#authorizer.explain(resource, name, access);
   }

@@ -53,6 +53,8 @@ export interface Authorizer {
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean;
   /** Returns whether the access is allowed for at least one possible name. */
   allowsAny(resource: AclResource, access: AclAccess): boolean;
+  /** Returns whether this key is readable, or a rule allows reading a key that begins with it. */
+  allowsKeyOrBelow(key: string): boolean;
   explain(resource: AclResource, name: string, access: AclAccess): Decision;
 }
 
@@ -154,6 +156,10 @@ class RuleAuthorizer implements Authorizer {
   allowsAny(resource: AclResource, access: AclAccess): boolean {
     const rules = this.#rules[resource];
     return rules.rankOf(rules.findStrongest()) >= requiredRank(resource, access);
+  }
+
+  allowsKeyOrBelow(key: string): boolean {
+    return this.allows("key", key, "read") || this.#rules.key.hasAllowedUnder(key);
   }
 
   explain(resource: AclResource, name: string, access: AclAccess): Decision {

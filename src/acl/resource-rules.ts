@@ -48,6 +48,8 @@ export class ResourceRules {
   readonly #parents: Int32Array;
   readonly #defaultRank: number;
   readonly #ignoresCase: boolean;
+  /** The sorted names of the rules that do not deny, after their first use. */
+  #allowedNames: readonly string[] | undefined;
 
   constructor({ exact, prefix, ignoresCase }: RuleTable, defaultRank: number) {
     this.#defaultRank = defaultRank;
@@ -96,6 +98,16 @@ export class ResourceRules {
     return strongest;
   }
 
+  /** Returns whether a rule that does not deny has a name that begins with the prefix. */
+  hasAllowedUnder(prefix: string): boolean {
+    this.#allowedNames ??= [...this.#all()]
+      .flatMap(([name, { rank }]) => (rank > 0 ? [name] : []))
+      .sort();
+    const names = this.#allowedNames;
+    const at = countUpTo(names, prefix);
+    return names[at - 1] === prefix || names[at]?.startsWith(prefix) === true;
+  }
+
   *#all(): Iterable<readonly [name: string, rule: SourcedRule]> {
     yield* this.#exact;
     for (const [i, rule] of this.#prefixRules.entries()) yield [this.#prefixes[i] as string, rule];
@@ -103,19 +115,24 @@ export class ResourceRules {
 
   #findPrefix(name: string): SourcedRule | undefined {
     const prefixes = this.#prefixes;
-    let low = 0;
-    let high = prefixes.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((prefixes[middle] as string) <= name) low = middle + 1;
-      else high = middle;
-    }
-    let at = low - 1;
+    let at = countUpTo(prefixes, name) - 1;
     if (at < 0) return undefined;
     const common = commonLength(prefixes[at] as string, name);
     while (at >= 0 && (prefixes[at] as string).length > common) at = this.#parents[at] as number;
     return this.#prefixRules[at];
   }
+}
+
+/** Returns the number of sorted names that are not greater than `name`. */
+function countUpTo(sorted: readonly string[], name: string): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as string) <= name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function findParents(sorted: readonly string[]): Int32Array {

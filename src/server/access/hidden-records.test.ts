@@ -110,6 +110,19 @@ test("the index of a list of keys does not tell the names of hidden keys, or whe
   expect((await blocked).Index).toBeGreaterThan(hidden.Index);
 });
 
+test("a list returns when readable keys are deleted with a tree that is not readable", async () => {
+  const rules = 'key_prefix "a/b/mine/" { policy = "read" } key "a/kept" { policy = "read" }';
+  const { apply, delegate, token: Token } = await setUp(rules);
+  for (const key of ["a/b/mine/1", "a/c/1", "a/kept"]) apply(kvs("set", key));
+  const indexOf = async () =>
+    (await delegate.call("KVS.List", query({ Key: "a/", Token }))).meta.Index;
+  const before = await indexOf();
+  apply(kvs("delete-tree", "a/c/"));
+  expect(await indexOf()).toBe(before);
+  apply(kvs("delete-tree", "a/b/"));
+  expect(await indexOf()).toBeGreaterThan(before);
+});
+
 test("the index of a hidden service differs from that of an unknown one", async () => {
   const { delegate, token } = await setUp(KEYS);
   const indexOf = async (ServiceName: string) => {

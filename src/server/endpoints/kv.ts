@@ -18,6 +18,7 @@ import {
   indexOfDeletedKeys,
   indexRow,
   readKeyPage,
+  type ReadableKeys,
   type IndexView,
   type ReadView,
 } from "../state/index.ts";
@@ -118,7 +119,7 @@ export const kvHandlers: Handlers<"KVS"> = {
       cacheKey: cacheKeyOf("KVS.List", ...parts),
       evaluate: (view) => {
         if (After !== "" || Limit > 0) {
-          const options = { prefix: Key, after: After, limit: Limit, canRead: reader.canRead };
+          const options = { prefix: Key, after: After, limit: Limit, readable: reader.readable };
           const { entries, highestIndex } = readKeyPage(view, options);
           return { Entries: entries, highestIndex };
         }
@@ -139,7 +140,7 @@ export const kvHandlers: Handlers<"KVS"> = {
       cacheKey: cacheKeyOf("KVS.ListKeys", ...parts),
       evaluate: (view) => {
         if (After !== "" || Limit > 0) {
-          const page = { prefix: Prefix, after: After, limit: Limit, canRead: reader.canRead };
+          const page = { prefix: Prefix, after: After, limit: Limit, readable: reader.readable };
           const options = { ...page, separator: Seperator, search: Search };
           const { names, highestIndex } = readKeyPage(view, options);
           return { Keys: names, highestIndex };
@@ -158,15 +159,21 @@ export const kvHandlers: Handlers<"KVS"> = {
 interface KeyReader {
   readonly cacheKey: string;
   /** Undefined if the caller may read all keys under the prefix. */
-  readonly canRead: ((key: string) => boolean) | undefined;
+  readonly readable: ReadableKeys | undefined;
 }
-const READS_ALL: KeyReader = { cacheKey: "", canRead: undefined };
+const READS_ALL: KeyReader = { cacheKey: "", readable: undefined };
 
 function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader {
   if (caller === undefined || caller.authorizer.allowsPrefix("key", prefix, "read")) {
     return READS_ALL;
   }
-  return { cacheKey: permissionKeyOf(caller), canRead: (key) => canReadKey(caller, key) };
+  return {
+    cacheKey: permissionKeyOf(caller),
+    readable: {
+      has: (key) => canReadKey(caller, key),
+      hasTombstone: (key) => caller.authorizer.allowsKeyOrBelow(key),
+    },
+  };
 }
 
 /** Every comparison with a long key takes time. Keys of other programs have a hundred characters, or a few more. */
@@ -246,12 +253,12 @@ const weightOf = (entries: readonly DirEntry[]): number =>
 function entriesUnder(
   view: ReadView,
   prefix: string,
-  { canRead }: KeyReader,
+  { readable }: KeyReader,
 ): { readonly entries: readonly DirEntry[]; readonly highestIndex: number } {
   const all = view.keysUnder(prefix);
-  if (prefix === "" && canRead === undefined) return { entries: all, highestIndex: 0 };
-  const entries = canRead === undefined ? all : all.filter(({ Key }) => canRead(Key));
-  let highestIndex = indexOfDeletedKeys(view, prefix, canRead);
+  if (prefix === "" && readable === undefined) return { entries: all, highestIndex: 0 };
+  const entries = readable === undefined ? all : all.filter(({ Key }) => readable.has(Key));
+  let highestIndex = indexOfDeletedKeys(view, prefix, readable);
   for (const { ModifyIndex } of entries) if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
   return { entries, highestIndex };
 }

@@ -12,8 +12,13 @@ export interface KeyPageOptions {
   readonly separator?: string;
   /** Only names that contain this text. */
   readonly search?: string;
-  /** Keys that the caller may read. Others have no effect on the page. Undefined: all. */
-  readonly canRead: ((key: string) => boolean) | undefined;
+  /** Other keys have no effect on the page. Undefined: the caller may read all. */
+  readonly readable: ReadableKeys | undefined;
+}
+export interface ReadableKeys {
+  readonly has: (key: string) => boolean;
+  /** A tombstone can stand for all keys that begin with its own, of which the caller may read only some. */
+  readonly hasTombstone: (key: string) => boolean;
 }
 export interface KeyPage {
   readonly names: readonly string[];
@@ -24,13 +29,13 @@ export interface KeyPage {
 }
 
 export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
-  const { prefix, after, limit, separator = "", search = "", canRead } = options;
+  const { prefix, after, limit, separator = "", search = "", readable } = options;
   const names: string[] = [];
   const entries: DirEntry[] = [];
-  const usesTableIndex = prefix === "" && canRead === undefined;
-  let highestIndex = usesTableIndex ? 0 : indexOfDeletedKeys(view, prefix, canRead);
+  const usesTableIndex = prefix === "" && readable === undefined;
+  let highestIndex = usesTableIndex ? 0 : indexOfDeletedKeys(view, prefix, readable);
   for (const entry of view.keysAfter(prefix, after)) {
-    if (canRead?.(entry.Key) === false) continue;
+    if (readable?.has(entry.Key) === false) continue;
     const name = cutKey(entry.Key, prefix, separator);
     // The rest of a folder.
     const isKnown = name === names.at(-1) || (after !== "" && compareKeys(name, after) <= 0);
@@ -52,9 +57,12 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
 export function indexOfDeletedKeys(
   view: ReadView,
   prefix: string,
-  canRead: KeyPageOptions["canRead"],
+  readable: ReadableKeys | undefined,
 ): number {
-  return Math.max(canRead === undefined ? 0 : 1, view.tombstoneIndex(prefix, canRead));
+  return Math.max(
+    readable === undefined ? 0 : 1,
+    view.tombstoneIndex(prefix, readable?.hasTombstone),
+  );
 }
 
 /** Returns the key up to the first separator that follows the prefix; the whole key without one. */

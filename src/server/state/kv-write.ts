@@ -116,12 +116,13 @@ function deleteTree(tx: WriteTx, prefix: string): void {
 }
 
 /**
- * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys: a million tombstones would cost
- * more than the keys.
+ * Deletes ranges of keys. All ranges in a top-level folder leave one tombstone, and each other range one for the common prefix of its
+ * keys: a million tombstones would cost more than the keys.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
   const { kv } = tx.tables;
   const expired: DirEntry[] = [];
+  const tombstones = new Set<string>();
   let previous: string | undefined;
   for (const { First, Last } of Ranges ?? []) {
     // The leader sorts the ranges. Overlapping ones could take any amount of time.
@@ -134,9 +135,10 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
     }
     if (expired.length === earlierCount) continue;
     const prefix = commonPrefix(First, Last);
-    if (prefix !== "") putTombstone(tx, prefix);
-    else for (const { Key } of expired.slice(earlierCount)) putTombstone(tx, Key);
+    if (prefix !== "") tombstones.add(prefix.slice(0, prefix.indexOf("/") + 1) || prefix);
+    else for (const { Key } of expired.slice(earlierCount)) tombstones.add(Key);
   }
+  for (const key of tombstones) putTombstone(tx, key);
   if (expired.length === 0) return;
   tx.removeAll(kv, expired);
   tx.bump(indexRow.kvs);

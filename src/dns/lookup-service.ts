@@ -9,6 +9,7 @@ import {
   parseIp,
   portNamed,
   SECOND,
+  isVirtualIp,
   virtualIpOf,
   type CheckServiceNode,
 } from "../model/index.ts";
@@ -117,7 +118,9 @@ export function virtualIpReply(
   question: Pick<ServiceQuestion, "config" | "name" | "service" | "type" | "zone">,
 ): BuiltReply {
   const { name, type, zone } = question;
-  const ip = parseIp(nodes.map(({ Service }) => virtualIpOf(Service)).find(Boolean) ?? "");
+  const ip = parseIp(
+    nodes.map(({ Service }) => virtualIpOf(Service) ?? "").find(isVirtualIp) ?? "",
+  );
   if (ip === undefined || !matchesType(ip, type)) {
     return {
       reply: negativeReply(ip === undefined ? "NXDOMAIN" : "NOERROR", zone),

@@ -15,7 +15,7 @@ import {
 import {
   clientMessageOf,
   hostPort,
-  RequestTurns,
+  RequestScheduler,
   type Labels,
   type LogFields,
   type Logger,
@@ -56,21 +56,22 @@ export class Dispatcher {
   readonly #cache: ResponseCache;
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
-  readonly #turns: RequestTurns;
+  readonly #scheduler: RequestScheduler;
 
   constructor(context: HttpContext) {
     this.#context = context;
     this.#cache = new ResponseCache(context.platform.clock);
     this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
     this.#largeResponses = new LargeResponses(context.platform.clock);
-    this.#turns = new RequestTurns(context.platform.clock);
+    this.#scheduler = new RequestScheduler(context.platform.clock);
     this.#logger = context.logger.named("http");
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
   }
 
   /** Never rejects: errors become responses and log lines. */
   async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
-    if (!this.#turns.mayStart()) await new Promise<void>((start) => this.#turns.wait(start));
+    if (!this.#scheduler.mayStart())
+      await new Promise<void>((start) => this.#scheduler.wait(start));
     const settings = settingsOf(this.#context.config());
     const { clock } = this.#context.platform;
     const startedAt = clock.now();

@@ -133,8 +133,7 @@ const VALUES_MAX = 262_144;
  * @throws {RollcallError} `request/bad` if decoding it would block the agent
  */
 export function jsonText(body: Uint8Array): string {
-  const text = decodeKeyText(body);
-  if (text.length <= VALUES_MAX || !hasMoreValues(text, VALUES_MAX)) return text;
+  if (body.length <= VALUES_MAX || !hasMoreValues(body, VALUES_MAX)) return decodeKeyText(body);
   throw new RollcallError("request/bad", `the JSON has more than ${VALUES_MAX} values`);
 }
 

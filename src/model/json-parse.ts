@@ -116,11 +116,11 @@ function mayNestTooDeeply(text: string, maxDepth: number): boolean {
 }
 
 /** Counts the commas and opening brackets outside of strings, without parsing the text. */
-export function hasMoreValues(text: string, max: number): boolean {
+export function hasMoreValues(json: Uint8Array, max: number): boolean {
   let count = 1;
   let isInString = false;
-  for (let at = 0; at < text.length && count <= max; at++) {
-    const code = text.charCodeAt(at);
+  for (let at = 0; at < json.length && count <= max; at++) {
+    const code = json[at];
     if (code === QUOTE) isInString = !isInString;
     else if (isInString) at += code === BACKSLASH ? 1 : 0;
     else if (code === COMMA || code === OPEN_LIST || code === OPEN_OBJECT) count++;

@@ -7,12 +7,16 @@
  *
  * Clients can send megabytes of invalid UTF-8, so no byte or character has a string or Buffer of its own.
  */
+import { isUtf8 } from "node:buffer";
+
 const REPLACEMENT = "\ufffd";
 const ESCAPE = 0xdc00;
 const LONE_ESCAPES = /[\udc80-\udcff]/u;
 
 /** Up to this length a loop is faster than a call of `Buffer`. */
 const SHORT_BYTES = 24;
+/** Longer texts are validated first: Node decodes invalid ones slowly, and that result is not used. */
+const LONG_BYTES = 4096;
 
 export function decodeGoText(bytes: Uint8Array, start = 0, end = bytes.length): string {
   if (end - start <= SHORT_BYTES) {
@@ -26,6 +30,7 @@ export function decodeGoText(bytes: Uint8Array, start = 0, end = bytes.length): 
     if (at === end) return text;
   }
   const whole = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
+  if (whole.length > LONG_BYTES && !isUtf8(whole)) return decodeWithEscapes(whole);
   const text = whole.toString("utf8");
   return text.includes(REPLACEMENT) ? decodeWithEscapes(whole) : text;
 }
@@ -36,16 +41,17 @@ export function encodeGoText(text: string): Uint8Array {
 
 function decodeWithEscapes(bytes: Buffer): string {
   // A sequence has at least as many bytes as UTF-16 units.
-  const units = Buffer.allocUnsafe(2 * bytes.length);
+  const units = new Uint16Array(bytes.length);
   let end = 0;
   for (let at = 0; at < bytes.length;) {
     const length = sequenceLength(bytes, at);
     const code = length === 0 ? ESCAPE + (bytes[at] ?? 0) : codePointAt(bytes, at, length);
     at += Math.max(1, length);
-    if (code > 0xffff) end = units.writeUInt16LE(0xd7c0 + (code >> 10), end);
-    end = units.writeUInt16LE(code > 0xffff ? ESCAPE + (code & 0x3ff) : code, end);
+    if (code > 0xffff) units[end++] = 0xd7c0 + (code >> 10);
+    units[end++] = code > 0xffff ? ESCAPE + (code & 0x3ff) : code;
   }
-  return units.toString("utf16le", 0, end);
+  // All supported processors are little-endian.
+  return Buffer.from(units.buffer).toString("utf16le", 0, 2 * end);
 }
 
 function codePointAt(bytes: Buffer, at: number, length: number): number {

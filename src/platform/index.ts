@@ -27,7 +27,7 @@ export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
-export { RequestTurns } from "./request-turns.ts";
+export { RequestScheduler } from "./request-scheduler.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { every, pause, yieldToEvents } from "./timers.ts";
 export { RepeatLimit } from "./repeat-limit.ts";

@@ -24,7 +24,7 @@ test("finds all recordings", () => {
   expect({ requests, methods, supported: SUPPORTED.length }).toEqual({
     requests: 151,
     methods: 110,
-    supported: 138,
+    supported: 139,
   });
 });
 

@@ -1,7 +1,7 @@
 /** Accepts RPC connections, and limits their streams and memory. The calls are handled by `RpcHandlers`. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { RequestTurns, type Clock, type Logger } from "../platform/index.ts";
+import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
 import { FairReading } from "./fair-reading.ts";
 import {
@@ -41,7 +41,7 @@ export class RpcServer implements Disposable {
   readonly #limit: MemoryLimiter;
   readonly #unsent: UnsentReplies;
   readonly #reading: FairReading;
-  readonly #turns: RequestTurns;
+  readonly #scheduler: RequestScheduler;
   /** With their sessions, if they are multiplexed. */
   readonly #connections = new Map<Duplex, YamuxSession | undefined>();
   #drained: (() => void) | undefined;
@@ -55,7 +55,7 @@ export class RpcServer implements Disposable {
     });
     this.#unsent = new UnsentReplies(options.clock);
     this.#reading = new FairReading(options.clock);
-    this.#turns = new RequestTurns(options.clock);
+    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   /** Incomplete requests and unsent replies of all connections. */
@@ -150,6 +150,11 @@ export class RpcServer implements Disposable {
     ofConnection: Pick<ServerStreamOptions, "memory" | "replies" | "onRequest" | "scope">,
   ): ServerStream {
     const { logger, handlers } = this.#options;
-    return new ServerStream(stream, { logger, handlers, turns: this.#turns, ...ofConnection });
+    return new ServerStream(stream, {
+      logger,
+      handlers,
+      scheduler: this.#scheduler,
+      ...ofConnection,
+    });
   }
 }

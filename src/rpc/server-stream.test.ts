@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import { noLogger, RequestTurns, type Instant, type Logger } from "../platform/index.ts";
+import { noLogger, RequestScheduler, type Instant, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
@@ -65,7 +65,7 @@ function startStream(
   const { clock } = simPlatform({ seed: 1 });
   const replies = new ReplyQueue(new UnsentReplies(clock));
   let busyMs = 0;
-  const turns = new RequestTurns({
+  const scheduler = new RequestScheduler({
     after: clock.after.bind(clock),
     now: () => (clock.now() + busyMs) as Instant,
   });
@@ -75,7 +75,7 @@ function startStream(
     handlers,
     memory,
     replies,
-    turns,
+    scheduler,
     onRequest: () => {},
     scope,
   });

@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
-import { clientMessageOf, type Logger, type RequestTurns } from "../platform/index.ts";
+import { clientMessageOf, type Logger, type RequestScheduler } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import type { ConnectionMemory, ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
@@ -46,7 +46,7 @@ export interface ServerStreamOptions {
   readonly logger: Logger;
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
-  readonly turns: RequestTurns;
+  readonly scheduler: RequestScheduler;
   /** Those of the stream's connection. */
   readonly memory: ConnectionMemory;
   readonly replies: ReplyQueue;
@@ -67,7 +67,7 @@ export class ServerStream implements StreamEvents {
   #turnCount = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
-  /** Continues the stream, while `ReplyQueue` delays its reply or `RequestTurns` its next request. */
+  /** Continues the stream, while `ReplyQueue` delays its reply or `RequestScheduler` its next request. */
   #delayed: (() => void) | undefined;
   #peerHasEnded = false;
   #isClosed = false;
@@ -107,13 +107,13 @@ export class ServerStream implements StreamEvents {
   }
 
   /**
-   * Handles requests until it must wait for a handler, for the client, for more data, or for its turn.
-   * @param hasTurn whether the first request has waited for its turn
+   * Handles requests until it must wait for a handler, for the client, for more data, or for the scheduler.
+   * @param isScheduled whether the scheduler has started the first request
    */
-  #next(hasTurn = false): void {
-    for (; !this.#isClosed && !this.#isWaiting && this.#replyBytes === 0; hasTurn = false) {
-      if (!hasTurn && this.#reader.lengthBytes > 0 && !this.#options.turns.mayStart()) {
-        this.#waitForTurn();
+  #next(isScheduled = false): void {
+    for (; !this.#isClosed && !this.#isWaiting && this.#replyBytes === 0; isScheduled = false) {
+      if (!isScheduled && this.#reader.lengthBytes > 0 && !this.#options.scheduler.mayStart()) {
+        this.#schedule();
         break;
       }
       const message = this.#takeRequest();
@@ -124,13 +124,14 @@ export class ServerStream implements StreamEvents {
     if (this.#peerHasEnded && isIdle && !this.#isClosed) this.#end();
   }
 
-  #waitForTurn(): void {
+  #schedule(): void {
     this.#delayed = () => {
       this.#delayed = undefined;
       this.#next(true);
+      if (this.#peerHasEnded) this.#abort();
       this.#reportMemory();
     };
-    this.#options.turns.wait(this.#delayed);
+    this.#options.scheduler.wait(this.#delayed);
   }
 
   /** Whether the next request has to wait for the current one, or for the turns of other connections. */

@@ -74,6 +74,7 @@ export class ExposedChecks {
   #wanted(): ReadonlyMap<string, { readonly proxy: NodeService; readonly target: Target }> {
     const { state } = this.#context;
     const wanted = new Map<string, { proxy: NodeService; target: Target }>();
+    const exposed = new Set<string>();
     for (const id of state.exposingProxies) {
       const proxy = state.services.get(id)?.service;
       if (proxy === undefined) continue;
@@ -81,9 +82,11 @@ export class ExposedChecks {
       // The registration needed permission only for the name. With another ID, it could decide the health of any service.
       if (state.services.get(DestinationServiceID)?.service.Service !== DestinationServiceName)
         continue;
+      if (exposed.has(DestinationServiceID)) continue;
+      exposed.add(DestinationServiceID);
       for (const { check, definition } of state.checksOfService(DestinationServiceID)) {
         const target = definition && targetOf(definition);
-        if (target && !wanted.has(check.CheckID)) wanted.set(check.CheckID, { proxy, target });
+        if (target) wanted.set(check.CheckID, { proxy, target });
       }
     }
     return wanted;

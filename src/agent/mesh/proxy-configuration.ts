@@ -65,6 +65,7 @@ export class ProxyConfiguration implements Disposable {
   readonly #rebuild = (): void => this.#update();
   /** By the service that a terminating gateway represents; "" for other proxies. */
   readonly #generations = new Map<string, Generation>();
+  #dialed: NonNullable<ProxySnapshot["dialed"]> = [];
   #resources: ResourceSet | undefined;
   /** The snapshot from which `#resources` follow; undefined if some of its settings were ignored. */
   #snapshot: ProxySnapshot | undefined;
@@ -110,9 +111,11 @@ export class ProxyConfiguration implements Disposable {
           this.#generations.set(identity, generation);
           return generation.id;
         },
+        this.#dialed,
       ),
     );
     if (snapshot === undefined) return;
+    this.#dialed = snapshot.dialed ?? [];
     const { state, id, config } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
     const resources = this.#encode({ ...snapshot, checks }, resourcesOf);

@@ -13,20 +13,29 @@ import {
   type SnapshotContext,
 } from "./read-upstream.ts";
 
-/** Each needs a blocking query. Names are taken in alphabetical order. */
-const CANDIDATES_MAX = 2000;
+/** Each needs a blocking query, and can need a filter chain. */
+const CANDIDATES_MAX = 1000;
 
 /** The addresses of a terminating gateway are not those of its services. */
 const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
 
 /**
  * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
- * out: it must not delay changes of intentions and certificates.
+ * out, or keeps its last settings: it must not delay changes of intentions and certificates.
  * @param registered the upstreams of the registration
+ * @param previous the last result
  */
 export function readDialedServices(
   context: SnapshotContext,
-  { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
+  {
+    proxy,
+    Token,
+    previous,
+  }: {
+    readonly proxy: NodeService;
+    readonly Token: string;
+    readonly previous: readonly DialedService[];
+  },
   registered: readonly UpstreamSnapshot[],
   read: Read,
 ): readonly DialedService[] | undefined {
@@ -40,10 +49,7 @@ export function readDialedServices(
       )
       .map((one) => [one.upstream.DestinationName, one]),
   );
-  const others = permitted
-    .filter((name) => !explicit.has(name))
-    .toSorted()
-    .slice(0, CANDIDATES_MAX);
+  const others = permitted.filter((name) => !explicit.has(name)).slice(0, CANDIDATES_MAX);
   const instancesOf = (service: string) =>
     readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter(isOwn) ?? [];
   const inMesh = others.filter((name) => instancesOf(name).length > 0);
@@ -56,8 +62,12 @@ export function readDialedServices(
     ...proxy,
     Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
   };
+  const known = new Map(
+    previous.map(({ upstream }) => [upstream.upstream.DestinationName, upstream]),
+  );
   const implicit = (mergeServiceConfig(withUpstreams, settings).Proxy.Upstreams ?? []).flatMap(
-    (upstream) => readUpstream(context, upstream, Token, read) ?? [],
+    (upstream) =>
+      readUpstream(context, upstream, Token, read) ?? known.get(upstream.DestinationName) ?? [],
   );
   return [...explicit.values(), ...implicit].map((upstream) => ({
     upstream,
@@ -65,7 +75,10 @@ export function readDialedServices(
   }));
 }
 
-/** Returns the services to which the source may connect, or send some requests. */
+/**
+ * Returns the services to which the source may connect, or send some requests. Those that an intention names are first, and the usual
+ * names of sidecars last.
+ */
 function readPermittedNames(
   context: SnapshotContext,
   source: string,
@@ -86,5 +99,10 @@ function readPermittedNames(
       ]),
   );
   const fallback = decisions.get("*") ?? allowsConnectionsByDefault(context.config());
-  return names.filter((name) => decisions.get(foldCase(name)) ?? fallback);
+  const rankOf = (name: string): number =>
+    decisions.has(foldCase(name)) ? 0 : name.endsWith("-sidecar-proxy") ? 2 : 1;
+  return names
+    .filter((name) => decisions.get(foldCase(name)) ?? fallback)
+    .toSorted()
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
 }

@@ -1,6 +1,11 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
-import type { Access, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import type {
+  Access,
+  DialedService,
+  ProxySnapshot,
+  UpstreamSnapshot,
+} from "../../connect/xds/index.ts";
 import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
@@ -21,12 +26,14 @@ export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) 
 /**
  * Returns undefined until all values are known. The agent reads them with the token of the registration.
  * @param read follows a value from its first use on
+ * @param previous the services of a transparent proxy in the last result
  */
 export function readSnapshot(
   context: SnapshotContext,
   { service, token }: Pick<ServiceEntry, "service" | "token">,
   read: Read,
   generationOf: FindGeneration,
+  previous: readonly DialedService[],
 ): ProxySnapshot | undefined {
   const Token = token || context.config().tokens.default;
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
@@ -55,7 +62,7 @@ export function readSnapshot(
   if (!isComplete(upstreams)) return undefined;
   const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
-    ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
+    ? readDialedServices(context, { proxy: service, Token, previous }, upstreams, read)
     : [];
   if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>

@@ -177,6 +177,14 @@ test("a service that only splits requests has the protocol of its destinations",
   );
 });
 
+test("headers cannot contain the environment of the proxy", () => {
+  const entries = new EntryList();
+  entries.put(HTTP);
+  expect(entries.put(setting("%ENVIRONMENT(CONSUL_HTTP_TOKEN)%")).body).toBe(
+    'Route[0] RequestHeaders value of "a" must not contain environment variables',
+  );
+});
+
 test("two kinds of gateways cannot have the same name", () => {
   const entries = new EntryList();
   entries.put({ Kind: "ingress-gateway", Name: "edge" });

@@ -29,10 +29,17 @@ function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string | unde
   const invalid = names.find((name) => !HEADER_NAME.test(name) || name.toLowerCase() === "host");
   if (invalid !== undefined) return `cannot change the header ${JSON.stringify(invalid)}`;
   for (const [name, value] of written) {
-    const error = /\p{Cc}/u.test(value) ? "contains a control character" : validateFormat(value);
+    const error = validateValue(value);
     if (error !== undefined) return `value of "${name}" ${error}`;
   }
   return undefined;
+}
+
+function validateValue(value: string): string | undefined {
+  if (/\p{Cc}/u.test(value)) return "contains a control character";
+  // The proxies of all callers would send their environment, which contains their tokens.
+  if (value.includes("%ENVIRONMENT(")) return "must not contain environment variables";
+  return validateFormat(value);
 }
 
 const isTooLong = (text: string): boolean => Buffer.byteLength(text) > LENGTH_MAX_BYTES;

@@ -37,10 +37,9 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
   chains.add([LOOPBACK], []);
   for (const { upstream, instances } of dialed) {
-    chains.add(
-      instances.map(({ Service }) => virtualIpOf(Service) ?? ""),
-      [upstreamFilter(proxy, upstream)],
-    );
+    chains.add(instances.map(({ Service }) => virtualIpOf(Service) ?? "").filter(isVirtualIp), [
+      upstreamFilter(proxy, upstream),
+    ]);
   }
   // Registrations choose the following addresses themselves, so those must not be virtual IPs of other services.
   for (const { upstream, instances } of dialed) {

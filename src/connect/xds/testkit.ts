@@ -150,7 +150,7 @@ export function randomSnapshot(
       "",
       "100%%",
       "%REQ(:path?x-a):9%%RESP(x-b)%%TRAILER(x-c)%",
-      "%START_TIME(%Y-%m-%dT%H:%M:%S.%3f)% %ENVIRONMENT(HOME)%",
+      "%START_TIME(%Y-%m-%dT%H:%M:%S.%3f)%",
       `%${oneOf(...FORMAT_VARIABLES)}%`,
     );
   const modifiers = (): object => ({

@@ -2,7 +2,7 @@
  * Limits the memory for request bodies that are not complete yet, over all connections. If they exceed it, the bodies that have
  * waited longest for more bytes are rejected. A client that sends half a body therefore does not block the uploads of others.
  */
-import { RequestTurns, type Clock } from "../../platform/index.ts";
+import { RequestScheduler, type Clock } from "../../platform/index.ts";
 
 const BODIES_MAX_BYTES = 64 * 1024 * 1024;
 
@@ -16,10 +16,10 @@ export class BodyBudget {
   /** The body that has waited longest for more bytes is the first. */
   readonly #bodies = new Set<BufferedBody>();
   #totalBytes = 0;
-  readonly #turns: RequestTurns;
+  readonly #scheduler: RequestScheduler;
 
   constructor(clock: Clock) {
-    this.#turns = new RequestTurns(clock);
+    this.#scheduler = new RequestScheduler(clock);
   }
 
   /** Adds bytes that `body` has received. Never rejects `body` itself: its size has a limit of its own. */
@@ -37,8 +37,8 @@ export class BodyBudget {
 
   /** Calls `use` at once, or later if many bodies are complete together. Until then, the body still counts. */
   whenUsable(use: () => void): void {
-    if (this.#turns.mayStart()) use();
-    else this.#turns.wait(use);
+    if (this.#scheduler.mayStart()) use();
+    else this.#scheduler.wait(use);
   }
 
   /** Call this when a body is complete, rejected or aborted. */

@@ -26,7 +26,7 @@ export const sessionHandlers: Handlers<"Session"> = {
   "Session.Apply": async (context, { Op, Session: given }) => {
     if (Op === "create") validate(context, given);
     else requireUuid(given.ID);
-    // Everybody may destroy an unknown session, and must not fill the log with its other fields.
+    // Any client may destroy an unknown session, and must not fill the log with its other fields.
     const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
     const body = { Datacenter: context.datacenter, Op, Session };
     valueOf(await context.apply({ type: "Session", body }));

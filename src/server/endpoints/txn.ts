@@ -43,7 +43,7 @@ const ATTEMPTS_MAX = 5;
 export const txnHandlers: Handlers<"Txn"> = {
   "Txn.Apply": async (context, { Ops: given, Token = "" }) => {
     requireFewOps(given);
-    const Ops = given.map((op) => withAssignedAddress(context, withDefaults(op)));
+    const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
     const keysToLock = Ops.flatMap(({ KV }) => (KV?.Verb === "lock" ? [KV.DirEnt.Key] : []));
     // A lock must not overtake a command in flight that starts a lock delay.
@@ -58,9 +58,10 @@ export const txnHandlers: Handlers<"Txn"> = {
       return read(context, Ops, caller);
     }
     const applied = withoutIgnored(caller, Ops);
+    const assigned = applied.map((op) => withAssignedAddress(context, op));
     const exists = expectedKeys(context.store.view(), applied);
     for (let attempt = 1; ; attempt += 1) {
-      const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
+      const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(assigned, exists) };
       const value = valueOf(await context.apply({ type: "Txn", body }));
       if (typeof value !== "object" || value === null) {
         throw new Error("the result of a transaction is not a response");

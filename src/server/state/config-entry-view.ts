@@ -52,16 +52,18 @@ export class ConfigEntryView {
   /** Sorted by name. */
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
     const found =
-      kind === INTENTIONS
-        ? entriesOf(this.#intentions.all())
-        : this.stored().filter(({ Kind }) => Kind === kind);
+      kind === INTENTIONS ? entriesOf(this.#intentions.all()) : this.#decodeAll(joinKey(kind, ""));
     return found as unknown as readonly ConfigEntryOf<K>[];
   }
 
   /** Returns the entries of all kinds that this version supports except `service-intentions`, sorted by kind and name. */
   stored(): readonly ConfigEntry[] {
+    return this.#decodeAll("");
+  }
+
+  #decodeAll(keyPrefix: string): readonly ConfigEntry[] {
     this.#addDependency();
-    return this.#table.rows.values().flatMap((record) => {
+    return this.#table.rows.values(keyPrefix).flatMap((record) => {
       const kind = getText(record, "Kind");
       return isConfigEntryKind(kind) ? [DECODERS.get(kind)?.(record) as ConfigEntry] : [];
     });

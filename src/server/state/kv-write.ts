@@ -115,14 +115,18 @@ function deleteTree(tx: WriteTx, prefix: string): void {
   if (prefix !== "") putTombstone(tx, prefix);
 }
 
+/** More ranges of one command share their tombstones. */
+const SEPARATE_RANGES_MAX = 64;
+
 /**
- * Deletes ranges of keys. All ranges in a top-level folder leave one tombstone, and each other range one for the common prefix of its
- * keys: a million tombstones would cost more than the keys.
+ * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys, and many ranges one for each top-level
+ * folder: a million tombstones would cost more than the keys. The index of other lists under such a tombstone increases too.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
   const { kv } = tx.tables;
   const expired: DirEntry[] = [];
   const tombstones = new Set<string>();
+  const isMany = (Ranges?.length ?? 0) > SEPARATE_RANGES_MAX;
   let previous: string | undefined;
   for (const { First, Last } of Ranges ?? []) {
     // The leader sorts the ranges. Overlapping ones could take any amount of time.
@@ -135,7 +139,8 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
     }
     if (expired.length === earlierCount) continue;
     const prefix = commonPrefix(First, Last);
-    if (prefix !== "") tombstones.add(prefix.slice(0, prefix.indexOf("/") + 1) || prefix);
+    const folder = isMany ? prefix.slice(0, prefix.indexOf("/") + 1) : "";
+    if (prefix !== "") tombstones.add(folder || prefix);
     else for (const { Key } of expired.slice(earlierCount)) tombstones.add(Key);
   }
   for (const key of tombstones) putTombstone(tx, key);

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import type { Instant } from "./platform.ts";
-import { RequestTurns } from "./request-turns.ts";
+import { RequestScheduler } from "./request-scheduler.ts";
 import { simPlatform } from "./sim/index.ts";
 
 /** Receives requests of these durations together. Returns the order of the requests and of the iterations of the event loop. */
 async function orderOf(durationsMs: readonly number[]): Promise<string> {
   const { clock } = simPlatform({ seed: 1 });
   let busyMs = 0;
-  const turns = new RequestTurns({
+  const scheduler = new RequestScheduler({
     after: clock.after.bind(clock),
     now: () => (clock.now() + busyMs) as Instant,
   });
@@ -23,8 +23,8 @@ async function orderOf(durationsMs: readonly number[]): Promise<string> {
       await Promise.resolve();
       busyMs += durationMs;
     };
-    if (turns.mayStart()) await handle();
-    else turns.wait(() => void handle());
+    if (scheduler.mayStart()) await handle();
+    else scheduler.wait(() => void handle());
   }
   await clock.run(1);
   expect(clock.timerCount).toBe(0);

@@ -19,7 +19,6 @@ interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly exports: Readonly<Record<string, unknown>>;
-  readonly dependencies?: Readonly<Record<string, string>>;
 }
 const manifestOf = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Manifest;
@@ -42,18 +41,14 @@ beforeAll(async () => {
   const built = await run([process.execPath, join(root, "scripts/build-commonjs.mjs")]);
   expect(built).toMatchObject({ code: 0, stderr: "" });
   mkdirSync(tarballs);
-  // Packs the dependencies, too, so that the installation needs no registry.
-  const others = Object.keys(rollcall.dependencies ?? {}).filter((name) => name !== client.name);
-  const folders = [...others.map((name) => `node_modules/${name}`), "client", "."];
-  const paths = folders.map((folder) => join(root, folder));
+  const paths = [join(root, "client"), root];
   const pack = ["npm", "pack", "--silent", "--ignore-scripts", `--pack-destination=${tarballs}`];
   expect(await run([...pack, ...paths])).toMatchObject({ code: 0, stderr: "" });
   write("package.json", '{ "private": true }');
   // Rollcall can be installed before the client that it uses.
-  const first = readdirSync(tarballs).filter((name) => name !== tarballOf(client));
-  for (const names of [first, [tarballOf(client)]]) {
-    const files = names.map((name) => `./tarballs/${name}`).join(" ");
-    expect(await install(`--offline ${files}`)).toMatchObject({ code: 0, stderr: "" });
+  for (const manifest of [rollcall, client]) {
+    const installed = await install(`--prefer-offline ./tarballs/${tarballOf(manifest)}`);
+    expect(installed).toMatchObject({ code: 0, stderr: "" });
   }
 }, 600_000);
 

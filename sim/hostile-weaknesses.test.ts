@@ -33,10 +33,11 @@ test(
   { timeout: TIMEOUT_MS },
   async () => {
     const possible = new Set<Damage>();
-    for (let seed = 1; seed < 20; seed += 2) {
+    const all = Object.keys(DAMAGES);
+    // A change of the product changes the run of a seed, and few runs remove a server.
+    for (let seed = 1; seed < 100 && possible.size < all.length; seed += 2) {
       for (const damage of (await runHostile({ seed })).damages) possible.add(damage);
     }
-    const all = Object.keys(DAMAGES);
     expect([...possible].toSorted()).toEqual(all.toSorted());
     const text = readFileSync(new URL("../SECURITY.md", import.meta.url), "utf8").replace(
       /\s+/g,

@@ -454,7 +454,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     const mesh = await Mesh.create(platform.clock.wallMs());
     const seed = Number(process.env["SEED"] ?? 1);
     const random = new SimRandom(seed);
-    const rounds = Number(process.env["ROUNDS"] ?? 100);
+    const rounds = Number(process.env["ROUNDS"] ?? 200);
     let update = (): void => {};
     const source: Parameters<typeof createAdsServer>[0]["source"] = {
       subscribe: (_, subscriber) => {

@@ -435,7 +435,7 @@ test("refuses thousands of operators for thousands of records, but not for a few
   const check = { ...ZERO_CHECK, Output: "fine ".repeat(64) };
   const filter = (count: number) => Array.from({ length: count }, () => check).filter(matches);
   for (let i = 0; i < 5; i++) {
-    expect(filter(50)).toEqual([]);
+    expect(filter(80)).toEqual([]);
     // The budget is that of one evaluation.
     await Promise.resolve();
   }

@@ -98,7 +98,11 @@ export class MsgpackReader {
   /** Reads any 64-bit integer, signed or unsigned. */
   wideInteger(): bigint {
     const lead = this.peek();
-    if (lead !== 0xcf && lead !== 0xd3) return BigInt(this.#integer());
+    if (lead !== 0xcf && lead !== 0xd3) {
+      const value = this.#integer();
+      // Most records have a 0, and `BigInt` would allocate one for each.
+      return value === 0 ? 0n : BigInt(value);
+    }
     const view = this.#view(8);
     return lead === 0xcf ? view.getBigUint64(0) : view.getBigInt64(0);
   }
@@ -132,7 +136,7 @@ export class MsgpackReader {
       if (this.#arena !== undefined) return this.#arena.copy(this.bytes, start, this.offset);
       return viewOf(this.bytes, start, this.offset).slice();
     }
-    const copy = new Uint8Array(length);
+    const copy = this.#arena?.allocate(length) ?? new Uint8Array(length);
     for (let i = 0, at = this.offset - length; i < length; i += 1, at += 1) {
       copy[i] = this.bytes[at] ?? 0;
     }

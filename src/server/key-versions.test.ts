@@ -46,6 +46,17 @@ test("keeps a number of versions of each key, and the value from before the star
   expect(recorded(0).versions.of("a")).toBeUndefined();
 });
 
+test("an expiring key whose versions were removed does not get new ones", () => {
+  const store = new Store();
+  const versions = new KeyVersions({ maxPerKey: 20, timeOf: () => null });
+  store.apply(1, kvs("set", "old", { ExpiresAt: 1 }));
+  store.observe(versions);
+  store.apply(2, kvs("set", "recent", { ...value("a"), ExpiresAt: 1 }));
+  store.apply(3, kvs("delete-tree", ""));
+  expect(versions.of("old")).toEqual([]);
+  expect(versions.of("recent")?.map(line)).toEqual(["3 deleted", "2 a"]);
+});
+
 test("limits the memory of all keys: those that changed longest ago lose their versions", () => {
   const { set, versions } = recorded(20);
   const large = "x".repeat(500_000);

@@ -36,6 +36,9 @@ export class KeyVersions implements StoreObserver {
       if (table !== tables.kv) continue;
       const [before, after] = [previous, next] as (DirEntry | undefined)[];
       if (isSameVersion(before, after)) continue;
+      // Millions of expiring keys would only displace the versions of others.
+      if (after === undefined && before?.ExpiresAt !== undefined && !this.#versions.has(key))
+        continue;
       time ??= this.#options.timeOf(index);
       this.#record(key, before, versionOf(after, index, time));
     }

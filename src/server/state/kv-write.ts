@@ -66,12 +66,8 @@ function requireSession(tx: WriteTx, id: string, { mustExist }: { mustExist: boo
 }
 
 /** Does nothing if the entry would not change: ModifyIndex stays the same and no blocking query returns. */
-function put(
-  tx: WriteTx,
-  { Key, Flags, Value, LockIndex, ExpiresAt }: DirEntry,
-  known: DirEntry | undefined,
-  Session: string,
-): void {
+function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session: string): void {
+  const { Key, Flags, Value, LockIndex, ExpiresAt } = wanted;
   if (
     known !== undefined &&
     known.LockIndex === LockIndex &&
@@ -82,18 +78,21 @@ function put(
   ) {
     return;
   }
-  const entry: DirEntry = {
-    LockIndex,
-    Key,
-    Flags,
-    Value,
-    Session,
-    CreateIndex: known?.CreateIndex ?? tx.index,
-    ModifyIndex: tx.index,
-  };
-  tx.put(tx.tables.kv, ExpiresAt === undefined ? entry : { ...entry, ExpiresAt });
+  const indexes = { CreateIndex: known?.CreateIndex ?? tx.index, ModifyIndex: tx.index };
+  tx.put(tx.tables.kv, compactEntry(wanted, Session, indexes));
   tx.bump(indexRow.kvs);
   tx.invalidateKey(Key);
+}
+
+/** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
+export function compactEntry(
+  { LockIndex, Key, Flags, Value, ExpiresAt }: DirEntry,
+  Session: string,
+  { CreateIndex, ModifyIndex }: Pick<DirEntry, "CreateIndex" | "ModifyIndex">,
+): DirEntry {
+  return ExpiresAt === undefined
+    ? { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex }
+    : { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex, ExpiresAt };
 }
 
 /** Deletes a key and creates its tombstone. */
@@ -134,9 +133,9 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
     if (!isSorted || compareKeys(First, Last) > 0) continue;
     previous = Last;
     const earlierCount = expired.length;
-    for (const [, entry] of kv.rows.entriesFrom(First, Last)) {
+    kv.rows.forRange(First, Last, (entry) => {
       if (entry.ModifyIndex <= MaxIndex) expired.push(entry);
-    }
+    });
     if (expired.length === earlierCount) continue;
     const prefix = commonPrefix(First, Last);
     const folder = isMany ? prefix.slice(0, prefix.indexOf("/") + 1) : "";
@@ -170,7 +169,7 @@ export function reapTombstones(tx: WriteTx, { Op, ReapIndex }: TombstoneRequest)
   }
   const { tombstones } = tx.tables;
   const reaped: TombstoneRecord[] = [];
-  for (const [, tombstone] of tombstones.index("byIndex").entries()) {
+  for (const tombstone of tombstones.queue) {
     if (tombstone.Index > ReapIndex) break;
     reaped.push(tombstone);
   }

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyComparator, compareKeys } from "../../model/index.ts";
-import { OrderedMap } from "./ordered-map.ts";
+import { OrderedMap, OrderedSet } from "./ordered-map.ts";
 
 test("deletes several keys, and keeps all others and earlier copies", () => {
   const numbers = fc.uniqueArray(fc.nat(300), { maxLength: 300 });
@@ -15,9 +15,28 @@ test("deletes several keys, and keeps all others and earlier copies", () => {
       const left = present.filter((number) => !deleted.includes(number));
       expect(map.values()).toEqual(left.toSorted((a, b) => a - b));
       expect([map.size, copy.size]).toEqual([left.length, present.length]);
-      expect([...map.entriesFrom("100", "200")]).toEqual(
-        [...map.entries()].filter(([key]) => key >= "100" && key <= "200"),
-      );
+      const inRange: number[] = [];
+      map.forRange("100", "200", (number) => void inRange.push(number));
+      expect(inRange).toEqual(map.values().filter((number) => number >= 100 && number <= 200));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("a set deletes several records, and keeps all others and earlier copies", () => {
+  const records = fc.uniqueArray(fc.record({ rank: fc.nat(300), isDeleted: fc.boolean() }), {
+    maxLength: 300,
+    selector: ({ rank }) => rank,
+  });
+  fc.assert(
+    fc.property(records, (present) => {
+      const compare = (a: { rank: number }, b: { rank: number }): number => a.rank - b.rank;
+      const set = new OrderedSet<(typeof present)[number]>(compare);
+      for (const record of present) set.add(record);
+      const copy = set.clone();
+      set.deleteAll(present.filter(({ isDeleted }) => isDeleted));
+      expect([...set]).toEqual(present.filter(({ isDeleted }) => !isDeleted).toSorted(compare));
+      expect([...copy]).toEqual(present.toSorted(compare));
     }),
     { numRuns: 500 },
   );

@@ -1,12 +1,13 @@
 /**
- * A map in key order with a cheap `clone`: the copy shares all nodes until one side writes. The only user of
- * sorted-btree.
+ * A map in key order, and a set in the order of its records, with a cheap `clone`: the copy shares all nodes until one side writes.
+ * The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
 
 /** The default export is the object `exports` of this CommonJS package in Node, and its class in Bun. */
 const BTree = sortedBtree.default ?? (sortedBtree as unknown as typeof sortedBtree.default);
-type Tree<V> = InstanceType<typeof BTree<string, V>>;
+type Tree<V, K = string> = InstanceType<typeof BTree<K, V>>;
+export type Compare<T> = (a: T, b: T) => number;
 
 export interface KeyOrder {
   /** Negative, 0 or positive. */
@@ -15,10 +16,10 @@ export interface KeyOrder {
   admit(key: string): void;
 }
 
-const BY_CODE_UNITS: KeyOrder = {
-  compare: (a, b) => (a < b ? -1 : a === b ? 0 : 1),
-  admit: () => {},
-};
+/** Compares by UTF-16 code units. */
+export const compareTexts: Compare<string> = (a, b) => (a < b ? -1 : a === b ? 0 : 1);
+
+const BY_CODE_UNITS: KeyOrder = { compare: compareTexts, admit: () => {} };
 
 export class OrderedMap<V> {
   readonly #order: KeyOrder;
@@ -60,17 +61,7 @@ export class OrderedMap<V> {
   deleteAll(keys: readonly string[]): void {
     this.#lastKey = undefined;
     this.#lastValue = undefined;
-    const sorted = keys.toSorted((a, b) => this.#order.compare(a, b));
-    let at = 0;
-    for (let first; (first = sorted[at]) !== undefined;) {
-      // Ends at the first entry that stays.
-      this.#tree.editRange(first, sorted.at(-1) ?? first, true, (key) => {
-        if (key !== sorted[at]) return { break: true };
-        at += 1;
-        return { delete: true };
-      });
-      if (sorted[at] === first) at += 1;
-    }
+    deleteFromTree(this.#tree, keys, (a, b) => this.#order.compare(a, b));
   }
   /** Undoes a write. @param previous undefined if there was no entry */
   restore(key: string, previous: V | undefined): void {
@@ -105,12 +96,16 @@ export class OrderedMap<V> {
     }
   }
 
-  /** Yields the entries from `first` on, until after `last` if it is given. The map must not change meanwhile. */
-  *entriesFrom(first: string, last?: string): Generator<readonly [string, V]> {
-    for (const entry of this.#tree.entries(first)) {
-      if (last !== undefined && this.#order.compare(entry[0], last) > 0) return;
-      yield entry;
-    }
+  /** Returns the entries from `first` on. The map must not change during the iteration. */
+  entriesFrom(first: string): Iterable<readonly [string, V]> {
+    return this.#tree.entries(first);
+  }
+
+  /** Calls `visit` for the values from `first` to `last` inclusive, in order, until it returns false. Allocates nothing. */
+  forRange(first: string, last: string | undefined, visit: (value: V) => boolean | void): void {
+    this.#tree.forRange(first, last ?? this.#tree.maxKey() ?? first, true, (_key, value) =>
+      visit(value) === false ? BREAK : undefined,
+    );
   }
 
   /** Returns the values whose keys start with `prefix`, in key order. */
@@ -144,6 +139,52 @@ export class OrderedMap<V> {
     return next !== undefined && next[0].startsWith(prefix);
   }
 }
+
+/** Needs no key for each record, and so a tenth of the memory of a map. */
+export class OrderedSet<R> {
+  readonly #compare: Compare<R>;
+  readonly #tree: Tree<undefined, R>;
+
+  /** @param compare returns 0 only for the same member */
+  constructor(compare: Compare<R>, tree = new BTree<R, undefined>(undefined, compare)) {
+    this.#compare = compare;
+    this.#tree = tree;
+  }
+
+  add(record: R): void {
+    this.#tree.set(record, undefined);
+  }
+  delete(record: R): void {
+    this.#tree.delete(record);
+  }
+  /** Deletes neighbors together, which takes a fraction of the time. */
+  deleteAll(records: readonly R[]): void {
+    deleteFromTree(this.#tree, records, this.#compare);
+  }
+  clone(): OrderedSet<R> {
+    return new OrderedSet(this.#compare, this.#tree.clone());
+  }
+  /** The set must not change during the iteration. */
+  [Symbol.iterator](): Iterator<R> {
+    return this.#tree.keys();
+  }
+}
+
+function deleteFromTree<K, V>(tree: Tree<V, K>, keys: readonly K[], compare: Compare<K>): void {
+  const sorted = keys.toSorted(compare);
+  let at = 0;
+  for (let first; (first = sorted[at]) !== undefined;) {
+    // Ends at the first entry that stays.
+    tree.editRange(first, sorted.at(-1) ?? first, true, (key) => {
+      if (key !== sorted[at]) return BREAK;
+      at += 1;
+      return DELETE;
+    });
+    if (sorted[at] === first) at += 1;
+  }
+}
+const BREAK = { break: true };
+const DELETE = { delete: true };
 
 function commonLengthOf(a: string, b: string): number {
   let at = 0;

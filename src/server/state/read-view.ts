@@ -208,7 +208,7 @@ export class ReadView extends IndexView {
   /** Returns up to `limit` entries that expire until an instant, in milliseconds since 1970. */
   expiredKeys(untilMs: number, limit: number): readonly DirEntry[] {
     const expired: DirEntry[] = [];
-    for (const [, entry] of this.#tables.kv.index("byExpiry").entries()) {
+    for (const entry of this.#tables.kv.queue) {
       if ((entry.ExpiresAt ?? Infinity) > untilMs || expired.length >= limit) break;
       expired.push(entry);
     }
@@ -223,20 +223,21 @@ export class ReadView extends IndexView {
     const isExpired = ({ ExpiresAt = Infinity }: DirEntry): boolean => ExpiresAt <= untilMs;
     const ranges: KeyRange[] = [];
     const found = new Set<string>();
-    for (const [, entry] of kv.index("byExpiry").entries()) {
+    for (const entry of kv.queue) {
       if (!isExpired(entry)) break;
       const First = entry.Key;
       if (found.has(First)) continue;
       let Last = First;
       const foundMax = workMax - ranges.length * RANGE_WORK;
       if (found.size >= foundMax) break;
-      for (const [key, next] of kv.rows.entriesFrom(First)) {
+      kv.rows.forRange(First, undefined, (next) => {
         const count = found.size;
-        if (count >= foundMax || !isExpired(next) || key[0] !== First[0]) break;
+        if (count >= foundMax || !isExpired(next) || next.Key[0] !== First[0]) return false;
         // Ends at a range that was found before.
-        if (found.add(key).size === count) break;
-        Last = key;
-      }
+        if (found.add(next.Key).size === count) return false;
+        Last = next.Key;
+        return true;
+      });
       ranges.push({ First, Last });
     }
     return ranges.toSorted((a, b) => compareKeys(a.First, b.First));
@@ -277,7 +278,7 @@ export class ReadView extends IndexView {
   /** Returns the index of the tombstone that `count` older ones precede; undefined if there are fewer. */
   tombstoneIndexAt(count: number): number | undefined {
     let olderCount = 0;
-    for (const [, { Index }] of this.#tables.tombstones.index("byIndex").entries()) {
+    for (const { Index } of this.#tables.tombstones.queue) {
       if (olderCount++ === count) return Index;
     }
     return undefined;

@@ -16,6 +16,7 @@ import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
+import { compactEntry } from "./kv-write.ts";
 import { CONFIG_ENTRY_REQUEST, getIndex, getRecord, OPAQUE_RECORD } from "./opaque-record.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import {
@@ -148,7 +149,14 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
     },
   ],
   [RECORD_TYPE.session, tableReader(CODEC.session, "sessions", indexRow.sessions)],
-  [RECORD_TYPE.entry, tableReader(CODEC.entry, "kv", indexRow.kvs)],
+  [
+    RECORD_TYPE.entry,
+    (from, { tables }) => {
+      const entry = CODEC.entry.read(from);
+      tables.kv.put(compactEntry(entry, entry.Session, entry));
+      raiseIndex(tables, entry.ModifyIndex, indexRow.kvs);
+    },
+  ],
   [
     RECORD_TYPE.tombstone,
     (from, { tables }) => {

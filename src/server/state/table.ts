@@ -3,7 +3,7 @@
  * with equal properties. Each write updates all of them. Keys and properties are pure functions of the record.
  */
 import { joinKey } from "./keys.ts";
-import { OrderedMap, type KeyOrder } from "./ordered-map.ts";
+import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
 
 /** A property that several records can have, such as the name and a tag of a service. */
 export type Property = readonly [kind: string, name: string, detail: string];
@@ -19,6 +19,8 @@ export interface TableSchema<R, I extends string> {
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
   readonly keyOrder?: KeyOrder;
+  /** Selects and orders the records of `Table.queue`. */
+  readonly queued?: { readonly includes: (record: R) => boolean; readonly compare: Compare<R> };
 }
 
 interface SecondaryIndex<R, I extends string> {
@@ -32,6 +34,7 @@ export class Table<R, I extends string = never> {
   readonly #primary: OrderedMap<R>;
   readonly #indexes: readonly SecondaryIndex<R, I>[];
   readonly #counts: OrderedMap<PropertyCount>;
+  readonly #queue: OrderedSet<R>;
   #propertyChanges = 0;
 
   constructor(schema: TableSchema<R, I>, copyOf?: Table<R, I>) {
@@ -44,6 +47,10 @@ export class Table<R, I extends string = never> {
       map: copyOf === undefined ? new OrderedMap(schema.keyOrder) : copyOf.index(name).clone(),
     }));
     this.#counts = copyOf === undefined ? new OrderedMap() : copyOf.#counts.clone();
+    this.#queue =
+      copyOf === undefined
+        ? new OrderedSet(schema.queued?.compare ?? (() => 0))
+        : copyOf.#queue.clone();
   }
 
   get size(): number {
@@ -57,6 +64,10 @@ export class Table<R, I extends string = never> {
   index(name: I): OrderedMap<R> {
     for (const index of this.#indexes) if (index.name === name) return index.map;
     throw new Error(`no index ${name}`);
+  }
+  /** The records that `TableSchema.queued` selects, in its order. The table must not change during the iteration. */
+  get queue(): Iterable<R> {
+    return this.#queue;
   }
   get(key: string): R | undefined {
     return this.#primary.get(key);
@@ -88,6 +99,7 @@ export class Table<R, I extends string = never> {
     for (const { keys, map } of this.#indexes) {
       for (const indexKey of keys(record)) map.set(indexKey, record);
     }
+    if (this.#isQueued(record)) this.#queue.add(record);
     this.#count(previous, record);
     return previous;
   }
@@ -110,6 +122,7 @@ export class Table<R, I extends string = never> {
   /** Removes records of this table; faster than one by one if their keys are neighbors. */
   removeAll(records: readonly R[]): void {
     for (const { keys, map } of this.#indexes) map.deleteAll(records.flatMap(keys));
+    this.#queue.deleteAll(records.filter((record) => this.#isQueued(record)));
     this.#primary.deleteAll(records.map(this.#schema.key));
     for (const record of records) this.#count(record, undefined);
   }
@@ -144,5 +157,10 @@ export class Table<R, I extends string = never> {
     for (const { keys, map } of this.#indexes) {
       for (const indexKey of keys(record)) map.delete(indexKey);
     }
+    if (this.#isQueued(record)) this.#queue.delete(record);
+  }
+
+  #isQueued(record: R): boolean {
+    return this.#schema.queued?.includes(record) === true;
   }
 }

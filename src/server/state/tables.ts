@@ -16,7 +16,7 @@ import {
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
-import { OrderedMap } from "./ordered-map.ts";
+import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { Table, type Property } from "./table.ts";
 
 /** A service instance. `Node` has the same spelling as in the node's record. */
@@ -84,25 +84,29 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
     },
   });
 const NONE: readonly string[] = [];
-/** Digits of a safe integer, so that the order of texts is that of the numbers. */
-const NUMBER_DIGITS = 16;
-const numberedKey = (number: number, key: string): string =>
-  joinKey(String(number).padStart(NUMBER_DIGITS, "0"), key);
-const kvTable = (): Table<DirEntry, "bySession" | "byExpiry"> =>
+/** Its queue has the keys with a TTL, in the order of their expiry. */
+const kvTable = (): Table<DirEntry, "bySession"> =>
   new Table({
     key: (entry) => entry.Key,
     indexes: {
       bySession: (entry) => (entry.Session === "" ? NONE : [joinKey(entry.Session, entry.Key)]),
-      byExpiry: ({ ExpiresAt, Key }) =>
-        ExpiresAt === undefined ? NONE : [numberedKey(ExpiresAt, Key)],
     },
     keyOrder: new KeyComparator(),
+    queued: {
+      includes: (entry) => entry.ExpiresAt !== undefined,
+      compare: (a, b) => (a.ExpiresAt ?? 0) - (b.ExpiresAt ?? 0) || compareTexts(a.Key, b.Key),
+    },
   });
-const tombstoneTable = (): Table<TombstoneRecord, "byIndex"> =>
+/** Its queue has all tombstones, the oldest first. */
+const tombstoneTable = (): Table<TombstoneRecord> =>
   new Table({
     key: (tombstone) => tombstone.Key,
-    indexes: { byIndex: ({ Index, Key }) => [numberedKey(Index, Key)] },
+    indexes: {},
     keyOrder: new KeyComparator(),
+    queued: {
+      includes: () => true,
+      compare: (a, b) => a.Index - b.Index || compareTexts(a.Key, b.Key),
+    },
   });
 const sessionTable = (): Table<Session, "byNode" | "byCheck"> =>
   new Table({

@@ -2,9 +2,10 @@
  * Compares the built-in proxies of Rollcall and Consul, in alternating short rounds: a program reaches a service through two
  * of them, with TLS between them. Measures the CPU time of both proxies, and latencies.
  *
- *     node bench/proxy.mjs [--rounds 5] [--ms 2000] [--consul PATH]      after `npm run build`
+ *     node bench/proxy.mjs [--rounds 5] [--ms 2000] [--consul PATH] [--rollcall PATH] [--node PATH]      after `npm run build`
  *
- * A ratio above 1 means that Rollcall is better. Both use an agent of Rollcall.
+ * A ratio above 1 means better than Consul. All use an agent of Rollcall. Two pairs of bare programs (bare-proxy.mjs) show the
+ * limit for every proxy on Node: one with mutual TLS, one without any encryption.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -18,6 +19,8 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "5" },
     ms: { type: "string", default: "2000" },
     consul: { type: "string", default: "consul" },
+    rollcall: { type: "string", default: fileURLToPath(new URL("../bin/rollcall", import.meta.url)) },
+    node: { type: "string", default: process.execPath },
   },
 });
 const ROUNDS = Number(values.rounds);
@@ -25,10 +28,13 @@ const ROUND_MS = Number(values.ms);
 const HOST = "127.9.60.1";
 const START_LIMIT_MS = 30_000;
 
-const rollcall = fileURLToPath(new URL("../bin/rollcall", import.meta.url));
+const { rollcall } = values;
+const BARE_PROXY = fileURLToPath(new URL("bare-proxy.mjs", import.meta.url));
 const PROGRAMS = {
   consul: { program: values.consul, listen: 21_100, upstream: 9300 },
   rollcall: { program: rollcall, listen: 21_200, upstream: 9400 },
+  "bare, TLS": { hasTls: true, listen: 21_300, upstream: 9500 },
+  "bare, no TLS": { hasTls: false, listen: 21_400, upstream: 9600 },
 };
 const LARGE = Buffer.alloc(64 * 1024);
 const SMALL = Buffer.alloc(256, "x");
@@ -117,30 +123,45 @@ async function untilReady(attempt) {
   }
 }
 
+/** Returns the two processes. */
+async function startProxies(name, { program, listen, upstream }) {
+  const target = `db-${name}`;
+  const registration = {
+    Kind: "connect-proxy",
+    ID: `${target}-proxy`,
+    Name: `${target}-proxy`,
+    Address: "127.0.0.1",
+    Port: listen,
+    Proxy: { DestinationServiceName: target },
+  };
+  const url = `http://${HOST}:8500/v1/agent/service/register`;
+  await fetch(url, { method: "PUT", body: JSON.stringify(registration) });
+  const local = `127.0.0.1:${service.address().port}`;
+  const inbound = [`-service=${target}`, `-listen=127.0.0.1:${listen}`, `-service-addr=${local}`];
+  return [
+    start(program, ["connect", "proxy", ...inbound]),
+    start(program, ["connect", "proxy", "-service=web", `-upstream=${target}:${upstream}`]),
+  ];
+}
+
+function startBare(_name, { hasTls, listen, upstream }) {
+  const urls = ["leaf/bare", "roots"].map((path) => `http://${HOST}:8500/v1/agent/connect/ca/${path}`);
+  const tls = (side) => (hasTls ? [side, ...urls] : []);
+  return [
+    start(values.node, [BARE_PROXY, listen, service.address().port, ...tls("inbound")]),
+    start(values.node, [BARE_PROXY, upstream, listen, ...tls("outbound")]),
+  ];
+}
+
 const median = (numbers) => percentile(numbers, 0.5);
 try {
   await new Promise((resolve) => service.listen(0, "127.0.0.1", resolve));
-  const local = `127.0.0.1:${service.address().port}`;
   start(rollcall, ["agent", "-dev", `-bind=${HOST}`, `-client=${HOST}`, "-log-level=err"]);
   await untilReady(async () => (await fetch(`http://${HOST}:8500/v1/catalog/nodes`)).ok);
   const pairs = {};
-  for (const [name, { program, listen, upstream }] of Object.entries(PROGRAMS)) {
-    const service = `db-${name}`;
-    const registration = {
-      Kind: "connect-proxy",
-      ID: `${service}-proxy`,
-      Name: `${service}-proxy`,
-      Address: "127.0.0.1",
-      Port: listen,
-      Proxy: { DestinationServiceName: service },
-    };
-    const url = `http://${HOST}:8500/v1/agent/service/register`;
-    await fetch(url, { method: "PUT", body: JSON.stringify(registration) });
-    const inbound = [`-service=${service}`, `-listen=127.0.0.1:${listen}`, `-service-addr=${local}`];
-    pairs[name] = [
-      start(program, ["connect", "proxy", ...inbound]),
-      start(program, ["connect", "proxy", "-service=web", `-upstream=${service}:${upstream}`]),
-    ];
+  for (const [name, settings] of Object.entries(PROGRAMS)) {
+    const { program, upstream } = settings;
+    pairs[name] = await (program === undefined ? startBare : startProxies)(name, settings);
     await untilReady(async () => {
       const socket = await open(upstream);
       const answered = await Promise.race([exchange(socket), once(socket, "close").then(() => 0)]);
@@ -150,7 +171,7 @@ try {
   }
   const rows = [];
   for (const [title, run] of Object.entries(CASES)) {
-    const results = { consul: [], rollcall: [] };
+    const results = Object.fromEntries(Object.keys(PROGRAMS).map((name) => [name, []]));
     for (let round = -1; round < ROUNDS; round += 1) {
       for (const [name, { upstream }] of Object.entries(PROGRAMS)) {
         const before = cpuTimeUs(pairs[name]);
@@ -166,9 +187,8 @@ try {
     ]) {
       const of = (name) => median(results[name].map((result) => result[key]));
       if (of("consul") === 0) continue;
-      const [theirs, ours] = [of("consul"), of("rollcall")];
-      const ratio = (theirs / ours).toFixed(2);
-      rows.push({ case: title, metric, consul: theirs.toFixed(1), rollcall: ours.toFixed(1), ratio });
+      const cellOf = (name) => `${of(name).toFixed(1)} (${(of("consul") / of(name)).toFixed(2)})`;
+      rows.push({ case: title, metric, ...Object.fromEntries(Object.keys(PROGRAMS).map((name) => [name, cellOf(name)])) });
     }
   }
   console.table(rows);

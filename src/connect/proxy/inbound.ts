@@ -89,7 +89,7 @@ async function serve({ stream, uri }: Caller, options: InboundOptions): Promise<
   if (stream.destroyed) return;
   const { local, connectTimeoutMs } = settings;
   const service = await connectLocally(platform, local, connectTimeoutMs);
-  await relay(stream, service, traffic);
+  await relay(stream, service, traffic, platform.clock);
 }
 
 async function connectLocally(

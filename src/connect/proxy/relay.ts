@@ -1,32 +1,53 @@
 /** Copies bytes between two streams in both directions. */
 import type { Duplex } from "node:stream";
+import type { Clock } from "../../platform/index.ts";
 import type { Traffic } from "./traffic.ts";
+
+/** Most bytes in a TLS record (RFC 8446 §5.1). */
+const RECORD_BYTES = 16_384;
+/** Most bytes that wait for one target. */
+const BUFFERED_BYTES_MAX = 256 * 1024;
 
 /**
  * Resolves when both streams are closed, and never rejects. When one ends, the other one receives what is left, and ends too.
  * Takes ownership of both.
  */
-export async function relay(client: Duplex, service: Duplex, traffic: Traffic): Promise<void> {
+export async function relay(
+  client: Duplex,
+  service: Duplex,
+  traffic: Traffic,
+  clock: Clock,
+): Promise<void> {
   traffic.connectionCount += 1;
   traffic.openCount += 1;
-  copy(client, service, (byteCount) => void (traffic.receivedBytes += byteCount));
-  copy(service, client, (byteCount) => void (traffic.sentBytes += byteCount));
+  copy(client, service, clock, (byteCount) => void (traffic.receivedBytes += byteCount));
+  copy(service, client, clock, (byteCount) => void (traffic.sentBytes += byteCount));
   await Promise.all([closed(client), closed(service)]);
   traffic.openCount -= 1;
 }
 
 /** `pipe` would need a second listener to count, and does not end the target when the source fails. */
-function copy(from: Duplex, to: Duplex, count: (byteCount: number) => void): void {
+function copy(from: Duplex, to: Duplex, clock: Clock, count: (byteCount: number) => void): void {
+  const uncork = (): void => to.uncork();
+  const abort = (): void => {
+    uncork();
+    to.destroy();
+  };
   from.on("data", (bytes: Uint8Array) => {
     count(bytes.byteLength);
-    if (!to.write(bytes)) from.pause();
+    // More data usually follows a full record. One system call writes all that arrives in this iteration of the event loop.
+    if (bytes.byteLength >= RECORD_BYTES && to.writableCorked === 0) {
+      to.cork();
+      clock.after(0, uncork);
+    }
+    if (!to.write(bytes) && to.writableLength >= BUFFERED_BYTES_MAX) from.pause();
   });
   to.on("drain", () => from.resume());
   from.on("end", () => to.end());
-  from.on("error", () => to.destroy());
+  from.on("error", abort);
   from.on("close", () => {
     // After an "end", the target still sends what is left.
-    if (!from.readableEnded) to.destroy();
+    if (!from.readableEnded) abort();
   });
 }
 

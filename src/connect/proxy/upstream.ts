@@ -143,7 +143,7 @@ class Upstream {
     timer[Symbol.dispose]();
     load.connectionCount += 1;
     try {
-      await relay(client, service, traffic);
+      await relay(client, service, traffic, clock);
     } finally {
       load.connectionCount -= 1;
     }

@@ -8,6 +8,7 @@
  *   OUTPUT: path of the executable; default: dist/rollcall, or dist/rollcall.exe for Windows
  *
  *   NODE_BINARY: Node program to embed instead of the one for the target. It must run on this machine.
+ *   NODE_VERSION_TO_EMBED: version to download instead of the one that node-programs.mjs lists.
  */
 import { execFileSync } from "node:child_process";
 import {
@@ -42,12 +43,13 @@ const MACH_O_MAGIC = 0xfeedfacf;
 const target = process.argv[2] ?? HOST;
 const isForeign = target !== HOST;
 const given = isForeign ? undefined : process.env.NODE_BINARY;
+const nodeVersion = process.env.NODE_VERSION_TO_EMBED ?? TARGETS[target]?.version;
 /** The program that is embedded. */
-const node = given ?? nodeProgram(target);
+const node = given ?? nodeProgram(target, nodeVersion);
 /** Creates the blob, whose format depends on the version of Node. */
-const builder = isForeign ? nodeProgram(HOST, TARGETS[target].version) : node;
+const builder = isForeign ? nodeProgram(HOST, nodeVersion) : node;
 /** The package for Windows contains no license, which is the same for all systems. */
-const licensed = given ?? nodeProgram("linux-x64", TARGETS[target].version);
+const licensed = given ?? nodeProgram("linux-x64", nodeVersion);
 
 /** Returns the assets with the chunks and their code cache, for bin/launch.cjs. */
 function packChunks(directory, codeCache) {
@@ -80,7 +82,8 @@ function blobIn(directory) {
     });
   }
   const config = {
-    main: path("bin/launch.cjs"),
+    // The executable contains this path.
+    main: "bin/launch.cjs",
     output: join(directory, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: !isForeign,
@@ -92,7 +95,7 @@ function blobIn(directory) {
   };
   const configFile = join(directory, "config.json");
   writeFileSync(configFile, JSON.stringify(config));
-  execFileSync(builder, ["--experimental-sea-config", configFile], { stdio: "pipe" });
+  execFileSync(builder, ["--experimental-sea-config", configFile], { cwd: path(""), stdio: "pipe" });
   return readFileSync(config.output);
 }
 

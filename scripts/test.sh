@@ -45,7 +45,7 @@ quick() {
 
 rest() {
   npm run --silent build || exit 1
-  scripts/tools.sh chromium debootstrap iptables
+  scripts/tools.sh chromium debootstrap iptables wine
   PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/smoke.test.ts
   run_tests simulations --project simulations
   # Without FUZZ_RUNS each test has its own number of runs, up to 100,000.

@@ -36,7 +36,7 @@ import { respond, respondEmpty, textBody, type HttpResponse } from "./response.t
 import type { Operation, Route } from "./route.ts";
 import { SharedWatches } from "./routes/watch-stream.ts";
 import type { Target } from "./target.ts";
-import { writeResponse } from "./write-response.ts";
+import { writeResponse, type ResponseOptions } from "./write-response.ts";
 
 /** The parts of a request that log lines contain. */
 interface LoggedRequest {
@@ -79,15 +79,15 @@ export class Dispatcher {
     const query = parsed ?? EMPTY_QUERY;
     const logged: LoggedRequest = { route, exchange, target };
     let response: HttpResponse;
+    let request: HttpRequest | undefined;
     if (parsed === undefined) {
       response = this.#reject(respondEmpty(500), logged, "Failed to decode query");
     } else {
-      const request = new HttpRequest(exchange, {
+      request = new HttpRequest(exchange, {
         context: this.#context,
         config: settings.config,
         cache: this.#cache,
         watches: this.#watches,
-        largeResponses: this.#largeResponses,
         path: target.path,
         pathParameter: target.path.slice(route.prefix.length),
         query,
@@ -105,20 +105,18 @@ export class Dispatcher {
         response = this.#errorResponse(error, logged, request.errorHeaders);
       }
     }
+    const options: ResponseOptions = {
+      extraHeaders: settings.extraHeaders,
+      pretty: settings.alwaysPretty || query.has("pretty"),
+      negotiates: true,
+      generation: settings.config.http.apiCompatibility,
+      encodeLarge:
+        request && ((encoding) => this.#largeResponses.encode(encoding, request.disconnectSignal)),
+    };
     try {
-      const { extraHeaders } = settings;
-      const { apiCompatibility: generation } = settings.config.http;
-      const pretty = settings.alwaysPretty || query.has("pretty");
-      await writeResponse(exchange, response, {
-        extraHeaders,
-        pretty,
-        negotiates: true,
-        generation,
-      });
+      await writeResponse(exchange, response, options);
     } catch (error) {
-      // A bug: the handler returned a value that cannot be encoded, or an invalid header.
-      this.#logError(logged, error);
-      exchange.destroy();
+      await this.#handleWriteError(error, logged, options);
     }
     const timer = route.timers.get(exchange.method);
     if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
@@ -126,6 +124,21 @@ export class Dispatcher {
       const latency = formatDuration(Math.round((clock.now() - startedAt) * MILLISECOND));
       this.#logger.debug("Request finished", { ...logFields(logged), latency });
     }
+  }
+
+  async #handleWriteError(
+    error: unknown,
+    logged: LoggedRequest,
+    options: ResponseOptions,
+  ): Promise<void> {
+    const code = error instanceof RollcallError ? error.code : undefined;
+    // The body is too large, and nothing is written yet.
+    if (code === "request/refused") {
+      return writeResponse(logged.exchange, this.#errorResponse(error, logged, []), options);
+    }
+    // A bug: the handler returned a value that cannot be encoded, or an invalid header.
+    if (code !== "request/aborted") this.#logError(logged, error);
+    logged.exchange.destroy();
   }
 
   #respondAudited(

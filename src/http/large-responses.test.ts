@@ -1,9 +1,25 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import type { Clock } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { LargeResponses } from "./large-responses.ts";
+import type { LargeEncoding } from "./response.ts";
 import { anEntry, META, startTestServer } from "./testkit.ts";
+
+const ENCODED = { data: "", sizeBytes: 0 };
+
+/** Returns an encoding of portions that take 10 ms each, and that logs them. */
+const encodingOf =
+  (name: string, clock: Clock, log: string[]): LargeEncoding =>
+  async (pause) => {
+    for (const portion of [1, 2]) {
+      await new Promise<void>((resolve) => void clock.after(10, resolve));
+      log.push(`${name}${portion}`);
+      await pause();
+    }
+    return ENCODED;
+  };
 
 test("encodes one large response at a time, and none for disconnected clients", async () => {
   const { clock } = simPlatform({ seed: 1 });
@@ -11,27 +27,31 @@ test("encodes one large response at a time, and none for disconnected clients", 
   const log: string[] = [];
   const clients = ["a", "b", "c", "d"].map((name) => {
     const controller = new AbortController();
-    void responses.waitForTurn(controller.signal).then(
-      () => log.push(name),
-      (error: unknown) => log.push(`${name}: ${(error as RollcallError).code}`),
-    );
+    responses
+      .encode(encodingOf(name, clock, log), controller.signal)
+      .catch((error: unknown) => log.push(`${name}: ${(error as RollcallError).code}`));
     return controller;
   });
+  const disconnect = (at: number) => clients[at]?.abort(new RollcallError("request/aborted"));
   clock.after(0, () => log.push("another request"));
-  clients[1]?.abort(new RollcallError("request/aborted"));
-  await clock.run(10);
-  expect(log).toEqual(["a", "another request", "b: request/aborted", "c", "d"]);
+  disconnect(1);
+  clock.after(25, () => disconnect(2));
+  await clock.run(100);
+  expect(log).toEqual([
+    ...["another request", "a1", "a2", "b: request/aborted"],
+    ...["c1", "c: request/aborted", "d1", "d2"],
+  ]);
 });
 
-test("many responses after a quiet hour do not wait", async () => {
+test("encoding takes half of the time while many responses wait", async () => {
   const { clock } = simPlatform({ seed: 1 });
   const responses = new LargeResponses(clock);
   const { signal } = new AbortController();
-  await clock.until(responses.waitForTurn(signal));
   await clock.run(3_600_000);
   const startedAt = clock.now();
-  await clock.until(Promise.all(Array.from({ length: 9 }, () => responses.waitForTurn(signal))));
-  expect(clock.now() - startedAt).toBeLessThan(100);
+  const encode = () => responses.encode(encodingOf("", clock, []), signal);
+  await clock.until(Promise.all(Array.from({ length: 9 }, encode)));
+  expect(clock.now() - startedAt).toBe(5 * 40 + 4 * 20);
 });
 
 test.each(["/v1/kv/a?recurse", "/v1/kv/a?keys"])(

@@ -1,58 +1,45 @@
 /**
- * The queue of large responses. They are encoded one at a time, each in its own iteration of the event loop: other requests
- * are handled in between, and nothing is encoded for clients that have disconnected meanwhile. While many wait, encoding takes
- * half of the time at most, so that the agent also receives what the other requests need.
+ * The queue of large responses. They are encoded one at a time, so that only one incomplete response is in memory, and in portions:
+ * other requests are handled in between. Nothing is encoded for clients that have disconnected meanwhile. While many wait, encoding
+ * takes half of the time at most, so that the agent also receives what the other requests need.
  */
-import type { Clock } from "../platform/index.ts";
+import { pause, yieldToEvents, type Clock } from "../platform/index.ts";
+import type { Encoded, LargeEncoding } from "./response.ts";
 
-/** Number of waiting responses above which encoding pauses. */
+/** Number of waiting responses above which encoding slows down. */
 const MANY = 4;
-
-interface Waiting {
-  readonly signal: AbortSignal;
-  readonly resolve: () => void;
-}
+const PORTION_MS = 5;
 
 export class LargeResponses {
   readonly #clock: Clock;
-  readonly #waiting = new Set<Waiting>();
-  #isTimerSet = false;
+  /** Resolves when all responses in the queue are encoded. */
+  #last: Promise<unknown> = Promise.resolve();
+  #count = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /**
-   * Resolves when the response may be encoded.
-   * @throws the signal's reason, when its turn comes after the client has disconnected
-   */
-  async waitForTurn(signal: AbortSignal): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#waiting.add({ signal, resolve });
-      this.#setTimer();
-    });
+  /** @throws the signal's reason if the client disconnects, or the error of the encoding */
+  encode(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {
+    this.#count += 1;
+    const encoded = this.#last.then(() => this.#run(encoding, signal));
+    const done = (): void => void (this.#count -= 1);
+    this.#last = encoded.then(done, done);
+    return encoded;
+  }
+
+  async #run(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {
+    const clock = this.#clock;
     signal.throwIfAborted();
-  }
-
-  #setTimer(delayMs = 0): void {
-    if (this.#isTimerSet || this.#waiting.size === 0) return;
-    this.#isTimerSet = true;
-    this.#clock.after(delayMs, () => {
-      const startedAt = this.#clock.now();
-      this.#startNext();
-      // The response is encoded before the next iteration of the event loop.
-      this.#clock.after(0, () => {
-        this.#isTimerSet = false;
-        this.#setTimer(this.#waiting.size > MANY ? this.#clock.now() - startedAt : 0);
-      });
+    await yieldToEvents(clock);
+    let startedAt = clock.now();
+    return encoding(async () => {
+      const busyMs = clock.now() - startedAt;
+      if (busyMs < PORTION_MS) return;
+      await (this.#count > MANY ? pause(clock, busyMs, signal) : yieldToEvents(clock));
+      signal.throwIfAborted();
+      startedAt = clock.now();
     });
-  }
-
-  #startNext(): void {
-    for (const next of this.#waiting) {
-      this.#waiting.delete(next);
-      next.resolve();
-      if (!next.signal.aborted) return;
-    }
   }
 }

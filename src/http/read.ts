@@ -97,14 +97,3 @@ export function sendRead<M extends ReadName>(
     ? delegate.call(method, args, { signal: request.disconnectSignal })
     : delegate.call(method, args);
 }
-
-/** Like `respond`. A large response waits in the queue of large responses until it may be encoded. */
-export function respondInTurn(
-  request: HttpRequest,
-  body: Body,
-  headers: string[],
-): HttpResponse | Promise<HttpResponse> {
-  const response = respond(body, headers);
-  if (body.isLarge !== true) return response;
-  return request.largeResponses.waitForTurn(request.disconnectSignal).then(() => response);
-}

@@ -13,7 +13,6 @@ import {
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
 import type { HttpContext } from "./local-agent.ts";
-import type { LargeResponses } from "./large-responses.ts";
 import type { Query } from "./query-string.ts";
 import type { ResponseCache } from "./response-cache.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
@@ -27,7 +26,6 @@ export class HttpRequest {
   readonly query: Query;
   readonly cache: ResponseCache;
   readonly watches: SharedWatches;
-  readonly largeResponses: LargeResponses;
   readonly #exchange: Exchange;
   #signal: AbortSignal | undefined;
   /** Headers of the response if the handler fails. */
@@ -39,14 +37,7 @@ export class HttpRequest {
     exchange: Exchange,
     parts: Pick<
       HttpRequest,
-      | "context"
-      | "config"
-      | "path"
-      | "pathParameter"
-      | "query"
-      | "cache"
-      | "watches"
-      | "largeResponses"
+      "context" | "config" | "path" | "pathParameter" | "query" | "cache" | "watches"
     >,
   ) {
     this.context = parts.context;
@@ -56,7 +47,6 @@ export class HttpRequest {
     this.query = parts.query;
     this.cache = parts.cache;
     this.watches = parts.watches;
-    this.largeResponses = parts.largeResponses;
     this.#exchange = exchange;
   }
   /** Whether the agent follows a change of the API since Consul 1.8 (`api_compatibility`). */

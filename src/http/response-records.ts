@@ -39,11 +39,6 @@ export function instanceWithNonNullLists(instance: CheckServiceNode): CheckServi
     Checks: (Checks ?? EMPTY).map(checkWithNonNullTags),
   };
 }
-/** More checks make a response large: encoding them takes more than 10 ms. */
-const MANY_CHECKS = 4096;
-export function hasManyChecks(instances: readonly CheckServiceNode[]): boolean {
-  return instances.reduce((sum, { Checks }) => sum + (Checks?.length ?? 0), 0) > MANY_CHECKS;
-}
 /** @param node can have null lists if it comes from a Consul server */
 export function nodeInfoWithNonNullLists(node: NodeInfo): NodeInfo {
   const { Services, Checks } = node;

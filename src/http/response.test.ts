@@ -1,27 +1,38 @@
+import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { int, jsonEncoder, list, struct, text } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
-import { GZIP, portionedJsonBody, PRETTY } from "./response.ts";
+import { int, jsonEncoder, list, struct, text, type Static } from "../model/index.ts";
+import { cachedJsonBody, GZIP, PRETTY, type LargeEncoding, type Variant } from "./response.ts";
 
-const LISTS = { Names: list(text()), Numbers: list(int()) };
-const value = { Names: ["<a>", "b"], Numbers: Array.from({ length: 5000 }, (_, i) => i) };
+const Lists = struct("Lists", { Names: list(text()), Numbers: list(int()) });
+const value = { Names: ["<ä>", "b"], Numbers: Array.from({ length: 200_000 }, (_, i) => i) };
+const bodyOf = (lists: Static<typeof Lists>) =>
+  cachedJsonBody(Lists, (same: Static<typeof Lists>) => same)(lists);
 
-test("encodes long lists in portions, with the same bytes as at once", async () => {
-  let yields = 0;
-  const clock = {
-    now: () => 0,
-    after: (_, fire) => {
-      yields += 1;
-      queueMicrotask(fire);
-      return { [Symbol.dispose]: () => {} };
-    },
-  } as Pick<Clock, "now" | "after"> as Clock;
-  const body = portionedJsonBody("Lists", LISTS)(value, clock);
-  const schema = struct("Lists", LISTS);
-  const textOf = async (variant: 0 | typeof PRETTY) =>
-    Buffer.from((await body.encode(variant)).data).toString();
-  expect(await textOf(0)).toBe(jsonEncoder(schema)(value));
-  expect(yields).toBe(4);
-  expect(await textOf(PRETTY)).toBe(`${jsonEncoder(schema, "pretty")(value)}\n`);
-  expect(body.encode(GZIP)).toBe(body.encode(GZIP));
+test("encodes a long text in portions, with the same bytes as at once", async () => {
+  const body = bodyOf(value);
+  let pauses = 0;
+  const bytesOf = async (variant: Variant) => {
+    const encoding = body.encode(variant) as LargeEncoding;
+    return Buffer.from((await encoding(async () => void (pauses += 1))).data);
+  };
+  expect((await bytesOf(0)).toString()).toBe(jsonEncoder(Lists)(value));
+  expect(pauses).toBeGreaterThan(20);
+  expect((await bytesOf(PRETTY)).toString()).toBe(`${jsonEncoder(Lists, "pretty")(value)}\n`);
+  expect(gunzipSync(await bytesOf(GZIP)).toString()).toBe(jsonEncoder(Lists)(value));
 });
+
+test("encodes a long text once for all clients, also if the first one disconnects", async () => {
+  const body = bodyOf(value);
+  const encoding = body.encode(0) as LargeEncoding;
+  const disconnected = (): Promise<void> => Promise.reject(new Error("disconnected"));
+  await expect(encoding(disconnected)).rejects.toThrow("disconnected");
+  const encoded = await encoding(async () => {});
+  expect(await encoding(disconnected)).toBe(encoded);
+  expect(body.encode(0)).toBe(encoded);
+});
+
+test("refuses a body above 512 MB", async () => {
+  const Names = Array<string>(600).fill("x".repeat(1024 * 1024));
+  const encoding = bodyOf({ Names, Numbers: [] }).encode(0) as LargeEncoding;
+  await expect(encoding(async () => {})).rejects.toThrow("the response exceeds 536870912 bytes");
+}, 60_000);

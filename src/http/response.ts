@@ -7,8 +7,8 @@
  */
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
-import { jsonEncoder, prettyJson, struct, type Static, type TSchema } from "../model/index.ts";
-import { yieldToEvents, type Clock } from "../platform/index.ts";
+import { refused } from "../errors/index.ts";
+import { partialJsonEncoder, prettyJson, type Static, type TSchema } from "../model/index.ts";
 import { withoutNewFields } from "./api-changes.ts";
 
 /** Bit 0: indented. Bit 1: gzip. Bit 2: without the fields that Consul 1.8 does not have. */
@@ -23,12 +23,16 @@ export interface Encoded {
   readonly sizeBytes: number;
 }
 
+/** Resolves after other requests were handled, if they have waited long. Rejects if the client has disconnected. */
+export type Pause = () => Promise<void>;
+/** Encodes a body that takes too long for one iteration of the event loop. large-responses.ts calls it. */
+export type LargeEncoding = (pause: Pause) => Promise<Encoded>;
+/** A promise means that another thread compresses the body. */
+type Encoding = Encoded | Promise<Encoded> | LargeEncoding;
+
 export interface Body {
   readonly contentType: string;
-  /** Whether encoding takes so long that the response waits in the queue of large responses (large-responses.ts). */
-  readonly isLarge?: boolean;
-  /** Returns a promise if another thread compresses the body. */
-  encode(variant: Variant): Encoded | Promise<Encoded>;
+  encode(variant: Variant): Encoding;
 }
 
 /** A part of a streamed body, encoded once for all clients that receive it. */
@@ -100,16 +104,56 @@ function encodeText(text: string): Encoded {
   return { data, sizeBytes: data.length };
 }
 
-/** Returns the JSON text of a variant, without compression. */
-type Json = (variant: Variant) => string | Promise<string>;
+/** Longer JSON texts take more than about 10 ms, and are encoded in portions. */
+const AT_ONCE_MAX_CHARS = 1024 * 1024;
+const PORTION_CHARS = 65_536;
+const BODY_MAX_BYTES = 512 * 1024 * 1024;
 
-function encodeVariant(json: Json, variant: Variant): Encoded | Promise<Encoded> {
-  const encode = (text: string): Encoded | Promise<Encoded> => {
-    const complete = (variant & PRETTY) === 0 ? text : `${text}\n`;
-    return (variant & GZIP) === 0 ? encodeText(complete) : compress(Buffer.from(complete, "utf8"));
-  };
+/** Returns the JSON text of a variant or its parts, without compression. */
+type Json = (variant: Variant) => string | Iterable<string>;
+
+function encodeVariant(json: Json, variant: Variant): Encoding {
   const text = json(variant);
-  return typeof text === "string" ? encode(text) : text.then(encode);
+  const end = (variant & PRETTY) === 0 ? "" : "\n";
+  const isCompressed = (variant & GZIP) !== 0;
+  if (typeof text === "string") {
+    return isCompressed ? compress(Buffer.from(text + end, "utf8")) : encodeText(text + end);
+  }
+  return async (pause) => {
+    const bytes = await joinParts(text, end, pause);
+    return isCompressed ? compress(bytes) : encodedBytes(bytes);
+  };
+}
+
+/** @throws {RollcallError} `request/refused` above `BODY_MAX_BYTES` */
+async function joinParts(parts: Iterable<string>, end: string, pause: Pause): Promise<Uint8Array> {
+  const portions: Buffer[] = [];
+  let sizeBytes = 0;
+  let text = "";
+  const endPortion = (): void => {
+    const portion = Buffer.from(text, "utf8");
+    portions.push(portion);
+    sizeBytes += portion.length;
+    text = "";
+    if (sizeBytes > BODY_MAX_BYTES) {
+      throw refused(`the response exceeds ${BODY_MAX_BYTES} bytes: request a part of the data`);
+    }
+  };
+  for (const part of parts) {
+    text += part;
+    if (text.length < PORTION_CHARS && part !== "") continue;
+    endPortion();
+    await pause();
+  }
+  text += end;
+  endPortion();
+  const bytes = Buffer.allocUnsafeSlow(sizeBytes);
+  let at = 0;
+  for (const portion of portions) {
+    at += portion.copy(bytes, at);
+    await pause();
+  }
+  return bytes;
 }
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
@@ -147,11 +191,12 @@ function rawJsonBody(json: Json): Body {
 /** Compiles the encoder of a variant on its first use, because most agents use only one. */
 function variantEncoder<T extends TSchema>(
   schema: T,
-): (value: Static<T>, variant: Variant) => string {
-  const encoders = new Map<number, (value: Static<T>) => string>();
-  const compile = (variant: number): ((value: Static<T>) => string) => {
+): (value: Static<T>, variant: Variant) => ReturnType<Json> {
+  const encoders = new Map<number, (value: Static<T>) => ReturnType<Json>>();
+  const compile = (variant: number): ((value: Static<T>) => ReturnType<Json>) => {
     const fields = (variant & OLD_FIELDS) === 0 ? schema : withoutNewFields(schema);
-    const encode = jsonEncoder(fields, (variant & PRETTY) === 0 ? "compact" : "pretty");
+    const style = (variant & PRETTY) === 0 ? "compact" : "pretty";
+    const encode = partialJsonEncoder(fields, style, AT_ONCE_MAX_CHARS);
     encoders.set(variant, encode);
     return encode;
   };
@@ -178,12 +223,10 @@ export function plainJsonBody(value: Readonly<Record<string, unknown>>): Body {
  * Returns a function that makes JSON bodies, whose bytes are cached until `value` is garbage-collected.
  *
  * @param select returns the part of the value that is encoded; must be a pure function of the value
- * @param isLarge called once for each value
  */
 export function cachedJsonBody<V extends object, T extends TSchema>(
   schema: T,
   select: (value: V) => Static<T>,
-  isLarge: (value: V) => boolean = () => false,
 ): (value: V) => Body {
   const encode = variantEncoder(schema);
   const bodies = new WeakMap<V, Body>();
@@ -191,63 +234,21 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
     const known = bodies.get(value);
     if (known !== undefined) return known;
     const json: Json = (variant) => encode(select(value), variant);
-    const body = { ...cachedBody(json), isLarge: isLarge(value) };
+    const body = cachedBody(json);
     bodies.set(value, body);
     return body;
   };
-}
-
-/** Items that are encoded at once, in about 2 ms. */
-const PORTION = 1000;
-
-/**
- * Like `cachedJsonBody`, for a struct of long lists: encodes them in portions, so that other requests do not wait. Indented
- * JSON is for people, and is encoded at once.
- */
-export function portionedJsonBody<F extends Readonly<Record<string, TSchema>>>(
-  name: string,
-  lists: F,
-): (value: { readonly [K in keyof F]: Static<F[K]> }, clock: Clock) => Body {
-  // Compiled on first use, because most agents never use them.
-  const compilePretty = once(() => jsonEncoder(struct(name, lists), "pretty"));
-  const compileLists = once(() =>
-    Object.entries(lists).map(([key, list]) => [key, jsonEncoder(list)] as const),
-  );
-  const bodies = new WeakMap<object, Body>();
-  return (value, clock) => {
-    const known = bodies.get(value);
-    if (known !== undefined) return known;
-    const encode = async (): Promise<string> => {
-      const fields: string[] = [];
-      for (const [key, encodeList] of compileLists()) {
-        const items = (value[key] ?? []) as readonly unknown[];
-        const portions: string[] = [];
-        for (let at = 0; at < items.length; at += PORTION) {
-          if (at > 0) await yieldToEvents(clock);
-          portions.push(encodeList(items.slice(at, at + PORTION)).slice(1, -1));
-        }
-        fields.push(`"${key}":[${portions.join(",")}]`);
-      }
-      return `{${fields.join(",")}}`;
-    };
-    const body = cachedBody((variant) =>
-      (variant & PRETTY) === 0 ? encode() : compilePretty()(value),
-    );
-    bodies.set(value, body);
-    return body;
-  };
-}
-
-function once<T>(create: () => T): () => T {
-  let created: T | undefined;
-  return () => (created ??= create());
 }
 
 /** Caches each variant's bytes, but not the JSON text: most bodies are requested in only one variant. */
 function cachedBody(json: Json): Body {
-  const variants: Array<Encoded | Promise<Encoded> | undefined> = [];
-  return {
-    contentType: JSON_TYPE,
-    encode: (variant) => (variants[variant] ??= encodeVariant(json, variant)),
+  const variants: Array<Encoding | undefined> = [];
+  const encode = (variant: Variant): Encoding => {
+    const encoding = encodeVariant(json, variant);
+    if (typeof encoding !== "function") return encoding;
+    let encoded: Encoded | undefined;
+    // Several clients can wait for it. If the first one disconnects, the next one starts again.
+    return async (pause) => (variants[variant] = encoded ??= await encoding(pause));
   };
+  return { contentType: JSON_TYPE, encode: (variant) => (variants[variant] ??= encode(variant)) };
 }

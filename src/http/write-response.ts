@@ -7,6 +7,7 @@ import {
   PRETTY,
   type Encoded,
   type HttpResponse,
+  type LargeEncoding,
   type Variant,
 } from "./response.ts";
 
@@ -17,6 +18,8 @@ export interface ResponseOptions {
   /** Whether the response can be compressed, and so has a Vary header. Only API endpoints do this. */
   readonly negotiates: boolean;
   readonly generation: ApiGeneration;
+  /** Without it, a large body is encoded at once. */
+  readonly encodeLarge?: ((encoding: LargeEncoding) => Promise<Encoded>) | undefined;
 }
 
 /** Resolves once the response was passed to the socket; returns no promise if that happened at once. */
@@ -38,14 +41,18 @@ export function writeResponse(
   }
   const gzip = options.negotiates && acceptsGzip(exchange.headers["accept-encoding"]);
   const generation = options.generation === "current" ? 0 : OLD_FIELDS;
-  const encoded = body.encode(
+  const encoding = body.encode(
     ((options.pretty ? PRETTY : 0) | (gzip ? GZIP : 0) | generation) as Variant,
   );
+  const { encodeLarge = encodeAtOnce } = options;
+  const encoded = typeof encoding === "function" ? encodeLarge(encoding) : encoding;
   if (encoded instanceof Promise) {
     return encoded.then((bytes) => write(exchange, response, options, bytes, gzip));
   }
   write(exchange, response, options, encoded, gzip);
 }
+
+const encodeAtOnce = (encoding: LargeEncoding): Promise<Encoded> => encoding(async () => {});
 
 function allHeaders({ headers }: HttpResponse, options: ResponseOptions): string[] {
   const own = options.generation === "current" ? headers : withoutNewHeaders(headers);

@@ -6,7 +6,7 @@ import {
   NodeService,
   ZERO_CHECK_DEFINITION,
 } from "./catalog.ts";
-import { jsonEncoder } from "./json-encode.ts";
+import { jsonEncoder, partialJsonEncoder } from "./json-encode.ts";
 import { prettyJson } from "./json-pretty.ts";
 import { DirEntry } from "./kv.ts";
 import {
@@ -27,10 +27,16 @@ import {
   type TSchema,
 } from "./schema.ts";
 
-/** Returns the compact text. The pretty text must equal the indented compact text. */
+/** Returns the compact text. The pretty text must equal the indented compact text, and the parts must equal both. */
 function encode(schema: TSchema, value: unknown): string {
   const compact = jsonEncoder(schema)(value);
   expect(jsonEncoder(schema, "pretty")(value)).toBe(prettyJson(compact));
+  for (const charsMax of [0, 20]) {
+    expect([...partialJsonEncoder(schema, "compact", charsMax)(value)].join("")).toBe(compact);
+    expect([...partialJsonEncoder(schema, "pretty", charsMax)(value)].join("")).toBe(
+      prettyJson(compact),
+    );
+  }
   return compact;
 }
 const Point = struct("Point", { X: int(), Y: omitEmpty(int()) });
@@ -171,3 +177,19 @@ test.each([63, 64, 65, 128, 1000])(
     expect(jsonEncoder(list(list(int())), "pretty")(items)).toBe(JSON.stringify(items, null, 4));
   },
 );
+
+test("the parts of any value give the same text", () => {
+  const Holder = struct("Holder", { Values: map(any()), Points: omitEmpty(list(pointer(Point))) });
+  const points = fc.array(fc.option(fc.record({ X: fc.nat(), Y: fc.nat(1) })), { maxLength: 130 });
+  const holders = fc.record({ Values: fc.dictionary(fc.string(), fc.jsonValue()), Points: points });
+  fc.assert(fc.property(holders, (holder) => void encode(Holder, holder)));
+});
+
+test("no part of a long text is much longer than the limit, at any depth", () => {
+  const numbers = Array.from({ length: 5000 }, (_, at) => at);
+  const value = [{ Config: { nested: [[numbers], { numbers }] } }];
+  const schema = list(struct("Proxy", { Config: map(any()) }));
+  const parts = [...partialJsonEncoder(schema, "compact", 1000)(value)];
+  expect(parts.join("")).toBe(JSON.stringify(value));
+  expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(1100);
+});

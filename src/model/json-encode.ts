@@ -7,7 +7,7 @@
 import type { GoTime } from "../msgpack/index.ts";
 import { encodeBase64 } from "./base64.ts";
 import { formatDuration } from "./duration.ts";
-import { newLine, prettyJson } from "./json-pretty.ts";
+import { newLine } from "./json-pretty.ts";
 import { compareKeys } from "./key-text.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 import { formatTime } from "./time.ts";
@@ -21,7 +21,21 @@ export function jsonEncoder<T extends TSchema>(
   schema: T,
   style: JsonStyle = "compact",
 ): (value: Static<T>) => string {
-  return compile(schema, style === "compact" ? COMPACT : prettyLayout(0));
+  return compile(schema, layoutOf(style, Infinity));
+}
+
+/**
+ * Like `jsonEncoder`, for callers that must not block. If a list or a map is expected to exceed `charsMax`, the encoder returns
+ * the parts of the text instead, and encodes each when it is requested. An empty part follows each failed attempt to
+ * encode an item at once, which takes as long as encoding `charsMax`.
+ */
+export function partialJsonEncoder<T extends TSchema>(
+  schema: T,
+  style: JsonStyle,
+  charsMax: number,
+): (value: Static<T>) => string | Iterable<string> {
+  const { encode, split } = compilePartial(schema, layoutOf(style, charsMax));
+  return (value) => tryEncode(encode, value) ?? { [Symbol.iterator]: () => split(value) };
 }
 
 /** The texts around the items of a list or an object. They are compiled once, since a schema defines each value's depth. */
@@ -34,29 +48,29 @@ interface Layout {
   readonly colon: string;
   /** The layout of nested lists and objects. */
   readonly inner: () => Layout;
-  /** Applies this layout to a compact text. */
-  readonly format: (compact: string) => string;
+  /** Encoders of lists and maps throw `TOO_LONG` if they expect more characters. */
+  readonly charsMax: number;
 }
 
-const COMPACT: Layout = {
-  first: "",
-  next: ",",
-  last: "",
-  colon: ":",
-  inner: () => COMPACT,
-  format: (compact) => compact,
-};
-
-function prettyLayout(depth: number): Layout {
+function layoutOf(style: JsonStyle, charsMax: number, depth = 0): Layout {
+  const inner = (): Layout => layoutOf(style, charsMax, depth + 1);
+  if (style === "compact") {
+    return { first: "", next: ",", last: "", colon: ":", inner, charsMax };
+  }
   const line = newLine(depth + 1);
-  return {
-    first: line,
-    next: `,${line}`,
-    last: newLine(depth),
-    colon: ": ",
-    inner: () => prettyLayout(depth + 1),
-    format: (compact) => prettyJson(compact, depth),
-  };
+  return { first: line, next: `,${line}`, last: newLine(depth), colon: ": ", inner, charsMax };
+}
+
+/** Never leaves this file. */
+const TOO_LONG = new RangeError("the text is too long");
+
+function tryEncode(encode: Encode, value: unknown): string | undefined {
+  try {
+    return encode(value);
+  } catch (error) {
+    if (error === TOO_LONG) return undefined;
+    throw error;
+  }
 }
 
 function compile(schema: FieldSchema, layout: Layout): Encode {
@@ -99,7 +113,7 @@ function compileValue(schema: FieldSchema, layout: Layout): Encode {
     case "bool":
       return (value) => (value === true ? "true" : "false");
     case "any":
-      return (value) => layout.format(encodeAny(value));
+      return anyEncoder(layout);
   }
 }
 
@@ -182,30 +196,41 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
  */
 const JOINED_ITEMS = 64;
 
-function listEncoder(encode: Encode, { first, next, last }: Layout): Encode {
+function listEncoder(encode: Encode, layout: Layout): Encode {
+  const { first, next, last, charsMax } = layout;
   return (value) => {
     const items = value as readonly unknown[];
-    if (items.length >= JOINED_ITEMS) return `[${first}${joinItems(items, encode, next)}${last}]`;
+    if (items.length >= JOINED_ITEMS) return `[${first}${joinItems(items, encode, layout)}${last}]`;
     let out = "";
     for (const item of items) {
       out += out === "" ? first : next;
       out += encode(item);
+      if (out.length > charsMax) throw TOO_LONG;
     }
     return out === "" ? "[]" : `[${out}${last}]`;
   };
 }
 
-function joinItems(items: readonly unknown[], encode: Encode, separator: string): string {
+function joinItems(items: readonly unknown[], encode: Encode, { next, charsMax }: Layout): string {
   const groups: string[] = [];
+  let length = 0;
+  const encodeItem = (item: unknown): string => {
+    const text = encode(item);
+    length += text.length + next.length;
+    if (length > charsMax) throw TOO_LONG;
+    return text;
+  };
   for (let at = 0; at < items.length; at += JOINED_ITEMS) {
+    // Estimates the length from the first items, so that little work is lost.
+    if (at > 0 && (length / at) * items.length > charsMax) throw TOO_LONG;
     groups.push(
       items
         .slice(at, at + JOINED_ITEMS)
-        .map((item) => encode(item))
-        .join(separator),
+        .map(encodeItem)
+        .join(next),
     );
   }
-  return groups.join(separator);
+  return groups.join(next);
 }
 
 /**
@@ -245,7 +270,7 @@ function encodeRepeatedOnce(encode: Encode): Encode {
   };
 }
 
-function mapEncoder(encode: Encode, { first, next, last, colon }: Layout): Encode {
+function mapEncoder(encode: Encode, { first, next, last, colon, charsMax }: Layout): Encode {
   return (value) => {
     const map = value as Readonly<Record<string, unknown>>;
     const keys = Object.keys(map);
@@ -254,22 +279,75 @@ function mapEncoder(encode: Encode, { first, next, last, colon }: Layout): Encod
     for (const key of keys) {
       out += out === "" ? first : next;
       out += encodeString(key) + colon + encode(map[key]);
+      if (out.length > charsMax) throw TOO_LONG;
     }
     return out === "" ? "{}" : `{${out}${last}}`;
   };
 }
 
-const encodeAnyList = listEncoder(encodeAny, COMPACT);
-const encodeAnyMap = mapEncoder(encodeAny, COMPACT);
+/** Returns an encoder for values without a schema. `undefined` becomes null. */
+function anyEncoder(layout: Layout): Encode {
+  let inner: Encode | undefined;
+  const encodeInner: Encode = (value) => (inner ??= anyEncoder(layout.inner()))(value);
+  const encodeList = listEncoder(encodeInner, layout);
+  const encodeMap = mapEncoder(encodeInner, layout);
+  return (value) => {
+    if (typeof value === "string") return encodeString(value);
+    if (typeof value === "number") return encodeNumber(value);
+    if (typeof value === "boolean" || typeof value === "bigint") return String(value);
+    if (typeof value !== "object" || value === null) return "null";
+    if (Array.isArray(value)) return encodeList(value);
+    return value instanceof Uint8Array ? encodeBytes(value) : encodeMap(value);
+  };
+}
 
-/** Encodes a value without a schema. `undefined` becomes null. */
-function encodeAny(value: unknown): string {
-  if (typeof value === "string") return encodeString(value);
-  if (typeof value === "number") return encodeNumber(value);
-  if (typeof value === "boolean" || typeof value === "bigint") return String(value);
-  if (typeof value !== "object" || value === null) return "null";
-  if (Array.isArray(value)) return encodeAnyList(value);
-  return value instanceof Uint8Array ? encodeBytes(value) : encodeAnyMap(value);
+interface PartialEncoder {
+  /** @throws `TOO_LONG` */
+  readonly encode: Encode;
+  /** Yields the text of a value for which `encode` throws. */
+  readonly split: (value: unknown) => Generator<string>;
+}
+
+function compilePartial(schema: FieldSchema, layout: Layout): PartialEncoder {
+  const compiled = new Map<FieldSchema, PartialEncoder>();
+  function* split(value: unknown): Generator<string> {
+    const isList = Array.isArray(value);
+    let before = `${isList ? "[" : "{"}${layout.first}`;
+    for (const [key, itemSchema, item] of itemsOf(schema, value)) {
+      const inner = compiled.get(itemSchema) ?? compilePartial(itemSchema, layout.inner());
+      compiled.set(itemSchema, inner);
+      const text = tryEncode(inner.encode, item);
+      yield `${before}${isList ? "" : encodeString(key) + layout.colon}${text ?? ""}`;
+      if (text === undefined) {
+        yield "";
+        yield* inner.split(item);
+      }
+      before = layout.next;
+    }
+    yield `${layout.last}${isList ? "]" : "}"}`;
+  }
+  return { encode: compile(schema, layout), split };
+}
+
+/** Yields the items of a list, or the fields of a struct or a map, in the order of their encoding. */
+function* itemsOf(
+  schema: FieldSchema,
+  value: unknown,
+): Generator<readonly [key: string, schema: FieldSchema, item: unknown]> {
+  const kind = fieldKind(schema);
+  const record = value as Readonly<Record<string, unknown>>;
+  if (kind === "struct") {
+    for (const [name, field] of Object.entries(schema.properties ?? {})) {
+      const isOmitted = field["x-omitempty"] === true && emptyTest(field)?.(record[name]) === true;
+      if (!isOmitted) yield [name, field, record[name]];
+    }
+  } else if (Array.isArray(value)) {
+    const items = kind === "list" ? (schema.items ?? {}) : schema;
+    for (const item of value) yield ["", items, item];
+  } else {
+    const values = kind === "map" ? valuesOf(schema) : schema;
+    for (const key of Object.keys(record).sort(compareKeys)) yield [key, values, record[key]];
+  }
 }
 
 function encodeBytes(value: unknown): string {

@@ -10,13 +10,10 @@ const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/**
- * @param text valid JSON without whitespace between its tokens
- * @param level nesting depth of the value in the surrounding JSON
- */
-export function prettyJson(text: string, level = 0): string {
+/** @param text valid JSON without whitespace between its tokens */
+export function prettyJson(text: string): string {
   let out = "";
-  let depth = level;
+  let depth = 0;
   /** End of the part of `text` that is in `out`. */
   let copied = 0;
   for (let at = 0; at < text.length; at++) {

@@ -390,3 +390,9 @@ function shortHex(encoded: Uint8Array): string {
   const all = hex(encoded);
   return encoded.length > 200 ? `${all.slice(0, 64)}...(${encoded.length} bytes)` : all;
 }
+
+test("encodes a long list completely in one call", () => {
+  const codec = codecOf({ kind: "any" });
+  const items = Array.from({ length: 100_000 }, (_, at) => BigInt(at));
+  expect(codec.decode(codec.encode(items))).toEqual(items);
+});

@@ -196,6 +196,7 @@ class NodeExchange implements Exchange {
   }
   onAborted(listener: () => void): void {
     const response = this.#response;
+    if (response.destroyed) return listener();
     response.once("close", () => {
       if (!response.writableFinished) listener();
     });

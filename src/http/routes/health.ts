@@ -22,11 +22,10 @@ import {
   refuseNamespace,
   requireParameter,
 } from "../query-options.ts";
-import { cacheHeaders, discoveryHeaders, read, respondInTurn } from "../read.ts";
+import { cacheHeaders, discoveryHeaders, read } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import {
   checkWithNonNullTags,
-  hasManyChecks,
   instanceWithNonNullLists,
   instanceWithWanAddress,
   translateAddresses,
@@ -61,20 +60,13 @@ type Instances = {
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
   value.HealthChecks.map(checkWithNonNullTags),
 );
-const isLarge = ({ Nodes }: Instances): boolean => hasManyChecks(Nodes);
-const instancesBody = cachedJsonBody(
-  INSTANCES,
-  (value: Instances) => value.Nodes.map(instanceWithNonNullLists),
-  isLarge,
+const instancesBody = cachedJsonBody(INSTANCES, (value: Instances) =>
+  value.Nodes.map(instanceWithNonNullLists),
 );
-const explainedBody = cachedJsonBody(
-  EXPLAINED,
-  ({ Nodes, Excluded }: Instances) => ({
-    Instances: Nodes.map(instanceWithNonNullLists),
-    Excluded,
-  }),
-  isLarge,
-);
+const explainedBody = cachedJsonBody(EXPLAINED, ({ Nodes, Excluded }: Instances) => ({
+  Instances: Nodes.map(instanceWithNonNullLists),
+  Excluded,
+}));
 
 const explainedForDnsBody = jsonBody(EXPLAINED_FOR_DNS);
 
@@ -134,7 +126,7 @@ async function listInstances(
   }));
   const cache = cacheHeaders(request, method, args);
   const headers = [...discoveryHeaders(meta, args), ...cache];
-  return respondInTurn(request, serviceBody(request, translated), headers);
+  return respond(serviceBody(request, translated), headers);
 }
 
 const isForDns = ({ query }: HttpRequest): boolean => query.get("explain") === "dns";

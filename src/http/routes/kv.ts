@@ -22,7 +22,7 @@ import {
   refuseNamespace,
   requireParameter,
 } from "../query-options.ts";
-import { indexHeaders, sendRead, respondInTurn } from "../read.ts";
+import { indexHeaders, sendRead } from "../read.ts";
 import { SECRET_PARAMETER } from "../query-string.ts";
 import { badRequest, configuredBodyLimit, type HttpRequest } from "../request.ts";
 import {
@@ -40,27 +40,11 @@ const KEYS = list(text());
 const VERSIONS = list(KeyVersion);
 type Entries = { readonly Entries: readonly DirEntry[] };
 
-/** Above about 10 ms of encoding. */
-const LARGE_VALUES_BYTES = 1024 * 1024;
-const LARGE_LIST_LENGTH = 16_384;
-
-const entriesBody = cachedJsonBody(
-  ENTRIES,
-  ({ Entries }: Entries) => Entries,
-  ({ Entries }) =>
-    Entries.length > LARGE_LIST_LENGTH ||
-    Entries.reduce((sum, { Value }) => sum + (Value?.length ?? 0), 0) > LARGE_VALUES_BYTES,
-);
-const keysBody = cachedJsonBody(
-  KEYS,
-  ({ Keys }: { readonly Keys: readonly string[] }) => Keys,
-  ({ Keys }) => Keys.length > LARGE_LIST_LENGTH,
-);
+const entriesBody = cachedJsonBody(ENTRIES, ({ Entries }: Entries) => Entries);
+const keysBody = cachedJsonBody(KEYS, ({ Keys }: { readonly Keys: readonly string[] }) => Keys);
 const versionsBody = cachedJsonBody(
   VERSIONS,
   ({ Versions }: { readonly Versions: readonly KeyVersion[] }) => Versions,
-  ({ Versions }) =>
-    Versions.reduce((sum, { Value }) => sum + (Value?.length ?? 0), 0) > LARGE_VALUES_BYTES,
 );
 const resultBody = jsonBody(bool());
 const countBody = jsonBody(int());
@@ -76,14 +60,13 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
   if (recurse && isPage(request)) return listPage(request, args);
   if (request.query.has("versions")) {
     const versions = await sendRead(request, "KVS.Versions", args);
-    return respondInTurn(request, versionsBody(versions.value), indexHeaders(versions.meta));
+    return respond(versionsBody(versions.value), indexHeaders(versions.meta));
   }
   const { value, meta } = await sendRead(request, recurse ? "KVS.List" : "KVS.Get", args);
   const headers = indexHeaders(meta);
   const [entry] = value.Entries;
   if (entry === undefined) return respondEmpty(404, headers);
-  if (recurse || !request.query.has("raw"))
-    return respondInTurn(request, entriesBody(value), headers);
+  if (recurse || !request.query.has("raw")) return respond(entriesBody(value), headers);
   // Values are untrusted: browsers must not guess the type or run scripts.
   headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
   return respond(bytesBody(entry.Value ?? new Uint8Array(), "text/plain"), headers);
@@ -99,7 +82,7 @@ async function listKeys(request: HttpRequest, options: QueryOptions): Promise<Ht
   const { value, meta } = await sendRead(request, "KVS.ListKeys", args);
   const headers = indexHeaders(meta);
   if (value.Keys.length === 0 && pathParameter !== "") return respondEmpty(404, headers);
-  return respondInTurn(request, keysBody(value), headers);
+  return respond(keysBody(value), headers);
 }
 
 async function searchForKeys(
@@ -111,7 +94,7 @@ async function searchForKeys(
   const page = pageOf(request);
   const { value, meta } = await sendRead(request, "KVS.ListKeys", { ...args, Search, ...page });
   const Keys = cutPage(searchKeys(value.Keys, Search), page, (key) => key);
-  return respondInTurn(request, keysBody({ Keys }), indexHeaders(meta));
+  return respond(keysBody({ Keys }), indexHeaders(meta));
 }
 
 async function listPage(
@@ -121,7 +104,7 @@ async function listPage(
   const page = pageOf(request);
   const { value, meta } = await sendRead(request, "KVS.List", { ...args, ...page });
   const Entries = cutPage(value.Entries, page, ({ Key }) => Key);
-  return respondInTurn(request, entriesBody({ Entries }), indexHeaders(meta));
+  return respond(entriesBody({ Entries }), indexHeaders(meta));
 }
 
 interface Page {

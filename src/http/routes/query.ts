@@ -24,16 +24,10 @@ import {
   READ_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
-import {
-  CONSISTENCY_LEVELS,
-  discoveryHeaders,
-  FAILED_READ_HEADERS,
-  respondInTurn,
-  sendRead,
-} from "../read.ts";
+import { CONSISTENCY_LEVELS, discoveryHeaders, FAILED_READ_HEADERS, sendRead } from "../read.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";
 import { cacheKey, parseCacheControl } from "../response-cache.ts";
-import { hasManyChecks, instanceWithWanAddress, translateAddresses } from "../response-records.ts";
+import { instanceWithWanAddress, translateAddresses } from "../response-records.ts";
 import {
   cachedJsonBody,
   EMPTY_RESPONSE,
@@ -135,11 +129,8 @@ async function execute(request: HttpRequest): Promise<HttpResponse> {
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
-  const body = {
-    ...executedBody({ ...translated, ...metaFields(meta, options) }),
-    isLarge: hasManyChecks(value.Nodes),
-  };
-  return respondInTurn(request, body, [...discoveryHeaders(meta, options), ...headers]);
+  const body = executedBody({ ...translated, ...metaFields(meta, options) });
+  return respond(body, [...discoveryHeaders(meta, options), ...headers]);
 }
 
 async function explain(request: HttpRequest): Promise<HttpResponse> {

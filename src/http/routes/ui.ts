@@ -2,7 +2,6 @@
 import {
   AgentChange,
   bool,
-  CATALOG_SUMMARY,
   CatalogSummary,
   int,
   list,
@@ -30,7 +29,6 @@ import {
   cachedJsonBody,
   EMPTY_RESPONSE,
   jsonBody,
-  portionedJsonBody,
   respond,
   respondEmpty,
   type HttpResponse,
@@ -63,7 +61,7 @@ const EXTERNAL_SOURCE = "external-source";
 type Dump = { readonly Dump: readonly NodeInfo[] };
 const nodesBody = cachedJsonBody(NODES, ({ Dump }: Dump) => Dump.map(nodeInfoWithNonNullLists));
 const nodeBody = jsonBody(NodeInfo);
-const catalogBody = portionedJsonBody("CatalogSummary", CATALOG_SUMMARY);
+const catalogBody = cachedJsonBody(CatalogSummary, (value: CatalogSummary) => value);
 const changesBody = cachedJsonBody(RecentChanges, (value: RecentChanges) => value);
 const summariesBody = cachedJsonBody(
   SERVICE_SUMMARIES,
@@ -158,7 +156,7 @@ function distinct(texts: readonly string[]): readonly string[] | null {
 
 async function summarizeAll(request: HttpRequest): Promise<HttpResponse> {
   const { value, meta } = await read(request, "Internal.CatalogSummary", queryOptions(request));
-  return respond(catalogBody(value, request.context.platform.clock), indexHeaders(meta));
+  return respond(catalogBody(value), indexHeaders(meta));
 }
 
 async function listChanges(request: HttpRequest): Promise<HttpResponse> {

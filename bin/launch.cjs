@@ -13,37 +13,70 @@ const { Script } = require("node:vm");
 const DIR = join(__dirname, "..", "dist", "bin");
 const CACHE_DIR = join(DIR, `code-cache-${process.arch}-${process.version}`);
 
-/**
- * V8's `--interrupt-budget` by major version: the bytecode that a function runs before V8 optimizes it. The default in
- * Node 20 is meant for V8 with a mid-tier compiler, which Node 20 lacks. With the default, the optimizing compiler takes
- * half of the processor time during an agent's first thousand requests.
- */
-const V8_INTERRUPT_BUDGET = { 11: { startup: 200_000, default: 67_584 } };
-/** Then the default applies, so that rarely called functions are optimized too: checks need a sixth less time. */
-const STARTUP_MS = 10_000;
 const v8Major = Number.parseInt(process.versions.v8, 10);
-const budget = V8_INTERRUPT_BUDGET[v8Major];
-let hasDefaultFlags = budget === undefined;
-// Loaded only if it is needed.
-const { setFlagsFromString } = hasDefaultFlags ? {} : require("node:v8");
-if (!hasDefaultFlags) {
-  setFlagsFromString(`--interrupt-budget=${budget.startup}`);
-  setTimeout(() => {
-    hasDefaultFlags = true;
-    setFlagsFromString(`--interrupt-budget=${budget.default}`);
-  }, STARTUP_MS).unref();
+/** The flags of V8 that differ from their defaults: the current flag by the default one. */
+const changedFlags = new Map();
+/** Loads the module only if it is needed. */
+const setFlag = (flag) => require("node:v8").setFlagsFromString(flag);
+
+function changeFlag(defaultFlag, flag) {
+  if (flag === (changedFlags.get(defaultFlag) ?? defaultFlag)) return;
+  if (flag === defaultFlag) changedFlags.delete(defaultFlag);
+  else changedFlags.set(defaultFlag, flag);
+  setFlag(flag);
 }
 
 /** V8 accepts a code cache, including the one inside Node, only under the flags with which it was recorded. */
 function withDefaultFlags(work) {
-  if (hasDefaultFlags) return work();
-  setFlagsFromString(`--interrupt-budget=${budget.default}`);
+  for (const flag of changedFlags.keys()) setFlag(flag);
   try {
     return work();
   } finally {
-    setFlagsFromString(`--interrupt-budget=${budget.startup}`);
+    for (const flag of changedFlags.values()) setFlag(flag);
   }
 }
+
+/**
+ * `--interrupt-budget` is the bytecode that a function runs before V8 optimizes it. The default in Node 20 is meant for V8 with
+ * a mid-tier compiler, which Node 20 lacks. With the default, the optimizing compiler takes half of the processor time during an
+ * agent's first thousand requests.
+ */
+const DEFAULT_BUDGET = "--interrupt-budget=67584";
+/** Then the default applies, so that rarely called functions are optimized too: checks need a sixth less time. */
+const STARTUP_MS = 10_000;
+if (v8Major === 11) {
+  changeFlag(DEFAULT_BUDGET, "--interrupt-budget=200000");
+  setTimeout(() => changeFlag(DEFAULT_BUDGET, DEFAULT_BUDGET), STARTUP_MS).unref();
+}
+
+const LOAD_INTERVAL_MS = 1000;
+/** CPU time within one interval above which the process is busy. */
+const BUSY_MS = 100;
+/** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
+const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+let lastUsage;
+
+/**
+ * Under load, V8 can set the limit of the heap so close to its size that a full collection follows each collection of the young
+ * generation. In Node 24, each 64 MB of buffers cause one too. They took a quarter of a server's time. An idle process keeps the
+ * defaults, which need less memory.
+ */
+function adaptHeapToLoad() {
+  const { user, system } = process.cpuUsage(lastUsage);
+  const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
+  lastUsage = process.cpuUsage();
+  let percent = 0;
+  if (isBusy) {
+    const { used_heap_size: usedBytes } = require("node:v8").getHeapStatistics();
+    percent = 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes);
+  }
+  changeFlag("--heap-growing-percent=0", `--heap-growing-percent=${percent}`);
+  if (v8Major === 13) {
+    const name = "external-memory-accounted-in-global-limit";
+    changeFlag(`--no-${name}`, isBusy ? `--${name}` : `--no-${name}`);
+  }
+}
+setInterval(adaptHeapToLoad, LOAD_INTERVAL_MS).unref();
 
 /**
  * In Node 20, `{ ...record, added }` takes 40 times as long as in later versions, and each result has a hidden class of its own, which

@@ -45,6 +45,8 @@ test.each([
   "GET /v1/watch/kv/sec",
   "GET /v1/watch/kv/",
   "GET /v1/watch/service/db",
+  "GET /v1/watch/service/DB",
+  "GET /v1/health/service/dB",
   "GET /v1/watch/services",
   "GET /v1/snapshot",
   "GET /v1/internal/ui/changes",
@@ -57,6 +59,7 @@ test.each([
 
 test.each([
   "/v1/kv/sec",
+  "/v1/kv/SECRET/a",
   "/v1/kv/app/?recurse",
   "/v1/kv/app/?keys",
   "/v1/kv/?raw",

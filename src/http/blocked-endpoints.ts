@@ -4,6 +4,7 @@
  * return it too, and in the list of recent changes. A blocked change of this agent's services cannot be made at other agents either.
  */
 import { RollcallError } from "../errors/index.ts";
+import { foldCase } from "../model/index.ts";
 import type { Query } from "./query-string.ts";
 
 export const BLOCKED_TEXT = "Endpoint is blocked by agent configuration";
@@ -29,8 +30,11 @@ export function isBlocked(
   path: string,
   query: Pick<Query, "has" | "get">,
 ): boolean {
+  // Names of nodes, services and config entries ignore case, and keys do not.
   const isPathBlocked = (other: string): boolean =>
-    blockEndpoints.some((prefix) => other.startsWith(prefix));
+    other.startsWith(KV) || other.startsWith(WATCH_KV)
+      ? blockEndpoints.some((prefix) => other.startsWith(prefix))
+      : blockEndpoints.some((prefix) => foldCase(other).startsWith(foldCase(prefix)));
   if (isPathBlocked(path)) return true;
   if (path.startsWith(KV)) {
     // The response tells whether the lock's key has this fencing number.

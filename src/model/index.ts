@@ -22,6 +22,7 @@ export * from "./intention.ts";
 export * from "./gateway-service.ts";
 export * from "./ip.ts";
 export * from "./json-decode.ts";
+export * from "./expanded-size.ts";
 export * from "./json-encode.ts";
 export * from "./json-parse.ts";
 export * from "./json-pretty.ts";

@@ -68,6 +68,11 @@ export class MsgpackReader {
     return this.#end - this.offset;
   }
 
+  /** The part of `elementsMax` that is not used yet. */
+  get elementsLeft(): number {
+    return this.#elementsLeft;
+  }
+
   peek(): number {
     const lead = this.bytes[this.offset];
     if (lead === undefined) throw new TruncatedError(this.offset + 1);

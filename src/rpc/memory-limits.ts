@@ -1,5 +1,5 @@
 /**
- * Limits the memory that clients use on a server: incomplete requests, replies that they do not read, and streams.
+ * Limits the memory that clients use on a server: incomplete requests, the arguments of large calls, replies that they do not read, and streams.
  *
  * Beyond `maxBytes`, the connection that uses the most memory is closed. Streams have a separate limit, since healthy
  * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, no connection is closed, but one

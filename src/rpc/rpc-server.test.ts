@@ -4,6 +4,7 @@ import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { RpcHandlers } from "./methods/table.ts";
 import { RpcServer, type StreamKind } from "./rpc-server.ts";
+import { encodeAny } from "./testkit.ts";
 import { YamuxSession } from "./yamux-session.ts";
 
 const PORT = { host: "10.0.0.1", port: 8300 };
@@ -25,7 +26,8 @@ async function startServer(kind: StreamKind = "plain") {
   const server = new RpcServer({
     clock,
     logger: { ...noLogger, warn },
-    handlers: {} as RpcHandlers,
+    // Calls never end.
+    handlers: { call: () => new Promise(() => {}) } as unknown as RpcHandlers,
     bufferedMaxBytes: 8 * MEBIBYTE,
     streamsMax: 10,
   });
@@ -66,6 +68,22 @@ test("closes the connection that uses the most memory, and serves the others", a
   for (const peer of [...peers, other]) peer.destroy();
   await clock.run(10);
   expect(server.bufferedBytes).toBe(0);
+});
+
+test("counts the decoded arguments of calls that wait", async () => {
+  const { server, dial, send } = await startServer();
+  const registration = (count: number): Uint8Array =>
+    Buffer.concat([
+      encodeAny({ Seq: 1, ServiceMethod: "Catalog.Register" }),
+      encodeAny({
+        Service: { Proxy: { Config: { a: Array.from({ length: count }, () => ({})) } } },
+      }),
+    ]);
+  const peers = [await dial(), await dial()];
+  await send(peers[0] as Duplex, registration(10_000));
+  expect(server.bufferedBytes).toBeGreaterThan(2 * MEBIBYTE);
+  await send(peers[1] as Duplex, registration(30_000));
+  expect(peers.map(isOpen)).toEqual([true, false]);
 });
 
 test.each([

@@ -26,6 +26,10 @@ import {
 const UNIDENTIFIED_BYTES_MAX = 65_536;
 /** An incomplete request counts as much at least, since Node's small buffers are parts of one of this size. */
 const INCOMPLETE_BYTES_MIN = 8192;
+/** Memory of a decoded element at most: an empty map. */
+const ELEMENT_BYTES = 256;
+/** The size of a usual blocking query. It does not count, since the number of streams limits such calls. */
+const USUAL_CALL_BYTES = 64 * ELEMENT_BYTES;
 /** After this number of requests that were received together, other connections have their turn. */
 const REQUESTS_PER_TURN = 8;
 
@@ -61,6 +65,8 @@ export class ServerStream implements StreamEvents {
   #unreleasedBytes = 0;
   /** Size of the last reply, until it is sent. */
   #replyBytes = 0;
+  /** Approximate memory of the decoded arguments of the current call. */
+  #callBytes = 0;
   #reportedBytes = 0;
   /** The part of `#replyBytes` that was reported to `ReplyQueue`. */
   #reportedReplyBytes = 0;
@@ -171,6 +177,7 @@ export class ServerStream implements StreamEvents {
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
     const { handlers, scope } = this.#options;
+    const { elementsLeft } = body;
     let decoded: DecodedCall;
     try {
       decoded = decodeCall(serverCodecOf(header.ServiceMethod, scope), body);
@@ -178,6 +185,9 @@ export class ServerStream implements StreamEvents {
       this.#refuse(header, messageOf(error));
       return;
     }
+    // A call can wait for a long time, for example for another datacenter.
+    const callBytes = body.offset + (elementsLeft - body.elementsLeft) * ELEMENT_BYTES;
+    this.#callBytes = Math.max(0, callBytes - USUAL_CALL_BYTES);
     this.#aborting = controllers.pop() ?? new AbortController();
     decoded(handlers, this.#aborting.signal).then(
       (write) => this.#reply(header, "", write),
@@ -210,6 +220,7 @@ export class ServerStream implements StreamEvents {
     this.#delayed = undefined;
     const finished = this.#aborting;
     this.#aborting = undefined;
+    this.#callBytes = 0;
     if (this.#isClosed) return;
     if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
       controllers.push(finished);
@@ -273,7 +284,7 @@ export class ServerStream implements StreamEvents {
     const { lengthBytes, bufferBytes } = this.#reader;
     const requestBytes =
       lengthBytes > 0 ? Math.max(bufferBytes, INCOMPLETE_BYTES_MIN) : bufferBytes;
-    const bytes = this.#isClosed ? 0 : requestBytes + this.#replyBytes;
+    const bytes = this.#isClosed ? 0 : requestBytes + this.#callBytes + this.#replyBytes;
     const more = bytes - this.#reportedBytes;
     this.#reportedBytes = bytes;
     const replyBytes = this.#isClosed ? 0 : this.#replyBytes;

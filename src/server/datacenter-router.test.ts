@@ -31,7 +31,8 @@ function member(name: string, status: PoolMember["status"] = "alive"): PoolMembe
     },
     "wan",
   );
-  return { name, address: "10.0.0.1", tags, status, protocol: { current: 2, min: 1, max: 5 } };
+  const address = Datacenter === "dc1" ? "10.0.0.1" : "10.0.0.2";
+  return { name, address, tags, status, protocol: { current: 2, min: 1, max: 5 } };
 }
 
 function setup(members: readonly PoolMember[], distancesMs: Readonly<Record<string, number>> = {}) {
@@ -150,4 +151,9 @@ test("applies a keyring request in all datacenters and reports unreachable ones"
   // Forwarded requests are not forwarded again.
   expect(await errors({ Forwarded: true })).toEqual([["dc1", ""]]);
   expect(await errors({ LocalOnly: true })).toEqual([["dc1", ""]]);
+});
+
+test("does not forward requests to a server of another datacenter that has the address of one of its own", () => {
+  const { datacenters } = setup([member("a.dc1"), { ...member("x.dc2"), address: "10.0.0.1" }]);
+  expect(datacenters.serverIn("dc2")).toBeUndefined();
 });

@@ -102,7 +102,7 @@ export class DatacenterRouter implements Disposable {
   }
 
   #byName(): ReadonlyMap<string, DatacenterServers> {
-    this.#servers ??= groupByDatacenter(this.#options.members());
+    this.#servers ??= groupByDatacenter(this.#options.members(), this.#options.own);
     return this.#servers;
   }
 }
@@ -113,16 +113,29 @@ interface DatacenterServers {
   readonly alive: KnownServer[];
 }
 
-function groupByDatacenter(members: readonly PoolMember[]): ReadonlyMap<string, DatacenterServers> {
+/** A server of another datacenter with the address of one in `own` is not alive: requests for it would return here endlessly. */
+function groupByDatacenter(
+  members: readonly PoolMember[],
+  own: string,
+): ReadonlyMap<string, DatacenterServers> {
   const known = new Map<string, DatacenterServers>();
-  for (const member of members.toSorted((a, b) => compare(a.name, b.name))) {
-    const server = knownServer(member);
-    if (server === undefined || DEPARTED.has(server.status)) continue;
+  const present = members
+    .toSorted((a, b) => compare(a.name, b.name))
+    .flatMap((member) => knownServer(member) ?? [])
+    .filter(({ status }) => !DEPARTED.has(status));
+  const isAlive = ({ status }: KnownServer): boolean => status === "alive";
+  const ownAddresses = new Set(
+    present
+      .filter((one) => one.tags.Datacenter === own && isAlive(one))
+      .map(({ address }) => address),
+  );
+  for (const server of present) {
     const { Datacenter } = server.tags;
     const servers = known.get(Datacenter) ?? { all: [], alive: [] };
     known.set(Datacenter, servers);
     servers.all.push(server.name);
-    if (server.status === "alive") servers.alive.push(server);
+    const leadsHere = Datacenter !== own && ownAddresses.has(server.address);
+    if (isAlive(server) && !leadsHere) servers.alive.push(server);
   }
   return known;
 }

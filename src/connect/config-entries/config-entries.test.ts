@@ -63,6 +63,10 @@ const names = (count: number, prefix: string): readonly string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 const HTTP = { Kind: "proxy-defaults", Config: { protocol: "http" } };
 const routesTo = (Destination: object) => ({ Match: null, Destination });
+const hashOf = (headers: readonly string[]) => ({
+  Policy: "maglev",
+  HashPolicies: headers.map((FieldValue) => ({ Field: "header", FieldValue })),
+});
 
 // Each takes minutes or gigabytes without a limit.
 test.each<[name: string, entries: readonly object[], text: string]>([
@@ -92,7 +96,32 @@ test.each<[name: string, entries: readonly object[], text: string]>([
         Routes: names(10_000, "r").map(() => routesTo({ PrefixRewrite: "" })),
       },
     ],
-    "the names in the discovery chain have more than",
+    "the discovery chain has more than 16777216 characters",
+  ],
+  [
+    "thousands of routes that repeat thousands of hash policies",
+    [
+      { Kind: "service-resolver", Name: "web", LoadBalancer: hashOf(names(5000, "h")) },
+      { Kind: "service-router", Name: "web", Routes: names(1000, "r").map(() => routesTo({})) },
+    ],
+    "the discovery chain has more than 16777216 characters",
+  ],
+  [
+    "hundreds of subsets that repeat a long hash policy",
+    [
+      {
+        Kind: "service-resolver",
+        Name: "web",
+        Subsets: Object.fromEntries(names(900, "s").map((name) => [name, {}])),
+        LoadBalancer: hashOf(["x".repeat(400_000)]),
+      },
+      {
+        Kind: "service-router",
+        Name: "web",
+        Routes: names(900, "s").map((ServiceSubset) => routesTo({ ServiceSubset })),
+      },
+    ],
+    "the discovery chain has more than 16777216 characters",
   ],
   [
     "routes to many splitters with hundreds of splits",

@@ -18,10 +18,11 @@ import {
 import { customizationHash, type ChainOverrides } from "./chain-overrides.ts";
 import { GLOBAL, isHttpLike, protocolOf, type FindEntry } from "./entry-lookup.ts";
 import {
+  CHAIN_SIZE_MAX,
+  chainSize,
   flattenSplitters,
   reachableFrom,
   requireNoCycle,
-  requireShortNames,
 } from "./node-graph.ts";
 
 export interface ChainRequest {
@@ -53,7 +54,11 @@ interface Destination {
 
 /** @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each other */
 export function compileDiscoveryChain(request: ChainRequest, find: FindEntry): DiscoveryChain {
-  return new ChainCompiler(request, find).compile();
+  const chain = new ChainCompiler(request, find).compile();
+  if (chainSize(chain) <= CHAIN_SIZE_MAX) return chain;
+  throw refused(
+    `the discovery chain has more than ${CHAIN_SIZE_MAX} characters, with the settings that its routes repeat`,
+  );
 }
 
 class ChainCompiler {
@@ -84,7 +89,6 @@ class ChainCompiler {
       );
     }
     const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes), start);
-    requireShortNames(nodes);
     const protocol = overrides.protocol || this.#protocol;
     if (protocol !== this.#protocol) this.#effective = { ...this.#effective, protocol };
     return {

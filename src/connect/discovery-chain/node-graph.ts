@@ -1,6 +1,12 @@
 /** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
 import { refused } from "../../errors/index.ts";
-import type { DiscoveryNode, HeaderModifiers, LoadBalancer } from "../../model/index.ts";
+import {
+  expandedSize,
+  type DiscoveryChain,
+  type DiscoveryNode,
+  type HeaderModifiers,
+  type LoadBalancer,
+} from "../../model/index.ts";
 
 export type NodesByKey = ReadonlyMap<string, DiscoveryNode>;
 
@@ -146,19 +152,18 @@ export function reachableFrom(
   return { nodes: reached, targetIds };
 }
 
-/** Characters of the names of next nodes and targets. */
-const NAMES_MAX_CHARS = 16 * 1024 * 1024;
+/** An agent needs about a second to translate so much for Envoy. */
+export const CHAIN_SIZE_MAX = 16 * 1024 * 1024;
 
 /**
- * Names have no limit of their own, and thousands of routes can lead to the same node.
- * @throws {RollcallError} `request/refused`
+ * Returns the `expandedSize` of a chain in the configuration of a proxy. Hundreds of nodes and targets can share the settings of
+ * one entry, and each of thousands of routes repeats its next node.
  */
-export function requireShortNames(nodes: NodesByKey): void {
-  let length = 0;
-  for (const node of nodes.values()) {
-    const targets = node.Resolver?.Failover?.Targets ?? [];
-    for (const name of [...nextKeys(node), ...targets]) length += name.length;
+export function chainSize({ Nodes, Targets }: DiscoveryChain): number {
+  const known = new WeakMap<object, number>();
+  let size = expandedSize(Nodes, known) + expandedSize(Targets, known);
+  for (const { Routes } of Object.values(Nodes ?? {})) {
+    for (const { NextNode } of Routes ?? []) size += expandedSize(Nodes?.[NextNode], known);
   }
-  if (length <= NAMES_MAX_CHARS) return;
-  throw refused(`the names in the discovery chain have more than ${NAMES_MAX_CHARS} characters`);
+  return size;
 }

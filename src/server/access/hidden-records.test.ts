@@ -1,8 +1,15 @@
 /** Answers do not depend on the content of records that the caller may not read. */
 import { expect, test } from "vitest";
-import { ZERO_KV_ENTRY, ZERO_POLICY, ZERO_TOKEN, type TxnOp } from "../../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  ZERO_CHECK,
+  ZERO_KV_ENTRY,
+  ZERO_POLICY,
+  ZERO_TOKEN,
+  type TxnOp,
+} from "../../model/index.ts";
 import type { MethodName, QueryMeta } from "../../rpc/index.ts";
-import { kvs, query, registration } from "../endpoints/testkit.ts";
+import { kvs, query, registration, session } from "../endpoints/testkit.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
 
 async function setUp(Rules: string): Promise<AclUnderTest & { readonly token: string }> {
@@ -156,6 +163,31 @@ test("the size limit of a transaction does not count hidden keys", async () => {
   expect(await errorsOf(tree("mine/"))).toHaveLength(1);
   expect(await errorsOf(tree("secret/"))).toBeNull();
   expect(await errorsOf(get)).toBeNull();
+});
+
+test("a transaction does not read the services and checks of a hidden node", async () => {
+  const none = { KV: null, Node: null, Service: null, Check: null };
+  const Ops: readonly TxnOp[] = [
+    { ...none, Service: { Verb: "get", Node: "vault", Service: { ...DEFAULT_SERVICE, ID: "p1" } } },
+    { ...none, Check: { Verb: "get", Check: { ...ZERO_CHECK, Node: "vault", CheckID: "k" } } },
+  ];
+  const readWith = async (rules: string) => {
+    const { delegate, token: Token } = await setUp(
+      `service "payroll" { policy = "read" } ${rules}`,
+    );
+    return (await delegate.call("Txn.Read", query({ Ops, Token }))).value;
+  };
+  expect((await readWith(NODE)).Results).toHaveLength(2);
+  const What: unknown = expect.stringContaining("doesn't exist");
+  expect(await readWith("")).toMatchObject({ Results: null, Errors: [{ What }, { What }] });
+});
+
+test("a new session tells that a hidden check of its node is critical", async () => {
+  const { delegate, token: Token } = await setUp('session "vault" { policy = "write" }');
+  const { body } = session("create", { Node: "vault", NodeChecks: ["k"] });
+  await expect(delegate.call("Session.Apply", { ...body, Token } as never)).rejects.toThrow(
+    "Check 'k' is in critical state",
+  );
 });
 
 test("a transaction cannot read hidden trees many times, whether they exist or not", async () => {

@@ -1,0 +1,26 @@
+/** Measures values that refer to the same records many times: they are small in memory, and large once they are encoded. */
+
+/** Each value counts as this number of characters, besides those of its text. */
+const VALUE_CHARS = 32;
+
+/**
+ * Returns the approximate size of a value's encoding, in characters. The time depends only on its size in memory.
+ *
+ * @param known sizes of records that earlier calls have measured; they must not have changed since
+ */
+export function expandedSize(value: unknown, known = new WeakMap<object, number>()): number {
+  if (typeof value === "string" || value instanceof Uint8Array) return VALUE_CHARS + value.length;
+  if (typeof value !== "object" || value === null) return VALUE_CHARS;
+  let size = known.get(value);
+  if (size !== undefined) return size;
+  size = VALUE_CHARS;
+  if (Array.isArray(value)) for (const item of value) size += expandedSize(item, known);
+  else {
+    for (const [key, item] of Object.entries(value)) {
+      // Most fields of records are empty, and encodings omit them.
+      if (item) size += key.length + expandedSize(item, known);
+    }
+  }
+  known.set(value, size);
+  return size;
+}

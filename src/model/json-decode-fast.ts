@@ -3,6 +3,7 @@
  * unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test checks
  * that both return the same records.
  */
+import { numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
 import { tryDecodeBase64 } from "./base64.ts";
 import { parseDuration } from "./duration.ts";
 import { isJsonObject, type JsonValue } from "./json-parse.ts";
@@ -93,7 +94,7 @@ function structDecoder(schema: FieldSchema, initial?: object): Decode {
       if (field !== undefined && !fields.has(alias)) fields.set(alias, field);
     }
   }
-  return (value) => {
+  const interpret: Decode = (value) => {
     if (!isJsonObject(value)) return NOT_DECODED;
     const record = initial === undefined ? zero() : Object.assign(zero(), initial);
     for (const key in value) {
@@ -112,4 +113,43 @@ function structDecoder(schema: FieldSchema, initial?: object): Decode {
     }
     return record;
   };
+  if (initial !== undefined) return interpret;
+  return specialize<JsonValue, void, unknown>(interpret, () =>
+    generateStruct(schema, fields, interpret),
+  );
+}
+
+/** The code calls `interpret` for objects with other keys than the names of the fields. */
+function generateStruct(
+  schema: FieldSchema,
+  fields: ReadonlyMap<string, Field>,
+  interpret: Decode,
+): GeneratedCode {
+  const properties = Object.entries(schema.properties ?? {});
+  const names = properties.map(([name]) => JSON.stringify(name));
+  const cases = names.map((name, at) => `case ${name}: given${at} = value[key]; break;`);
+  const decodings = names.map(
+    (_, at) => `const field${at} = given${at} === null ? zero${at}() : decode${at}(given${at});
+      if (field${at} === NOT_DECODED) return NOT_DECODED;`,
+  );
+  const source = `(value) => {
+    if (!isJsonObject(value)) return NOT_DECODED;
+    ${names.map((_, at) => `let given${at} = null;`).join(" ")}
+    for (const key in value) {
+      switch (key) { ${cases.join(" ")} default: return interpret(value); }
+    }
+    ${decodings.join("\n")}
+    return { ${names.map((name, at) => `${name}: field${at}`).join(", ")} };
+  }`;
+  const bindings = {
+    ...numbered(
+      "zero",
+      properties.map(([, field]) => zeroFactory(field)),
+    ),
+    ...numbered(
+      "decode",
+      properties.map(([name]) => fields.get(name)?.decode),
+    ),
+  };
+  return { source, bindings: { ...bindings, isJsonObject, NOT_DECODED, interpret } };
 }

@@ -79,6 +79,8 @@ test("the fast and the full decoder return the same records", () => {
       expect(fitting).toEqual(other);
       expect(Object.keys(fitting ?? {})).toEqual(Object.keys(ServiceDefinition.properties));
     }),
+    // After the first runs, the fast decoder runs generated code.
+    { numRuns: 1000 },
   );
 });
 

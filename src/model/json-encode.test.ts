@@ -185,6 +185,23 @@ test("the parts of any value give the same text", () => {
   fc.assert(fc.property(holders, (holder) => void encode(Holder, holder)));
 });
 
+test("an encoder that was used often, and runs generated code, returns the same text", () => {
+  const Row = struct("Row", {
+    A: omitEmpty(int()),
+    'B"': omitEmpty(text()),
+    C: omitEmpty(pointer(Point)),
+  });
+  const point = fc.option(fc.record({ X: fc.nat(), Y: fc.nat(1) }));
+  const rows = fc.record({ A: fc.nat(1), 'B"': fc.string({ maxLength: 1 }), C: point });
+  for (const style of ["compact", "pretty"] as const) {
+    const used = jsonEncoder(Row, style);
+    fc.assert(
+      fc.property(rows, (row) => used(row) === jsonEncoder(Row, style)(row)),
+      { numRuns: 1000 },
+    );
+  }
+});
+
 test("no part of a long text is much longer than the limit, at any depth", () => {
   const numbers = Array.from({ length: 5000 }, (_, at) => at);
   const value = [{ Config: { nested: [[numbers], { numbers }] } }];

@@ -4,7 +4,7 @@
  *
  * A schema is compiled once, to a tree of closures.
  */
-import type { GoTime } from "../msgpack/index.ts";
+import { numbered, specialize, type GeneratedCode, type GoTime } from "../msgpack/index.ts";
 import { encodeBase64 } from "./base64.ts";
 import { formatDuration } from "./duration.ts";
 import { newLine } from "./json-pretty.ts";
@@ -138,7 +138,7 @@ function structEncoder(
     encode: compile(schema, inner()),
     isEmpty: schema["x-omitempty"] === true ? emptyTest(schema) : undefined,
   }));
-  return (value) => {
+  const interpret: Encode = (value) => {
     const record = value as Readonly<Record<string, unknown>>;
     let out = "";
     for (const { name, firstLabel, nextLabel, encode, isEmpty } of fields) {
@@ -149,6 +149,31 @@ function structEncoder(
     }
     return out === "" ? "{}" : `{${out}${last}}`;
   };
+  return specialize<unknown, void, string>(interpret, () => generateStruct(fields, last));
+}
+
+function generateStruct(fields: readonly FieldEncoder[], last: string): GeneratedCode {
+  const quote = (text: string): string => JSON.stringify(text);
+  const statements = fields.map(({ name, firstLabel, nextLabel, isEmpty }, at) => {
+    const field = `record[${quote(name)}]`;
+    const label = `(out === "" ? ${quote(`{${firstLabel}`)} : ${quote(nextLabel)})`;
+    const append = `out += ${label} + encode${at}(${field});`;
+    return isEmpty === undefined ? append : `if (!isEmpty${at}(${field})) ${append}`;
+  });
+  const source = `(record) => {
+    let out = "";
+    ${statements.join("\n")}
+    return out === "" ? "{}" : out + ${quote(`${last}}`)};
+  }`;
+  const encoders = numbered(
+    "encode",
+    fields.map(({ encode }) => encode),
+  );
+  const tests = numbered(
+    "isEmpty",
+    fields.map(({ isEmpty }) => isEmpty),
+  );
+  return { source, bindings: { ...encoders, ...tests } };
 }
 
 /** Digits that identify every number of 32 bits. */

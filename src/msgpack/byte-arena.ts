@@ -17,8 +17,8 @@ const ALLOCATIONS_PER_CHUNK_MIN = 8;
  */
 export class ByteArena {
   readonly #chunkBytes: number;
-  #chunk = new Uint8Array(0);
-  #used = 0;
+  #chunk = new ArrayBuffer(0);
+  #leftBytes = 0;
 
   /** @param chunkBytes larger is better if the arrays are released in the order of their allocation */
   constructor(chunkBytes = CHUNK_BYTES) {
@@ -35,11 +35,12 @@ export class ByteArena {
   allocate(lengthBytes: number): Uint8Array {
     if (lengthBytes > this.#chunkBytes / ALLOCATIONS_PER_CHUNK_MIN)
       return new Uint8Array(lengthBytes);
-    if (this.#used + lengthBytes > this.#chunk.length) {
-      this.#chunk = new Uint8Array(this.#chunkBytes);
-      this.#used = 0;
+    if (lengthBytes > this.#leftBytes) {
+      this.#chunk = new ArrayBuffer(this.#chunkBytes);
+      this.#leftBytes = this.#chunkBytes;
     }
-    this.#used += lengthBytes;
-    return viewOf(this.#chunk, this.#used - lengthBytes, this.#used);
+    const start = lengthBytes === 0 ? 0 : this.#chunkBytes - this.#leftBytes;
+    this.#leftBytes -= lengthBytes;
+    return new Uint8Array(this.#chunk, start, lengthBytes);
   }
 }

@@ -14,20 +14,21 @@ const ESCAPE = 0xdc00;
 const LONE_ESCAPES = /[\udc80-\udcff]/u;
 
 /** Up to this length a loop is faster than a call of `Buffer`. */
-const SHORT_BYTES = 24;
+const SHORT_BYTES = 40;
+/** For each short length, a list for the characters. Appending them to a text would leave it in many parts. */
+const CODES = Array.from({ length: SHORT_BYTES + 1 }, (_, length) =>
+  Array.from({ length }, () => 0),
+);
 /** Longer texts are validated first: Node decodes invalid ones slowly, and that result is not used. */
 const LONG_BYTES = 4096;
 
 export function decodeGoText(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  if (end - start <= SHORT_BYTES) {
-    let text = "";
-    let at = start;
-    for (; at < end; at += 1) {
-      const byte = bytes[at] ?? 0;
-      if (byte >= 0x80) break;
-      text += String.fromCharCode(byte);
-    }
-    if (at === end) return text;
+  const codes = CODES[end - start];
+  if (codes !== undefined) {
+    if (start === end) return "";
+    let all = 0;
+    for (let i = 0; i < codes.length; i += 1) all |= codes[i] = bytes[start + i] ?? 0;
+    if (all < 0x80) return String.fromCharCode(...codes);
   }
   const whole = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
   if (whole.length > LONG_BYTES && !isUtf8(whole)) return decodeWithEscapes(whole);

@@ -3,6 +3,7 @@ export { codecOf, lazyCodec } from "./msgpack-codec.ts";
 export type { Codec } from "./msgpack-codec.ts";
 export * from "./msgpack-schema.ts";
 export { malformed, MsgpackReader, TruncatedError } from "./msgpack-reader.ts";
+export { numbered, specialize, type GeneratedCode } from "./specialize.ts";
 export { ByteArena, viewOf } from "./byte-arena.ts";
 export { MsgpackWriter } from "./msgpack-writer.ts";
 export { ZERO_TIME } from "./go-time.ts";

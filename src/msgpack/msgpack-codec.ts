@@ -7,8 +7,9 @@
  */
 import { decodeGoTime, encodeGoTime, ZERO_TIME } from "./go-time.ts";
 import { isBin, isRaw, malformed, MsgpackReader, unexpected } from "./msgpack-reader.ts";
-import type { AnyValue, Schema, Struct, ValueOf } from "./msgpack-schema.ts";
+import type { AnyValue, Schema, ValueOf } from "./msgpack-schema.ts";
 import { MsgpackWriter } from "./msgpack-writer.ts";
+import { structCodec, type ValueCodec } from "./struct-codec.ts";
 
 export interface Codec<T> {
   readonly zero: T;
@@ -43,11 +44,6 @@ export function lazyCodec(schema: () => Schema): Codec<unknown> {
   };
 }
 
-interface ValueCodec<T> {
-  readonly zero: T;
-  read(this: void, from: MsgpackReader): T;
-  write(this: void, into: MsgpackWriter, value: T): void;
-}
 type Of<K extends Schema["kind"]> = Extract<Schema, { kind: K }>;
 
 const EMPTY_BYTES = new Uint8Array(0);
@@ -102,7 +98,10 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
     const { read, write } = compile(of);
     return valueCodec<unknown>(nil, read, write);
   },
-  struct: (schema) => structCodec(schema),
+  struct: (schema) => {
+    const { zero, read, write } = structCodec(schema, compile);
+    return valueCodec(zero, read, write);
+  },
 };
 
 function compile(schema: Schema): ValueCodec<unknown> {
@@ -210,113 +209,6 @@ function nullableCodec(inner: ValueCodec<unknown>): ValueCodec<never> {
     if (value === null) into.nil();
     else inner.write(into, value);
   });
-}
-
-interface Field {
-  readonly name: string;
-  /** The encoded name, with its header. */
-  readonly key: Uint8Array;
-  readonly codec: ValueCodec<unknown>;
-  readonly isOmittedIfZero: boolean;
-  readonly isSparse: boolean;
-  readonly isOptional: boolean;
-}
-type Values = Record<string, unknown>;
-
-function structCodec({ fields }: Struct): ValueCodec<never> {
-  const declared = Object.entries(fields).map(([name, schema]): Field => {
-    const key = new MsgpackWriter();
-    key.text(name);
-    const isOmittedIfZero = schema.kind === "omitEmpty";
-    const isSparse = schema.kind === "sparse";
-    const isOptional = schema.kind === "sparse" && schema.of.kind === "omitEmpty";
-    const codec = compile(schema);
-    return { name, key: key.finish(), codec, isOmittedIfZero, isSparse, isOptional };
-  });
-  const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const byName = new Map(declared.map((field) => [field.name, field]));
-  /** Fields that messages have only if the value has them. */
-  const optional = sorted.filter(({ isOptional }) => isOptional);
-  const required = sorted.filter(({ isOptional }) => !isOptional);
-  const mayOmit = declared.some(({ isOmittedIfZero }) => isOmittedIfZero);
-  const zero: Readonly<Values> = Object.freeze(
-    Object.fromEntries(
-      declared.filter((field) => !field.isSparse).map((field) => [field.name, field.codec.zero]),
-    ),
-  );
-
-  /** Go sorts the keys, so the next key is usually the expected field. */
-  const readKey = (from: MsgpackReader, expected: number): number => {
-    for (let at = expected; at < sorted.length; at += 1) {
-      const field = sorted[at];
-      if (field !== undefined && from.takeBytes(field.key)) return at;
-    }
-    const field = byName.get(from.text());
-    return field === undefined ? -1 : sorted.indexOf(field);
-  };
-  /** A struct counts with all of its fields: otherwise a message of few bytes could fill the memory. */
-  const newValues = (from: MsgpackReader, count: number): Values => {
-    if (count < required.length) from.countOmitted(required.length - count);
-    return { ...zero };
-  };
-  const readMap = (from: MsgpackReader): Values => {
-    const count = from.mapHeader();
-    const values = newValues(from, count);
-    let expected = 0;
-    for (let left = count; left > 0; left -= 1) {
-      const at = readKey(from, expected);
-      const field = sorted[at];
-      if (field === undefined) {
-        from.skip();
-        continue;
-      }
-      readField(field, from, values);
-      expected = at + 1;
-    }
-    return values;
-  };
-  const readList = (from: MsgpackReader): Values => {
-    const count = from.listHeader();
-    const values = newValues(from, count);
-    for (let at = 0; at < count; at += 1) {
-      const field = declared[at];
-      if (field === undefined) from.skip();
-      else readField(field, from, values);
-    }
-    return values;
-  };
-  const write = (into: MsgpackWriter, values: Readonly<Values>): void => {
-    const hasOptional = optional.some(({ name }) => values[name] !== undefined);
-    const present = hasOptional ? sorted : required;
-    const written = mayOmit ? present.filter((field) => !isOmitted(field, values)) : present;
-    into.mapHeader(written.length);
-    for (const { name, key, codec, isSparse } of written) {
-      into.bytes(key);
-      const value = values[name];
-      // Only sparse fields may be missing.
-      codec.write(into, isSparse && value === undefined ? codec.zero : value);
-    }
-  };
-  return valueCodec<Readonly<Values>>(
-    zero,
-    (from) => (from.isList() ? readList(from) : readMap(from)),
-    write,
-  );
-}
-
-function readField(field: Field, from: MsgpackReader, values: Values): void {
-  const value = field.codec.read(from);
-  if (!field.isSparse || value !== field.codec.zero) values[field.name] = value;
-}
-
-function isOmitted(
-  { name, codec: { zero }, isOmittedIfZero }: Field,
-  values: Readonly<Values>,
-): boolean {
-  if (!isOmittedIfZero) return false;
-  const value = values[name];
-  if (value instanceof Uint8Array || Array.isArray(value)) return value.length === 0;
-  return value === zero;
 }
 
 /**

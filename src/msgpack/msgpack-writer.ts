@@ -131,9 +131,11 @@ export class MsgpackWriter {
   bytes(value: Uint8Array): void {
     const { length } = value;
     this.#reserve(length);
-    if (length > 64) this.#buffer.set(value, this.#length);
-    else for (let i = 0; i < length; i += 1) this.#buffer[this.#length + i] = value[i] ?? 0;
-    this.#length += length;
+    const buffer = this.#buffer;
+    const start = this.#length;
+    if (length > 24) buffer.set(value, start);
+    else for (let i = 0; i < length; i += 1) buffer[start + i] = value[i] ?? 0;
+    this.#length = start + length;
   }
 
   byte(value: number): void {

@@ -1,0 +1,195 @@
+/** The codec of a struct: a map from the names of its fields to their values, sorted by name. */
+import type { MsgpackReader } from "./msgpack-reader.ts";
+import type { Schema, Struct } from "./msgpack-schema.ts";
+import { MsgpackWriter } from "./msgpack-writer.ts";
+import { numbered, specialize, type GeneratedCode } from "./specialize.ts";
+
+export interface ValueCodec<T> {
+  readonly zero: T;
+  read(this: void, from: MsgpackReader): T;
+  write(this: void, into: MsgpackWriter, value: T): void;
+}
+
+interface Field {
+  readonly name: string;
+  /** The encoded name, with its header. */
+  readonly key: Uint8Array;
+  readonly codec: ValueCodec<unknown>;
+  readonly isOmittedIfZero: boolean;
+  readonly isSparse: boolean;
+  readonly isOptional: boolean;
+}
+type Values = Record<string, unknown>;
+
+/** The codec does not decode nil. */
+export function structCodec(
+  { fields }: Struct,
+  compile: (schema: Schema) => ValueCodec<unknown>,
+): ValueCodec<Readonly<Values>> {
+  const declared = Object.entries(fields).map(([name, schema]): Field => {
+    const key = new MsgpackWriter();
+    key.text(name);
+    const isOmittedIfZero = schema.kind === "omitEmpty";
+    const isSparse = schema.kind === "sparse";
+    const isOptional = schema.kind === "sparse" && schema.of.kind === "omitEmpty";
+    const codec = compile(schema);
+    return { name, key: key.finish(), codec, isOmittedIfZero, isSparse, isOptional };
+  });
+  const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const byName = new Map(declared.map((field) => [field.name, field]));
+  /** Fields that messages have only if the value has them. */
+  const optional = sorted.filter(({ isOptional }) => isOptional);
+  const required = sorted.filter(({ isOptional }) => !isOptional);
+  const mayOmit = declared.some(({ isOmittedIfZero }) => isOmittedIfZero);
+  const zero: Readonly<Values> = Object.freeze(
+    Object.fromEntries(
+      declared.filter((field) => !field.isSparse).map((field) => [field.name, field.codec.zero]),
+    ),
+  );
+
+  /** Go sorts the keys, so the next key is usually the expected field. */
+  const readKey = (from: MsgpackReader, expected: number): number => {
+    for (let at = expected; at < sorted.length; at += 1) {
+      const field = sorted[at];
+      if (field !== undefined && from.takeBytes(field.key)) return at;
+    }
+    const field = byName.get(from.text());
+    return field === undefined ? -1 : sorted.indexOf(field);
+  };
+  /** A struct counts with all of its fields: otherwise a message of few bytes could fill the memory. */
+  const countFields = (from: MsgpackReader, count: number): number => {
+    if (count < required.length) from.countOmitted(required.length - count);
+    return count;
+  };
+  const readFields = (from: MsgpackReader, count: number, values: Values): Values => {
+    let expected = 0;
+    for (let left = count; left > 0; left -= 1) {
+      const at = readKey(from, expected);
+      const field = sorted[at];
+      if (field === undefined) {
+        from.skip();
+        continue;
+      }
+      readField(field, from, values);
+      expected = at + 1;
+    }
+    return values;
+  };
+  const readList = (from: MsgpackReader): Values => {
+    const count = countFields(from, from.listHeader());
+    const values = { ...zero };
+    for (let at = 0; at < count; at += 1) {
+      const field = declared[at];
+      if (field === undefined) from.skip();
+      else readField(field, from, values);
+    }
+    return values;
+  };
+  const write = (into: MsgpackWriter, values: Readonly<Values>): void => {
+    const hasOptional = optional.some(({ name }) => values[name] !== undefined);
+    const present = hasOptional ? sorted : required;
+    const written = mayOmit ? present.filter((field) => !isOmitted(field, values)) : present;
+    into.mapHeader(written.length);
+    for (const { name, key, codec, isSparse } of written) {
+      into.bytes(key);
+      const value = values[name];
+      // Only sparse fields may be missing.
+      codec.write(into, isSparse && value === undefined ? codec.zero : value);
+    }
+  };
+  const read = (from: MsgpackReader): Values =>
+    from.isList()
+      ? readList(from)
+      : readFields(from, countFields(from, from.mapHeader()), { ...zero });
+  const readParts = { readList, readFields, countFields };
+  return {
+    zero,
+    read: specialize<MsgpackReader, void, Values>(read, () =>
+      generateRead(declared, sorted, readParts),
+    ),
+    write: specialize(write, () => generateWrite(sorted)),
+  };
+}
+
+const bindingsOf = (sorted: readonly Field[]): GeneratedCode["bindings"] => ({
+  ...numbered("field", sorted),
+  ...numbered(
+    "key",
+    sorted.map(({ key }) => key),
+  ),
+  ...numbered(
+    "zero",
+    sorted.map(({ codec }) => codec.zero),
+  ),
+  ...numbered(
+    "read",
+    sorted.map(({ codec }) => codec.read),
+  ),
+  ...numbered(
+    "write",
+    sorted.map(({ codec }) => codec.write),
+  ),
+});
+
+/** The code reads fields while they are sorted and known. `readFields` reads the rest. */
+function generateRead(
+  declared: readonly Field[],
+  sorted: readonly Field[],
+  parts: GeneratedCode["bindings"],
+): GeneratedCode {
+  const reads = sorted.map(
+    (_, at) => `let value${at} = zero${at};
+      if (left > 0 && from.takeBytes(key${at})) { value${at} = read${at}(from); left -= 1; }`,
+  );
+  const properties = declared
+    .filter(({ isSparse }) => !isSparse)
+    .map((field) => `${JSON.stringify(field.name)}: value${sorted.indexOf(field)}`);
+  const additions = sorted.map(({ name, isSparse }, at) =>
+    isSparse ? `if (value${at} !== zero${at}) values[${JSON.stringify(name)}] = value${at};` : "",
+  );
+  const source = `(from) => {
+    if (from.isList()) return readList(from);
+    let left = countFields(from, from.mapHeader());
+    ${reads.join("\n")}
+    const values = { ${properties.join(", ")} };
+    ${additions.join("\n")}
+    return left === 0 ? values : readFields(from, left, values);
+  }`;
+  return { source, bindings: { ...bindingsOf(sorted), ...parts } };
+}
+
+function generateWrite(sorted: readonly Field[]): GeneratedCode {
+  const valueOf = ({ name }: Field): string => `values[${JSON.stringify(name)}]`;
+  const optional = sorted.filter(({ isOptional }) => isOptional);
+  const conditions = sorted.map(({ isOptional, isOmittedIfZero }, at) => {
+    if (isOptional) return "hasOptional";
+    return isOmittedIfZero ? `!isOmitted(field${at}, values)` : "true";
+  });
+  const writes = sorted.map((field, at) => {
+    const value = valueOf(field);
+    const given = field.isSparse ? `${value} === undefined ? zero${at} : ${value}` : value;
+    return `if (has${at}) { into.bytes(key${at}); write${at}(into, ${given}); }`;
+  });
+  const source = `(into, values) => {
+    const hasOptional = false ${optional.map((field) => `|| ${valueOf(field)} !== undefined`).join(" ")};
+    ${conditions.map((condition, at) => `const has${at} = ${condition};`).join("\n")}
+    into.mapHeader(0 ${sorted.map((_, at) => `+ (has${at} ? 1 : 0)`).join(" ")});
+    ${writes.join("\n")}
+  }`;
+  return { source, bindings: { ...bindingsOf(sorted), isOmitted } };
+}
+
+function readField(field: Field, from: MsgpackReader, values: Values): void {
+  const value = field.codec.read(from);
+  if (!field.isSparse || value !== field.codec.zero) values[field.name] = value;
+}
+
+function isOmitted(
+  { name, codec: { zero }, isOmittedIfZero }: Field,
+  values: Readonly<Values>,
+): boolean {
+  if (!isOmittedIfZero) return false;
+  const value = values[name];
+  if (value instanceof Uint8Array || Array.isArray(value)) return value.length === 0;
+  return value === zero;
+}

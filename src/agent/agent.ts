@@ -457,6 +457,7 @@ async function reloadConfig(
   } finally {
     await sync();
   }
+  if (core.role.kind === "server") await core.role.bootstrapConfigEntries();
 }
 
 /** The name and unit of Consul 1.10. */

@@ -54,6 +54,14 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   ['recursors = ["10.0.0.2:dns"]', "Invalid recursor address"],
   ["ports { serf_lan = -1 }", "ports.serf_lan cannot be disabled"],
   ["http_config { max_header_bytes = -1 }", "http_config.max_header_bytes is not a valid size: -1"],
+  [
+    'config_entries { bootstrap = [{ kind = "mesh" }, { kind = "api-gateway" }] }',
+    "config_entries.bootstrap[1]: invalid config entry kind: api-gateway",
+  ],
+  [
+    'config_entries { bootstrap { kind = "service-splitter" name = "web" } }',
+    "config_entries.bootstrap[0]: no splits configured",
+  ],
   // Services and checks.
   ["service { port = 80 }", 'Failed to register service "": Missing service name'],
   ['service { name = "web" address = "0.0.0.0" }', "Invalid service address"],

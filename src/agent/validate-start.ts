@@ -6,6 +6,7 @@
  * the agent.
  */
 import type { RuntimeConfig } from "../config/index.ts";
+import { parseBootstrapEntries } from "../connect/config-entries/index.ts";
 import { parseSettings } from "../dns/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { validateMemberName } from "../gossip/index.ts";
@@ -52,6 +53,7 @@ export async function validateReload(
 ): Promise<void> {
   parseSettings(config);
   parseWatches(config);
+  parseBootstrapEntries(config.bootstrapEntries);
   await validateRegistrations(platform, config, readApiServices);
 }
 

@@ -319,6 +319,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     services: "A list of services.",
     check: "A check of this node, or of one of its services (`service_id`).",
     checks: "A list of checks.",
+    "config_entries.bootstrap":
+      "Config entries that the leader of the primary datacenter creates if they do not exist, after its election and after a reload.",
     watches: "Programs to run, or URLs to call, when the watched data changes.",
     enable_local_script_checks: "Enables script checks that are defined in configuration files.",
     enable_script_checks:

@@ -108,6 +108,7 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...words("ui ui_dir ui_content_path"),
     ...below("ui_config", "enabled dir content_path dashboard_url_templates"),
   ],
+  "src/agent/mesh/bootstrap-entries.test.ts": ["config_entries.bootstrap"],
   "src/agent/watches/watches.test.ts": ["watches"],
   "src/agent/local/sidecars.test.ts": below("ports", "sidecar_min_port sidecar_max_port"),
   "src/agent/local/exposed-checks.test.ts": below("ports", "expose_min_port expose_max_port"),
@@ -180,7 +181,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   "needs the service mesh": words(`
     ports.proxy_min_port ports.proxy_max_port
     tls.grpc.* primary_gateways primary_gateways_interval
-    config_entries.bootstrap connect.enable_mesh_gateway_wan_federation peering.enabled
+    connect.enable_mesh_gateway_wan_federation peering.enabled
     xds.update_max_per_second connect.virtual_ip_cidr_v4 connect.virtual_ip_cidr_v6
     performance.grpc_keepalive_interval performance.grpc_keepalive_timeout performance.enable_xds_load_balancing`),
   "the web UI shows no metrics": words(

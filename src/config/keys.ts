@@ -236,7 +236,7 @@ export const KEYS: readonly KeyRow[] = [
   derived("enable_local_script_checks", "flag"),
   copied("enable_agent_tls_for_checks", "flag", false, "tls.isUsedForChecks"),
   copied("enable_central_service_config", "flag", true, "enableCentralServiceConfig"),
-  unsupported("config_entries.bootstrap", "blocks", []),
+  copied("config_entries.bootstrap", "blocks", [], "bootstrapEntries"),
   copied("disable_remote_exec", "flag", true, "disableRemoteExec"),
 
   // Process, logs, user interface

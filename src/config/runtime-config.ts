@@ -383,6 +383,8 @@ export interface RuntimeConfig {
   };
   /** KV prefixes to copy from other datacenters. */
   readonly replicate: readonly KvReplication[];
+  /** Config entries that the leader creates if they do not exist. The agent validates them at its start. */
+  readonly bootstrapEntries: readonly Readonly<Record<string, unknown>>[];
   /** Not validated until the agent starts the watches. */
   readonly watches: readonly Readonly<Record<string, unknown>>[];
 }
@@ -416,6 +418,7 @@ export function withReloadableKeys(running: RuntimeConfig, next: RuntimeConfig):
     services: next.services,
     checks: next.checks,
     watches: next.watches,
+    bootstrapEntries: next.bootstrapEntries,
     nodeMeta: next.nodeMeta,
     dns: next.dns,
     discardCheckOutput: next.discardCheckOutput,

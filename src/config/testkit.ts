@@ -218,5 +218,6 @@ export const testConfig: RuntimeConfig = {
   containers: { isEnabled: false, host: "" },
   backup: { intervalMs: 3_600_000, retain: 24, path: "", s3: "" },
   replicate: [],
+  bootstrapEntries: [],
   watches: [],
 };

@@ -1008,6 +1008,10 @@ export interface Settings {
   readonly enable_agent_tls_for_checks?: boolean;
   /** Adds the settings of config entries to the registrations of this agent's proxies. Default: true. */
   readonly enable_central_service_config?: boolean;
+  readonly config_entries?: {
+    /** Config entries that the leader of the primary datacenter creates if they do not exist, after its election and after a reload. */
+    readonly bootstrap?: readonly Readonly<Record<string, unknown>>[];
+  };
   /** Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs. Default: true. */
   readonly disable_remote_exec?: boolean;
   /** Serves the web UI below `ui_content_path`. Default: only with `-dev`. Default: false. */

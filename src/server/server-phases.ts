@@ -44,7 +44,13 @@ import {
   forwardKeyringRequest,
   forwardToDatacenter,
 } from "./datacenter-router.ts";
-import { AgentTasks, localDelegate, LockFences, LockQueues } from "./endpoints/index.ts";
+import {
+  createBootstrapEntries,
+  AgentTasks,
+  localDelegate,
+  LockFences,
+  LockQueues,
+} from "./endpoints/index.ts";
 import { forwardingDelegate } from "./forwarding.ts";
 import { createFsm, type Fsm } from "./fsm.ts";
 import { createCaContext } from "./ca-context.ts";
@@ -422,9 +428,7 @@ export function createDelegate(
     sessionTimers: { renew: (id) => later.leaderLoop.renewSession(id) },
     coordinates,
     lockDelayMs,
-    consulServer: () =>
-      lookup.all.find(({ id, tags }) => id !== base.self.id && tags.Features["pv"] === undefined)
-        ?.name,
+    consulServer: () => consulServerOf(base),
     hasVirtualIps: config.http.apiCompatibility === "current",
     defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: base.lockFences,
@@ -474,6 +478,18 @@ export function createDelegate(
     here,
   );
   return later.delegate;
+}
+
+/** Returns the name of a server of this datacenter that runs Consul; undefined if there is none. */
+const consulServerOf = ({ lookup, self }: Base): string | undefined =>
+  lookup.all.find(({ id, tags }) => id !== self.id && tags.Features["pv"] === undefined)?.name;
+
+/** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */
+export async function bootstrapConfigEntries(base: Base, { apply }: Apply): Promise<void> {
+  const { bootstrapEntries, datacenter, primaryDatacenter } = base.currentConfig();
+  if (datacenter !== primaryDatacenter) return;
+  const consulServer = (): string | undefined => consulServerOf(base);
+  await createBootstrapEntries({ ...base, apply, consulServer }, bootstrapEntries);
 }
 
 /** Forwards the call of a new client agent: as in Consul, the leader accepts it only on a connection for such agents. */
@@ -548,9 +564,10 @@ export function createSnapshots(
 export function createLeaderLoop(
   base: Base,
   { rpc }: Wan,
-  { applyOrThrow: apply }: Apply,
+  writes: Apply,
   ca: CaContext | undefined,
 ) {
+  const { applyOrThrow: apply } = writes;
   const { scope, platform, logger, meter, config, currentConfig } = base;
   const { nodeId, store, lookup, pool, later } = base;
   const { consensus, delegate } = later;
@@ -587,6 +604,7 @@ export function createLeaderLoop(
         if (!acl.enabled || datacenter !== primaryDatacenter) return;
         await createInitialAcls({ platform, logger, store, config: acl, apply });
       },
+      bootstrapConfigEntries: () => bootstrapConfigEntries(base, writes),
       apply,
       onElected: () => pool.announceLeader(),
       startRoutines: async (termScope) => {

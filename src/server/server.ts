@@ -22,6 +22,7 @@ import { RaftConsensus } from "./raft-consensus.ts";
 import { openRecoveredRaftStorage } from "./raft-storage.ts";
 import {
   bootstrapCluster,
+  bootstrapConfigEntries,
   connectDatacenters,
   createCa,
   createDelegate,
@@ -55,6 +56,8 @@ export interface Server extends AsyncDisposable {
   keyring(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
   /** Resolves once there is a leader; on the leader, once the catalog contains the LAN members. */
   readonly leaderEstablished: Promise<void>;
+  /** Creates the missing entries of `config_entries.bootstrap`, if this server is the leader. Call it after a reload. */
+  bootstrapConfigEntries(): Promise<void>;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
@@ -133,6 +136,9 @@ async function start(options: ServerOptions, scope: DisposableScope): Promise<Se
     fireEvent: wan.fireEvent,
     datacenterMaps: async () => datacenterMaps(pool.wan.coordinates()),
     keyring: wan.keyring,
+    bootstrapConfigEntries: async () => {
+      if (leaderLoop.isReady) await bootstrapConfigEntries(base, apply);
+    },
     memberChanged: (member) => {
       lookup.update(member);
       bootstrap?.check();

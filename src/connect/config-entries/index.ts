@@ -1,6 +1,7 @@
 /** Config entries: decoding, normalization, and validation against the other entries. */
 export { decodeConfigEntry } from "./decode-entry.ts";
 export { isKindOfConsul18, laterFieldOf } from "./later-fields.ts";
+export { parseBootstrapEntries } from "./parse-bootstrap-entries.ts";
 export {
   referencesOf,
   requireHttpForPermissions,

@@ -2,7 +2,10 @@
 import { createUuid, goQuote, validateUuid, validateUuidPrefix } from "../../model/index.ts";
 import { refused, type EndpointContext } from "./handler.ts";
 
-export function newId({ platform }: EndpointContext, isUsed: (id: string) => boolean): string {
+export function newId(
+  { platform }: Pick<EndpointContext, "platform">,
+  isUsed: (id: string) => boolean,
+): string {
   for (;;) {
     const id = createUuid(platform.random.bytes(16));
     if (!isUsed(id)) return id;

@@ -3,6 +3,7 @@ import {
   isKindOfConsul18,
   laterFieldOf,
   normalizeConfigEntry,
+  parseBootstrapEntries,
   requireHttpForPermissions,
   validateConfigEntryChange,
   type ConfigEntryChange,
@@ -10,6 +11,7 @@ import {
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
 import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
 import { intentionsOf } from "../../connect/intentions/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import {
   isConfigEntryKind,
   timeAt,
@@ -17,7 +19,7 @@ import {
   type ConfigEntryKind,
   type ServiceIntentions,
 } from "../../model/index.ts";
-import { yieldToEvents } from "../../platform/index.ts";
+import { yieldToEvents, type Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
@@ -42,13 +44,14 @@ const indexOf = (kind: string): ((indexes: IndexView) => number) =>
     : RESULT.index;
 
 type Op = Methods["ConfigEntry.Apply"]["args"]["Op"] | "delete";
+type WriteContext = Pick<EndpointContext, "apply" | "consulServer" | "platform" | "store">;
 
 /**
  * Validates and writes an entry, after all earlier writes: otherwise, two changes that are valid by themselves could contradict each
  * other.
  * @returns false if the entry has another index than the caller expects
  */
-const write = (context: EndpointContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
+const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
   afterOtherWrites(context.store, async () => {
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
@@ -70,9 +73,40 @@ const write = (context: EndpointContext, op: Op, entry: ConfigEntry): Promise<bo
     return valueOf(await context.apply(command)) !== false;
   });
 
+/**
+ * Creates the entries of `config_entries.bootstrap` that do not exist, in an order in which each is valid. Logs those that contradict
+ * other entries. In that case Consul gives up its leadership, which stops the whole datacenter.
+ * @throws {RollcallError} if the log does not accept a command
+ */
+export async function createBootstrapEntries(
+  context: WriteContext & { readonly logger: Logger },
+  blocks: readonly object[],
+): Promise<void> {
+  const isMissing = ({ Kind, Name }: ConfigEntry): boolean =>
+    context.store.view().configEntries.find(Kind as ConfigEntryKind, Name) === undefined;
+  let pending = parseBootstrapEntries(blocks);
+  const refusals = new Map<ConfigEntry, string>();
+  for (let countBefore = Infinity; pending.length < countBefore; pending = [...refusals.keys()]) {
+    countBefore = pending.length;
+    refusals.clear();
+    for (const entry of pending) {
+      try {
+        if (isMissing(entry)) await write(context, "upsert-cas", { ...entry, ModifyIndex: 0 });
+      } catch (error) {
+        if (!(error instanceof RollcallError) || error.code !== "request/refused") throw error;
+        refusals.set(entry, error.message);
+      }
+    }
+  }
+  for (const [{ Kind: kind, Name: name }, error] of refusals) {
+    const text = "Cannot create an entry of config_entries.bootstrap; correct it and reload";
+    context.logger.error(text, { kind, name, error });
+  }
+}
+
 /** Validates the change here, since all servers apply a command in the same way. */
 async function requireValidChange(
-  { store, platform }: EndpointContext,
+  { store, platform }: WriteContext,
   change: ConfigEntryChange,
 ): Promise<void> {
   let chainCount = 0;
@@ -83,10 +117,7 @@ async function requireValidChange(
 }
 
 /** @throws {RollcallError} `request/refused` if a server of Consul 1.8 would stop, or drop a part of the entry */
-function requireKnownToAll(
-  { consulServer }: EndpointContext,
-  entry: ConfigEntry | undefined,
-): void {
+function requireKnownToAll({ consulServer }: WriteContext, entry: ConfigEntry | undefined): void {
   const field = entry && laterFieldOf(entry);
   const server = field === undefined ? undefined : consulServer();
   if (server === undefined) return;
@@ -94,10 +125,7 @@ function requireKnownToAll(
 }
 
 /** Servers store an intention for each source of the entry. */
-async function writeIntentions(
-  context: EndpointContext,
-  entry: ServiceIntentions,
-): Promise<boolean> {
+async function writeIntentions(context: WriteContext, entry: ServiceIntentions): Promise<boolean> {
   const { configEntries, intentions } = context.store.view();
   requireHttpForPermissions(configEntries.find, entry);
   const change = intentionsOf(entry, intentions.all(), {

@@ -1,5 +1,6 @@
 export { managementToken } from "./acl-login.ts";
 export { AgentTasks } from "./agent-tasks.ts";
+export { createBootstrapEntries } from "./config-entry.ts";
 export type {
   AclContext,
   AutoConfigContext,

@@ -26,7 +26,7 @@ interface IntentionChange {
 
 /** @throws {RollcallError} `request/refused`; nothing is changed then */
 export async function applyIntentions(
-  context: EndpointContext,
+  context: Pick<EndpointContext, "apply">,
   change: IntentionChange,
 ): Promise<void> {
   const result = valueOf(await context.apply(intentionsCommand(change)));

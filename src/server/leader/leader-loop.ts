@@ -1,7 +1,8 @@
 /**
  * The leader loop (Consul: agent/consul/leader.go): establishes leadership when this server is elected and revokes it
  * when another one is. Establishing means, in this order: apply everything committed earlier, restart the TTLs of all
- * sessions, write the ACL records and the autopilot configuration of a new cluster, answer consistent reads, start the leader routines.
+ * sessions, write the ACL records and the autopilot configuration of a new cluster, create the entries of
+ * `config_entries.bootstrap`, answer consistent reads, start the leader routines.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { ZERO_SESSION, type AutopilotConfig, type Command } from "../../model/index.ts";
@@ -34,6 +35,7 @@ export interface LeaderLoopOptions {
   readonly initialAutopilot: AutopilotConfig;
   /** Writes the ACL records that are missing, if access control is enabled. */
   readonly createInitialAcls: () => Promise<void>;
+  readonly bootstrapConfigEntries: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
   readonly onElected: () => void;
   /** Starts the leader routines; they end with the scope. */
@@ -201,6 +203,7 @@ export class LeaderLoop implements AsyncDisposable {
         body: { Datacenter, Config: initialAutopilot, CAS: false },
       });
     }
+    await this.#options.bootstrapConfigEntries();
     if (this.#leadership !== leadership) return;
     leadership.isReady = true;
     this.#tombstones.setLeader(true);

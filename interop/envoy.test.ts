@@ -14,8 +14,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Agent } from "../src/agent/index.ts";
 import { FORMAT_VARIABLES } from "../src/connect/config-entries/validate-format.ts";
-import { createAdsServer, encodeResources, sidecarResources } from "../src/connect/xds/index.ts";
-import { Mesh, randomSnapshot } from "../src/connect/xds/testkit.ts";
+import {
+  createAdsServer,
+  encodeResources,
+  sidecarResources,
+  terminatingResources,
+} from "../src/connect/xds/index.ts";
+import { Mesh, randomSnapshot, randomTerminating } from "../src/connect/xds/testkit.ts";
 import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
@@ -33,6 +38,8 @@ import {
 const HOST = "127.0.26.1";
 const REMOTE = "127.0.26.2";
 const ADMIN = "http://127.0.26.9:19000";
+/** The number of random configurations. */
+const ROUNDS = Number(process.env["ROUNDS"] ?? 200);
 const probe = await run(["envoy", "--version"]).catch(String);
 const hasEnvoy = typeof probe !== "string" && probe.code === 0;
 if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
@@ -377,6 +384,54 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(await openEcho(9193)).toBeUndefined();
   });
 
+  test("a terminating gateway serves subsets, and rewrites the host unless it is disabled", async () => {
+    for (const [index, version] of ["v1", "v2"].entries()) {
+      const Port = 5032 + index;
+      const server = createHttpServer(({ headers }, response) =>
+        response.end(`${version} ${headers.host}`),
+      );
+      // Envoy rewrites the host only for instances with a host name.
+      const [Address, host] = version === "v1" ? [HOST, HOST] : ["localhost", "127.0.0.1"];
+      servers.push(server.listen(Port, host));
+      const Service = { ID: version, Service: "ledger", Address, Port, Meta: { version } };
+      await put("/v1/catalog/register", { Node: "outside", Address: HOST, Service });
+    }
+    const Subsets = {
+      v1: { Filter: "Service.Meta.version == v1" },
+      v2: { Filter: "Service.Meta.version == v2" },
+    };
+    const Routes = [
+      { Match: { HTTP: { PathPrefix: "/new" } }, Destination: { ServiceSubset: "v2" } },
+    ];
+    const link = (DisableAutoHostRewrite: boolean): Promise<void> => {
+      const Services = [{ Name: "ledger", DisableAutoHostRewrite }];
+      return put("/v1/config", { Kind: "terminating-gateway", Name: "exit", Services });
+    };
+    await put("/v1/config", { Kind: "service-defaults", Name: "ledger", Protocol: "http" });
+    await put("/v1/config", {
+      Kind: "service-resolver",
+      Name: "ledger",
+      DefaultSubset: "v1",
+      Subsets,
+    });
+    await put("/v1/config", { Kind: "service-router", Name: "ledger", Routes });
+    await link(false);
+    envoys.push(
+      await startSidecar({ Name: "audit", Port: 5034 }, 19_034, [upstreamTo("ledger", 9196)]),
+    );
+    const responds = (path: string, expected: string): Promise<string> =>
+      eventually(
+        `${path} responds with ${expected}`,
+        () => request(9196, path, { host: "given" }),
+        (response) => response === expected,
+      );
+    await responds("/", "200 v1 given");
+    await responds("/new", "200 v2 localhost");
+    await link(true);
+    await responds("/new", "200 v2 given");
+    for (let i = 0; i < 10; i++) expect(await request(9196, "/")).toMatch(/^200 v1/);
+  });
+
   test("fails over to another datacenter through mesh gateways", async () => {
     const directory = mkdtempSync(join(tmpdir(), "envoy-dc2-"));
     await using remote = await startAgentWithFlags([
@@ -442,7 +497,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     rmSync(directory, { recursive: true });
   });
 
-  test("accepts all configurations", { timeout: 600_000 }, async () => {
+  test("accepts all configurations", { timeout: 60_000 + ROUNDS * 3000 }, async () => {
     const platform = nodePlatform();
     const refusals: unknown[] = [];
     let onAccepted = (): void => {};
@@ -454,13 +509,15 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     const mesh = await Mesh.create(platform.clock.wallMs());
     const seed = Number(process.env["SEED"] ?? 1);
     const random = new SimRandom(seed);
-    const rounds = Number(process.env["ROUNDS"] ?? 200);
+    const randomResources = () =>
+      random.float() < 0.25
+        ? terminatingResources(randomTerminating(mesh, random))
+        : sidecarResources(randomSnapshot(mesh, random));
     let update = (): void => {};
     const source: Parameters<typeof createAdsServer>[0]["source"] = {
       subscribe: (_, subscriber) => {
         subscriber.accept();
-        update = () =>
-          subscriber.update(encodeResources(sidecarResources(randomSnapshot(mesh, random))));
+        update = () => subscriber.update(encodeResources(randomResources()));
         update();
         return { [Symbol.dispose]: () => {} };
       },
@@ -489,7 +546,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     const isReady = async (): Promise<boolean> =>
       (await run(["curl", "-s", `${ADMIN}/ready`])).stdout.trim() === "LIVE";
     await eventually("Envoy uses its first configuration", isReady, Boolean);
-    for (let round = 0; round < rounds; round++) {
+    for (let round = 0; round < ROUNDS; round++) {
       const accepted = new Promise<void>((resolve) => (onAccepted = resolve));
       update();
       await accepted;

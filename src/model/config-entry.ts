@@ -349,6 +349,9 @@ export const TerminatingGateway = struct("TerminatingGatewayConfigEntry", {
         CertFile: omitEmpty(text()),
         KeyFile: omitEmpty(text()),
         SNI: omitEmpty(text()),
+        DisableAutoHostRewrite: later(
+          bool({ description: "Whether requests to a host name keep their Host header" }),
+        ),
       }),
     ),
   ),

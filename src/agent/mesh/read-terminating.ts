@@ -1,6 +1,13 @@
 /** Reads which services a terminating gateway represents: its config entry has the gateway's name. */
 import type { LinkedService, ProxySnapshot } from "../../connect/xds/index.ts";
-import type { NodeService, TerminatingGateway } from "../../model/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { compileFilter } from "../../model/filter/index.ts";
+import {
+  CheckServiceNode,
+  type NodeService,
+  type ServiceResolver,
+  type TerminatingGateway,
+} from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readQuery, readServiceNames } from "./proxy-sources.ts";
 import { readChain, readServices, type Read, type SnapshotContext } from "./read-upstream.ts";
@@ -33,9 +40,34 @@ export function readTerminating(
     const proxy = identify(entry.Name);
     const instances = readServices(context, { Name: entry.Name, Token }, read);
     const chain = readChain(context, { Name: entry.Name, Token }, read);
-    if (proxy === undefined || instances === undefined || chain === undefined) return [];
-    return [{ proxy, chain, instances, settings: entry }];
+    const ofResolver = { ...query, Kind: "service-resolver", Name: entry.Name };
+    const resolver = readQuery(context, "ConfigEntry.Get", ofResolver, read)?.Entry as
+      | ServiceResolver
+      | null
+      | undefined;
+    if (proxy === undefined || instances === undefined) return [];
+    if (chain === undefined || resolver === undefined) return [];
+    const subsets = new Map(
+      Object.entries(resolver?.Subsets ?? {}).map(([name, { Filter }]) => [
+        name,
+        filterInstances(instances, Filter),
+      ]),
+    );
+    return [{ proxy, chain, instances, resolver, subsets, settings: entry }];
   });
+}
+
+/** Runs on the agent, so that a changed filter applies without a new query. A filter that fails matches no instance. */
+function filterInstances(
+  instances: readonly CheckServiceNode[],
+  filter: string,
+): readonly CheckServiceNode[] {
+  try {
+    return instances.filter(compileFilter(filter, CheckServiceNode));
+  } catch (error) {
+    if (error instanceof RollcallError) return [];
+    throw error;
+  }
 }
 
 /** Returns the settings of the wildcard for all services that have no proxy. */

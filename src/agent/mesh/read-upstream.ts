@@ -108,13 +108,13 @@ function readInstances(
   const gateways = readGateways(context, isLocal ? own : datacenter, Token, read);
   if (proxies === undefined || gateways === undefined) return undefined;
   // Envoy cannot see the health of instances behind gateways.
-  const isReachable = proxies.some(({ Checks }) =>
-    (Checks ?? []).every(({ Status }) => Status !== "critical"),
-  );
-  return (isReachable ? gateways : []).map((gateway) =>
+  return (proxies.some(isHealthy) ? gateways : []).map((gateway) =>
     isLocal ? withoutWanAddress(gateway) : gateway,
   );
 }
+
+const isHealthy = ({ Checks }: CheckServiceNode): boolean =>
+  (Checks ?? []).every(({ Status }) => Status !== "critical");
 
 /** Gateways of the own datacenter are reached at their LAN address. */
 const withoutWanAddress = ({ Node, Service, Checks }: CheckServiceNode): CheckServiceNode => ({
@@ -130,14 +130,23 @@ interface ProxyQuery {
   readonly Filter: string;
 }
 
-/** Returns the proxies of a service, its instances that need none, and the terminating gateways that represent it. */
+/**
+ * Returns the proxies of a service, its instances that need none, and the terminating gateways that represent it. If the filter
+ * matches none of them, it returns the gateways as long as the filter matches a healthy instance behind them. Consul returns nothing then.
+ */
 export function readProxies(
   context: SnapshotContext,
   { service: ServiceName, datacenter: Datacenter, Token, Filter }: ProxyQuery,
   read: Read,
 ): readonly CheckServiceNode[] | undefined {
   const request = { ...INSTANCES, Token, Datacenter, ServiceName, Filter };
-  return readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
+  const proxies = readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
+  if (Filter === "" || proxies?.length !== 0) return proxies;
+  const ofGateways = { ...request, Filter: 'Service.Kind == "terminating-gateway"' };
+  const gateways = readQuery(context, "Health.ConnectNodes", ofGateways, read)?.Nodes;
+  if (gateways === undefined || gateways.length === 0) return gateways;
+  const instances = readQuery(context, "Health.ServiceNodes", request, read)?.Nodes;
+  return instances && (instances.some(isHealthy) ? gateways : []);
 }
 
 const INSTANCES = {

@@ -9,6 +9,7 @@ import type {
   IssuedCertificate,
   Mesh,
   NodeService,
+  ServiceResolver,
   TerminatingGateway,
 } from "../../model/index.ts";
 
@@ -56,8 +57,12 @@ export interface LinkedService {
   readonly proxy: ProxySnapshot;
   readonly chain: DiscoveryChain;
   readonly instances: readonly CheckServiceNode[];
-  /** How the gateway connects to the service with TLS. Empty without. */
-  readonly settings: Pick<LinkedServiceEntry, "CAFile" | "CertFile" | "KeyFile" | "SNI">;
+  /** That of the service itself, also if it redirects clients to another one. */
+  readonly resolver: ServiceResolver | null;
+  /** The instances that match the filter of each subset, by its name. */
+  readonly subsets: ReadonlyMap<string, readonly CheckServiceNode[]>;
+  /** How the gateway connects to the service. */
+  readonly settings: Omit<LinkedServiceEntry, "Name">;
 }
 type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
 

@@ -3,7 +3,12 @@
  * handshake, and the gateway answers with the certificate and the intentions of that service.
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
-import { ipVersion, type CheckServiceNode, type DiscoveryTarget } from "../../model/index.ts";
+import {
+  ipVersion,
+  MILLISECOND,
+  type CheckServiceNode,
+  type DiscoveryTarget,
+} from "../../model/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";
 import { CLUSTER, protocolOptions } from "./clusters.ts";
@@ -11,47 +16,79 @@ import { endpointOf } from "./endpoints.ts";
 import { gatewayListeners } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
+import { balancing, hashing } from "./load-balancing.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ResourceMessages } from "./proxy-resources.ts";
+import { milliseconds } from "./proxy-settings.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { ADS, externalTls, secretsOf, serverTls } from "./tls-sockets.ts";
 
 const DNS_REFRESH = "10s";
+const CONNECT_TIMEOUT = "5s";
 
 export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
-  const targets = (gateway.linked ?? []).flatMap((one) => {
-    const target = targetOf(one);
-    return target === undefined ? [] : [{ ...one, target }];
-  });
+  const services = gateway.linked ?? [];
+  // Envoy refuses a listener in which two chains match the same name. Services can share an `ExternalSNI`.
+  const targets = [
+    ...new Map(services.flatMap(targetsOf).map((one) => [one.target.SNI, one])).values(),
+  ];
   return {
     cluster: targets.map(clusterOf),
     endpoints: targets.filter((one) => hostOf(one) === undefined).map(endpointsOf),
-    secret: targets.flatMap(({ proxy }) => secretsOf(proxy)),
-    extension: targets.map(({ proxy, chain }) => authorizationConfig(layerOf(chain), proxy)),
-    listener: gatewayListeners(gateway, { filter_chains: targets.map(filterChainOf) }),
+    secret: services.flatMap(({ proxy }) => secretsOf(proxy)),
+    extension: services.map(({ proxy, chain }) => authorizationConfig(layerOf(chain), proxy)),
+    listener: gatewayListeners(gateway, {
+      filter_chains: targets.length === 0 ? [NO_SERVICES] : targets.map(filterChainOf),
+    }),
     routes: [],
   };
 }
 
-type Linked = LinkedService & { readonly target: DiscoveryTarget };
+/** Envoy refuses a listener without chains, and would keep the last services. A chain without filters closes connections. */
+const NO_SERVICES: Message = { filters: [] };
 
-/** Returns the service itself, not what config entries redirect its clients to. */
-const targetOf = ({ chain }: LinkedService): DiscoveryTarget | undefined =>
-  Object.values(chain.Targets ?? {}).find(({ Service }) => Service === chain.ServiceName);
+type Target = Pick<DiscoveryTarget, "Datacenter" | "Name" | "SNI" | "Subset">;
+/** A service or one of its subsets, with only the instances of that one. */
+type Linked = LinkedService & { readonly target: Target };
+
+/** Returns the service itself and each of its subsets. The chain of a client can name any of them. */
+function targetsOf(linked: LinkedService): readonly Linked[] {
+  const { proxy, chain, resolver, subsets } = linked;
+  const { datacenter: Datacenter, trustDomain } = proxy;
+  const Name = `${chain.ServiceName}.default.${Datacenter}.internal.${trustDomain}`;
+  const external = Object.values(chain.Targets ?? {}).find(
+    ({ Service, External }) => External && Service === chain.ServiceName,
+  );
+  const all = { Filter: "", OnlyPassing: false };
+  return [
+    { ...linked, target: { Datacenter, Name, SNI: external?.SNI ?? Name, Subset: all } },
+    ...Object.entries(resolver?.Subsets ?? {}).map(([subset, Subset]) => ({
+      ...linked,
+      instances: subsets.get(subset) ?? [],
+      target: { Datacenter, Name: `${subset}.${Name}`, SNI: `${subset}.${Name}`, Subset },
+    })),
+  ];
+}
 
 const layerOf = ({ Protocol }: LinkedService["chain"]): "http" | "tcp" =>
   isHttpLike(Protocol) ? "http" : "tcp";
 
-function filterChainOf({ proxy, chain, target }: Linked): Message {
+function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Message {
   const statPrefix = `upstream.${chain.ServiceName}.default.default.${chain.Datacenter}`;
   const identity = proxy.identity ?? "";
+  const timeout = resolver?.RequestTimeout ?? 0;
   const route = {
     match: { prefix: "/" },
-    route: { cluster: target.Name, auto_host_rewrite: true },
+    route: {
+      cluster: target.Name,
+      auto_host_rewrite: !settings.DisableAutoHostRewrite,
+      ...(timeout === 0 ? {} : { timeout: milliseconds(timeout / MILLISECOND) }),
+      ...hashing(resolver?.LoadBalancer),
+    },
   };
   const routes = { virtual_hosts: [{ name: identity, domains: ["*"], routes: [route] }] };
   return {
-    name: `${identity}-${proxy.generation}`,
+    name: `${target.Name}-${proxy.generation}`,
     filter_chain_match: { server_names: [target.SNI] },
     transport_socket: serverTls(proxy),
     filters:
@@ -75,16 +112,20 @@ function filterChainOf({ proxy, chain, target }: Linked): Message {
 }
 
 function clusterOf(linked: Linked): TypedMessage {
-  const { chain, target } = linked;
+  const { chain, target, resolver } = linked;
+  const timeout = resolver?.ConnectTimeout ?? 0;
   const host = hostOf(linked);
   return typed(CLUSTER, {
     name: target.Name,
-    connect_timeout: "5s",
+    connect_timeout: timeout === 0 ? CONNECT_TIMEOUT : milliseconds(timeout / MILLISECOND),
+    ...balancing(resolver?.LoadBalancer ?? null),
     outlier_detection: {},
     ...(host === undefined
       ? { type: "EDS", eds_cluster_config: { eds_config: ADS } }
       : {
           type: "LOGICAL_DNS",
+          // Envoy prefers IPv6 by default, and tries only one address.
+          dns_lookup_family: "V4_PREFERRED",
           dns_refresh_rate: DNS_REFRESH,
           load_assignment: assignment(target, [host]),
         }),
@@ -106,7 +147,7 @@ function hostOf({ instances }: Linked): CheckServiceNode | undefined {
 const endpointsOf = ({ target, instances }: Linked): TypedMessage =>
   typed("envoy.config.endpoint.v3.ClusterLoadAssignment", assignment(target, instances));
 
-const assignment = (target: DiscoveryTarget, instances: readonly CheckServiceNode[]): Message => ({
+const assignment = (target: Target, instances: readonly CheckServiceNode[]): Message => ({
   cluster_name: target.Name,
   endpoints: [{ lb_endpoints: instances.map((one) => endpointOf(one, target, target.Datacenter)) }],
 });

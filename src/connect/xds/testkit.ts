@@ -169,6 +169,13 @@ export function randomSnapshot(
     () => ({
       Kind: "service-resolver",
       ConnectTimeout: maybe(() => "3s"),
+      RequestTimeout: maybe(() => "20s"),
+      LoadBalancer: maybe(() =>
+        oneOf<object>(
+          { Policy: "least_request" },
+          { Policy: oneOf("ring_hash", "maglev"), HashPolicies: [{ SourceIP: true }] },
+        ),
+      ),
       DefaultSubset: maybe(subset),
       Subsets: { v1: { Filter: "Service.Meta.v == 1" }, v2: { OnlyPassing: true } },
       Failover: maybe(() => ({
@@ -308,4 +315,37 @@ export function randomSnapshot(
       })),
     })),
   });
+}
+
+/** Returns a snapshot of a terminating gateway, with the resolvers and protocols that `randomSnapshot` has written. */
+export function randomTerminating(
+  mesh: Mesh,
+  random: Pick<SimRandom, "between" | "float">,
+): ProxySnapshot {
+  const oneOf = <T>(...values: readonly T[]): T =>
+    values[random.between(0, values.length - 1)] as T;
+  const { intentions, isAllowedByDefault, generation } = randomSnapshot(mesh, random);
+  const address = { Port: 10_030, Address: "127.0.26.9" };
+  const service = sidecarOf("exit", {}, { ...address, Kind: "terminating-gateway" });
+  const instances = (): readonly CheckServiceNode[] =>
+    Array.from({ length: random.between(0, 2) }, (_, index) => ({
+      Node: { ...zeroValue(Node), Address: oneOf("10.0.0.2", "::1", "localhost") },
+      Service: { ...DEFAULT_SERVICE, Port: 1 + index },
+      Checks: [],
+    }));
+  const linked = SERVICES.filter(() => random.float() < 0.6).map((identity) => ({
+    proxy: mesh.snapshot(service, { identity, intentions, isAllowedByDefault, generation }),
+    chain: mesh.upstream(upstreamTo(identity, 0)).chain,
+    instances: instances(),
+    resolver: mesh.entries.find("service-resolver", identity) ?? null,
+    subsets: new Map([["v1", instances()]]),
+    settings: {
+      CAFile: "",
+      CertFile: "",
+      KeyFile: "",
+      SNI: "",
+      DisableAutoHostRewrite: oneOf(true, false),
+    },
+  }));
+  return mesh.snapshot(service, { linked });
 }

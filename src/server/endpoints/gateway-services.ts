@@ -23,9 +23,12 @@ function declaredServices(entry: Gateway): readonly GatewayService[] {
   const { Kind: GatewayKind, Name, CreateIndex, ModifyIndex } = entry;
   const common = { ...ZERO, Gateway: { Name }, GatewayKind, CreateIndex, ModifyIndex };
   if (!("Listeners" in entry)) {
-    return (entry.Services ?? []).map(({ Name: name, ...tls }) => ({
+    return (entry.Services ?? []).map(({ Name: name, CAFile, CertFile, KeyFile, SNI }) => ({
       ...common,
-      ...tls,
+      CAFile,
+      CertFile,
+      KeyFile,
+      SNI,
       Service: { Name: name },
     }));
   }

@@ -153,6 +153,27 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     await expectResponse(apiUrl, "api");
   });
 
+  test("reach a service behind a terminating gateway at its virtual IP", { timeout }, async () => {
+    await put("/v1/agent/service/register", { Name: "billing", Address: AGENT, Port: 8081 });
+    const flags = [
+      `-address=${AGENT}:8443`,
+      `-admin-bind=${AGENT}:19030`,
+      `-http-addr=${AGENT}:8500`,
+    ];
+    const gateway = ["-gateway=terminating", "-register", "-service=exit", ...flags];
+    programs.push(
+      new Program([ROLLCALL, "connect", "envoy", ...gateway, "--", "--concurrency", "1"]),
+    );
+    const Services = [{ Name: "billing" }];
+    await put("/v1/config", { Kind: "terminating-gateway", Name: "exit", Services });
+    const address = await eventually(
+      "billing has a virtual IP",
+      () => runInWeb("dig", "+short", `@${AGENT}`, "billing.virtual.consul"),
+      (text) => /^2[45]\d\./.test(text),
+    );
+    await expectResponse(`http://${address}/`, "outside");
+  });
+
   test("reach other addresses, unless MeshDestinationsOnly is set", { timeout }, async () => {
     await expectResponse(`http://${AGENT}:8081/`, "outside");
     await put("/v1/config", { Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } });

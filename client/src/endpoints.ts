@@ -2808,6 +2808,8 @@ export interface LinkedService {
   readonly CertFile?: string;
   readonly KeyFile?: string;
   readonly SNI?: string;
+  /** Whether requests to a host name keep their Host header */
+  readonly DisableAutoHostRewrite?: boolean;
 }
 
 export interface LoadBalancer {

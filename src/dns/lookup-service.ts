@@ -10,7 +10,7 @@ import {
   portNamed,
   SECOND,
   isVirtualIp,
-  virtualIpOf,
+  virtualIpFor,
   type CheckServiceNode,
 } from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
@@ -117,9 +117,9 @@ export function virtualIpReply(
   nodes: readonly CheckServiceNode[],
   question: Pick<ServiceQuestion, "config" | "name" | "service" | "type" | "zone">,
 ): BuiltReply {
-  const { name, type, zone } = question;
+  const { name, service, type, zone } = question;
   const ip = parseIp(
-    nodes.map(({ Service }) => virtualIpOf(Service) ?? "").find(isVirtualIp) ?? "",
+    nodes.map(({ Service }) => virtualIpFor(service, Service) ?? "").find(isVirtualIp) ?? "",
   );
   if (ip === undefined || !matchesType(ip, type)) {
     return {

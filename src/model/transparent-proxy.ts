@@ -1,11 +1,24 @@
 /** Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent Proxy"). */
 import type { ConnectProxyConfig, NodeService } from "./catalog.ts";
+import { foldCase } from "./catalog.ts";
 
 /** The tagged address of a service's virtual IP. The leader adds it to each instance in the mesh. */
 export const VIRTUAL_IP_TAG = "consul-virtual";
 
 export const virtualIpOf = ({ TaggedAddresses }: NodeService): string | undefined =>
   TaggedAddresses?.[VIRTUAL_IP_TAG]?.Address;
+
+/** Returns the tagged address in which a terminating gateway has the virtual IP of a service. */
+export const gatewayVirtualIpTag = (service: string): string =>
+  `${VIRTUAL_IP_TAG}:${foldCase(service)}`;
+
+export const isGatewayVirtualIpTag = (tag: string): boolean => tag.startsWith(`${VIRTUAL_IP_TAG}:`);
+
+/** Returns the virtual IP of a service, from one of its proxies, native instances or terminating gateways. */
+export const virtualIpFor = (service: string, instance: NodeService): string | undefined =>
+  instance.Kind === "terminating-gateway"
+    ? instance.TaggedAddresses?.[gatewayVirtualIpTag(service)]?.Address
+    : virtualIpOf(instance);
 
 /** Whether the text is an IPv4 address in 240.0.0.0/4. */
 export const isVirtualIp = (address: string): boolean =>

@@ -9,6 +9,7 @@ import {
   Node,
   NodeService,
   sameRecord,
+  isGatewayVirtualIpTag,
   VIRTUAL_IP_TAG,
   withStoredExtensions,
   ZERO_CHECK,
@@ -90,12 +91,14 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
 
 /** Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the catalog. */
 export function sameService(remote: NodeService, service: NodeService): boolean {
-  // The leader adds the virtual IP.
-  const virtual = remote.TaggedAddresses?.[VIRTUAL_IP_TAG];
+  // The leader adds the virtual IPs.
+  const virtual = Object.entries(remote.TaggedAddresses ?? {}).filter(
+    ([tag]) => tag === VIRTUAL_IP_TAG || isGatewayVirtualIpTag(tag),
+  );
   const TaggedAddresses =
-    virtual === undefined
+    virtual.length === 0
       ? service.TaggedAddresses
-      : { ...service.TaggedAddresses, [VIRTUAL_IP_TAG]: virtual };
+      : { ...service.TaggedAddresses, ...Object.fromEntries(virtual) };
   const expected = { ...service, TaggedAddresses, Tags: service.Tags ?? [] };
   const stored = { ...remote, Tags: remote.Tags ?? [] };
   return sameRecord(withStoredExtensions(NodeService, expected, remote), stored);

@@ -2,7 +2,12 @@
 import { allowsConnectionsByDefault } from "../../config/index.ts";
 import { isService, mergeServiceConfig } from "../../connect/proxy-config/index.ts";
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
-import { foldCase, type CheckServiceNode, type NodeService } from "../../model/index.ts";
+import {
+  foldCase,
+  virtualIpFor,
+  type CheckServiceNode,
+  type NodeService,
+} from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readQuery, readServiceNames } from "./proxy-sources.ts";
 import {
@@ -16,8 +21,9 @@ import {
 /** Each needs a blocking query, and can need a filter chain. */
 const CANDIDATES_MAX = 1000;
 
-/** The addresses of a terminating gateway are not those of its services. */
-const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
+/** A terminating gateway has no address for the services that only its wildcard covers. */
+const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean =>
+  Service.Kind !== "terminating-gateway" || virtualIpFor(service, Service) !== undefined;
 
 /**
  * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
@@ -51,7 +57,9 @@ export function readDialedServices(
   );
   const others = permitted.filter((name) => !explicit.has(name)).slice(0, CANDIDATES_MAX);
   const instancesOf = (service: string) =>
-    readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter(isOwn) ?? [];
+    readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter((one) =>
+      hasAddressFor(service, one),
+    ) ?? [];
   const inMesh = others.filter((name) => instancesOf(name).length > 0);
   const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
   const UpstreamIDs = inMesh.map((ID) => ({ ID }));

@@ -8,7 +8,7 @@ import {
   isVirtualIp,
   parseIp,
   transparentSettings,
-  virtualIpOf,
+  virtualIpFor,
   type CheckServiceNode,
 } from "../../model/index.ts";
 import { spiffeUri } from "../csr/index.ts";
@@ -37,15 +37,15 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
   chains.add([LOOPBACK], []);
   for (const { upstream, instances } of dialed) {
-    chains.add(instances.map(({ Service }) => virtualIpOf(Service) ?? "").filter(isVirtualIp), [
-      upstreamFilter(proxy, upstream),
-    ]);
+    const name = upstream.upstream.DestinationName;
+    const addresses = instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
+    chains.add(addresses.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
   }
   // Registrations choose the following addresses themselves, so those must not be virtual IPs of other services.
   for (const { upstream, instances } of dialed) {
-    const addresses = instances.map(
-      ({ Service }) => Service.TaggedAddresses?.["virtual"]?.Address ?? "",
-    );
+    const addresses = instances
+      .filter(isOwn)
+      .map(({ Service }) => Service.TaggedAddresses?.["virtual"]?.Address ?? "");
     chains.add(
       addresses.filter((address) => !isVirtualIp(address)),
       [upstreamFilter(proxy, upstream)],
@@ -111,8 +111,11 @@ class FilterChains {
   }
 }
 
-const isDialedDirectly = ({ Service }: CheckServiceNode): boolean =>
-  transparentSettings(Service.Proxy).DialedDirectly;
+/** The addresses of a terminating gateway are not those of its services. */
+const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
+
+const isDialedDirectly = (instance: CheckServiceNode): boolean =>
+  isOwn(instance) && transparentSettings(instance.Service.Proxy).DialedDirectly;
 
 const serverName = (
   { datacenter, trustDomain }: ProxySnapshot,

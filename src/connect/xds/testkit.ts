@@ -279,7 +279,12 @@ export function randomSnapshot(
       { TransparentProxy: { DialedDirectly: oneOf(true, false) } },
       {
         Address: address().Address,
-        TaggedAddresses: { "consul-virtual": address(), virtual: address() },
+        Kind: oneOf("connect-proxy", "connect-proxy", "terminating-gateway"),
+        TaggedAddresses: {
+          "consul-virtual": address(),
+          "consul-virtual:d": address(),
+          virtual: address(),
+        },
       },
     ),
     Checks: [],

@@ -15,4 +15,4 @@ export { valueOf } from "./handler.ts";
 export { localDelegate } from "./local-delegate.ts";
 export { LockFences, type AcceptsFence } from "./lock-fences.ts";
 export { LockQueues } from "./lock-queues.ts";
-export { missingVirtualIps } from "./virtual-ip.ts";
+export { missingVirtualIps, outdatedGatewayIps } from "./virtual-ip.ts";

@@ -1,5 +1,12 @@
 import { expect, test } from "vitest";
-import { DEFAULT_SERVICE, virtualIpOf, ZERO_PROXY, type NodeService } from "../../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  virtualIpFor,
+  virtualIpOf,
+  ZERO_PROXY,
+  type NodeService,
+} from "../../model/index.ts";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { endpointsUnderTest } from "./testkit.ts";
 import { missingVirtualIps } from "./virtual-ip.ts";
 
@@ -84,4 +91,40 @@ test("adds the addresses of instances that Consul has written", async () => {
   for (const command of missingVirtualIps(store, "dc1")) apply(command);
   expect(addressOf("1")).toBe(await catalog().register(proxyOf("web", "1")));
   expect([...missingVirtualIps(store, "dc1")]).toEqual([]);
+});
+
+async function catalogWithGateway() {
+  const all = catalog();
+  const Services = [{ Name: "Web" }, { Name: "*" }];
+  const Entry = decodeConfigEntry(
+    JSON.stringify({ Kind: "terminating-gateway", Name: "exit", Services }),
+  );
+  await all.delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
+  const stored = (): NodeService =>
+    all.store.view().service("n", "exit")?.Service ?? DEFAULT_SERVICE;
+  return { ...all, stored };
+}
+const gatewayWith = (tag: string, Address = ""): NodeService => ({
+  ...DEFAULT_SERVICE,
+  Kind: "terminating-gateway",
+  ID: "exit",
+  Service: "exit",
+  Port: 8443,
+  TaggedAddresses: { [tag]: { Address, Port: 0 } },
+});
+
+test("a terminating gateway has the addresses of the services that its entry names, and no others", async () => {
+  const { register, stored } = await catalogWithGateway();
+  await register(gatewayWith("consul-virtual:db", "240.0.0.1"));
+  expect(Object.keys(stored().TaggedAddresses ?? {})).toEqual(["consul-virtual:web"]);
+  expect(await register(proxyOf("web", "1"))).toBe(virtualIpFor("web", stored()));
+});
+
+test("a proxy does not get an address that a gateway has for another service", async () => {
+  const first = await catalog().register(proxyOf("db", "1"));
+  const { register, write, stored } = await catalogWithGateway();
+  write(gatewayWith("consul-virtual:web", first));
+  expect(await register(proxyOf("db", "1"))).not.toBe(first);
+  await register(gatewayWith("lan", "10.0.0.1"));
+  expect(virtualIpFor("web", stored())).toBe(first);
 });

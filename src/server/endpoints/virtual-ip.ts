@@ -4,19 +4,26 @@
  * Consul counts them in a table of its own, which servers of Consul 1.8 cannot replicate. Here, the leader writes the address into
  * each registration, and the catalog is the only record of it. The address follows from a hash of the name, so that concurrent
  * registrations agree, and a service gets it again after all its instances were gone. If another service has it, the next hash applies.
+ * A terminating gateway has the addresses of its services, with the same tags as in Consul: `consul-virtual:NAME`.
  */
 import {
   blake2b256,
   foldCase,
+  gatewayVirtualIpTag,
+  isGatewayVirtualIpTag,
   isVirtualIp,
+  sameRecord,
   VIRTUAL_IP_TAG,
+  virtualIpFor,
   virtualIpOf,
   type Command,
   type NodeService,
 } from "../../model/index.ts";
-import type { ReadView, Store } from "../state/index.ts";
+import type { ReadView, ServiceRecord, Store } from "../state/index.ts";
 
 const ATTEMPTS_MAX = 64;
+/** Each adds about 60 bytes to every instance of the gateway. */
+const LINKED_ADDRESSES_MAX = 1000;
 
 /** Returns the folded name of the service that an instance serves in the mesh; undefined if it serves none. */
 function meshNameOf({ Kind, Service, Connect, Proxy }: NodeService): string | undefined {
@@ -24,31 +31,68 @@ function meshNameOf({ Kind, Service, Connect, Proxy }: NodeService): string | un
   return Kind === "connect-proxy" ? foldCase(Proxy.DestinationServiceName) : undefined;
 }
 
-/** Returns an instance with the virtual IP of its service. Replaces one that the caller has set: it could be that of another service. */
-export function withVirtualIp(store: Pick<Store, "view">, service: NodeService): NodeService {
+const isGateway = ({ Kind }: NodeService): boolean => Kind === "terminating-gateway";
+
+/** Returns an instance with the virtual IPs of its services. Replaces those that the caller has set: they could belong to other services. */
+export function withVirtualIp(store: Pick<Store, "view">, given: NodeService): NodeService {
+  const service = isGateway(given) ? withLinkedAddresses(store.view(), given) : given;
   const name = meshNameOf(service);
   if (name === undefined) return service;
-  const view = store.view();
   const { [VIRTUAL_IP_TAG]: _given, ...others } = service.TaggedAddresses ?? {};
-  for (const Address of candidates(view, name)) {
-    const isTaken = view
-      .instancesAt(Address)
-      .some(
-        ({ Service }) => virtualIpOf(Service) === Address && (meshNameOf(Service) ?? name) !== name,
-      );
-    if (isTaken) continue;
-    return {
-      ...service,
-      TaggedAddresses: { ...others, [VIRTUAL_IP_TAG]: { Address, Port: service.Port } },
-    };
-  }
-  return { ...service, TaggedAddresses: others };
+  const Address = chooseAddress(store.view(), name, [], new Set());
+  const own = Address === undefined ? {} : { [VIRTUAL_IP_TAG]: { Address, Port: service.Port } };
+  return { ...service, TaggedAddresses: { ...others, ...own } };
 }
 
-function* candidates(view: ReadView, name: string): Generator<string> {
-  const current = view
-    .meshInstances(name)
-    .map(({ Service }) => virtualIpOf(Service) ?? "")
+/** Adds an address for each service that the entry of a gateway names. A wildcard would copy the whole catalog into the record. */
+function withLinkedAddresses(view: ReadView, gateway: NodeService): NodeService {
+  const linked = view.configEntries.find("terminating-gateway", gateway.Service)?.Services ?? [];
+  const names = new Set(linked.map(({ Name }) => foldCase(Name)).filter((name) => name !== "*"));
+  const stored = view.instances(gateway.Service).filter(({ Service }) => isGateway(Service));
+  const given = Object.entries(gateway.TaggedAddresses ?? {});
+  const tagged = given.filter(([tag]) => !isGatewayVirtualIpTag(tag));
+  if (names.size === 0 && tagged.length === given.length) return gateway;
+  const chosen = new Set<string>();
+  for (const name of [...names].slice(0, LINKED_ADDRESSES_MAX)) {
+    const Address = chooseAddress(view, name, stored, chosen);
+    if (Address === undefined) continue;
+    chosen.add(Address);
+    tagged.push([gatewayVirtualIpTag(name), { Address, Port: 0 }]);
+  }
+  return { ...gateway, TaggedAddresses: Object.fromEntries(tagged) };
+}
+
+/**
+ * @param gateways instances that can have an address for the service already
+ * @param reserved addresses of other services that are not in the catalog yet
+ */
+function chooseAddress(
+  view: ReadView,
+  name: string,
+  gateways: readonly ServiceRecord[],
+  reserved: ReadonlySet<string>,
+): string | undefined {
+  for (const address of candidates(name, [...view.meshInstances(name), ...gateways])) {
+    const isTaken =
+      reserved.has(address) ||
+      view.instancesAt(address).some(({ Service }) => usesForOther(Service, address, name));
+    if (!isTaken) return address;
+  }
+  return undefined;
+}
+
+/** Returns whether an instance has the address as the virtual IP of a service with another name. */
+function usesForOther(instance: NodeService, address: string, name: string): boolean {
+  if (virtualIpOf(instance) === address && (meshNameOf(instance) ?? name) !== name) return true;
+  if (!isGateway(instance) || virtualIpFor(name, instance) === address) return false;
+  return Object.entries(instance.TaggedAddresses ?? {}).some(
+    ([tag, { Address }]) => Address === address && isGatewayVirtualIpTag(tag),
+  );
+}
+
+function* candidates(name: string, instances: readonly ServiceRecord[]): Generator<string> {
+  const current = instances
+    .map(({ Service }) => virtualIpFor(name, Service) ?? "")
     .find(isVirtualIp);
   if (current !== undefined) yield current;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -65,8 +109,27 @@ export function* missingVirtualIps(
 ): Generator<Command> {
   for (const { Node, Service: given } of store.view().services()) {
     if (meshNameOf(given) === undefined || virtualIpOf(given) !== undefined) continue;
-    const Service = { Verb: "cas", Node, Service: withVirtualIp(store, given) } as const;
-    const op = { KV: null, Node: null, Service, Check: null, Intention: null };
-    yield { type: "Txn", body: { Datacenter, Ops: [op] } };
+    yield replacement(Datacenter, Node, withVirtualIp(store, given));
   }
+}
+
+/** Returns commands that make the addresses of these terminating gateways follow their entries. Apply each before the next. */
+export function* outdatedGatewayIps(
+  store: Pick<Store, "view">,
+  Datacenter: string,
+  gateways: Iterable<string>,
+): Generator<Command> {
+  for (const name of gateways) {
+    for (const { Node, Service: given } of store.view().instances(name)) {
+      const Service = isGateway(given) ? withVirtualIp(store, given) : given;
+      if (!sameRecord(Service, given)) yield replacement(Datacenter, Node, Service);
+    }
+  }
+}
+
+/** The command has no effect if the instance has changed since it was read. */
+function replacement(Datacenter: string, Node: string, instance: NodeService): Command {
+  const Service = { Verb: "cas", Node, Service: instance } as const;
+  const op = { KV: null, Node: null, Service, Check: null, Intention: null };
+  return { type: "Txn", body: { Datacenter, Ops: [op] } };
 }

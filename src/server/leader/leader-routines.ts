@@ -25,6 +25,7 @@ import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { KvReplicator } from "./kv-replicator.ts";
+import { maintainGatewayIps } from "./maintain-gateway-ips.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
@@ -85,7 +86,10 @@ export class LeaderRoutines {
     if (ca !== undefined && !config.devMode && isUsed) {
       scope.use(maintainCa({ clock: platform.clock, logger: logger.named("connect"), ca }));
     }
-    if (config.http.apiCompatibility === "current") void this.#addVirtualIps();
+    if (config.http.apiCompatibility === "current") {
+      void this.#addVirtualIps();
+      scope.use(maintainGatewayIps({ clock, logger, store, datacenter, apply }));
+    }
     this.#replicators = this.#newReplicators().map((replicator) => scope.use(replicator));
     scope.defer(() => (this.#replicators = []));
   }

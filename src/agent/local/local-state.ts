@@ -123,6 +123,11 @@ export class LocalState {
     return true;
   }
 
+  /** Records that the registration of a proxy has the settings of all config entries. */
+  markConfigured(id: string): void {
+    if (this.unconfiguredProxies.delete(id)) this.#notify(id);
+  }
+
   #updateExposing({ ID, Kind, Proxy }: NodeService): void {
     if (Kind === "connect-proxy" && Proxy.Expose.Checks) this.exposingProxies.add(ID);
     else this.exposingProxies.delete(ID);

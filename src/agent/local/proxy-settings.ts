@@ -46,7 +46,7 @@ export class ProxySettings implements Disposable {
     const { unconfiguredProxies } = state;
     if (config().enableCentralServiceConfig) {
       await runInBatches(platform.clock, [...unconfiguredProxies], (id) => this.#configure(id));
-    } else unconfiguredProxies.clear();
+    } else for (const id of unconfiguredProxies) state.markConfigured(id);
   }
 
   [Symbol.dispose](): void {
@@ -73,9 +73,7 @@ export class ProxySettings implements Disposable {
       }
       void this.#watch(id, request, first?.meta.Index);
     }
-    if (state.services.get(id)?.registered === entry.registered) {
-      state.unconfiguredProxies.delete(id);
-    }
+    if (state.services.get(id)?.registered === entry.registered) state.markConfigured(id);
   }
 
   #requestOf(entry: ServiceEntry): Request {

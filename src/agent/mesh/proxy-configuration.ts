@@ -33,6 +33,9 @@ const TRANSLATORS: Readonly<Record<string, typeof sidecarResources>> = {
 /** The agent needs about a second for the configuration of so many, after each change that concerns one of them. */
 const LISTENERS_MAX = 1000;
 
+/** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
+const FIRST_WAIT_MS = 10_000;
+
 /** Returns why a service cannot have an Envoy. */
 export function faultOf({
   Kind,
@@ -48,7 +51,10 @@ export function faultOf({
 
 export interface ProxyConfigurationOptions extends SnapshotContext {
   readonly id: string;
-  readonly state: Pick<LocalState, "services" | "onChange" | "checkPathsOf">;
+  readonly state: Pick<
+    LocalState,
+    "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
+  >;
   readonly sources: SharedSources;
   readonly queue: RebuildQueue;
   /** The endpoints that any proxy has encoded last. The proxies that a change concerns are rebuilt one after the other. */
@@ -69,6 +75,8 @@ export class ProxyConfiguration implements Disposable {
   #resources: ResourceSet | undefined;
   /** The snapshot from which `#resources` follow; undefined if some of its settings were ignored. */
   #snapshot: ProxySnapshot | undefined;
+  #firstWait: Disposable | undefined;
+  #isFirstWaitOver = false;
 
   constructor(options: ProxyConfigurationOptions) {
     this.#options = options;
@@ -93,6 +101,7 @@ export class ProxyConfiguration implements Disposable {
 
   [Symbol.dispose](): void {
     this.#options.queue.delete(this.#rebuild);
+    this.#firstWait?.[Symbol.dispose]();
     this.#registration[Symbol.dispose]();
     this.#dependencies[Symbol.dispose]();
   }
@@ -101,6 +110,9 @@ export class ProxyConfiguration implements Disposable {
     const entry = this.#options.state.services.get(this.#options.id);
     const resourcesOf = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || resourcesOf === undefined || faultOf(entry.service)) return;
+    // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
+    const isFirst = this.#resources === undefined;
+    if (isFirst && this.#options.state.unconfiguredProxies.has(this.#options.id)) return;
     const snapshot = this.#dependencies.run(() =>
       readSnapshot(
         this.#options,
@@ -115,6 +127,10 @@ export class ProxyConfiguration implements Disposable {
       ),
     );
     if (snapshot === undefined) return;
+    if (isFirst && this.#dependencies.hasUnknownValues && !this.#isFirstWaitOver) {
+      this.#startFirstWait();
+      return;
+    }
     this.#dialed = snapshot.dialed ?? [];
     const { state, id, config } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
@@ -122,6 +138,14 @@ export class ProxyConfiguration implements Disposable {
     if (resources === undefined) return;
     this.#resources = resources;
     for (const subscriber of this.#subscribers) subscriber.update(resources);
+  }
+
+  #startFirstWait(): void {
+    const { clock, queue } = this.#options;
+    this.#firstWait ??= clock.after(FIRST_WAIT_MS, () => {
+      this.#isFirstWaitOver = true;
+      queue.add(this.#rebuild);
+    });
   }
 
   /** Most changes concern only instances. Returns undefined after others. */

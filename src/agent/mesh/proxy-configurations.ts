@@ -19,7 +19,10 @@ const AUTHORIZE_EVERY_MS = 300_000;
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 
 export interface ProxyConfigurationsOptions extends SnapshotContext {
-  readonly state: Pick<LocalState, "services" | "onChange" | "checkPathsOf">;
+  readonly state: Pick<
+    LocalState,
+    "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
+  >;
   /** undefined: access control is disabled */
   readonly permissions: PermissionSource | undefined;
 }

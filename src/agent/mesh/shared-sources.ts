@@ -59,10 +59,16 @@ export class Dependencies implements Disposable {
   #used = new Map<string, Used<unknown>>();
   #next = new Map<string, Used<unknown>>();
   #ofCompleteRun: ReadonlySet<string> = new Set();
+  #hasUnknownValues = false;
 
   constructor(sources: SharedSources, onChange: () => void) {
     this.#sources = sources;
     this.#onChange = onChange;
+  }
+
+  /** Whether the last run has read a value that was not known yet. */
+  get hasUnknownValues(): boolean {
+    return this.#hasUnknownValues;
   }
 
   /** Returns undefined until the value is known. */
@@ -70,6 +76,7 @@ export class Dependencies implements Disposable {
     let used = this.#next.get(key) ?? this.#used.get(key);
     used ??= this.#sources.use(key, source, this.#onChange);
     this.#next.set(key, used);
+    this.#hasUnknownValues ||= used.value === undefined;
     return used.value as T | undefined;
   }
 
@@ -79,6 +86,7 @@ export class Dependencies implements Disposable {
    */
   run<T>(compute: () => T | undefined): T | undefined {
     this.#next = new Map();
+    this.#hasUnknownValues = false;
     const result = compute();
     if (result !== undefined) this.#ofCompleteRun = new Set(this.#next.keys());
     for (const [key, used] of this.#used) {

@@ -1,0 +1,157 @@
+/** The configurations that an Envoy receives while some queries of the agent do not return. */
+import { expect, test } from "vitest";
+import { testConfig } from "../../config/testkit.ts";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import type { ResourceSet } from "../../connect/xds/index.ts";
+import { Mesh, sidecarOf } from "../../connect/xds/testkit.ts";
+import type { NodeService } from "../../model/index.ts";
+import { noLogger, pause } from "../../platform/index.ts";
+import { DEFAULT_QUERY, type Delegate, type MethodName } from "../../rpc/index.ts";
+import { authorityUnderTest } from "../../server/ca/testkit.ts";
+import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
+import { CaRootsCache } from "../ca-roots.ts";
+import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
+import { LocalState } from "../local/local-state.ts";
+import { ProxyConfigurations } from "./proxy-configurations.ts";
+
+const TRANSPARENT = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });
+/** Long enough for all rebuilds that follow from a change. */
+const SETTLE_MS = 1000;
+
+/** An agent that has just started, with one proxy. The catalog has the services `api` and `db`. */
+async function agentWith(proxy: NodeService) {
+  const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
+    const { authority } = authorityUnderTest(store, { platform });
+    return { authority: async () => authority, created: () => authority.initialize() };
+  });
+  const { clock } = servers.platform;
+  await servers.delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
+  for (const name of ["api", "db"]) {
+    const node = { Datacenter: "dc1", ID: "", Node: "n", Address: "10.0.0.1", Locality: null };
+    const rest = {
+      TaggedAddresses: null,
+      NodeMeta: null,
+      Check: null,
+      Checks: null,
+      SkipNodeUpdate: false,
+    };
+    const Service = sidecarOf(name, {}, { Service: name, Port: 21_001 });
+    await servers.delegate.call("Catalog.Register", { ...node, ...rest, Service });
+  }
+  let stall = { method: "", name: "", ended: Promise.resolve() };
+  const delegate: Delegate = {
+    call: async (method, args, options) => {
+      const isStalled = method === stall.method && JSON.stringify(args).includes(`"${stall.name}"`);
+      if (isStalled) await stall.ended;
+      return servers.delegate.call(method, args, options);
+    },
+  };
+  const certificate = { ...(await Mesh.create(clock.wallMs())).leaf("web"), ModifyIndex: 1 };
+  // Real keys are created in threads, outside of virtual time.
+  const get = async ({ minIndex, waitMs }: LeafRequest, signal: AbortSignal) => {
+    if (minIndex > 0) await pause(clock, waitMs, signal);
+    return { certificate };
+  };
+  const state = new LocalState(clock);
+  state.putService(proxy, { token: "", origin: "api" });
+  const roots = new CaRootsCache({ clock, delegate });
+  const configurations = new ProxyConfigurations({
+    clock,
+    logger: noLogger,
+    delegate,
+    roots,
+    leaves: { get } as unknown as LeafCertificates,
+    config: () => testConfig,
+    state,
+    permissions: undefined,
+  });
+  const received: ResourceSet[] = [];
+  const refusals: string[] = [];
+  return {
+    clock,
+    state,
+    received,
+    refusals,
+    /** Returns the upstreams in each configuration, after all rebuilds. */
+    upstreams: async (): Promise<readonly string[]> => {
+      await clock.run(SETTLE_MS);
+      const namesIn = ({ endpoints }: ResourceSet): string =>
+        [...endpoints.keys()].map((name) => name.split(".default.")[0]).join(" ");
+      return received.map(namesIn);
+    },
+    connect: () =>
+      configurations.subscribe(
+        { id: proxy.ID, token: "" },
+        {
+          accept: () => {},
+          update: (resources) => void received.push(resources),
+          refuse: (_, text) => void refusals.push(text),
+        },
+      ),
+    write: (entry: object) =>
+      servers.delegate.call("ConfigEntry.Apply", {
+        Datacenter: "dc1",
+        Op: "upsert",
+        Entry: decodeConfigEntry(JSON.stringify(entry)),
+      }),
+    /** Delays new queries for a service, until the returned function is called. */
+    stall: (method: MethodName, name: string): (() => void) => {
+      let resume = (): void => {};
+      stall = { method, name, ended: new Promise((resolve) => (resume = resolve)) };
+      return resume;
+    },
+    [Symbol.dispose]: () => {
+      configurations[Symbol.dispose]();
+      roots[Symbol.dispose]();
+    },
+  };
+}
+
+test.each(["Health.ConnectNodes", "DiscoveryChain.Get"] as const)(
+  "the first configuration of a transparent proxy waits for %s of each upstream",
+  async (method) => {
+    using agent = await agentWith(TRANSPARENT);
+    agent.state.markConfigured(TRANSPARENT.ID);
+    const resume = agent.stall(method, "db");
+    agent.connect();
+    expect(await agent.upstreams()).toEqual([]);
+    resume();
+    expect(await agent.upstreams()).toEqual(["api db"]);
+  },
+);
+
+test("the first configuration omits an upstream that is unknown after 10 seconds", async () => {
+  using agent = await agentWith(TRANSPARENT);
+  agent.state.markConfigured(TRANSPARENT.ID);
+  const resume = agent.stall("Health.ConnectNodes", "db");
+  agent.connect();
+  await agent.clock.run(10_000);
+  expect(await agent.upstreams()).toEqual(["api"]);
+  resume();
+  expect((await agent.upstreams()).at(-1)).toBe("api db");
+});
+
+test("the first configuration waits for the config entries that make a proxy transparent", async () => {
+  using agent = await agentWith({ ...TRANSPARENT, Proxy: { ...TRANSPARENT.Proxy, Mode: "" } });
+  agent.connect();
+  expect(await agent.upstreams()).toEqual([]);
+  agent.state.configureProxy(TRANSPARENT.ID, () => TRANSPARENT);
+  agent.state.markConfigured(TRANSPARENT.ID);
+  expect(await agent.upstreams()).toEqual(["api db"]);
+});
+
+test("an upstream keeps its last settings until the instances of its new target are known; intentions do not wait", async () => {
+  using agent = await agentWith(TRANSPARENT);
+  agent.state.markConfigured(TRANSPARENT.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["api db"]);
+  const resume = agent.stall("Health.ConnectNodes", "new-db");
+  await agent.write({ Kind: "service-resolver", Name: "db", Redirect: { Service: "new-db" } });
+  await agent.clock.run(SETTLE_MS);
+  const Sources = [{ Name: "api", Action: "deny" }];
+  await agent.write({ Kind: "service-intentions", Name: "web", Sources });
+  expect(new Set(await agent.upstreams())).toEqual(new Set(["api db"]));
+  expect(agent.received.at(-1)?.extension).not.toEqual(agent.received[0]?.extension);
+  resume();
+  expect((await agent.upstreams()).at(-1)).toBe("api new-db");
+});

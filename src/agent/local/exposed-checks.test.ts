@@ -1,7 +1,7 @@
 /** Checks that run through the proxy of their service. interop/envoy.test.ts runs them through Envoy. */
 import { expect, test } from "vitest";
 import type { HealthCheck } from "../../model/index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startAgentCluster, startTestAgent, type TestAgent } from "../testkit.ts";
 
 const httpCheck = (CheckID: string, HTTP = "http://127.0.0.1:80/health") => ({
   CheckID,
@@ -74,4 +74,33 @@ test("a proxy does not expose the checks of a service with another name", async 
   };
   await register(agent, { Kind: "connect-proxy", Name: "proxy", Port: 1, Proxy });
   expect(await portsOf(agent)).toEqual({ a: 0 });
+});
+
+test("checks keep their ports after a restart of the agent, and a new check gets another one", async () => {
+  await using cluster = await startAgentCluster(1, "");
+  const { clock } = cluster.world;
+  const send = async (path: string, body?: object): Promise<string> => {
+    const agent = await cluster.leader();
+    const request =
+      body === undefined ? { path } : { method: "PUT", path, body: JSON.stringify(body) };
+    return (await clock.until(agent.send(request, agent.host))).body;
+  };
+  const add = (Name: string) =>
+    send("/v1/agent/service/register", {
+      Name,
+      Checks: [httpCheck(Name)],
+      Connect: { SidecarService: {} },
+    });
+  const ports = async (): Promise<readonly unknown[]> => {
+    await clock.run(10_000);
+    const checks = JSON.parse(await send("/v1/agent/checks")) as Record<string, HealthCheck>;
+    return ["b", "c", "d"].map((id) => checks[id]?.ExposedPort);
+  };
+  await send("/v1/config", { Kind: "proxy-defaults", Expose: { Checks: true } });
+  for (const name of ["c", "a", "b"]) await add(name);
+  await send("/v1/agent/service/deregister/a", {});
+  expect(await ports()).toEqual([21_502, 21_500, undefined]);
+  await cluster.restart(await cluster.leader());
+  await add("d");
+  expect(await ports()).toEqual([21_502, 21_500, 21_501]);
 });

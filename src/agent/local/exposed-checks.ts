@@ -1,6 +1,7 @@
 /**
  * `expose { checks = true }`: runs the HTTP and gRPC checks of a service through its proxy, for services that the agent cannot
  * reach. Each check gets a port between `ports.expose_min_port` and `ports.expose_max_port`, on which the proxy serves only its path.
+ * It keeps the port after a restart of the agent, because the rules of `connect redirect-traffic` contain it.
  */
 import { GRPC_HEALTH_PATH } from "../../checks/index.ts";
 import { endpointOf, parseDialAddress, parseUrl } from "../../http-client/index.ts";
@@ -8,6 +9,7 @@ import { sameRecord, type CheckDefinition, type NodeService } from "../../model/
 import type { IpAddress } from "../../platform/index.ts";
 import type { CheckPath } from "./local-state.ts";
 import type { RegistrationContext } from "./registration-context.ts";
+import type { RegistrationStore } from "./registration-store.ts";
 
 interface Exposure {
   readonly proxy: NodeService;
@@ -15,14 +17,21 @@ interface Exposure {
 }
 type Target = Pick<CheckPath, "Path" | "LocalPathPort" | "Protocol">;
 
+interface ExposedChecksOptions extends RegistrationContext {
+  readonly store: Pick<RegistrationStore, "exposedPorts" | "saveExposedPorts">;
+}
+
 export class ExposedChecks {
-  readonly #context: RegistrationContext;
+  readonly #context: ExposedChecksOptions;
+  /** Ports from before the restart, by the ID of checks that are not exposed again yet. Their config entries can be unknown. */
+  readonly #reserved: Map<string, number>;
   /** By check ID. */
   #exposures: ReadonlyMap<string, Exposure> = new Map();
   #withoutPortCount = 0;
 
-  constructor(context: RegistrationContext) {
+  constructor(context: ExposedChecksOptions) {
     this.#context = context;
+    this.#reserved = new Map(context.store.exposedPorts);
   }
 
   /** Returns the address of the proxy through which a check runs; undefined if it runs directly. */
@@ -33,15 +42,21 @@ export class ExposedChecks {
 
   /** Assigns and releases ports after registrations have changed. A check keeps its port. */
   update(): void {
-    const { state, logger } = this.#context;
+    const { state, logger, store } = this.#context;
     const previous = this.#exposures;
-    if (previous.size === 0 && state.exposingProxies.size === 0) return;
+    if (previous.size === 0 && this.#reserved.size === 0 && state.exposingProxies.size === 0)
+      return;
+    const taken = this.#portsOfServices();
+    this.#releaseReserved(taken);
     const wanted = this.#wanted();
-    const free = this.#freePorts(wanted);
+    const kept = [...wanted.keys()].map((id) => previous.get(id)?.path.ListenerPort);
+    const free = this.#freePorts(new Set([...taken, ...kept, ...this.#reserved.values()]));
     const exposures = new Map<string, Exposure>();
     for (const [id, { proxy, target }] of wanted) {
-      const ListenerPort = previous.get(id)?.path.ListenerPort ?? free.next().value;
+      const ListenerPort =
+        previous.get(id)?.path.ListenerPort ?? this.#reserved.get(id) ?? free.next().value;
       if (ListenerPort === undefined) continue;
+      this.#reserved.delete(id);
       exposures.set(id, { proxy, path: { ...target, ListenerPort, ParsedFromCheck: true } });
     }
     const count = wanted.size - exposures.size;
@@ -54,6 +69,27 @@ export class ExposedChecks {
     this.#withoutPortCount = count;
     this.#exposures = exposures;
     this.#publish(previous);
+    const ports = [...exposures].map(([id, { path }]) => [id, path.ListenerPort] as const);
+    store.saveExposedPorts(new Map([...this.#reserved, ...ports]));
+  }
+
+  /** Releases the ports of checks that are gone, and those that the configuration no longer permits. */
+  #releaseReserved(taken: ReadonlySet<number>): void {
+    const { state, config } = this.#context;
+    const { exposeMin, exposeMax } = config().ports;
+    for (const [id, port] of this.#reserved) {
+      const isFree = port >= Math.max(1, exposeMin) && port <= exposeMax && !taken.has(port);
+      if (!isFree || !state.checks.has(id)) this.#reserved.delete(id);
+    }
+  }
+
+  #portsOfServices(): ReadonlySet<number> {
+    const ports = new Set<number>();
+    for (const { service } of this.#context.state.services.values()) {
+      ports.add(service.Port);
+      for (const { ListenerPort } of service.Proxy.Expose.Paths ?? []) ports.add(ListenerPort);
+    }
+    return ports;
   }
 
   /** Writes the ports to the checks, and the paths to the proxies. */
@@ -92,17 +128,8 @@ export class ExposedChecks {
     return wanted;
   }
 
-  /** @param wanted checks that keep their ports */
-  *#freePorts(wanted: ReadonlyMap<string, unknown>): Generator<number, undefined> {
-    const { state, config } = this.#context;
-    const used = new Set(
-      [...wanted.keys()].map((id) => this.#exposures.get(id)?.path.ListenerPort),
-    );
-    for (const { service } of state.services.values()) {
-      used.add(service.Port);
-      for (const { ListenerPort } of service.Proxy.Expose.Paths ?? []) used.add(ListenerPort);
-    }
-    const { exposeMin, exposeMax } = config().ports;
+  *#freePorts(used: ReadonlySet<number | undefined>): Generator<number, undefined> {
+    const { exposeMin, exposeMax } = this.#context.config().ports;
     for (let port = Math.max(1, exposeMin); port <= exposeMax; port++) {
       if (!used.has(port)) yield port;
     }

@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
-import type { CheckStatus } from "../../model/index.ts";
+import { int, jsonDecoder, map, type CheckStatus } from "../../model/index.ts";
 import { KeyedQueue, type Disk, type Logger, type Platform } from "../../platform/index.ts";
 import type { LocalState } from "./local-state.ts";
 import {
@@ -50,6 +50,10 @@ export interface RegistrationStore extends AsyncDisposable {
   saveTtlState(checkId: string, ttlMs: number): void;
   /** Returns the status that a TTL check had before the restart, once, unless the TTL has expired. */
   takeTtlState(checkId: string): TtlResult | undefined;
+  /** The ports of exposed checks before the restart, by check ID. */
+  readonly exposedPorts: ReadonlyMap<string, number>;
+  /** Replaces the ports of all exposed checks, in the background. Failures are only logged. */
+  saveExposedPorts(ports: ReadonlyMap<string, number>): void;
   readonly services: readonly StoredRecord<PersistedService>[];
   readonly checks: readonly StoredRecord<PersistedCheck>[];
   /** Moves an invalid file to `broken/`. */
@@ -102,7 +106,9 @@ export async function readStoredServices(
 export const EMPTY_STORE: RegistrationStore = {
   services: [],
   checks: [],
+  exposedPorts: new Map(),
   save: async () => {},
+  saveExposedPorts: () => {},
   saveTtlState: () => {},
   takeTtlState: () => undefined,
   moveToBroken: async () => {},
@@ -117,13 +123,19 @@ const serviceKey = (id: string): string => SERVICE + id;
 const nodeKey = (checkId: string): string => NODE + checkId;
 
 const SERVICES = "services";
+/** Not in `checks/`, where Consul expects only checks. */
+const EXPOSED_PORTS = "exposed-ports.json";
 const BROKEN = "broken";
 /** Suffix of files that an interrupted write leaves. They are ignored. */
 const TEMPORARY = ".tmp";
 
+const decodePorts = (json: string) => jsonDecoder(map(int()), { unknown: "ignore" })(json);
+
 class DiskRegistrationStore implements RegistrationStore {
   services: readonly StoredRecord<PersistedService>[] = [];
   checks: readonly StoredRecord<PersistedCheck>[] = [];
+  exposedPorts: ReadonlyMap<string, number> = new Map();
+  #latestPorts: ReadonlyMap<string, number> = new Map();
   readonly #options: RegistrationStoreOptions;
   readonly #files: TrackedFiles;
   readonly #queue = new KeyedQueue();
@@ -162,6 +174,7 @@ class DiskRegistrationStore implements RegistrationStore {
       const { ServiceID } = record.check;
       this.#own(id, ServiceID === "" ? nodeKey(id) : serviceKey(ServiceID));
     }
+    await this.#loadExposedPorts();
     const nowS = this.#options.platform.clock.wallMs() / 1_000;
     for (const { id, record, path } of await this.#read(
       states,
@@ -176,6 +189,30 @@ class DiskRegistrationStore implements RegistrationStore {
       if (record.expiresS > nowS && path === this.#ttlStatePath(id)) continue;
       await this.#tryOrLog("Failed purging check state", path, () => this.#files.remove(path));
     }
+  }
+
+  async #loadExposedPorts(): Promise<void> {
+    const { dataDir, platform } = this.#options;
+    const path = join(dataDir, EXPOSED_PORTS);
+    await this.#tryOrLog("Failed reading file", path, async () => {
+      const bytes = await platform.disk.read(path);
+      if (bytes === undefined) return;
+      const json = new TextDecoder().decode(bytes);
+      this.#files.setContent(path, json);
+      this.exposedPorts = new Map(Object.entries(decodePorts(json) ?? {}));
+    });
+  }
+
+  saveExposedPorts(ports: ReadonlyMap<string, number>): void {
+    const path = join(this.#options.dataDir, EXPOSED_PORTS);
+    this.#latestPorts = ports;
+    const write = (): Promise<void> =>
+      this.#latestPorts.size === 0
+        ? this.#files.remove(path)
+        : this.#files.write(path, JSON.stringify(Object.fromEntries(this.#latestPorts)));
+    void this.#tryOrLog("Failed persisting the ports of exposed checks", path, () =>
+      this.#queue.run(path, write),
+    );
   }
 
   async save({ services, checks }: RegistrationIds): Promise<void> {

@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import type { Delegate, MethodName } from "../rpc/index.ts";
 import type { CertificateAuthority } from "../server/ca/index.ts";
 import { authorityUnderTest } from "../server/ca/testkit.ts";
@@ -137,4 +138,23 @@ test("a request that its client has aborted ends", async () => {
   const waiting = agent.get({ minIndex: certificate.ModifyIndex }, client.signal);
   client.abort(new RollcallError("request/aborted"));
   await expect(waiting).rejects.toThrow("Client closed the connection");
+});
+
+test("the servers refuse no request when an agent needs many certificates at once", async () => {
+  using agent = await agentUnderTest();
+  await agent.get();
+  const results: string[] = [];
+  const count = 100;
+  for (let i = 0; i < count; i++) {
+    void agent.get({ service: `s${i}` }).then(
+      () => results.push("signed"),
+      (error: unknown) => results.push(String(error)),
+    );
+  }
+  // Keys are created in threads, outside of virtual time.
+  while (results.length < count) {
+    await agent.clock.run(1);
+    await yieldToEventLoop();
+  }
+  expect(new Set(results)).toEqual(new Set(["signed"]));
 });

@@ -15,7 +15,7 @@ import {
 import { refused, RollcallError } from "../errors/index.ts";
 import { wallMsOf, type IssuedCertificate } from "../model/index.ts";
 import { pause, type Platform } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import { isOutage, type Delegate, type Methods } from "../rpc/index.ts";
 import type { BlockingOptions, CaRootsCache } from "./ca-roots.ts";
 
 /** Renewals are spread over this share of the lifetime, and over this time after a rotation. */
@@ -24,6 +24,11 @@ const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
 const CERTIFICATES_MAX = 8192;
+/**
+ * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a
+ * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
+ */
+const SIGNING_MAX = 8;
 
 export interface LeafCertificatesOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -63,6 +68,9 @@ export class LeafCertificates implements Disposable {
   readonly #subscription: Disposable;
   /** By token and service. */
   readonly #entries = new Map<string, Entry>();
+  #signingCount = 0;
+  /** Requests that wait until a running one has ended, oldest first. */
+  readonly #queued: { resolve: () => void; reject: (error: unknown) => void }[] = [];
 
   constructor(options: LeafCertificatesOptions) {
     this.#options = options;
@@ -141,7 +149,7 @@ export class LeafCertificates implements Disposable {
   }
 
   async #issue({ service, token, dnsNames = [] }: LeafRequest): Promise<Leaf> {
-    const { platform, delegate, datacenter, roots } = this.#options;
+    const { platform, datacenter, roots } = this.#options;
     const { TrustDomain: trustDomain, ActiveRootID: rootId } = (await roots.get()).value;
     if (rootId === "") throw refused("internal error: CA root is nil");
     const id: ServiceId = { kind: "service", trustDomain, datacenter, service };
@@ -149,7 +157,7 @@ export class LeafCertificates implements Disposable {
     const content = { commonName: commonNameOf(id), uris: [spiffeUri(id)], dnsNames };
     const CSR = createCertificateRequest(content, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };
-    const issued = await delegate.call("ConnectCA.Sign", args);
+    const issued = await this.#sign(args);
     const PrivateKeyPEM = privateKey.export({ type: "sec1", format: "pem" }).toString();
     const issuedAt = platform.clock.now();
     const lifetimeMs = wallMsOf(issued.ValidBefore) - platform.clock.wallMs();
@@ -160,6 +168,24 @@ export class LeafCertificates implements Disposable {
       rootId,
       renewAt: issuedAt + Math.max(RETRY_MS, lifetimeMs * share),
     };
+  }
+
+  async #sign(
+    args: Methods["ConnectCA.Sign"]["args"],
+  ): Promise<Methods["ConnectCA.Sign"]["reply"]> {
+    if (this.#signingCount < SIGNING_MAX) this.#signingCount += 1;
+    else await new Promise<void>((resolve, reject) => this.#queued.push({ resolve, reject }));
+    try {
+      return await this.#options.delegate.call("ConnectCA.Sign", args);
+    } catch (error) {
+      // Otherwise, each queued request would wait for the timeouts of all before it.
+      if (isOutage(error)) for (const { reject } of this.#queued.splice(0)) reject(error);
+      throw error;
+    } finally {
+      const next = this.#queued.shift();
+      if (next === undefined) this.#signingCount -= 1;
+      else next.resolve();
+    }
   }
 
   #rotate(activeRootId: string): void {

@@ -36,6 +36,20 @@ const LISTENERS_MAX = 1000;
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
 const FIRST_WAIT_MS = 10_000;
 
+/** Returns a setting of later Consul versions that registrations keep. An Envoy without it would reach another service, or skip a filter. */
+function unsupportedFieldOf(proxy: NodeService["Proxy"]): string | undefined {
+  if ((proxy.EnvoyExtensions?.length ?? 0) > 0) return "EnvoyExtensions";
+  if (proxy.MutualTLSMode === "permissive") return "MutualTLSMode permissive";
+  const isOther = (name: string): boolean => name !== "" && name !== "default";
+  for (const upstream of proxy.Upstreams ?? []) {
+    if (upstream.DestinationPeer !== "") return "DestinationPeer";
+    if (upstream.DestinationPort !== "") return "DestinationPort";
+    if (isOther(upstream.DestinationPartition)) return "DestinationPartition";
+    if (isOther(upstream.DestinationNamespace)) return "DestinationNamespace";
+  }
+  return undefined;
+}
+
 /** Returns why a service cannot have an Envoy. */
 export function faultOf({
   Kind,
@@ -43,6 +57,10 @@ export function faultOf({
 }: NodeService): Parameters<ProxySubscriber["refuse"]> | undefined {
   if (!Object.hasOwn(TRANSLATORS, Kind)) {
     return ["unimplemented", `services of kind "${Kind}" have no configuration`];
+  }
+  const field = unsupportedFieldOf(Proxy);
+  if (field !== undefined) {
+    return ["unimplemented", `${field} is not supported: remove it from the registration`];
   }
   const count = (Proxy.Upstreams?.length ?? 0) + (Proxy.Expose.Paths?.length ?? 0);
   if (count <= LISTENERS_MAX) return undefined;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import type { ResourceSet } from "../../connect/xds/index.ts";
-import { Mesh, sidecarOf } from "../../connect/xds/testkit.ts";
+import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import type { NodeService } from "../../model/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate, type MethodName } from "../../rpc/index.ts";
@@ -154,4 +154,21 @@ test("an upstream keeps its last settings until the instances of its new target 
   expect(agent.received.at(-1)?.extension).not.toEqual(agent.received[0]?.extension);
   resume();
   expect((await agent.upstreams()).at(-1)).toBe("api new-db");
+});
+
+test.each<[string, Partial<NodeService["Proxy"]>]>([
+  ["EnvoyExtensions", { EnvoyExtensions: [{ Name: "builtin/ext-authz" }] }],
+  ["MutualTLSMode permissive", { MutualTLSMode: "permissive" }],
+  ...["DestinationPeer", "DestinationPort", "DestinationPartition", "DestinationNamespace"].map(
+    (field): [string, object] => [
+      field,
+      { Upstreams: [upstreamTo("db", 1, { [field]: "other" })] },
+    ],
+  ),
+])("refuses the Envoy of a proxy with %s", async (field, settings) => {
+  using agent = await agentWith(sidecarOf("web", settings));
+  agent.state.markConfigured(TRANSPARENT.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual([]);
+  expect(agent.refusals).toEqual([`${field} is not supported: remove it from the registration`]);
 });

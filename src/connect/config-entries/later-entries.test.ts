@@ -156,6 +156,12 @@ test.each([
 
 test.each([
   [{ ...HTTP, MutualTLSMode: "permissive" }, "MutualTLSMode"],
+  [{ ...HTTP, Destination: { Addresses: ["a.example"], Port: 443 } }, "Destination"],
+  [{ Kind: "ingress-gateway", Name: "edge", TLS: { SDS: { ClusterName: "a" } } }, "TLS.SDS"],
+  [
+    { Kind: "service-resolver", Name: "a", PrioritizeByLocality: { Mode: "failover" } },
+    "PrioritizeByLocality",
+  ],
   [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "Sources[0].Permissions[0].JWT"],
 ])("refuses what proxies would not apply: %j", (entry, key) => {
   const body = `Bad request: Request decoding failed: 1 error occurred:\n\t* invalid config key "${key}"\n\n`;

@@ -307,6 +307,36 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     expect(await request(port, "/secret")).toMatch(/^404/);
   });
 
+  test("serves /ready, and the metrics of another program", async () => {
+    servers.push(
+      createHttpServer((_, response) => response.end("merged")).listen(5025, "127.0.0.1"),
+    );
+    const Proxy = { Config: { envoy_prometheus_bind_addr: `${HOST}:9102` } };
+    await put("/v1/agent/service/register", {
+      Name: "probed",
+      Port: 1,
+      Connect: { SidecarService: { Proxy } },
+    });
+    const flags = [
+      `-http-addr=${HOST}:8500`,
+      `-admin-bind=${HOST}:19025`,
+      "-sidecar-for=probed",
+      `-envoy-ready-bind-address=${HOST}`,
+      "-envoy-ready-bind-port=9103",
+      "-prometheus-backend-port=5025",
+      "-prometheus-scrape-path=/all",
+      "-omit-deprecated-tags",
+    ];
+    envoys.push(new Program([ROLLCALL, "connect", "envoy", ...flags, "--", "--concurrency", "1"]));
+    await eventually(
+      "Envoy is ready",
+      () => request(9103, "/ready"),
+      (response) => response === "200 LIVE\n",
+    );
+    expect(await request(9102, "/all")).toBe("200 merged");
+    expect(await request(9102, "/metrics")).toMatch(/^404/);
+  });
+
   test("an ingress gateway connects clients outside of the mesh to services", async () => {
     const flags = [`-address=${HOST}:8888`, `-admin-bind=${HOST}:19020`, `-http-addr=${HOST}:8500`];
     const gateway = ["-gateway=ingress", "-register", "-service=edge", ...flags];

@@ -58,7 +58,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "config write": `${client} ${server} cas modify-index namespace`,
   "connect ca get-config": `${client} ${server}`,
   "connect ca set-config": `${client} ${server} config-file`,
-  "connect envoy": `${client} ${server} address admin-access-log-path admin-bind bind-address bootstrap deregister-after-critical envoy-binary envoy-version gateway grpc-addr no-central-config proxy-id register service sidecar-for wan-address`,
+  "connect envoy": `${client} ${server} address admin-access-log-path admin-bind bind-address bootstrap deregister-after-critical envoy-binary envoy-ready-bind-address envoy-ready-bind-port envoy-version gateway grpc-addr grpc-ca-file ignore-envoy-compatibility no-central-config omit-deprecated-tags prometheus-backend-port prometheus-scrape-path proxy-id register service sidecar-for wan-address`,
   "connect proxy": `${client} ${server} listen log-json log-level metrics-addr proxy-id register register-id service service-addr sidecar-for upstream`,
   "connect redirect-traffic": `${client} consul-dns-ip consul-dns-port exclude-inbound-port exclude-outbound-cidr exclude-outbound-port exclude-uid netns proxy-id proxy-inbound-port proxy-outbound-port proxy-uid`,
   debug: `${client} archive capture duration interval output since`,

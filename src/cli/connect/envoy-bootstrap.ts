@@ -21,8 +21,11 @@ export interface BootstrapOptions {
   readonly grpc: GrpcAddress;
   readonly admin: { readonly host: string; readonly port: number };
   readonly adminAccessLog: string;
-  /** Address at which a gateway reports that it is ready. */
+  /** Address at which Envoy reports that it is ready. */
   readonly ready?: { readonly host: string; readonly port: number };
+  /** What `envoy_prometheus_bind_addr` serves. A `backendPort` of 0: the metrics of Envoy itself. */
+  readonly prometheus: { readonly path: string; readonly backendPort: number };
+  readonly omitsDeprecatedTags: boolean;
   /** `Config` of the proxy. */
   readonly config: Json;
   readonly env: (name: string) => string | undefined;
@@ -30,6 +33,7 @@ export interface BootstrapOptions {
 
 const AGENT = "local_agent";
 const ADMIN = "self_admin";
+const BACKEND = "prometheus_backend";
 const HTTP_OPTIONS = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
 const FILTERS = "type.googleapis.com/envoy.extensions.filters";
 const TLS = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3";
@@ -48,10 +52,12 @@ export function bootstrap(options: BootstrapOptions): string {
 }
 
 function defaultBootstrap(options: BootstrapOptions): Json {
-  const { config, admin, ready, service } = options;
+  const { config, admin, ready, service, prometheus } = options;
+  const backend = { host: "127.0.0.1", port: prometheus.backendPort };
   const listeners = [
     ...scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
-      match: { path: "/metrics" },
+      match: { path: prometheus.path },
+      cluster: backend.port === 0 ? ADMIN : BACKEND,
       rewrite: "/stats/prometheus",
     }),
     ...scrapeListener("metrics", config, "envoy_stats_bind_addr", {
@@ -86,6 +92,7 @@ function defaultBootstrap(options: BootstrapOptions): Json {
       clusters: [
         agentCluster(options.grpc),
         ...(listeners.length === 0 ? [] : [staticCluster(ADMIN, socketAddress(admin))]),
+        ...(backend.port === 0 ? [] : [staticCluster(BACKEND, socketAddress(backend))]),
         ...jsonList(config, "envoy_extra_static_clusters_json"),
       ],
       listeners: [...listeners, ...jsonList(config, "envoy_extra_static_listeners_json")],
@@ -156,6 +163,8 @@ const staticCluster = (name: string, address: Json): Json => ({
 interface AdminRoute {
   readonly match: Json;
   readonly rewrite: string;
+  /** Default: the admin interface. */
+  readonly cluster?: string;
 }
 
 function scrapeListener(
@@ -175,7 +184,7 @@ function scrapeListener(
 const adminListener = (
   name: string,
   address: { readonly host: string; readonly port: number },
-  { match, rewrite }: AdminRoute,
+  { match, rewrite, cluster = ADMIN }: AdminRoute,
 ): Json => ({
   name: `envoy_${name}_listener`,
   address: socketAddress(address),
@@ -195,7 +204,7 @@ const adminListener = (
                   name: ADMIN,
                   domains: ["*"],
                   routes: [
-                    { match, route: { cluster: ADMIN, prefix_rewrite: rewrite } },
+                    { match, route: { cluster, prefix_rewrite: rewrite } },
                     { match: { prefix: "/" }, direct_response: { status: 404 } },
                   ],
                 },
@@ -248,7 +257,12 @@ const CLUSTER_PARTS = [
   ["full_target", "((?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.[^.]+)\\.consul\\."],
 ] as const;
 
-function statsConfig({ config, service, datacenter }: BootstrapOptions): unknown {
+function statsConfig({
+  config,
+  service,
+  datacenter,
+  omitsDeprecatedTags,
+}: BootstrapOptions): unknown {
   const custom = textOf(config, "envoy_stats_config_json");
   if (custom !== "") return parseJson(custom, "envoy_stats_config_json");
   const given = config["envoy_stats_tags"];
@@ -259,10 +273,12 @@ function statsConfig({ config, service, datacenter }: BootstrapOptions): unknown
   return {
     stats_tags: [
       ...CLUSTER_PARTS.flatMap(([name, pattern]) =>
-        [`consul.destination.${name}`, `consul.${name}`].map((tag_name) => ({
-          regex: `^cluster\\.(${pattern})`,
-          tag_name,
-        })),
+        [`consul.destination.${name}`, ...(omitsDeprecatedTags ? [] : [`consul.${name}`])].map(
+          (tag_name) => ({
+            regex: `^cluster\\.(${pattern})`,
+            tag_name,
+          }),
+        ),
       ),
       ...tags,
       ...[

@@ -17,6 +17,8 @@ const OPTIONS: BootstrapOptions = {
   grpc: { address: { host: "127.0.0.1", port: 8502 } },
   admin: { host: "127.0.0.1", port: 19_000 },
   adminAccessLog: "/dev/null",
+  prometheus: { path: "/metrics", backendPort: 0 },
+  omitsDeprecatedTags: false,
   config: {},
   env: () => undefined,
 };
@@ -35,6 +37,20 @@ test("prints the configuration of a registered sidecar, and Consul's errors", as
   expect(JSON.parse(printed.stdout)).toEqual(
     JSON.parse(bootstrap({ ...OPTIONS, grpc: { address: { host: "127.0.0.1", port: 9502 } } })),
   );
+  await platform.disk.replace("/grpc-ca.pem", Buffer.from("PEM"));
+  for (const [given, address] of [
+    ["https://127.0.0.1:9503", { host: "127.0.0.1", port: 9503 }],
+    ["unix:///grpc.sock", { path: "/grpc.sock" }],
+  ] as const) {
+    const flags = [`-grpc-addr=${given}`, "-grpc-ca-file=/grpc-ca.pem", "-token=secret"];
+    const { stdout } = await run("-sidecar-for=web", "-bootstrap", ...flags);
+    expect(stdout).toBe(`${bootstrap({ ...OPTIONS, grpc: { address, authorities: "PEM" } })}\n`);
+  }
+  const { stdout } = await run("-sidecar-for=web", "-bootstrap", "-omit-deprecated-tags");
+  expect([printed.stdout, stdout].map((json) => json.includes('"consul.service"'))).toEqual([
+    true,
+    false,
+  ]);
   const errors: readonly (readonly [flag: string, error: string])[] = [
     [
       "-bootstrap",

@@ -92,6 +92,12 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "Time after which an unreachable gateway is deregistered. Default: 6h.",
     ),
     flag("text", "envoy-binary", "Path of Envoy. Default: envoy in $PATH."),
+    flag(
+      "text",
+      "envoy-ready-bind-address",
+      "Address at which Envoy serves /ready. Needs -envoy-ready-bind-port.",
+    ),
+    flag("int", "envoy-ready-bind-port", "Port at which Envoy serves /ready."),
     flag("text", "envoy-version", "Has no effect: the configuration suits all supported versions."),
     flag("text", "gateway", "Kind of gateway to run: ingress, terminating or mesh."),
     flag(
@@ -99,7 +105,32 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "grpc-addr",
       "Address of the agent's gRPC port: host:port, https://host:port or unix:///path. Environment: CONSUL_GRPC_ADDR.",
     ),
+    flag(
+      "text",
+      "grpc-ca-file",
+      "CA certificate file (PEM) for gRPC with TLS. Default: -ca-file. Environment: CONSUL_GRPC_CACERT.",
+    ),
+    flag(
+      "bool",
+      "ignore-envoy-compatibility",
+      "Has no effect: the version of Envoy is not checked.",
+    ),
     flag("bool", "no-central-config", "Ignore the envoy_ settings of the proxy's registration."),
+    flag(
+      "bool",
+      "omit-deprecated-tags",
+      "Tag metrics only with consul.destination.*, not also with the older consul.*.",
+    ),
+    flag(
+      "int",
+      "prometheus-backend-port",
+      "Local port of a program that answers at envoy_prometheus_bind_addr instead of Envoy.",
+    ),
+    flag(
+      "text",
+      "prometheus-scrape-path",
+      "Path of the metrics at envoy_prometheus_bind_addr. Default: /metrics.",
+    ),
     flag("text", "proxy-id", "ID of a proxy or gateway that is registered with the agent."),
     flag("bool", "register", "Register the gateway with the agent first."),
     flag("text", "service", "Name of the gateway for -register. Default: its kind."),
@@ -188,8 +219,7 @@ async function bootstrapOptions(
   const { flags, platform } = context;
   const { headers } = await readApiConfig(context);
   const self = decodeSelf(await prefixErrors("Error", api.fetch("GET", "/v1/agent/self")));
-  const gateway = flags.text("gateway");
-  const address = flags.text("address");
+  const ready = readyAddress(context);
   return {
     proxyId: ID,
     service: Proxy.DestinationServiceName || name,
@@ -198,10 +228,27 @@ async function bootstrapOptions(
     grpc: await grpcAddress(context, self.xDS.Ports),
     admin: await resolve(context, flags.text("admin-bind") || "localhost:19000"),
     adminAccessLog: flags.text("admin-access-log-path") || "/dev/null",
-    ...(gateway === "ingress" && address !== "" ? { ready: await resolve(context, address) } : {}),
+    ...(ready === "" ? {} : { ready: await resolve(context, ready) }),
+    prometheus: {
+      path: flags.text("prometheus-scrape-path") || "/metrics",
+      backendPort: flags.int("prometheus-backend-port"),
+    },
+    omitsDeprecatedTags: flags.bool("omit-deprecated-tags"),
     config: flags.bool("no-central-config") ? {} : (Proxy.Config ?? {}),
     env: (variable) => platform.host.env(variable),
   };
+}
+
+/** Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a listener. */
+function readyAddress({ flags }: CommandContext): string {
+  if (flags.text("gateway") === "ingress" && flags.text("address") !== "")
+    return flags.text("address");
+  const host = flags.text("envoy-ready-bind-address");
+  const port = flags.int("envoy-ready-bind-port");
+  if ((host === "") !== (port === 0)) {
+    throw new Failure("-envoy-ready-bind-address and -envoy-ready-bind-port must be set together");
+  }
+  return host === "" ? "" : hostPort({ host, port });
 }
 
 async function grpcAddress(
@@ -212,21 +259,30 @@ async function grpcAddress(
   const { remote, tls } = await readApiConfig(context);
   const given = flags.text("grpc-addr") || platform.host.env("CONSUL_GRPC_ADDR") || "";
   const [, scheme = "", rest = given] = /^(\w+):\/\/(.*)$/.exec(given) ?? [];
-  if (scheme === "unix") return { address: { path: rest } };
+  const ofGrpc = await readAuthorities(context, "grpc-ca-file", "CONSUL_GRPC_CACERT");
+  // The address of a socket cannot request TLS.
+  if (scheme === "unix")
+    return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
   const isTls = scheme === "https" || (given === "" && ports.Plaintext <= 0 && ports.TLS > 0);
   const port = isTls ? ports.TLS : ports.Plaintext;
   const host = "path" in remote ? "127.0.0.1" : remote.host;
   const own = hostPort({ host, port: port > 0 ? port : DEFAULT_GRPC_PORT });
   const address = await resolve(context, rest === "" ? own : rest);
   if (!isTls) return { address };
-  const authorities = tls?.context?.ca ?? (await readAuthorities(context));
+  // The HTTP client ignores its flag for a plaintext address.
+  const authorities =
+    ofGrpc || (tls?.context?.ca ?? (await readAuthorities(context, "ca-file", "CONSUL_CACERT")));
   if (authorities === "") throw new Failure("gRPC with TLS needs the CA certificate: set -ca-file");
   return { address, authorities };
 }
 
-/** Reads the file of the flag, which the HTTP client ignores for a plaintext address. */
-async function readAuthorities({ flags, platform }: CommandContext): Promise<string> {
-  const path = flags.text("ca-file") || (platform.host.env("CONSUL_CACERT") ?? "");
+/** Reads the file that a flag or an environment variable names; "" if both are unset. */
+async function readAuthorities(
+  { flags, platform }: CommandContext,
+  name: "ca-file" | "grpc-ca-file",
+  variable: string,
+): Promise<string> {
+  const path = flags.text(name) || (platform.host.env(variable) ?? "");
   if (path === "") return "";
   const pem = await prefixErrors("Error reading CA file", readNamedFile(path, platform.disk));
   return Buffer.from(pem).toString();

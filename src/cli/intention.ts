@@ -1,4 +1,5 @@
 /** `rollcall intention`: manages intentions, which define the services that may connect to each other. */
+import { decidingIntention } from "../connect/intentions/index.ts";
 import { refused } from "../errors/index.ts";
 import {
   bool,
@@ -284,6 +285,25 @@ Usage: rollcall intention match [options] SERVICE
 /** The exit code for errors. 1 is a denied connection. */
 const CHECK_FAILED = 2;
 
+function failCheck(error: unknown): never {
+  throw error instanceof Failure ? new Failure(error.message, CHECK_FAILED) : error;
+}
+
+/** Returns lines that name the intention that decides about a connection. Works with servers of Consul too. */
+async function explain(api: ApiClient, { SourceName, DestinationName }: Services): Promise<string> {
+  const query = [
+    ["by", "destination"],
+    ["name", DestinationName],
+  ] as const;
+  const matches = decodeMatches(await api.fetch("GET", `${PATH}/match`, { query }));
+  const deciding = decidingIntention(matches?.[DestinationName] ?? [], SourceName, DestinationName);
+  if (deciding === undefined) return "No intention matches, so the default policy decides.\n";
+  const note = deciding.Permissions?.length
+    ? "Its permissions decide about single HTTP requests. Other connections are denied.\n"
+    : "";
+  return `The intention ${describe(deciding)} decides, with precedence ${deciding.Precedence}.\n${note}`;
+}
+
 export const intentionCheck: Command = {
   name: "intention check",
   usage: `
@@ -293,9 +313,16 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
   may, 1 if not, and 2 after an error.
 
       $ rollcall intention check web db`,
-  flags: requestFlags,
+  flags: [
+    ...requestFlags,
+    flag(
+      "bool",
+      "explain",
+      "Also print the intention that decides. Needs intentions:read for the destination.",
+    ),
+  ],
   async run(context) {
-    const { args, stdout } = context;
+    const { args, flags, stdout } = context;
     const [source = "", destination = ""] = args;
     if (args.length !== 2) {
       const text = "Error: command requires exactly two arguments: src and dst";
@@ -309,10 +336,12 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
     ] as const;
     const request = api.fetch("GET", `${PATH}/check`, { query }).then(decodeCheck);
     const checking = prefixErrors("Error checking the connection", request);
-    const { Allowed } = await checking.catch((error: unknown) => {
-      throw error instanceof Failure ? new Failure(error.message, CHECK_FAILED) : error;
-    });
+    const { Allowed } = await checking.catch(failCheck);
     stdout(`${Allowed ? "Allowed" : "Denied"}\n`);
+    if (flags.bool("explain")) {
+      const explaining = explain(api, { SourceName: source, DestinationName: destination });
+      stdout(await prefixErrors("Error matching the connection", explaining).catch(failCheck));
+    }
     return Allowed ? 0 : 1;
   },
 };

@@ -66,7 +66,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   exec: `${client} ${server} node prefix service shell tag verbose wait wait-repl`,
   "force-leave": `${client} prune wan`,
   info: client,
-  "intention check": `${client} ${server} namespace`,
+  "intention check": `${client} ${server} explain namespace`,
   "intention create": `${client} ${server} allow deny file meta namespace replace`,
   "intention delete": `${client} ${server} namespace`,
   "intention get": `${client} ${server} namespace`,

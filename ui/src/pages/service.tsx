@@ -19,6 +19,7 @@ import { CopyButton } from "../parts/copy-button.tsx";
 import { Fields } from "../parts/fields.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
+import { MeshNeighbors } from "../parts/mesh-neighbors.tsx";
 import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page } from "../routes.ts";
@@ -119,6 +120,7 @@ function Instances({ service, dc, records, opened }: InstancesProps) {
         </div>
       </div>
       <GoneInstances gone={gone} />
+      <MeshNeighbors service={service} dc={dc} />
     </>
   );
 }

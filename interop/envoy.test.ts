@@ -527,6 +527,59 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     rmSync(directory, { recursive: true });
   });
 
+  test(
+    "a transparent proxy keeps its upstreams and listeners while its agent restarts",
+    { timeout: 180_000 },
+    async () => {
+      const host = "127.0.26.3";
+      const directory = mkdtempSync(join(tmpdir(), "envoy-restart-"));
+      const start = async (): Promise<Agent> => {
+        const flags = [
+          `-data-dir=${directory}`,
+          `-bind=${host}`,
+          `-client=${host}`,
+          "-grpc-port=8502",
+        ];
+        const started = await startAgentWithFlags(["-server", "-bootstrap-expect=1", ...flags]);
+        const readRoots = () => http(host, "/v1/connect/ca/roots");
+        await eventually("the server leads", readRoots, ({ status }) => status === 200, 60_000);
+        return started;
+      };
+      const readAdmin = async (path: string): Promise<string> =>
+        (await run(["curl", "-s", `http://${host}:19060/${path}`])).stdout;
+      const addUpstream = async (Name: string): Promise<void> => {
+        await put(
+          "/v1/agent/service/register",
+          { Name, Port: 1, Connect: { SidecarService: {} } },
+          host,
+        );
+        const hasCluster = (text: string): boolean => text.includes(`${Name}.default.dc1`);
+        await eventually(`${Name} is an upstream`, () => readAdmin("clusters"), hasCluster, 60_000);
+      };
+      await using first = await start();
+      const TransparentProxy = { OutboundListenerPort: 15_026 };
+      const defaults = { Mode: "transparent", TransparentProxy, Expose: { Checks: true } };
+      await put("/v1/config", { Kind: "proxy-defaults", ...defaults }, host);
+      const Checks = [{ Name: "http", HTTP: `http://${host}:5060/health`, Interval: "1h" }];
+      await using _envoy = await startSidecar(
+        { Name: "kiosk", Port: 5060, Checks },
+        19_060,
+        [],
+        host,
+      );
+      await addUpstream("before");
+      const readRemovals = () => readAdmin("stats?filter=(cluster|listener)_removed$");
+      await first[Symbol.asyncDispose]();
+      await using second = await start();
+      await addUpstream("after");
+      expect(await readRemovals()).toBe(
+        "cluster_manager.cluster_removed: 0\nlistener_manager.listener_removed: 0\n",
+      );
+      await second[Symbol.asyncDispose]();
+      rmSync(directory, { recursive: true });
+    },
+  );
+
   test("accepts all configurations", { timeout: 60_000 + ROUNDS * 3000 }, async () => {
     const platform = nodePlatform();
     const refusals: unknown[] = [];

@@ -93,7 +93,7 @@ function NeighborRows({ title, neighbors, dc }: NeighborRowsProps) {
               {one.datacenter !== "" && ` in ${one.datacenter}`}
             </span>
             <span role="cell">
-              {one.isRegistered ? "Registered upstream" : "Only in an intention"}
+              {one.isRegistered ? "In a registration" : "Only in an intention"}
             </span>
             <span role="cell" class="reason">
               {decisionText(one)}

@@ -89,6 +89,7 @@ Usage: rollcall connect redirect-traffic [options]
     checkArgumentCount(args, 0);
     const proxyUid = flags.text("proxy-uid");
     if (proxyUid === "") throw new Failure("-proxy-uid is required");
+    requireIpv4(context);
     const ports = await portsOf(context);
     const dns = { host: flags.text("consul-dns-ip"), port: flags.int("consul-dns-port") };
     const rules = redirectRules({
@@ -106,6 +107,28 @@ Usage: rollcall connect redirect-traffic [options]
     return 0;
   },
 };
+
+/** Warns if IPv6 connections would bypass the proxy. @throws {Failure} for IPv6 in a flag, before iptables applies a part of the rules */
+function requireIpv4({ flags, platform, stderr }: CommandContext): void {
+  const given = [flags.text("consul-dns-ip"), ...flags.list("exclude-outbound-cidr")];
+  const refused = given.find((address) => address.includes(":"));
+  if (refused !== undefined)
+    throw new Failure(`Transparent proxies do not support IPv6: ${refused}`);
+  // The interfaces of another namespace are unknown.
+  if (flags.text("netns") !== "") return;
+  const routed = platform.network
+    .interfaces()
+    .find(
+      ({ address, internal }) => !internal && address.includes(":") && !LINK_LOCAL.test(address),
+    );
+  if (routed === undefined) return;
+  stderr(
+    `Warning: IPv6 connections bypass the proxy and its intentions. Remove ${routed.address} from ${routed.name}.\n`,
+  );
+}
+
+/** fe80::/10. Nearly every interface has such an address. */
+const LINK_LOCAL = /^fe[89ab]/i;
 
 type Ports = Pick<Redirection, "inboundPort" | "outboundPort" | "excludedInboundPorts">;
 

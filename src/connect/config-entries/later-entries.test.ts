@@ -162,6 +162,7 @@ test.each([
     { Kind: "service-resolver", Name: "a", PrioritizeByLocality: { Mode: "failover" } },
     "PrioritizeByLocality",
   ],
+  [intentions({ Name: "a", Action: "allow", Peer: "eu" }), "Sources[0].Peer"],
   [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "Sources[0].Permissions[0].JWT"],
 ])("refuses what proxies would not apply: %j", (entry, key) => {
   const body = `Bad request: Request decoding failed: 1 error occurred:\n\t* invalid config key "${key}"\n\n`;

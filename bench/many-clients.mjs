@@ -52,7 +52,7 @@ class SimulatedAgent {
     this.id = randomUUID();
     this.ownAddress = `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}`;
     this.server = { name: address, address: `${address}:8300` };
-    const dial = (to, signal) => network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
+    const dial = (to, _datacenter, signal) => network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
     this.pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
     this.services = Array.from({ length: SERVICES_PER_NODE }, (_, at) => {
       const Service = `service-${(i * SERVICES_PER_NODE + at) % SERVICE_NAMES}`;

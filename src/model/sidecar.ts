@@ -84,3 +84,17 @@ const defaultChecks = (
     AliasService: serviceId,
   },
 ];
+
+/** Returns a setting of later Consul versions that registrations keep. A proxy without it would reach another service, or skip a filter. */
+export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefined {
+  if ((proxy.EnvoyExtensions?.length ?? 0) > 0) return "EnvoyExtensions";
+  if (proxy.MutualTLSMode === "permissive") return "MutualTLSMode permissive";
+  const isOther = (name: string): boolean => name !== "" && name !== "default";
+  for (const upstream of proxy.Upstreams ?? []) {
+    if (upstream.DestinationPeer !== "") return "DestinationPeer";
+    if (upstream.DestinationPort !== "") return "DestinationPort";
+    if (isOther(upstream.DestinationPartition)) return "DestinationPartition";
+    if (isOther(upstream.DestinationNamespace)) return "DestinationNamespace";
+  }
+  return undefined;
+}

@@ -5,6 +5,7 @@ import {
   encodeResources,
   ingressResources,
   meshGatewayResources,
+  omitLargeServices,
   nextGeneration,
   sidecarResources,
   terminatingResources,
@@ -15,7 +16,7 @@ import {
   type ResourceSet,
 } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import type { NodeService } from "../../model/index.ts";
+import { unsupportedFieldOf, type NodeService } from "../../model/index.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
@@ -35,20 +36,6 @@ const LISTENERS_MAX = 1000;
 
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
 const FIRST_WAIT_MS = 10_000;
-
-/** Returns a setting of later Consul versions that registrations keep. An Envoy without it would reach another service, or skip a filter. */
-function unsupportedFieldOf(proxy: NodeService["Proxy"]): string | undefined {
-  if ((proxy.EnvoyExtensions?.length ?? 0) > 0) return "EnvoyExtensions";
-  if (proxy.MutualTLSMode === "permissive") return "MutualTLSMode permissive";
-  const isOther = (name: string): boolean => name !== "" && name !== "default";
-  for (const upstream of proxy.Upstreams ?? []) {
-    if (upstream.DestinationPeer !== "") return "DestinationPeer";
-    if (upstream.DestinationPort !== "") return "DestinationPort";
-    if (isOther(upstream.DestinationPartition)) return "DestinationPartition";
-    if (isOther(upstream.DestinationNamespace)) return "DestinationNamespace";
-  }
-  return undefined;
-}
 
 /** Returns why a service cannot have an Envoy. */
 export function faultOf({
@@ -150,9 +137,17 @@ export class ProxyConfiguration implements Disposable {
       return;
     }
     this.#dialed = snapshot.dialed ?? [];
-    const { state, id, config } = this.#options;
+    const { state, id, config, logger } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
-    const resources = this.#encode({ ...snapshot, checks }, resourcesOf);
+    const { proxy, omitted } = omitLargeServices({ ...snapshot, checks });
+    if (omitted.length > 0) {
+      logger.error("Omitting the largest services of a proxy: reduce their routes or subsets", {
+        proxy: id,
+        count: omitted.length,
+        largest: omitted.at(-1) ?? "",
+      });
+    }
+    const resources = this.#encode(proxy, resourcesOf);
     if (resources === undefined) return;
     this.#resources = resources;
     for (const subscriber of this.#subscribers) subscriber.update(resources);

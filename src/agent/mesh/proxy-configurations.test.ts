@@ -172,3 +172,41 @@ test.each<[string, Partial<NodeService["Proxy"]>]>([
   expect(await agent.upstreams()).toEqual([]);
   expect(agent.refusals).toEqual([`${field} is not supported: remove it from the registration`]);
 });
+
+test("omits the largest upstreams of a proxy that would block the agent", async () => {
+  const names = ["api", "db", "large-1", "large-2", "large-3"];
+  const Upstreams = names.map((name, at) => upstreamTo(name, 9000 + at));
+  const proxy = sidecarOf("web", { Upstreams }, { Port: 21_000 });
+  using agent = await agentWith(proxy);
+  await agent.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+  for (const [at, Name] of names.slice(2).entries()) {
+    const HashPolicies = [{ Field: "header", FieldValue: "x".repeat(110_000 + at) }];
+    await agent.write({
+      Kind: "service-resolver",
+      Name,
+      LoadBalancer: { Policy: "maglev", HashPolicies },
+    });
+    await agent.write({
+      Kind: "service-router",
+      Name,
+      Routes: Array.from({ length: 120 }, () => ({})),
+    });
+  }
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["api db large-1 large-2"]);
+}, 60_000);
+
+test("the configuration of a proxy repeats the instances of a service for each of its subsets", async () => {
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000)] }, { Port: 21_000 });
+  using agent = await agentWith(proxy);
+  await agent.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+  await agent.write({ Kind: "service-resolver", Name: "db", Subsets: { a: {}, b: {} } });
+  const Routes = ["a", "b"].map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
+  await agent.write({ Kind: "service-router", Name: "db", Routes });
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["a.db b.db db"]);
+  const endpoints = [...(agent.received[0]?.endpoints.values() ?? [])];
+  expect(endpoints.filter(({ bytes }) => Buffer.from(bytes).includes("10.0.0.1"))).toHaveLength(3);
+});

@@ -2,4 +2,4 @@
 export { compileDiscoveryChain, type ChainRequest } from "./compile-chain.ts";
 export type { ChainOverrides } from "./chain-overrides.ts";
 export { GLOBAL, isHttpLike, protocolOf, type FindEntry } from "./entry-lookup.ts";
-export { HEADERS_MAX, isHashBased, roundWeight } from "./node-graph.ts";
+export { CHAIN_SIZE_MAX, chainSize, HEADERS_MAX, isHashBased, roundWeight } from "./node-graph.ts";

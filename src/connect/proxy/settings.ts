@@ -5,6 +5,7 @@ import {
   jsonDecoder,
   struct,
   text,
+  unsupportedFieldOf,
   type Static,
 } from "../../model/index.ts";
 
@@ -55,9 +56,12 @@ export type Registration = Static<typeof Registration>;
 /** Decodes the answer to `GET /v1/agent/service/:id`. */
 export const decodeRegistration = jsonDecoder(Registration, { unknown: "ignore" });
 
-/** @throws {Error} if the service is not a proxy */
+/** @throws {Error} if the service is not a proxy, or has an unsupported setting */
 export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   if (Kind !== "connect-proxy") throw new Error("service is not a Connect proxy");
+  const field = unsupportedFieldOf(Proxy);
+  if (field !== undefined)
+    throw new Error(`${field} is not supported: remove it from the registration`);
   const config = Proxy.Config ?? {};
   const port = numberOf(config["bind_port"]) ?? Port;
   const localPort = Proxy.LocalServicePort;

@@ -12,6 +12,7 @@ export {
   sidecarResources,
   withoutCustomMessages,
 } from "./proxy-resources.ts";
+export { omitLargeServices } from "./omit-large-services.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {

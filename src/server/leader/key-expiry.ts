@@ -46,26 +46,34 @@ export class KeyExpiry implements Disposable {
   }
 
   async #deleteExpired(): Promise<void> {
-    const { clock, logger, store, canUseRanges } = this.#options;
+    const { clock, logger } = this.#options;
     this.#isDeleting = true;
-    // Keys that expire meanwhile are deleted the next time: otherwise each command would have only a few.
-    const untilMs = clock.wallMs();
-    const findExpired = (limit: number) => store.view().expiredKeys(untilMs, limit);
     try {
-      let expired = findExpired(TRANSACTION_KEYS_MAX + 1);
-      const useRanges = expired.length > TRANSACTION_KEYS_MAX && canUseRanges();
-      while (expired.length > 0 && !this.#isClosed) {
-        await (useRanges
-          ? this.#deleteRanges(untilMs)
-          : this.#delete(expired.slice(0, BATCH_SIZE)));
-        await yieldToEvents(clock);
-        expired = findExpired(BATCH_SIZE);
-      }
+      // After many keys, more have expired meanwhile: waiting for the timer would add to their delay.
+      do await this.#deleteUntil(clock.wallMs());
+      while (!this.#isClosed && this.#hasMany(clock.wallMs()));
     } catch (error) {
       if (!this.#isClosed)
         logger.error("failed to delete expired keys", { error: messageOf(error) });
     } finally {
       this.#isDeleting = false;
+    }
+  }
+
+  #hasMany(untilMs: number): boolean {
+    const expired = this.#options.store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);
+    return expired.length > TRANSACTION_KEYS_MAX;
+  }
+
+  /** Leaves keys that expire meanwhile: otherwise each command would have only a few. */
+  async #deleteUntil(untilMs: number): Promise<void> {
+    const { clock, store, canUseRanges } = this.#options;
+    const useRanges = this.#hasMany(untilMs) && canUseRanges();
+    while (!this.#isClosed) {
+      const expired = store.view().expiredKeys(untilMs, BATCH_SIZE);
+      if (expired.length === 0) return;
+      await (useRanges ? this.#deleteRanges(untilMs) : this.#delete(expired));
+      await yieldToEvents(clock);
     }
   }
 

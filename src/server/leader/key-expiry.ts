@@ -49,9 +49,7 @@ export class KeyExpiry implements Disposable {
     const { clock, logger } = this.#options;
     this.#isDeleting = true;
     try {
-      // After many keys, more have expired meanwhile: waiting for the timer would add to their delay.
-      do await this.#deleteUntil(clock.wallMs());
-      while (!this.#isClosed && this.#hasMany(clock.wallMs()));
+      await this.#deleteUntil(clock.wallMs());
     } catch (error) {
       if (!this.#isClosed)
         logger.error("failed to delete expired keys", { error: messageOf(error) });
@@ -60,15 +58,11 @@ export class KeyExpiry implements Disposable {
     }
   }
 
-  #hasMany(untilMs: number): boolean {
-    const expired = this.#options.store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);
-    return expired.length > TRANSACTION_KEYS_MAX;
-  }
-
   /** Leaves keys that expire meanwhile: otherwise each command would have only a few. */
   async #deleteUntil(untilMs: number): Promise<void> {
     const { clock, store, canUseRanges } = this.#options;
-    const useRanges = this.#hasMany(untilMs) && canUseRanges();
+    const { length } = store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);
+    const useRanges = length > TRANSACTION_KEYS_MAX && canUseRanges();
     while (!this.#isClosed) {
       const expired = store.view().expiredKeys(untilMs, BATCH_SIZE);
       if (expired.length === 0) return;

@@ -84,7 +84,8 @@ async function archiveOf(deadlineOf) {
   for await (const part of writeArchive({ meta, state: [state], nowMs: 0 })) parts.push(part);
   return Buffer.concat(parts);
 }
-const keyOf = (number) => `folder-${number % 1000}/session-${number}`;
+/** The names are scattered like random IDs, which is the most expensive case. */
+const keyOf = (number) => `folder-${number % 1000}/session-${(Math.imul(number, 0x9e3779b1) >>> 0).toString(16)}`;
 
 const agent = new Agent({ keepAlive: true, maxSockets: Infinity });
 const read = (path) =>

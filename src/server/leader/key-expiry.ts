@@ -14,8 +14,8 @@ const INTERVAL_MS = 250;
 const BATCH_SIZE = 128;
 /** More expired keys than this are deleted by ranges. */
 const TRANSACTION_KEYS_MAX = 512;
-/** Keys of one command if they are neighbors. It is applied within about ten milliseconds. */
-const RANGES_WORK_MAX = 2048;
+/** Keys of one command if they are neighbors. It is applied within about five milliseconds. */
+const RANGES_WORK_MAX = 1024;
 
 interface KeyExpiryOptions {
   readonly clock: Clock;

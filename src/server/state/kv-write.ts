@@ -122,35 +122,31 @@ const SEPARATE_RANGES_MAX = 64;
  * folder: a million tombstones would cost more than the keys. The index of other lists under such a tombstone increases too.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
-  const { kv } = tx.tables;
-  const expired: DirEntry[] = [];
+  const isUnchanged = ({ ModifyIndex }: DirEntry): boolean => ModifyIndex <= MaxIndex;
   const tombstones = new Set<string>();
   const isMany = (Ranges?.length ?? 0) > SEPARATE_RANGES_MAX;
   let previous: string | undefined;
-  for (const { First, Last } of Ranges ?? []) {
+  for (const range of Ranges ?? []) {
+    const { First, Last } = range;
     // The leader sorts the ranges. Overlapping ones could take any amount of time.
     const isSorted = previous === undefined || compareKeys(previous, First) < 0;
     if (!isSorted || compareKeys(First, Last) > 0) continue;
     previous = Last;
-    const earlierCount = expired.length;
-    kv.rows.forRange(First, Last, (entry) => {
-      if (entry.ModifyIndex <= MaxIndex) expired.push(entry);
-    });
-    if (expired.length === earlierCount) continue;
+    const expired = tx.removeRange(tx.tables.kv, range, isUnchanged);
+    if (expired.length === 0) continue;
+    for (const { Key } of expired) tx.invalidateKey(Key);
     const prefix = commonPrefix(First, Last);
     const folder = isMany ? prefix.slice(0, prefix.indexOf("/") + 1) : "";
     if (prefix !== "") tombstones.add(folder || prefix);
-    else for (const { Key } of expired.slice(earlierCount)) tombstones.add(Key);
+    else for (const { Key } of expired) tombstones.add(Key);
   }
   for (const key of tombstones) putTombstone(tx, key);
-  if (expired.length === 0) return;
-  tx.removeAll(kv, expired);
-  tx.bump(indexRow.kvs);
-  for (const { Key } of expired) tx.invalidateKey(Key);
+  if (tombstones.size > 0) tx.bump(indexRow.kvs);
 }
 
 /** Returns the longest common prefix that does not end within a character. */
 function commonPrefix(first: string, last: string): string {
+  if (first === last) return first;
   let length = 0;
   while (length < first.length && first[length] === last[length]) length += 1;
   return first.slice(0, length).replace(/[\ud800-\udbff]$/, "");

@@ -15,9 +15,16 @@ test("deletes several keys, and keeps all others and earlier copies", () => {
       const left = present.filter((number) => !deleted.includes(number));
       expect(map.values()).toEqual(left.toSorted((a, b) => a - b));
       expect([map.size, copy.size]).toEqual([left.length, present.length]);
-      const inRange: number[] = [];
-      map.forRange("100", "200", (number) => void inRange.push(number));
-      expect(inRange).toEqual(map.values().filter((number) => number >= 100 && number <= 200));
+      const isSelected = (number: number): boolean =>
+        number >= 100 && number <= 200 && number % 3 > 0;
+      const before = map.values();
+      expect(map.deleteRange("100", "200", (number) => number % 3 > 0)).toEqual(
+        before.filter(isSelected),
+      );
+      expect([map.values(), copy.size]).toEqual([
+        before.filter((one) => !isSelected(one)),
+        present.length,
+      ]);
     }),
     { numRuns: 500 },
   );

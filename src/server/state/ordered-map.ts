@@ -63,6 +63,18 @@ export class OrderedMap<V> {
     this.#lastValue = undefined;
     deleteFromTree(this.#tree, keys, (a, b) => this.#order.compare(a, b));
   }
+  /** Deletes the selected values from `first` to `last` inclusive, with one search. Returns them in order. */
+  deleteRange(first: string, last: string, isSelected: (value: V) => boolean): V[] {
+    this.#lastKey = undefined;
+    this.#lastValue = undefined;
+    const deleted: V[] = [];
+    this.#tree.editRange(first, last, true, (_key, value) => {
+      if (!isSelected(value)) return undefined;
+      deleted.push(value);
+      return { delete: true };
+    });
+    return deleted;
+  }
   /** Undoes a write. @param previous undefined if there was no entry */
   restore(key: string, previous: V | undefined): void {
     if (previous === undefined) this.delete(key);
@@ -99,13 +111,6 @@ export class OrderedMap<V> {
   /** Returns the entries from `first` on. The map must not change during the iteration. */
   entriesFrom(first: string): Iterable<readonly [string, V]> {
     return this.#tree.entries(first);
-  }
-
-  /** Calls `visit` for the values from `first` to `last` inclusive, in order, until it returns false. Allocates nothing. */
-  forRange(first: string, last: string | undefined, visit: (value: V) => boolean | void): void {
-    this.#tree.forRange(first, last ?? this.#tree.maxKey() ?? first, true, (_key, value) =>
-      visit(value) === false ? BREAK : undefined,
-    );
   }
 
   /** Returns the values whose keys start with `prefix`, in key order. */
@@ -170,21 +175,26 @@ export class OrderedSet<R> {
   }
 }
 
+/** Finds the end of each run of neighbors first: `deleteRange` visits all nodes between its bounds. */
 function deleteFromTree<K, V>(tree: Tree<V, K>, keys: readonly K[], compare: Compare<K>): void {
+  if (keys.length <= 2) {
+    for (const key of keys) tree.delete(key);
+    return;
+  }
   const sorted = keys.toSorted(compare);
-  let at = 0;
-  for (let first; (first = sorted[at]) !== undefined;) {
-    // Ends at the first entry that stays.
-    tree.editRange(first, sorted.at(-1) ?? first, true, (key) => {
-      if (key !== sorted[at]) return BREAK;
+  for (let at = 0, first; (first = sorted[at]) !== undefined;) {
+    let last = first;
+    const start = at;
+    for (const key of tree.keys(first)) {
+      if (key !== sorted[at]) break;
+      last = key as typeof first;
       at += 1;
-      return DELETE;
-    });
-    if (sorted[at] === first) at += 1;
+    }
+    if (at === start) at += 1;
+    else if (last === first) tree.delete(first);
+    else tree.deleteRange(first, last, true);
   }
 }
-const BREAK = { break: true };
-const DELETE = { delete: true };
 
 function commonLengthOf(a: string, b: string): number {
   let at = 0;

@@ -230,14 +230,13 @@ export class ReadView extends IndexView {
       let Last = First;
       const foundMax = workMax - ranges.length * RANGE_WORK;
       if (found.size >= foundMax) break;
-      kv.rows.forRange(First, undefined, (next) => {
+      for (const [key, next] of kv.rows.entriesFrom(First)) {
         const count = found.size;
-        if (count >= foundMax || !isExpired(next) || next.Key[0] !== First[0]) return false;
+        if (count >= foundMax || !isExpired(next) || key[0] !== First[0]) break;
         // Ends at a range that was found before.
-        if (found.add(next.Key).size === count) return false;
-        Last = next.Key;
-        return true;
-      });
+        if (found.add(key).size === count) break;
+        Last = key;
+      }
       ranges.push({ First, Last });
     }
     return ranges.toSorted((a, b) => compareKeys(a.First, b.First));

@@ -121,10 +121,14 @@ export class Table<R, I extends string = never> {
 
   /** Removes records of this table; faster than one by one if their keys are neighbors. */
   removeAll(records: readonly R[]): void {
-    for (const { keys, map } of this.#indexes) map.deleteAll(records.flatMap(keys));
-    this.#queue.deleteAll(records.filter((record) => this.#isQueued(record)));
     this.#primary.deleteAll(records.map(this.#schema.key));
-    for (const record of records) this.#count(record, undefined);
+    this.#removeAllFromIndexes(records);
+  }
+  /** Removes the selected records with keys from `first` to `last` inclusive, and returns them. */
+  removeRange(first: string, last: string, isSelected: (record: R) => boolean): readonly R[] {
+    const records = this.#primary.deleteRange(first, last, isSelected);
+    this.#removeAllFromIndexes(records);
+    return records;
   }
 
   keyOf(record: R): string {
@@ -158,6 +162,12 @@ export class Table<R, I extends string = never> {
       for (const indexKey of keys(record)) map.delete(indexKey);
     }
     if (this.#isQueued(record)) this.#queue.delete(record);
+  }
+
+  #removeAllFromIndexes(records: readonly R[]): void {
+    for (const { keys, map } of this.#indexes) map.deleteAll(records.flatMap(keys));
+    this.#queue.deleteAll(records.filter((record) => this.#isQueued(record)));
+    for (const record of records) this.#count(record, undefined);
   }
 
   #isQueued(record: R): boolean {

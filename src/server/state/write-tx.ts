@@ -2,7 +2,7 @@
  * The write transaction of one command: all of its changes or none. Every change of a table goes through it and is
  * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
  */
-import type { OpaqueRecord } from "../../model/index.ts";
+import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
 import type { Tables } from "./tables.ts";
@@ -72,6 +72,21 @@ export class WriteTx {
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
   removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
     table.removeAll(records);
+    this.#noteRemoved(table, records);
+  }
+
+  /** Removes the selected records whose keys are in a range, and returns them. */
+  removeRange<R, I extends string>(
+    table: Table<R, I>,
+    { First, Last }: KeyRange,
+    isSelected: (record: R) => boolean,
+  ): readonly R[] {
+    const records = table.removeRange(First, Last, isSelected);
+    this.#noteRemoved(table, records);
+    return records;
+  }
+
+  #noteRemoved<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
     for (const previous of records) {
       this.#undo.push({ table, key: table.keyOf(previous), previous, next: undefined });
     }

@@ -95,7 +95,10 @@ function blobIn(directory) {
   };
   const configFile = join(directory, "config.json");
   writeFileSync(configFile, JSON.stringify(config));
-  execFileSync(builder, ["--experimental-sea-config", configFile], { cwd: path(""), stdio: "pipe" });
+  execFileSync(builder, ["--experimental-sea-config", configFile], {
+    cwd: path(""),
+    stdio: "pipe",
+  });
   return readFileSync(config.output);
 }
 

@@ -74,6 +74,7 @@ class SimulatedAgent {
       Address: this.ownAddress,
       TaggedAddresses: null,
       NodeMeta: null,
+      Locality: null,
       Service,
       Check: null,
       Checks,

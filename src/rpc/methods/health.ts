@@ -42,6 +42,8 @@ export type Reason =
 export interface ExcludedInstance {
   readonly Node: string;
   readonly ServiceID: string;
+  /** Name of a proxy or gateway, for the access rules. Only the server that evaluates the query knows it. */
+  readonly Service?: string;
   readonly Reasons: readonly Reason[];
 }
 export interface Instances {

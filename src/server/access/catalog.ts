@@ -62,19 +62,16 @@ export const readableInstances = (
 ): readonly CheckServiceNode[] =>
   canReadServiceOnAllNodes(caller.authorizer, service) ? instances : filterNodes(caller, instances);
 
-/**
- * Excluded instances have only the ID of their service. They are shown if the caller may see all instances with the
- * requested name.
- */
 function filterInstances(
   caller: ResolvedToken,
   service: string,
 ): ReplyFilter<Answer<Instances>> | undefined {
   if (canReadServiceOnAllNodes(caller.authorizer, service)) return undefined;
-  const isReadable = canReadService(caller, service);
   return filterValue(caller, (value) => ({
     Nodes: filterNodes(caller, value.Nodes),
-    Excluded: isReadable ? value.Excluded.filter(({ Node }) => canReadNode(caller, Node)) : [],
+    Excluded: value.Excluded.filter(({ Node, Service = service }) =>
+      canReadInstance(caller, Node, Service),
+    ),
   }));
 }
 

@@ -182,6 +182,22 @@ test("a transaction does not read the services and checks of a hidden node", asy
   expect(await readWith("")).toMatchObject({ Results: null, Errors: [{ What }, { What }] });
 });
 
+test("the excluded instances of a service do not contain its hidden proxies", async () => {
+  const excludedWith = async (rules: string) => {
+    const { apply, delegate, token: Token } = await setUp(`${NODE} ${WEB} ${rules}`);
+    const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web" };
+    const service = { ID: "x1", Service: "secret-proxy", Kind: "connect-proxy", Proxy };
+    const checks = [{ CheckID: "x", ServiceID: "x1", Status: "critical", Output: "s3cret" }];
+    apply({ type: "Register", body: registration("vault", { service, checks }) });
+    const args = query({ ...SERVICE, ServiceName: "web", Status: "passing" as const, Token });
+    return (await delegate.call("Health.ConnectNodes", args)).value.Excluded;
+  };
+  expect(await excludedWith("")).toEqual([]);
+  expect(await excludedWith('service "secret-proxy" { policy = "read" }')).toMatchObject([
+    { ServiceID: "x1" },
+  ]);
+});
+
 test("a new session tells that a hidden check of its node is critical", async () => {
   const { delegate, token: Token } = await setUp('session "vault" { policy = "write" }');
   const { body } = session("create", { Node: "vault", NodeChecks: ["k"] });

@@ -123,7 +123,11 @@ function instancesQuery(
         const instance = { ...found, Service: withNonNullTags(found.Service) };
         const Reasons = reasonsAgainst(instance);
         if (Reasons.length === 0) Nodes.push(instance);
-        else Excluded.push({ Node: found.Node.Node, ServiceID: record.Service.ID, Reasons });
+        else {
+          const { ID: ServiceID, Service } = record.Service;
+          const otherName = Service === args.ServiceName ? {} : { Service };
+          Excluded.push({ Node: found.Node.Node, ServiceID, Reasons, ...otherName });
+        }
       }
       return {
         Nodes: sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { kvs, registration, session } from "../endpoints/testkit.ts";
 import { ZERO_CHECK_DEFINITION, type Command, type RegisterRequest } from "../../model/index.ts";
+import { nodeOf } from "./catalog-write.ts";
 import { Store } from "./store.ts";
 
 const ID_1 = "11111111-1111-4111-8111-111111111111";
@@ -222,6 +223,63 @@ test("a check of type session passes while its node has the session that it name
     ["critical", `Session '${SESSION}' is invalid`],
     ["critical", ""],
   ]);
+});
+
+test("a command that ends many sessions with one name writes each of their checks once", () => {
+  const Definition = { ...ZERO_CHECK_DEFINITION, SessionName: "s" };
+  const checks = Array.from({ length: 50 }, (_, at) => ({
+    CheckID: `c${at}`,
+    Type: "session",
+    Definition,
+  }));
+  const trigger = (Status: string) =>
+    registration("n", { checks: [{ CheckID: "trigger", Status }] });
+  const store = storeWith(registration("n", { checks }), trigger("passing"));
+  for (let at = 10; at < 60; at += 1) {
+    apply(
+      store,
+      session("create", {
+        ID: SESSION.slice(0, -2) + at,
+        Node: "n",
+        Name: "s",
+        NodeChecks: ["trigger"],
+      }),
+    );
+  }
+  let writeCount = 0;
+  store.observe({
+    applied: (tables, _index, changes) => {
+      writeCount = changes.filter(({ table }) => table === tables.checks).length;
+      return false;
+    },
+    restored: () => {},
+  });
+  apply(store, { type: "Register", body: trigger("critical") });
+  expect(writeCount).toBe(51);
+  expect(
+    new Set(
+      store
+        .view()
+        .checksOfNode("n")
+        .map(({ Status }) => Status),
+    ),
+  ).toEqual(new Set(["critical"]));
+});
+
+test("refuses a transaction that rewrites all checks of a node with each operation", () => {
+  const checks = Array.from({ length: 1000 }, (_, at) => ({ CheckID: `c${at}` }));
+  const store = storeWith(registration("n", { checks }));
+  const before = dump(store);
+  const Ops = Array.from({ length: 128 }, (_, at) => {
+    const Node = nodeOf(registration(at % 2 === 0 ? "N" : "n"));
+    return { KV: null, Service: null, Check: null, Node: { Verb: "set", Node } };
+  });
+  const result = store.apply(store.lastIndex + 1, {
+    type: "Txn",
+    body: { Datacenter: "dc1", Ops },
+  });
+  expect(JSON.stringify(result)).toContain("the request changes the same records too often");
+  expect(dump(store)).toEqual(before);
 });
 
 test("later writes do not change a snapshot", () => {

@@ -10,15 +10,15 @@ import type { WriteTx } from "./write-tx.ts";
 /** Runs after a command. A check that becomes critical can delete other sessions, whose checks follow. */
 export function updateSessionChecks(tx: WriteTx): void {
   const { sessions, checks } = tx.tables;
-  // A command can end thousands of sessions of one node: the checks of each node are searched once.
-  const checksByNode = new Map<string, readonly HealthCheck[]>();
-  const checksOf = ({ Node, Name }: Session): readonly HealthCheck[] => {
+  // A command can end thousands of sessions of one node, which has thousands of checks: they are searched and updated once.
+  const checksByNode = new Map<string, Map<string, HealthCheck[]>>();
+  const takeChecksOf = ({ Node, Name }: Session): readonly HealthCheck[] => {
     const prefix = joinKey(foldCase(Node), "");
-    const found =
-      checksByNode.get(prefix) ??
-      [...checks.rows.values(prefix)].filter(({ Type }) => Type === "session");
-    checksByNode.set(prefix, found);
-    return found.filter(({ Definition }) => Definition.SessionName === Name);
+    const byName = checksByNode.get(prefix) ?? groupBySessionName(checks.rows.values(prefix));
+    checksByNode.set(prefix, byName);
+    const found = byName.get(Name) ?? [];
+    byName.delete(Name);
+    return found;
   };
   for (const { table, key, previous } of tx.changes) {
     if (table !== sessions) continue;
@@ -27,8 +27,19 @@ export function updateSessionChecks(tx: WriteTx): void {
     if (session === undefined) continue;
     const [Status, state] =
       current === undefined ? ["critical", "is invalid"] : ["passing", "in force"];
-    for (const check of checksOf(session)) {
+    for (const check of takeChecksOf(session)) {
       putCheck(tx, { ...check, Status, Output: `Session '${session.ID}' ${state}` });
     }
   }
+}
+
+function groupBySessionName(checks: readonly HealthCheck[]): Map<string, HealthCheck[]> {
+  const byName = new Map<string, HealthCheck[]>();
+  for (const check of checks) {
+    if (check.Type !== "session") continue;
+    const group = byName.get(check.Definition.SessionName) ?? [];
+    group.push(check);
+    byName.set(check.Definition.SessionName, group);
+  }
+  return byName;
 }

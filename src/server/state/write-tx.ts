@@ -2,6 +2,7 @@
  * The write transaction of one command: all of its changes or none. Every change of a table goes through it and is
  * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
  */
+import { refused } from "../../errors/index.ts";
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
@@ -32,6 +33,14 @@ export interface RecordChange {
   readonly next: unknown;
 }
 
+/**
+ * Beyond this number of changes, a command may write each table only twice over. Otherwise each operation of a transaction could
+ * rewrite all checks of a node, and block all servers for minutes, also after their restart.
+ */
+const UNLIMITED_CHANGES = 50_000;
+/** Each operation of a transaction can write the same record. */
+const OPS_MAX = 1000;
+
 export class WriteTx {
   readonly tables: Tables;
   /** The log index of the command. */
@@ -48,6 +57,9 @@ export class WriteTx {
   /** In the order of the changes. */
   readonly #undo: RecordChange[] = [];
 
+  /** By table: the writes after `UNLIMITED_CHANGES`. */
+  #putCounts: Map<object, number> | undefined;
+
   constructor(tables: Tables, watches: WatchRegistry, index: number) {
     this.tables = tables;
     this.#watches = watches;
@@ -58,7 +70,15 @@ export class WriteTx {
     return this.#undo;
   }
 
+  /** @throws {RollcallError} `request/refused` if the command writes the same records again and again */
   put<R, I extends string>(table: Table<R, I>, record: R): void {
+    if (this.#undo.length > UNLIMITED_CHANGES) {
+      this.#putCounts ??= new Map();
+      const count = (this.#putCounts.get(table) ?? 0) + 1;
+      this.#putCounts.set(table, count);
+      if (count > 2 * table.size + OPS_MAX)
+        throw refused("the request changes the same records too often");
+    }
     const key = table.keyOf(record);
     this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
   }

@@ -210,3 +210,26 @@ test("no part of a long text is much longer than the limit, at any depth", () =>
   expect(parts.join("")).toBe(JSON.stringify(value));
   expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(1100);
 });
+
+test("escapes a long text like its parts", () => {
+  const piece = fc.constantFrom(
+    "a",
+    "<",
+    '"',
+    "\n",
+    "\u0001",
+    "é",
+    "\u2028",
+    "\u2029",
+    "😀",
+    "\udcff",
+    "\ud800x",
+  );
+  const encodeText = jsonEncoder(text());
+  fc.assert(
+    fc.property(fc.array(piece, { minLength: 1 }), (pieces) => {
+      const part = pieces.join("");
+      expect(encodeText(part.repeat(5000))).toBe(`"${encodeText(part).slice(1, -1).repeat(5000)}"`);
+    }),
+  );
+});

@@ -8,6 +8,7 @@ import { numbered, specialize, type GeneratedCode, type GoTime } from "../msgpac
 import { encodeBase64 } from "./base64.ts";
 import { formatDuration } from "./duration.ts";
 import { newLine } from "./json-pretty.ts";
+import { encodeString } from "./json-string.ts";
 import { compareKeys } from "./key-text.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 import { formatTime } from "./time.ts";
@@ -383,25 +384,4 @@ function encodeBytes(value: unknown): string {
 /** Except for -0, JavaScript formats numbers like Go. */
 function encodeNumber(value: unknown): string {
   return Object.is(value, -0) ? "-0" : String(value);
-}
-
-const NEEDS_ESCAPE = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
-/** With the `u` flag, surrogates that form a pair do not match. */
-const ESCAPED = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/gu;
-const SHORT_ESCAPES: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  "\\": "\\\\",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-};
-
-function encodeString(text: string): string {
-  return NEEDS_ESCAPE.test(text) ? `"${text.replace(ESCAPED, escapeCharacter)}"` : `"${text}"`;
-}
-
-function escapeCharacter(character: string): string {
-  const code = character.charCodeAt(0);
-  if (code >= 0xd800 && code <= 0xdfff) return "\\ufffd";
-  return SHORT_ESCAPES[character] ?? `\\u${code.toString(16).padStart(4, "0")}`;
 }

@@ -25,3 +25,8 @@ test("counts names once, and only real services as billable", () => {
     BillableServiceInstances: 3,
   });
 });
+
+test("counts a kind with the name of a property of all objects", () => {
+  const { ConnectServiceInstances } = usageOf(1, [group("a", 2, "constructor")]);
+  expect(Object.entries(ConnectServiceInstances ?? {})).toContainEqual(["constructor", 2]);
+});

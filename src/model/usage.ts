@@ -36,20 +36,20 @@ export interface InstanceGroup {
 
 export function usageOf(nodeCount: number, groups: readonly InstanceGroup[]): ServiceUsage {
   const names = new Set<string>();
-  const mesh = Object.fromEntries(MESH_KINDS.map((kind) => [kind, 0]));
+  const mesh = new Map(MESH_KINDS.map((kind) => [kind, 0]));
   let billable = 0;
   let all = 0;
   for (const { name, kind, count } of groups) {
     names.add(name);
     all += count;
     if ((kind === "" || kind === CONNECT_NATIVE) && name !== SERVERS) billable += count;
-    if (kind !== "") mesh[kind] = (mesh[kind] ?? 0) + count;
+    if (kind !== "") mesh.set(kind, (mesh.get(kind) ?? 0) + count);
   }
   return {
     Nodes: nodeCount,
     Services: names.size,
     ServiceInstances: all,
-    ConnectServiceInstances: mesh,
+    ConnectServiceInstances: Object.fromEntries(mesh),
     BillableServiceInstances: billable,
   };
 }

@@ -1,7 +1,17 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command, StateChange } from "../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  Node as NodeSchema,
+  ZERO_CHECK,
+  ZERO_KV_ENTRY,
+  zeroValue,
+  type TxnOp,
+  type Command,
+  type StateChange,
+} from "../model/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { ChangeLog } from "./change-log.ts";
 import { endpointsUnderTest, kvs, query, registration, session } from "./endpoints/testkit.ts";
@@ -175,4 +185,70 @@ test("does not keep the long outputs of checks in memory", () => {
   }
   expect(log.after(0).Changes?.length).toBeGreaterThan(190);
   expect(usedBytes() - before).toBeLessThan(50_000_000);
+});
+
+test("a transaction that creates a node and a service and deletes them again takes effect", () => {
+  const store = new Store();
+  const log = new ChangeLog({ clock: simPlatform({ seed: 1 }).clock, server: "s1" });
+  log.leaderChanged({ name: "s1", isSelf: true }, 0);
+  store.observe(log);
+  const none = { KV: null, Node: null, Service: null, Check: null };
+  const Node = { ...zeroValue(NodeSchema), Node: "n1", Address: "10.0.0.1" };
+  const Ops = [
+    { ...none, Node: { Verb: "set", Node } },
+    { ...none, Service: { Verb: "set", Node: "n1", Service: { ...DEFAULT_SERVICE, ...web } } },
+    { ...none, Node: { Verb: "delete", Node } },
+  ];
+  const result = store.apply(1, { type: "Txn", body: { Datacenter: "dc1", Ops } });
+  expect(result).toMatchObject({ kind: "done", value: { Errors: null } });
+});
+
+test("describes any sequence of transactions", () => {
+  const none = { KV: null, Node: null, Service: null, Check: null };
+  const ops = fc
+    .tuple(
+      fc.constantFrom("set", "set", "delete"),
+      fc.constantFrom("n1", "N1"),
+      fc.constantFrom("a", ""),
+    )
+    .chain(([Verb, Node, ServiceID]) =>
+      fc.constantFrom<TxnOp>(
+        { ...none, Node: { Verb, Node: { ...zeroValue(NodeSchema), Node } } },
+        {
+          ...none,
+          Service: { Verb, Node, Service: { ...DEFAULT_SERVICE, ID: "a", Service: Node } },
+        },
+        { ...none, Check: { Verb, Check: { ...ZERO_CHECK, Node, CheckID: "c", ServiceID } } },
+        { ...none, KV: { Verb, DirEnt: { ...ZERO_KV_ENTRY, Key: Node }, HasEmptyResult: false } },
+      ),
+    );
+  const applyAll = (transactions: readonly (readonly TxnOp[])[]): boolean => {
+    const store = new Store();
+    const log = new ChangeLog({ clock: simPlatform({ seed: 1 }).clock, server: "s1" });
+    log.leaderChanged({ name: "s1", isSelf: true }, 0);
+    store.observe(log);
+    return transactions.every(
+      (Ops, at) =>
+        store.apply(at + 1, { type: "Txn", body: { Datacenter: "dc1", Ops } }).kind === "done",
+    );
+  };
+  fc.assert(fc.property(fc.array(fc.array(ops, { maxLength: 5 })), applyAll), { numRuns: 1000 });
+});
+
+test("cached results follow a command even if an observer fails", () => {
+  const store = new Store();
+  const errors: unknown[] = [];
+  const applied = (): never => {
+    throw new Error("a bug");
+  };
+  store.observe({ applied, restored: () => {} }, (error) => errors.push(error));
+  const read = () =>
+    store.read(
+      "a",
+      (view) => ({ entry: view.key("a") }),
+      () => 1,
+    ).value.entry;
+  expect(read()).toBeUndefined();
+  expect(store.apply(1, kvs("set", "a")).kind).toBe("done");
+  expect([read()?.ModifyIndex, errors.length]).toEqual([1, 1]);
 });

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import { requireAccess } from "../acl/index.ts";
-import { refused, RollcallError } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import { MILLISECOND, NO_BACKUPS, type Command } from "../model/index.ts";
 import {
   type DisposableScope,
@@ -120,8 +120,10 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
     maxPerKey: config.limits.kvVersions,
     timeOf: (index) => changes.timeOf(index),
   });
-  store.observe(changes);
-  store.observe(keyVersions);
+  const logFailure = (error: unknown): void =>
+    logger.error("failed to record the history of a change", { error: messageOf(error) });
+  store.observe(changes, logFailure);
+  store.observe(keyVersions, logFailure);
   const lockFences = new LockFences(rules.acceptsFence);
   store.observe(lockFences);
   const logger = serverOptions.logger.named("server");

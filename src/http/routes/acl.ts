@@ -98,10 +98,12 @@ const readRequests = jsonBodyReader(REQUESTS, {
   errorPrefix: "Bad request: Failed to decode request body: ",
 });
 const REQUESTS_MAX = 64;
+/** Needs no permission, and the response repeats the request. */
+const REQUESTS_LIMIT = { maxBytes: 256 * 1024, tooLarge: () => "Request body too large" };
 const INVALID_REQUEST = /^Invalid (?:ACL resource|access level)/;
 
 async function authorize(request: HttpRequest): Promise<HttpResponse> {
-  const Requests = await readRequests(request);
+  const Requests = await readRequests(request, REQUESTS_LIMIT);
   if ((Requests ?? []).length > REQUESTS_MAX) {
     throw badRequest(
       `Bad request: Refusing to process more than ${REQUESTS_MAX} authorizations at once`,

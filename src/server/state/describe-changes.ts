@@ -21,7 +21,8 @@ export function describeChanges(
   const found: ChangeDescription[] = [];
   const keys = changes.filter(({ table }) => table === tables.kv);
   for (const { table, key, previous } of changes) {
-    if (table === tables.kv) continue;
+    // A transaction can create a record and delete it again.
+    if (table === tables.kv || (previous === undefined && table.get(key) === undefined)) continue;
     if (table === tables.checks) {
       const check = describeCheck(tables, index, {
         before: previous as HealthCheck | undefined,
@@ -143,7 +144,11 @@ function describeCheck(
 function describeKeys(keys: readonly RecordChange[]): ChangeDescription {
   const actions = new Set(keys.map(keyAction));
   const [action = ""] = actions;
-  let prefix = keys[0]?.key ?? "";
-  for (const { key } of keys) while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  let prefix = keys[0]?.key.slice(0, NAME_MAX_LENGTH + 1) ?? "";
+  for (const { key } of keys) {
+    let length = 0;
+    while (length < prefix.length && key[length] === prefix[length]) length += 1;
+    prefix = prefix.slice(0, length);
+  }
   return change("key", actions.size === 1 ? action : "changed", prefix, { Count: keys.length });
 }

@@ -67,7 +67,7 @@ export class Store {
   /** The current index table. */
   readonly indexes: IndexView;
   #lastIndex = 0;
-  readonly #observers: StoreObserver[] = [];
+  readonly #observers = new Map<StoreObserver, (error: unknown) => void>();
   #version = 0;
   #restoreCount = 0;
 
@@ -82,8 +82,9 @@ export class Store {
     return this.#lastIndex;
   }
 
-  observe(observer: StoreObserver): void {
-    this.#observers.push(observer);
+  /** @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command takes effect in both cases. */
+  observe(observer: StoreObserver, onFailure: (error: unknown) => void = rethrow): void {
+    this.#observers.set(observer, onFailure);
   }
 
   /** Increases with each applied command and each restored snapshot. Equal versions have equal content. */
@@ -109,12 +110,18 @@ export class Store {
       if (error instanceof RollcallError) return { kind: "refused", error };
       throw error;
     }
-    for (const observer of this.#observers) {
-      if (observer.applied(this.#tables, index, tx.changes)) tx.invalidate(dependency.changes());
+    const failures: (() => void)[] = [];
+    for (const [observer, onFailure] of this.#observers) {
+      try {
+        if (observer.applied(this.#tables, index, tx.changes)) tx.invalidate(dependency.changes());
+      } catch (error) {
+        failures.push(() => onFailure(error));
+      }
     }
     const effects = tx.commit();
     // Last: cached results are stale only after the commit.
     this.#version += 1;
+    for (const report of failures) report();
     return { kind: "done", value, effects };
   }
 
@@ -163,7 +170,7 @@ export class Store {
     Object.assign(this.#tables, tables);
     this.#lastIndex = lastIndex;
     this.#restoreCount += 1;
-    for (const observer of this.#observers) observer.restored(lastIndex);
+    for (const observer of this.#observers.keys()) observer.restored(lastIndex);
     this.#results.invalidateAll();
     this.#version += 1;
   }
@@ -172,6 +179,10 @@ export class Store {
   get watchedDependencyCount(): number {
     return this.#watches.size;
   }
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 type OpaqueCommand = Extract<Command, { type: OpaqueCommandType }>;

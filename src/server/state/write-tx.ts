@@ -25,7 +25,7 @@ export interface ApplyEffects {
 
 /** One changed record of a table. */
 export interface RecordChange {
-  readonly table: { restore(key: string, previous: unknown): void };
+  readonly table: { get(key: string): unknown; restore(key: string, previous: unknown): void };
   readonly key: string;
   /** undefined: there was no record. */
   readonly previous: unknown;

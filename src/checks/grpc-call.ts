@@ -7,6 +7,7 @@ import { STATUS_CODES } from "node:http";
 import type { ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import type { Duplex } from "node:stream";
 import { decodePercent } from "../http-client/index.ts";
+import { openSession } from "./http2-session.ts";
 
 const FRAME_HEADER_BYTES = 5;
 /** A health check response has two bytes. */
@@ -41,13 +42,7 @@ async function callOnSession(
   { authority, path, message, timeoutMs }: UnaryCall,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  // Loaded on first use, which makes agents without gRPC checks start faster.
-  const { connect } = await import("node:http2");
-  // The real authority is a header of the request. Some are invalid in a URL, such as `localhost:http`.
-  const session = connect("http://localhost", {
-    createConnection: () => stream,
-    settings: { enablePush: false },
-  });
+  const session = await openSession(stream);
   let isHttp2 = false;
   session.on("remoteSettings", () => (isHttp2 = true));
   session.on("error", () => {}); // "close" follows and ends the call.

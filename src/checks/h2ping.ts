@@ -4,6 +4,7 @@ import { messageOf } from "../errors/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
+import { openSession } from "./http2-session.ts";
 
 const TIMEOUT = "context deadline exceeded";
 
@@ -42,13 +43,7 @@ export function startH2ping(context: CheckContext): RunningCheck {
 /** Always destroys `stream`. */
 async function ping(stream: Duplex, signal: AbortSignal): Promise<void> {
   stream.on("error", () => {}); // The session reports it too.
-  // Loaded on first use, which makes agents without H2 ping checks start faster.
-  const { connect } = await import("node:http2");
-  // The URL matters only for requests, and none is sent.
-  const session = connect("http://localhost", {
-    createConnection: () => stream,
-    settings: { enablePush: false },
-  });
+  const session = await openSession(stream);
   let onAbort = (): void => {};
   try {
     await new Promise<void>((resolve, reject) => {

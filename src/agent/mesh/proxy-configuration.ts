@@ -111,7 +111,20 @@ export class ProxyConfiguration implements Disposable {
     this.#dependencies[Symbol.dispose]();
   }
 
+  /** Never throws: the settings of one proxy must not end the agent. */
   #update(): void {
+    try {
+      this.#updateResources();
+    } catch (error) {
+      const { id: proxy, logger } = this.#options;
+      logger.error("Cannot update a proxy, not even its intentions: correct its settings", {
+        proxy,
+        error: messageOf(error),
+      });
+    }
+  }
+
+  #updateResources(): void {
     const entry = this.#options.state.services.get(this.#options.id);
     const resourcesOf = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || resourcesOf === undefined || faultOf(entry.service)) return;
@@ -148,7 +161,6 @@ export class ProxyConfiguration implements Disposable {
       });
     }
     const resources = this.#encode(proxy, resourcesOf);
-    if (resources === undefined) return;
     this.#resources = resources;
     for (const subscriber of this.#subscribers) subscriber.update(resources);
   }
@@ -178,8 +190,8 @@ export class ProxyConfiguration implements Disposable {
     return { ...resources, endpoints: recent.endpoints };
   }
 
-  /** Returns undefined if a setting has a value that Envoy's messages cannot contain. The last resources stay in use. */
-  #encode(snapshot: ProxySnapshot, resourcesOf: typeof sidecarResources): ResourceSet | undefined {
+  /** @throws if a setting has a value that Envoy's messages cannot contain. The last resources stay in use then. */
+  #encode(snapshot: ProxySnapshot, resourcesOf: typeof sidecarResources): ResourceSet {
     const { id: proxy, logger } = this.#options;
     const previous = this.#snapshot;
     this.#snapshot = undefined;
@@ -196,14 +208,6 @@ export class ProxyConfiguration implements Disposable {
         error: messageOf(error),
       });
     }
-    try {
-      return encodeResources(resourcesOf(withoutCustomMessages(snapshot)), this.#resources);
-    } catch (error) {
-      logger.error("Cannot update a proxy, not even its intentions: correct its settings", {
-        proxy,
-        error: messageOf(error),
-      });
-      return undefined;
-    }
+    return encodeResources(resourcesOf(withoutCustomMessages(snapshot)), this.#resources);
   }
 }

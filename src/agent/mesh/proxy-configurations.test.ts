@@ -210,3 +210,12 @@ test("the configuration of a proxy repeats the instances of a service for each o
   const endpoints = [...(agent.received[0]?.endpoints.values() ?? [])];
   expect(endpoints.filter(({ bytes }) => Buffer.from(bytes).includes("10.0.0.1"))).toHaveLength(3);
 });
+
+test("ignores a timeout of an upstream that is not a number", async () => {
+  const Config = { connect_timeout_ms: Object.create(null) as object };
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });
+  using agent = await agentWith(proxy);
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["db"]);
+});

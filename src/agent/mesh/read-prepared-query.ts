@@ -1,5 +1,5 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
-import type { UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { MILLISECOND, SECOND, type DiscoveryChain } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
@@ -57,7 +57,7 @@ export function readPreparedQuery(
   const result = read(JSON.stringify(["prepared-query", query]), resultSource(context, query));
   if (result === undefined) return undefined;
   const name = `${QueryIDOrName}.default.${Datacenter || datacenter}.query.${trustDomain}`;
-  const timeoutMs = Number(Config?.["connect_timeout_ms"] ?? DEFAULT_TIMEOUT_MS);
+  const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? DEFAULT_TIMEOUT_MS;
   const chain: DiscoveryChain = {
     ServiceName: QueryIDOrName,
     Namespace: "default",

@@ -1,6 +1,6 @@
 /** Reads how proxies reach a service: its discovery chain, and the instances of all targets. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import {
   MILLISECOND,
   type CheckServiceNode,
@@ -48,13 +48,13 @@ export function readUpstream(
   read: Read,
 ): UpstreamSnapshot | undefined {
   const { Config, Datacenter, DestinationName, MeshGateway } = upstream;
-  const timeoutMs = Number(Config?.["connect_timeout_ms"] ?? 0);
+  const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? 0;
   const request = {
     Token,
     Name: DestinationName,
     EvaluateInDatacenter: Datacenter,
     OverrideProtocol: protocolIn(Config),
-    OverrideConnectTimeout: Number.isFinite(timeoutMs) ? timeoutMs * MILLISECOND : 0,
+    OverrideConnectTimeout: timeoutMs * MILLISECOND,
     OverrideMeshGateway: MeshGateway,
   };
   const chain = readChain(context, request, read);

@@ -87,14 +87,21 @@ export class Dependencies implements Disposable {
   run<T>(compute: () => T | undefined): T | undefined {
     this.#next = new Map();
     this.#hasUnknownValues = false;
-    const result = compute();
-    if (result !== undefined) this.#ofCompleteRun = new Set(this.#next.keys());
+    let result: T | undefined;
+    try {
+      return (result = compute());
+    } finally {
+      this.#release(result !== undefined);
+    }
+  }
+
+  #release(isComplete: boolean): void {
+    if (isComplete) this.#ofCompleteRun = new Set(this.#next.keys());
     for (const [key, used] of this.#used) {
       if (this.#ofCompleteRun.has(key)) this.#next.set(key, used);
       else if (!this.#next.has(key)) used[Symbol.dispose]();
     }
     this.#used = this.#next;
-    return result;
   }
 
   [Symbol.dispose](): void {

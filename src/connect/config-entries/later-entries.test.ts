@@ -30,6 +30,10 @@ const LARGE_META = Object.fromEntries(
 
 test.each([
   [permitted(get), "true"],
+  [
+    intentions({ Name: "a", Permissions: Array.from({ length: 3000 }, () => get) }),
+    "Sources[0].Permissions are too many or too long",
+  ],
   [intentions(), "At least one source is required"],
   [intentions({ Action: "allow" }), "Sources[0].Name is required"],
   [

@@ -13,5 +13,7 @@ export {
   isAction,
   normalizePermissions,
   validateHttpMatch,
+  PERMISSIONS_SIZE_MAX,
+  permissionsSize,
   validatePermissions,
 } from "./validate-permissions.ts";

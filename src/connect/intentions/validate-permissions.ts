@@ -1,5 +1,10 @@
 /** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
-import type { Intention, IntentionPermission, ServiceRoute } from "../../model/index.ts";
+import {
+  expandedSize,
+  type Intention,
+  type IntentionPermission,
+  type ServiceRoute,
+} from "../../model/index.ts";
 
 type HttpMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
 
@@ -20,6 +25,8 @@ const METHODS = new Set("GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".s
 export function validatePermissions(
   permissions: readonly IntentionPermission[],
 ): string | undefined {
+  if (permissionsSize(permissions) > PERMISSIONS_SIZE_MAX)
+    return "Permissions are too many or too long";
   for (const [i, { Action, HTTP }] of permissions.entries()) {
     const name = `Permissions[${i}]`;
     if (!isAction(Action)) return `${name}.Action must be set to 'allow' or 'deny'`;
@@ -69,3 +76,16 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
 
 const countSet = (...values: readonly (string | boolean)[]): number =>
   values.filter((value) => value !== "" && value !== false).length;
+
+/** For all intentions of a proxy together, in the unit of `expandedSize`. About 400 permissions of one source reach it. */
+export const PERMISSIONS_SIZE_MAX = 16 * 1024 * 1024;
+
+/** Returns the size of permissions in the rules of Envoy, where each one that allows repeats all before it. */
+export function permissionsSize(permissions: readonly { readonly Action: string }[]): number {
+  let [before, total] = [0, 0];
+  for (const permission of permissions) {
+    before += expandedSize(permission);
+    if (permission.Action === "allow") total += before;
+  }
+  return total + before;
+}

@@ -6,6 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { spiffeUri } from "../csr/index.ts";
+import { PERMISSIONS_SIZE_MAX, permissionsSize } from "../intentions/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
@@ -35,8 +36,13 @@ export function authorizationConfig(
   layer: keyof typeof FILTERS,
   access: Access & Pick<ProxySnapshot, "identity">,
 ): TypedMessage {
+  let size = 0;
   const policies = Object.fromEntries(
     decidingIntentions(access).flatMap((intention, index, all) => {
+      const ownSize = permissionsSize(intention.Permissions ?? []);
+      // Denies a source whose permissions do not fit any more: the rules would block the agent.
+      if (size + ownSize > PERMISSIONS_SIZE_MAX) return [];
+      size += ownSize;
       const permission = permissionOf(intention, layer, access.isAllowedByDefault);
       if (permission === undefined) return [];
       const others = all.slice(0, index).map(({ SourceName }) => SourceName);

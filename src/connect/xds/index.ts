@@ -13,6 +13,7 @@ export {
   withoutCustomMessages,
 } from "./proxy-resources.ts";
 export { omitLargeServices } from "./omit-large-services.ts";
+export { numberIn } from "./proxy-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {

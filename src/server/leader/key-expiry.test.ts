@@ -106,6 +106,23 @@ test("many keys are deleted by few commands, except for those that are written m
   expiry[Symbol.dispose]();
 });
 
+test("the index of each list increases when keys in hundreds of folders expire", async () => {
+  const { clock, put, apply, expiry, delegate, store } = setUp();
+  const folders = Array.from({ length: 600 }, (_, at) => `${["f", "g", "😀"][at % 3]}${at}/`);
+  for (const folder of folders) {
+    await put(`${folder}expires`, 1000);
+    apply(kvs("set", `${folder}stays`));
+  }
+  const before = store.lastIndex;
+  await clock.run(1300);
+  for (const Key of folders) {
+    const { value, meta } = await delegate.call("KVS.List", query({ Key }));
+    expect([value.Entries.length, meta.Index > before]).toEqual([1, true]);
+  }
+  expect(store.snapshot().tombstones.size).toBeLessThan(200);
+  expiry[Symbol.dispose]();
+});
+
 test("a snapshot contains the TTL", async () => {
   const { clock, put, keys, store, expiry } = setUp();
   await put("a", 1000);

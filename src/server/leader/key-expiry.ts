@@ -14,8 +14,8 @@ const INTERVAL_MS = 250;
 const BATCH_SIZE = 128;
 /** More expired keys than this are deleted by ranges. */
 const TRANSACTION_KEYS_MAX = 512;
-/** Keys of one command if they are neighbors. It is applied within about five milliseconds. */
-const RANGES_WORK_MAX = 1024;
+/** Keys of one command if they are neighbors. It is applied within about ten milliseconds. */
+const RANGES_WORK_MAX = 2048;
 
 interface KeyExpiryOptions {
   readonly clock: Clock;
@@ -64,7 +64,7 @@ export class KeyExpiry implements Disposable {
     const { length } = store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);
     const useRanges = length > TRANSACTION_KEYS_MAX && canUseRanges();
     while (!this.#isClosed) {
-      const expired = store.view().expiredKeys(untilMs, BATCH_SIZE);
+      const expired = store.view().expiredKeys(untilMs, useRanges ? 1 : BATCH_SIZE);
       if (expired.length === 0) return;
       await (useRanges ? this.#deleteRanges(untilMs) : this.#delete(expired));
       await yieldToEvents(clock);

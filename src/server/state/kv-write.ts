@@ -119,7 +119,7 @@ const SEPARATE_RANGES_MAX = 64;
 
 /**
  * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys, and many ranges one for each top-level
- * folder: a million tombstones would cost more than the keys. The index of other lists under such a tombstone increases too.
+ * folder, or for each first character: a million tombstones would cost more than the keys. The index of other lists under such a tombstone increases too.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
   const isUnchanged = ({ ModifyIndex }: DirEntry): boolean => ModifyIndex <= MaxIndex;
@@ -140,8 +140,19 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
     if (prefix !== "") tombstones.add(folder || prefix);
     else for (const { Key } of expired) tombstones.add(Key);
   }
-  for (const key of tombstones) putTombstone(tx, key);
+  const shared = tombstones.size > SEPARATE_RANGES_MAX ? prefixesByInitial(tombstones) : tombstones;
+  for (const key of shared) putTombstone(tx, key);
   if (tombstones.size > 0) tx.bump(indexRow.kvs);
+}
+
+/** Returns the common prefix of the keys with each first character. */
+function prefixesByInitial(keys: Iterable<string>): Iterable<string> {
+  const prefixes = new Map<number | undefined, string>();
+  for (const key of keys) {
+    const initial = key.codePointAt(0);
+    prefixes.set(initial, commonPrefix(prefixes.get(initial) ?? key, key));
+  }
+  return prefixes.values();
 }
 
 /** Returns the longest common prefix that does not end within a character. */

@@ -15,7 +15,15 @@ import { loadServer, startAgent } from "../dist/agent/index.js";
 import { loadConfig } from "../dist/config/index.js";
 import { hostToBytes, retransmitLimit, TransmitQueue } from "../dist/gossip/index.js";
 import { encodeTags } from "../dist/gossip/serf/wire/index.js";
-import { hostAt, noopDelegate, PORT, SharedMemberCache, SIM_PROFILE, SimCluster, VSN } from "../dist/gossip/testkit.js";
+import {
+  hostAt,
+  noopDelegate,
+  PORT,
+  SharedMemberCache,
+  SIM_PROFILE,
+  SimCluster,
+  VSN,
+} from "../dist/gossip/testkit.js";
 import { DEFAULT_SERVICE, ZERO_CHECK } from "../dist/model/index.js";
 import { noLogger } from "../dist/platform/index.js";
 import { ProcessLifetime, processPlatform, simPlatform } from "../dist/platform/sim/index.js";
@@ -39,9 +47,23 @@ const SERVERS = ["10.200.0.1", "10.200.0.2", "10.200.0.3"];
 
 const idOf = (number) => `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
 const members = Array.from({ length: AGENTS }, (_, at) => {
-  const tags = clientTags({ Datacenter: "dc1", Segment: "", NodeID: idOf(at), Build: "1.8.7:", Acls: "disabled" });
+  const tags = clientTags({
+    Datacenter: "dc1",
+    Segment: "",
+    NodeID: idOf(at),
+    Build: "1.8.7:",
+    Acls: "disabled",
+  });
   const addr = hostToBytes(hostAt(at));
-  return { name: `n${at}`, addr, port: PORT, meta: encodeTags(tags), vsn: VSN, state: "alive", incarnation: 1 };
+  return {
+    name: `n${at}`,
+    addr,
+    port: PORT,
+    meta: encodeTags(tags),
+    vsn: VSN,
+    state: "alive",
+    incarnation: 1,
+  };
 });
 
 /** By the name of a member that has crashed or joined: the times at which the agents noticed it. */
@@ -59,7 +81,8 @@ function delegateOf(name) {
       if (!relayed.has(text)) queue.add(Uint8Array.from(bytes));
       relayed.add(text);
     },
-    broadcasts: (overheadBytes, limitBytes) => queue.take({ overheadBytes, limitBytes, transmitLimit }),
+    broadcasts: (overheadBytes, limitBytes) =>
+      queue.take({ overheadBytes, limitBytes, transmitLimit }),
     onJoin: (member) => noticed.get(`join ${member.name}`)?.times.push(clock.now()),
     onLeave: (member) => {
       noticed.get(`crash ${member.name}`)?.times.push(clock.now());
@@ -68,7 +91,10 @@ function delegateOf(name) {
   });
 }
 
-const cluster = new SimCluster({ seed: values.seed, options: (name) => ({ delegate: delegateOf(name) }) });
+const cluster = new SimCluster({
+  seed: values.seed,
+  options: (name) => ({ delegate: delegateOf(name) }),
+});
 const { world } = cluster;
 const { clock } = world;
 world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.2, maxMs: 2 } });
@@ -108,16 +134,25 @@ async function startComplete(name, host, flags) {
   const onFailure = (message) => {
     throw new Error(`${name}: ${message}`);
   };
-  const options = { platform: own, logger, loaded: await readConfig(), readConfig, onLeave: () => {}, onFailure };
+  const options = {
+    platform: own,
+    logger,
+    loaded: await readConfig(),
+    readConfig,
+    onLeave: () => {},
+    onFailure,
+  };
   expected.set(name, "passing");
   return Object.assign(await startAgent(options), { life, name });
 }
 
 function poolAt(host) {
   const network = world.network.at(host);
-  const dial = (to, _datacenter, signal) => network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
+  const dial = (to, _datacenter, signal) =>
+    network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
   const pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
-  return (server, method, args) => pool.call({ name: server, address: `${server}:8300` }, method, args);
+  return (server, method, args) =>
+    pool.call({ name: server, address: `${server}:8300` }, method, args);
 }
 const observe = poolAt("10.200.1.1");
 const sleep = (delayMs) => new Promise((resolve) => clock.after(delayMs, resolve));
@@ -128,9 +163,30 @@ const expected = new Map(members.map(({ name }) => [name, "passing"]));
 async function registerService({ name: Node, host }, at) {
   await sleep(2 * at);
   const Service = { ...DEFAULT_SERVICE, ID: "web", Service: "web", Port: 80 };
-  const Check = { ...ZERO_CHECK, Node, CheckID: "web", Name: "web", ServiceID: "web", Status: "passing" };
-  const node = { Datacenter: "dc1", ID: idOf(at), Node, Address: host, TaggedAddresses: null, NodeMeta: null, Locality: null };
-  await poolAt(host)(SERVERS[at % SERVERS.length], "Catalog.Register", { ...node, Service, Check, Checks: null, SkipNodeUpdate: false });
+  const Check = {
+    ...ZERO_CHECK,
+    Node,
+    CheckID: "web",
+    Name: "web",
+    ServiceID: "web",
+    Status: "passing",
+  };
+  const node = {
+    Datacenter: "dc1",
+    ID: idOf(at),
+    Node,
+    Address: host,
+    TaggedAddresses: null,
+    NodeMeta: null,
+    Locality: null,
+  };
+  await poolAt(host)(SERVERS[at % SERVERS.length], "Catalog.Register", {
+    ...node,
+    Service,
+    Check,
+    Checks: null,
+    SkipNodeUpdate: false,
+  });
 }
 
 /** Returns the nodes that differ from `expected` on any server. */
@@ -143,7 +199,9 @@ async function findWrongNodes() {
     for (const name of new Set([...expected.keys(), ...found.keys()])) {
       const { Checks, Services } = found.get(name) ?? {};
       const status = Checks?.find(({ CheckID }) => CheckID === "serfHealth")?.Status;
-      const hasService = Services?.some(({ ID }) => ID === (name.startsWith("server") ? "consul" : "web"));
+      const hasService = Services?.some(
+        ({ ID }) => ID === (name.startsWith("server") ? "consul" : "web"),
+      );
       if (status !== expected.get(name) || hasService !== true) wrong.add(name);
     }
   }
@@ -160,7 +218,9 @@ async function waitForCatalog(title) {
     Object.assign(steps, { longestMs, isLeaders: false });
     const seconds = Math.round((clock.now() - startMs) / 1000);
     if (wrong.length === 0) {
-      console.log(`${title}: the catalog is right after ${seconds} s; longest step ${longestMs.toFixed(0)} ms`);
+      console.log(
+        `${title}: the catalog is right after ${seconds} s; longest step ${longestMs.toFixed(0)} ms`,
+      );
       return;
     }
     console.error(`${title}, ${seconds} s: ${wrong.length} nodes differ, such as ${wrong[0]}`);
@@ -174,7 +234,9 @@ for (const [at, { name }] of members.entries()) await cluster.startNode(name, ho
 await clock.run(5000);
 const joinFlags = [`-retry-join=${hostAt(0)}:${PORT}`, "-hcl=ports { serf_wan = -1 dns = -1 }"];
 for (const [at, host] of SERVERS.entries()) {
-  await clock.until(startComplete(`server-${at}`, host, ["-server", "-bootstrap-expect=3", ...joinFlags]));
+  await clock.until(
+    startComplete(`server-${at}`, host, ["-server", "-bootstrap-expect=3", ...joinFlags]),
+  );
 }
 while (steps.leader === undefined) await clock.run(1000);
 await clock.until(Promise.all(cluster.nodes.map(registerService)));
@@ -205,10 +267,17 @@ await waitForCatalog("agents join, leave and crash");
 for (const kind of ["join", "crash"]) {
   const events = [...noticed].filter(([title]) => title.startsWith(kind)).map(([, event]) => event);
   const seconds = events
-    .map(({ startMs, times }) => ((times[Math.floor(0.99 * cluster.nodes.length)] ?? Infinity) - startMs) / 1000)
+    .map(
+      ({ startMs, times }) =>
+        ((times[Math.floor(0.99 * cluster.nodes.length)] ?? Infinity) - startMs) / 1000,
+    )
     .toSorted((a, b) => a - b);
-  const [median, longest] = [seconds[seconds.length >> 1], seconds.at(-1)].map((one) => one.toFixed(1));
-  console.log(`99 % of the agents notice a ${kind} after ${median} s (median of ${events.length}), at most ${longest} s`);
+  const [median, longest] = [seconds[seconds.length >> 1], seconds.at(-1)].map((one) =>
+    one.toFixed(1),
+  );
+  console.log(
+    `99 % of the agents notice a ${kind} after ${median} s (median of ${events.length}), at most ${longest} s`,
+  );
 }
 console.log(`false deaths: ${falseDeaths.size}; changes of the leader: ${steps.elections - 1}`);
 const isFast = Math.max(firstLongestMs, steps.longestMs) <= STEP_MAX_MS;

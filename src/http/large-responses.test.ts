@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { testConfig } from "../config/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
 import type { Clock } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
@@ -84,4 +85,14 @@ test("returns a large list", async () => {
   });
   const { status, body } = await server.send({ path: "/v1/kv/a?recurse" });
   expect([status, body.length > 2_000_000]).toEqual([200, true]);
+});
+
+test("refuses a large request for authorizations, which its response would repeat", async () => {
+  await using server = await startTestServer({
+    platform: nodePlatform(),
+    config: { acl: { ...testConfig.acl, enabled: true } },
+  });
+  const body = JSON.stringify([{ Resource: "key", Access: "read", Segment: "<".repeat(300_000) }]);
+  const response = await server.send({ method: "POST", path: "/v1/internal/acl/authorize", body });
+  expect(response.status).toBe(413);
 });

@@ -2,7 +2,7 @@
  * Encodes records as JSON with the same bytes as Go's encoding/json: fields in the schema's order, without empty
  * `omitempty` fields, map keys sorted by bytes, `<`, `>` and `&` escaped.
  *
- * A schema is compiled once, to a tree of closures.
+ * A schema is compiled once, to a tree of closures. Frequent structs get generated code (`specialize`).
  */
 import { numbered, specialize, type GeneratedCode, type GoTime } from "../msgpack/index.ts";
 import { encodeBase64 } from "./base64.ts";

@@ -1,11 +1,11 @@
 /**
  * Replaces a function that interprets a schema by generated code, once it is used often. V8 optimizes only accesses to fields whose
- * names are in the code, so the generated function is two to three times as fast.
+ * names are in the code, so codecs need about 40 % less time.
  *
  * The code contains only names from schemas, never data. Where generating code is forbidden, the interpreter stays in use.
  */
 
-/** Generating and compiling takes as long as this number of calls. Most schemas never reach it. */
+/** Generating code is not worth it for schemas with fewer calls. */
 const INTERPRETED_CALLS = 100;
 
 export interface GeneratedCode {

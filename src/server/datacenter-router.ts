@@ -134,8 +134,8 @@ function groupByDatacenter(
     const servers = known.get(Datacenter) ?? { all: [], alive: [] };
     known.set(Datacenter, servers);
     servers.all.push(server.name);
-    const leadsHere = Datacenter !== own && ownAddresses.has(server.address);
-    if (isAlive(server) && !leadsHere) servers.alive.push(server);
+    const hasOwnAddress = Datacenter !== own && ownAddresses.has(server.address);
+    if (isAlive(server) && !hasOwnAddress) servers.alive.push(server);
   }
   return known;
 }

@@ -152,7 +152,7 @@ export function reachableFrom(
   return { nodes: reached, targetIds };
 }
 
-/** An agent needs about a second to translate so much for Envoy. */
+/** Limits the time and the memory in which an agent translates a chain for Envoy. */
 export const CHAIN_SIZE_MAX = 16 * 1024 * 1024;
 
 /**

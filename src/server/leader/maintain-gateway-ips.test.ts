@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import type { ServiceNode } from "../../model/index.ts";
+import { noLogger } from "../../platform/index.ts";
+import { endpointsUnderTest, registration } from "../endpoints/testkit.ts";
+import { maintainGatewayIps } from "./maintain-gateway-ips.ts";
 
 test("the addresses of a registered gateway follow its entry, and anti-entropy keeps them", async () => {
   await using agent = await startTestAgent("");
@@ -25,4 +29,29 @@ test("the addresses of a registered gateway follow its entry, and anti-entropy k
   expect(await tags()).toEqual(["consul-virtual:b"]);
   await agent.send({ method: "DELETE", path: "/v1/config/terminating-gateway/exit" });
   expect(await tags()).toEqual([]);
+});
+
+test("repeats an update that failed", async () => {
+  const {
+    platform: { clock },
+    store,
+    delegate,
+    apply,
+  } = endpointsUnderTest();
+  const service = { ID: "exit", Service: "exit", Kind: "terminating-gateway" };
+  apply({ type: "Register", body: registration("n", { service }) });
+  const entry = { Kind: "terminating-gateway", Name: "exit", Services: [{ Name: "a" }] };
+  const Entry = decodeConfigEntry(JSON.stringify(entry));
+  await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
+  let attempts = 0;
+  using _routine = maintainGatewayIps({
+    ...{ clock, logger: noLogger, store, datacenter: "dc1" },
+    apply: async (command) => {
+      if ((attempts += 1) === 1) throw new Error("the disk is full");
+      apply(command);
+    },
+  });
+  await clock.run(5000);
+  const { TaggedAddresses } = store.view().service("n", "exit")?.Service ?? {};
+  expect([Object.keys(TaggedAddresses ?? {}), attempts]).toEqual([["consul-virtual:a"], 2]);
 });

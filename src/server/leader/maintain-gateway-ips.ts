@@ -33,12 +33,12 @@ export function maintainGatewayIps(options: GatewayIpsOptions): Disposable {
       const gateways = new Set([...previous, ...names]);
       for (const command of outdatedGatewayIps(store, datacenter, gateways)) await apply(command);
       previous = names;
+      checkedIndex = index;
     } catch (error) {
       logger.warn("Cannot update the virtual IPs of terminating gateways", {
         error: messageOf(error),
       });
     }
-    checkedIndex = index;
     isUpdating = false;
   };
   return every(clock, INTERVAL_MS, () => void update());

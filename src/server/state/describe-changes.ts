@@ -1,6 +1,6 @@
 /** Describes the changes of a command for people: only those that matter to an operator, and never the values of keys. */
 import type { DirEntry, HealthCheck, Node, Session, StateChange } from "../../model/index.ts";
-import { foldCase, joinKey } from "./keys.ts";
+import { commonLengthOf, foldCase, joinKey } from "./keys.ts";
 import type { ServiceRecord, Tables } from "./tables.ts";
 import type { RecordChange } from "./write-tx.ts";
 
@@ -145,10 +145,6 @@ function describeKeys(keys: readonly RecordChange[]): ChangeDescription {
   const actions = new Set(keys.map(keyAction));
   const [action = ""] = actions;
   let prefix = keys[0]?.key.slice(0, NAME_MAX_LENGTH + 1) ?? "";
-  for (const { key } of keys) {
-    let length = 0;
-    while (length < prefix.length && key[length] === prefix[length]) length += 1;
-    prefix = prefix.slice(0, length);
-  }
+  for (const { key } of keys) prefix = prefix.slice(0, commonLengthOf(prefix, key));
   return change("key", actions.size === 1 ? action : "changed", prefix, { Count: keys.length });
 }

@@ -8,6 +8,7 @@ import {
   type KvsRequest,
   type TombstoneRequest,
 } from "../../model/index.ts";
+import { commonLengthOf } from "./keys.ts";
 import { indexRow, type TombstoneRecord } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
@@ -119,7 +120,8 @@ const SEPARATE_RANGES_MAX = 64;
 
 /**
  * Deletes ranges of keys. Each range leaves one tombstone, for the common prefix of its keys, and many ranges one for each top-level
- * folder, or for each first character: a million tombstones would cost more than the keys. The index of other lists under such a tombstone increases too.
+ * folder, or for each first character: a million tombstones would cost more than the keys.
+ * The index of other lists under such a tombstone increases too.
  */
 export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest): void {
   const isUnchanged = ({ ModifyIndex }: DirEntry): boolean => ModifyIndex <= MaxIndex;
@@ -140,17 +142,18 @@ export function expireKeys(tx: WriteTx, { Ranges, MaxIndex }: ExpireKeysRequest)
     if (prefix !== "") tombstones.add(folder || prefix);
     else for (const { Key } of expired) tombstones.add(Key);
   }
-  const shared = tombstones.size > SEPARATE_RANGES_MAX ? prefixesByInitial(tombstones) : tombstones;
+  const shared =
+    tombstones.size > SEPARATE_RANGES_MAX ? prefixesByFirstCharacter(tombstones) : tombstones;
   for (const key of shared) putTombstone(tx, key);
   if (tombstones.size > 0) tx.bump(indexRow.kvs);
 }
 
 /** Returns the common prefix of the keys with each first character. */
-function prefixesByInitial(keys: Iterable<string>): Iterable<string> {
+function prefixesByFirstCharacter(keys: Iterable<string>): Iterable<string> {
   const prefixes = new Map<number | undefined, string>();
   for (const key of keys) {
-    const initial = key.codePointAt(0);
-    prefixes.set(initial, commonPrefix(prefixes.get(initial) ?? key, key));
+    const character = key.codePointAt(0);
+    prefixes.set(character, commonPrefix(prefixes.get(character) ?? key, key));
   }
   return prefixes.values();
 }
@@ -158,9 +161,7 @@ function prefixesByInitial(keys: Iterable<string>): Iterable<string> {
 /** Returns the longest common prefix that does not end within a character. */
 function commonPrefix(first: string, last: string): string {
   if (first === last) return first;
-  let length = 0;
-  while (length < first.length && first[length] === last[length]) length += 1;
-  return first.slice(0, length).replace(/[\ud800-\udbff]$/, "");
+  return first.slice(0, commonLengthOf(first, last)).replace(/[\ud800-\udbff]$/, "");
 }
 
 function putTombstone(tx: WriteTx, key: string): void {

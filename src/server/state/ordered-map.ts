@@ -3,6 +3,7 @@
  * The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
+import { commonLengthOf } from "./keys.ts";
 
 /** The default export is the object `exports` of this CommonJS package in Node, and its class in Bun. */
 const BTree = sortedBtree.default ?? (sortedBtree as unknown as typeof sortedBtree.default);
@@ -145,7 +146,7 @@ export class OrderedMap<V> {
   }
 }
 
-/** Needs no key for each record, and so a tenth of the memory of a map. */
+/** Sorts the records themselves, so that it stores no key for each. */
 export class OrderedSet<R> {
   readonly #compare: Compare<R>;
   readonly #tree: Tree<undefined, R>;
@@ -194,10 +195,4 @@ function deleteFromTree<K, V>(tree: Tree<V, K>, keys: readonly K[], compare: Com
     else if (last === first) tree.delete(first);
     else tree.deleteRange(first, last, true);
   }
-}
-
-function commonLengthOf(a: string, b: string): number {
-  let at = 0;
-  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return at;
 }

@@ -34,7 +34,7 @@ export interface RecordChange {
 }
 
 /**
- * Beyond this number of changes, a command may write each table only twice over. Otherwise each operation of a transaction could
+ * Beyond this number of changes, a command may write at most twice as many records as a table has. Otherwise each operation of a transaction could
  * rewrite all checks of a node, and block all servers for minutes, also after their restart.
  */
 const UNLIMITED_CHANGES = 50_000;

@@ -30,7 +30,9 @@ describe.skipIf(!canRun)("the executable for Windows", () => {
   /** Redirects the output to a file: Node cannot write to a pipe of Linux under Wine. */
   const commandOf = (log: string, flags: string): readonly string[] => [
     ...environment(),
-    ...["sh", "-c", `cd ${directory} && exec wine rollcall.exe ${flags} </dev/null >${log} 2>&1`],
+    "sh",
+    "-c",
+    `cd ${directory} && exec wine rollcall.exe ${flags} </dev/null >${log} 2>&1`,
   ];
   const outputOf = (log: string): string => readFileSync(join(directory, log), "utf8");
   const serverFlags = (port: number): string =>
@@ -52,8 +54,12 @@ describe.skipIf(!canRun)("the executable for Windows", () => {
     directory = mkdtempSync(join(tmpdir(), "rollcall-windows-"));
     const build = fileURLToPath(new URL("../scripts/build-exe.mjs", import.meta.url));
     const { code, stderr } = await run([
-      ...["env", "NODE_VERSION_TO_EMBED=20.19.5", process.execPath, build],
-      ...["windows-x64", join(directory, "rollcall.exe")],
+      "env",
+      "NODE_VERSION_TO_EMBED=20.19.5",
+      process.execPath,
+      build,
+      "windows-x64",
+      join(directory, "rollcall.exe"),
     ]);
     expect(code, stderr).toBe(0);
   }, 600_000);

@@ -39,8 +39,14 @@ test("encodes one large response at a time, and none for disconnected clients", 
   clock.after(25, () => disconnect(2));
   await clock.run(100);
   expect(log).toEqual([
-    ...["another request", "a1", "a2", "b: request/aborted"],
-    ...["c1", "c: request/aborted", "d1", "d2"],
+    "another request",
+    "a1",
+    "a2",
+    "b: request/aborted",
+    "c1",
+    "c: request/aborted",
+    "d1",
+    "d2",
   ]);
 });
 

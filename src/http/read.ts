@@ -10,7 +10,6 @@ import type {
 import { tokenOf } from "./query-options.ts";
 import type { HttpRequest } from "./request.ts";
 import { cacheKey } from "./response-cache.ts";
-import { respond, type Body, type HttpResponse } from "./response.ts";
 
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<infer _> ? M : never;

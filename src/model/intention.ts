@@ -1,4 +1,5 @@
 /** Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). */
+import { expandedSize } from "./expanded-size.ts";
 import {
   bool,
   bytes,
@@ -76,3 +77,16 @@ export const ZERO_INTENTION = zeroValue(Intention);
 export const intentionText = (one: Intention): string =>
   `${one.Action.toUpperCase()} ${one.SourceNS}/${one.SourceName} => ` +
   `${one.DestinationNS}/${one.DestinationName} (ID: ${one.ID}, Precedence: ${one.Precedence})`;
+
+/** For all intentions of a proxy together, in the unit of `expandedSize`. About 400 permissions of one source reach it. */
+export const PERMISSIONS_SIZE_MAX = 16 * 1024 * 1024;
+
+/** Returns the size of permissions in the rules of Envoy, where each one that allows repeats all before it. */
+export function permissionsSize(permissions: readonly { readonly Action: string }[]): number {
+  let [before, total] = [0, 0];
+  for (const permission of permissions) {
+    before += expandedSize(permission);
+    if (permission.Action === "allow") total += before;
+  }
+  return total + before;
+}

@@ -32,8 +32,10 @@ function encode(schema: TSchema, value: unknown): string {
   const compact = jsonEncoder(schema)(value);
   expect(jsonEncoder(schema, "pretty")(value)).toBe(prettyJson(compact));
   for (const charsMax of [0, 20]) {
-    expect([...partialJsonEncoder(schema, "compact", charsMax)(value)].join("")).toBe(compact);
-    expect([...partialJsonEncoder(schema, "pretty", charsMax)(value)].join("")).toBe(
+    expect(Array.from(partialJsonEncoder(schema, "compact", charsMax)(value)).join("")).toBe(
+      compact,
+    );
+    expect(Array.from(partialJsonEncoder(schema, "pretty", charsMax)(value)).join("")).toBe(
       prettyJson(compact),
     );
   }
@@ -206,7 +208,7 @@ test("no part of a long text is much longer than the limit, at any depth", () =>
   const numbers = Array.from({ length: 5000 }, (_, at) => at);
   const value = [{ Config: { nested: [[numbers], { numbers }] } }];
   const schema = list(struct("Proxy", { Config: map(any()) }));
-  const parts = [...partialJsonEncoder(schema, "compact", 1000)(value)];
+  const parts = Array.from(partialJsonEncoder(schema, "compact", 1000)(value));
   expect(parts.join("")).toBe(JSON.stringify(value));
   expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(1100);
 });

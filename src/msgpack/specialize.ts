@@ -23,17 +23,19 @@ export function specialize<A, B, R>(
   let calls = 0;
   let current: Specialized = (first, second) => {
     calls += 1;
-    if (calls === INTERPRETED_CALLS) current = compile<Specialized>(generate()) ?? interpreter;
+    if (calls === INTERPRETED_CALLS)
+      current = (compile(generate()) as Specialized | undefined) ?? interpreter;
     return interpreter(first, second);
   };
   return (first, second) => current(first, second);
 }
 
-function compile<F>({ source, bindings }: GeneratedCode): F | undefined {
+/** Returns undefined where generating code is forbidden. */
+function compile({ source, bindings }: GeneratedCode): unknown {
   try {
     // oxlint-disable-next-line no-implied-eval -- see the comment of this file
     const create = new Function(...Object.keys(bindings), `"use strict"; return ${source};`);
-    return (create as (...values: unknown[]) => F)(...Object.values(bindings));
+    return (create as (...values: unknown[]) => unknown)(...Object.values(bindings));
   } catch (error) {
     if (error instanceof EvalError) return undefined;
     throw error;

@@ -13,7 +13,5 @@ export {
   isAction,
   normalizePermissions,
   validateHttpMatch,
-  PERMISSIONS_SIZE_MAX,
-  permissionsSize,
   validatePermissions,
 } from "./validate-permissions.ts";

@@ -1,6 +1,7 @@
 /** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
 import {
-  expandedSize,
+  PERMISSIONS_SIZE_MAX,
+  permissionsSize,
   type Intention,
   type IntentionPermission,
   type ServiceRoute,
@@ -76,16 +77,3 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
 
 const countSet = (...values: readonly (string | boolean)[]): number =>
   values.filter((value) => value !== "" && value !== false).length;
-
-/** For all intentions of a proxy together, in the unit of `expandedSize`. About 400 permissions of one source reach it. */
-export const PERMISSIONS_SIZE_MAX = 16 * 1024 * 1024;
-
-/** Returns the size of permissions in the rules of Envoy, where each one that allows repeats all before it. */
-export function permissionsSize(permissions: readonly { readonly Action: string }[]): number {
-  let [before, total] = [0, 0];
-  for (const permission of permissions) {
-    before += expandedSize(permission);
-    if (permission.Action === "allow") total += before;
-  }
-  return total + before;
-}

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { spiffeUri } from "../csr/index.ts";
-import { PERMISSIONS_SIZE_MAX, permissionsSize } from "../intentions/index.ts";
+import { PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";

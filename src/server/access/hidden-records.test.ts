@@ -5,11 +5,12 @@ import {
   ZERO_CHECK,
   ZERO_KV_ENTRY,
   ZERO_POLICY,
+  ZERO_SESSION,
   ZERO_TOKEN,
   type TxnOp,
 } from "../../model/index.ts";
 import type { MethodName, QueryMeta } from "../../rpc/index.ts";
-import { kvs, query, registration, session } from "../endpoints/testkit.ts";
+import { kvs, query, registration } from "../endpoints/testkit.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
 
 async function setUp(Rules: string): Promise<AclUnderTest & { readonly token: string }> {
@@ -200,8 +201,9 @@ test("the excluded instances of a service do not contain its hidden proxies", as
 
 test("a new session tells that a hidden check of its node is critical", async () => {
   const { delegate, token: Token } = await setUp('session "vault" { policy = "write" }');
-  const { body } = session("create", { Node: "vault", NodeChecks: ["k"] });
-  await expect(delegate.call("Session.Apply", { ...body, Token } as never)).rejects.toThrow(
+  const Session = { ...ZERO_SESSION, Node: "vault", NodeChecks: ["k"] };
+  const request = { Datacenter: "dc1", Op: "create", Session, Token } as const;
+  await expect(delegate.call("Session.Apply", request)).rejects.toThrow(
     "Check 'k' is in critical state",
   );
 });

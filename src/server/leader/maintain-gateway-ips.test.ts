@@ -45,7 +45,10 @@ test("repeats an update that failed", async () => {
   await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
   let attempts = 0;
   using _routine = maintainGatewayIps({
-    ...{ clock, logger: noLogger, store, datacenter: "dc1" },
+    clock,
+    logger: noLogger,
+    store,
+    datacenter: "dc1",
     apply: async (command) => {
       if ((attempts += 1) === 1) throw new Error("the disk is full");
       apply(command);

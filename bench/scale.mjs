@@ -2,9 +2,9 @@
  * Compares large clusters of Rollcall and Consul: memory, rates, and the longest response times while the leader saves and
  * restores snapshots, and while one write ends 10,000 blocking queries. Each cluster has three durable servers.
  *
- *     node bench/scale.mjs [--sizes 1000/10000,10000/100000,50000/500000] [--only rollcall] [--consul PATH]
+ *     node bench/scale.mjs [--sizes 1000/10000,10000/100000,50000/500000] [--only rollcall] [--consul PATH] [--rollcall PATH]
  *
- * A size is a number of service instances and a number of keys. Needs `npm run build`, and 12,000 open files (`ulimit -n`). The
+ * A size is a number of service instances and a number of keys. Needs `npm run build:exe`, and 12,000 open files (`ulimit -n`). The
  * load comes from the same machine, so its own work is part of the times. `scale-probe.mjs` measures the longest ones.
  */
 import { fork } from "node:child_process";
@@ -20,11 +20,12 @@ const { values } = parseArgs({
     sizes: { type: "string", default: "1000/10000,10000/100000,50000/500000" },
     only: { type: "string" },
     consul: { type: "string", default: "consul" },
+    rollcall: { type: "string", default: fileURLToPath(new URL("../dist/rollcall", import.meta.url)) },
   },
 });
 const PROGRAMS = {
   consul: { command: [values.consul], subnet: 23 },
-  rollcall: { command: [fileURLToPath(new URL("../bin/rollcall", import.meta.url))], subnet: 24 },
+  rollcall: { command: [values.rollcall], subnet: 24 },
 };
 const CONNECTIONS = 16;
 const INSTANCES_PER_NODE = 50;

@@ -1,12 +1,23 @@
 /**
  * Prints the last lines of a test run: the names of failed tests, then the sums over the given JSON reports of vitest.
  * Exits with 1 if a test failed or none passed.
+ *
+ *     node scripts/summary.mjs [--failed STEP]… REPORT…
+ *
+ * `--failed` names a step that exited with an error. It counts as one failure, unless its report contains failed tests.
  */
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { basename, relative } from "node:path";
+import { parseArgs } from "node:util";
 
+const { values, positionals } = parseArgs({
+  options: { failed: { type: "string", multiple: true, default: [] } },
+  allowPositionals: true,
+});
+const uncounted = new Set(values.failed);
 const total = { passed: 0, failed: 0, skipped: 0 };
-for (const path of process.argv.slice(2)) {
+for (const path of positionals) {
+  const failedBefore = total.failed;
   const report = JSON.parse(readFileSync(path, "utf8"));
   for (const file of report.testResults) {
     const name = relative(process.cwd(), file.name);
@@ -28,6 +39,9 @@ for (const path of process.argv.slice(2)) {
   total.passed += report.numPassedTests;
   total.failed += report.numFailedTests;
   total.skipped += report.numPendingTests + report.numTodoTests;
+  if (total.failed > failedBefore) uncounted.delete(basename(path, ".json"));
 }
+for (const step of uncounted) console.log(`FAILED ${step}: see its output above`);
+total.failed += uncounted.size;
 console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
 process.exit(total.failed > 0 || total.passed === 0 ? 1 : 0);

@@ -11,13 +11,13 @@ suite=${1:-quick}
 shift || true
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
-failed=0
+failed=()
 
 # vitest NAME ARGUMENT…: runs tests, and keeps their counts for the summary.
 run_tests() {
   local name=$1
   shift
-  npx vitest run --reporter=default --reporter=json --outputFile.json="$results/$name.json" "$@" || failed=1
+  npx vitest run --reporter=default --reporter=json --outputFile.json="$results/$name.json" "$@" || failed+=("--failed=$name")
 }
 
 # in_background COMMAND…: runs a command beside the tests; its output appears when it ends.
@@ -28,7 +28,7 @@ in_background() {
 }
 wait_for_background() {
   for number in "${!background[@]}"; do
-    wait "${background[$number]}" || failed=1
+    wait "${background[$number]}" || failed+=("--failed=build or npm run check")
     cat "$results/log.$number"
   done
   background=()
@@ -69,5 +69,4 @@ file)
   exit 2
   ;;
 esac
-node scripts/summary.mjs "$results"/*.json || failed=1
-exit $failed
+node scripts/summary.mjs ${failed[@]+"${failed[@]}"} "$results"/*.json

@@ -71,11 +71,15 @@ export function durationError(text: string): string {
   return `time: invalid duration ${quoted}`;
 }
 
-/** Formats like Go's Duration.String: "1m30s", "1.5s", "100ms", "0s". */
+/**
+ * Formats like Go's Duration.String: "1m30s", "1.5s", "100ms", "0s".
+ *
+ * @param nanoseconds is rounded: a product such as `67.107082 * MILLISECOND` is not a whole number
+ */
 export function formatDuration(nanoseconds: number): string {
-  if (nanoseconds === 0) return "0s";
+  const ns = Math.round(Math.abs(nanoseconds));
+  if (ns === 0) return "0s";
   const sign = nanoseconds < 0 ? "-" : "";
-  const ns = Math.abs(nanoseconds);
   if (ns < MICROSECOND) return `${sign}${ns}ns`;
   if (ns < MILLISECOND) return `${sign}${decimal(ns, MICROSECOND)}µs`;
   if (ns < SECOND) return `${sign}${decimal(ns, MILLISECOND)}ms`;
@@ -101,7 +105,7 @@ const NEVER = "never";
 /** Formats the time since a server's last contact with the leader: "0" on the leader, "never" without a leader. */
 export function formatLastContact(lastContactMs: number | undefined): string {
   if (lastContactMs === undefined) return NEVER;
-  return lastContactMs === 0 ? "0" : formatDuration(Math.round(lastContactMs * MILLISECOND));
+  return lastContactMs === 0 ? "0" : formatDuration(lastContactMs * MILLISECOND);
 }
 
 /** @returns undefined for "never" */

@@ -54,7 +54,12 @@ const LOAD_INTERVAL_MS = 1000;
 const BUSY_MS = 100;
 /** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
 const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+/** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them. */
+const COMPACTED_MAX_BYTES = 128 * 1024 * 1024;
 let lastUsage;
+
+const switchFlag = (name, isDefaultOn, isOn) =>
+  changeFlag(isDefaultOn ? `--${name}` : `--no-${name}`, isOn ? `--${name}` : `--no-${name}`);
 
 /**
  * Under load, V8 can set the limit of the heap so close to its size that a full collection follows each collection of the young
@@ -65,16 +70,17 @@ function adaptHeapToLoad() {
   const { user, system } = process.cpuUsage(lastUsage);
   const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
   lastUsage = process.cpuUsage();
-  let percent = 0;
-  if (isBusy) {
-    const { used_heap_size: usedBytes } = require("node:v8").getHeapStatistics();
-    percent = 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes);
-  }
+  const usedBytes = isBusy ? require("node:v8").getHeapStatistics().used_heap_size : 0;
+  const percent = isBusy ? 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes) : 0;
   changeFlag("--heap-growing-percent=0", `--heap-growing-percent=${percent}`);
+  if (v8Major === 13) switchFlag("external-memory-accounted-in-global-limit", false, isBusy);
+  if (!isBusy) return;
   if (v8Major === 13) {
-    const name = "external-memory-accounted-in-global-limit";
-    changeFlag(`--no-${name}`, isBusy ? `--${name}` : `--no-${name}`);
+    switchFlag("memory-reducer-favors-memory", true, usedBytes <= COMPACTED_MAX_BYTES);
   }
+  // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
+  // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
+  switchFlag("allocation-site-pretenuring", true, false);
 }
 setInterval(adaptHeapToLoad, LOAD_INTERVAL_MS).unref();
 

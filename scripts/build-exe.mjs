@@ -87,6 +87,8 @@ function blobIn(directory) {
     output: join(directory, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: !isForeign,
+    // As in Node 20. With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
+    execArgv: ["--max-semi-space-size=16"],
     assets: {
       "licenses.txt": licenses,
       "web-ui.json": join(DIR, "web-ui.json"),

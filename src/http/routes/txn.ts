@@ -40,7 +40,9 @@ const readBody = jsonBodyReader(ApiTxnOps, {
 type ApiTxnOp = NonNullable<NonNullable<ApiTxnOps>[number]>;
 
 async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
-  const ops = (await readOps(request)).flatMap((op) => toTxnOp(request, op));
+  const ops = (await readOps(request))
+    .map((op) => toTxnOp(request, op))
+    .filter((op) => op !== undefined);
   if (ops.some(isTxnWrite)) return write(request, ops);
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
@@ -94,16 +96,16 @@ const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
 /**
  * Converts an operation to its form in the Raft log. Of several kinds the first counts; empty operations are ignored.
  */
-function toTxnOp(request: HttpRequest, op: ApiTxnOp): readonly TxnOp[] {
-  if (op.KV !== null) return [{ ...NO_OP, KV: kvOp(request, op.KV) }];
+function toTxnOp(request: HttpRequest, op: ApiTxnOp): TxnOp | undefined {
+  if (op.KV !== null) return { KV: kvOp(request, op.KV), Node: null, Service: null, Check: null };
   if (op.Node !== null) {
     const { Verb, Node } = op.Node;
     const Datacenter = Node.Datacenter === "" ? request.config.datacenter : Node.Datacenter;
-    return [{ ...NO_OP, Node: { Verb, Node: { ...Node, Datacenter, CreateIndex: 0 } } }];
+    return { ...NO_OP, Node: { Verb, Node: { ...Node, Datacenter, CreateIndex: 0 } } };
   }
-  if (op.Service !== null) return [{ ...NO_OP, Service: serviceOp(op.Service) }];
-  if (op.Check !== null) return [{ ...NO_OP, Check: checkOp(op.Check) }];
-  return [];
+  if (op.Service !== null) return { ...NO_OP, Service: serviceOp(op.Service) };
+  if (op.Check !== null) return { ...NO_OP, Check: checkOp(op.Check) };
+  return undefined;
 }
 
 function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullable<TxnOp["KV"]> {

@@ -45,11 +45,13 @@ export const txnHandlers: Handlers<"Txn"> = {
     requireFewOps(given);
     const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
-    const keysToLock = Ops.flatMap(({ KV }) => (KV?.Verb === "lock" ? [KV.DirEnt.Key] : []));
+    const keysToLock = Ops.filter(({ KV }) => KV?.Verb === "lock").map(
+      ({ KV }) => KV?.DirEnt.Key ?? "",
+    );
     // A lock must not overtake a command in flight that starts a lock delay.
     for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
-    const Errors = validate(context, Ops, caller);
-    if (Errors.length > 0) return { Results: null, Errors };
+    const Errors = validate(context, Ops, caller) ?? sizeFaults(context, Ops, caller);
+    if (Errors !== undefined) return { Results: null, Errors };
     if (!Ops.some(isTxnWrite)) {
       // Reads need no permission, so they must not fill the log. An empty command shows that this server is still the leader.
       valueOf(
@@ -86,11 +88,26 @@ export const txnHandlers: Handlers<"Txn"> = {
 };
 
 function read(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnResponse {
-  const Errors = validate(context, ops, caller);
-  if (Errors.length > 0) return { Results: null, Errors };
+  // Single keys cost little until they are encoded. Measuring their results saves a second search for each.
+  const readsKeys = ops.every(({ KV }) => KV?.Verb === "get");
+  const Errors =
+    validate(context, ops, caller) ?? (readsKeys ? undefined : sizeFaults(context, ops, caller));
+  if (Errors !== undefined) return { Results: null, Errors };
   const applied = withoutIgnored(caller, ops);
   const exists = expectedKeys(context.store.view(), applied);
-  return readable(caller, context.store.readTxn(withoutGetOrEmpty(applied, exists)), ops, applied);
+  const response = context.store.readTxn(withoutGetOrEmpty(applied, exists));
+  const tooLarge = readsKeys && !isSmall(response) ? sizeFaults(context, ops, caller) : undefined;
+  if (tooLarge !== undefined) return { Results: null, Errors: tooLarge };
+  return readable(caller, response, ops, applied);
+}
+
+const entryBytes = ({ Key, Value }: DirEntry): number =>
+  RECORD_BYTES + Key.length + (Value?.length ?? 0);
+
+function isSmall({ Results }: TxnResponse): boolean {
+  let totalBytes = 0;
+  for (const { KV } of Results ?? []) if (KV !== null) totalBytes += entryBytes(KV);
+  return totalBytes <= READ_MAX_BYTES;
 }
 
 function requireFewOps({ length }: readonly TxnOp[]): void {
@@ -119,23 +136,33 @@ function readable(
   };
 }
 
-function validate(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnError[] {
+/** @returns undefined if all operations are valid and permitted */
+function validate(
+  context: EndpointContext,
+  ops: readonly TxnOp[],
+  caller: Caller,
+): TxnError[] | undefined {
   const denied = caller === undefined ? [] : txnAccessFaults(caller, ops, context.store.view());
-  const faults = ops.flatMap((op, OpIndex) => {
+  let faults: TxnError[] | undefined;
+  for (const [OpIndex, op] of ops.entries()) {
     const What =
       faultOf(context, op) ??
-      lockFault(context, op, ops.slice(0, OpIndex)) ??
+      (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined) ??
       denied.find((error) => error.OpIndex === OpIndex)?.What;
-    return What === undefined ? [] : [{ OpIndex, What }];
-  });
-  return faults.length > 0 ? faults : sizeFaults(context, ops, caller);
+    if (What !== undefined) (faults ??= []).push({ OpIndex, What });
+  }
+  return faults;
 }
 
 /**
  * Returns an error for the first operation that exceeds a limit. Records that the caller may not read do not count: otherwise the
  * error would tell their names and sizes.
  */
-function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnError[] {
+function sizeFaults(
+  { store }: EndpointContext,
+  ops: readonly TxnOp[],
+  caller: Caller,
+): TxnError[] | undefined {
   const overlapping = caller === undefined ? undefined : findOverlappingTree(caller, ops);
   if (overlapping !== undefined) {
     const What = `the transaction reads the same keys with more than ${SAME_TREES_MAX} get-tree operations`;
@@ -151,9 +178,8 @@ function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[], caller: C
   let totalBytes = 0;
   for (const [OpIndex, op] of ops.entries()) {
     if (caller !== undefined && isIgnored(caller, op)) continue;
-    for (const { Key, Value } of entriesReadBy(view, op)) {
-      if (caller !== undefined && !canReadKey(caller, Key)) continue;
-      totalBytes += RECORD_BYTES + Key.length + (Value?.length ?? 0);
+    for (const entry of entriesReadBy(view, op)) {
+      if (caller === undefined || canReadKey(caller, entry.Key)) totalBytes += entryBytes(entry);
     }
     const record = catalogRecordReadBy(view, op);
     if (record !== undefined) totalBytes += sizeOf(record);
@@ -162,7 +188,7 @@ function sizeFaults({ store }: EndpointContext, ops: readonly TxnOp[], caller: C
       return [{ OpIndex, What }];
     }
   }
-  return [];
+  return undefined;
 }
 
 /** Returns the index of a `get-tree` whose keys too many operations read, although the caller may not see all of them. */
@@ -229,10 +255,10 @@ function kvFault(
  */
 function lockFault(
   { store }: EndpointContext,
-  { KV }: TxnOp,
+  KV: NonNullable<TxnOp["KV"]>,
   earlier: readonly TxnOp[],
 ): string | undefined {
-  if (KV?.Verb !== "lock" || earlier.every((op) => op.KV !== null)) return undefined;
+  if (earlier.every((op) => op.KV !== null)) return undefined;
   const view = store.view();
   const { Key, Session } = KV.DirEnt;
   const holder = view.session(view.key(Key)?.Session ?? "");

@@ -57,7 +57,8 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
 function applyOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
-  if (op.KV !== null) return applyKvOp(tx, op.KV).map((KV) => ({ ...NO_RESULT, KV }));
+  if (op.KV !== null)
+    return applyKvOp(tx, op.KV).map((KV) => ({ KV, Node: null, Service: null, Check: null }));
   if (op.Node !== null) return applyNodeOp(tx, op.Node).map((Node) => ({ ...NO_RESULT, Node }));
   if (op.Service !== null) {
     return applyServiceOp(tx, op.Service).map((Service) => ({ ...NO_RESULT, Service }));

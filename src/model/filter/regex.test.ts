@@ -285,3 +285,29 @@ test("captures in linear time", () => {
 test("rejects invalid patterns of captures with Go's error text", () => {
   expect(() => submatchFinder("(")).toThrow("error parsing regexp: missing closing ): `(`");
 });
+
+test("rejects thousands of groups, whose positions each step would copy", () => {
+  expect(() => submatchFinder("(.*)".repeat(2300))).toThrow("expression too large");
+  expect(submatchFinder("(.)".repeat(100))("a".repeat(100))).toHaveLength(101);
+});
+
+test("compiles anchored patterns with hundreds of optional characters in linear time", () => {
+  const optional = Array.from({ length: 450 }, (_, at) => String.fromCharCode(0x100 + 2 * at, 63));
+  const budget = new RegexBudget();
+  const start = process.cpuUsage();
+  for (let i = 0; i < 10; i += 1) {
+    const matches = compile(`^${optional.join("")}$`, budget);
+    expect([matches("\u0100\u0104"), matches("\u0104\u0100")]).toEqual([true, false]);
+  }
+  // The one-pass analysis took 7 s.
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+});
+
+test("a long pattern has the same groups and errors as a short one", () => {
+  const long = "x".repeat(100);
+  expect(submatchFinder(`^(a)(b)?${long}|(c)`)(`a${long}`)).toEqual([`a${long}`, "a", "", ""]);
+  expect(() => submatchFinder(`(${long}`)).toThrow(`missing closing ): \`(${long}\``);
+  for (const repetition of ["*", "+", "?", "{2}"]) {
+    expect(() => submatchFinder(repetition + long)).toThrow("missing argument to repetition");
+  }
+});

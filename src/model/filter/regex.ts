@@ -16,6 +16,9 @@ const MAX_STEPS = 1_000_000;
 const STEPS_PER_RECORD = 4_000;
 /** Maximum size of all patterns that share a budget. */
 const MAX_INSTRUCTIONS = 10_000;
+/** Each step copies the positions of all groups, also without a text. */
+const MAX_GROUPS = 100;
+const GROUPS_PER_STEP = 32;
 const MAX_DFA_BYTES = 1 << 20;
 const STEPS_PER_FULL_DFA = MAX_DFA_BYTES / 8;
 
@@ -23,12 +26,15 @@ export class RegexBudget {
   #instructionsLeft = MAX_INSTRUCTIONS;
   #stepsLeft = MAX_STEPS;
 
-  /** @throws {RollcallError} `request/refused`, with Go's error text */
-  takeInstructions(pattern: string): void {
-    this.#instructionsLeft -= estimateInstructions(pattern);
-    if (this.#instructionsLeft < 0) {
-      throw refuse(`error parsing regexp: expression too large: \`${pattern}\``);
-    }
+  /**
+   * @returns the estimated size of the pattern
+   * @throws {RollcallError} `request/refused`, with Go's error text
+   */
+  takeInstructions(pattern: string): number {
+    const size = estimateInstructions(pattern);
+    this.#instructionsLeft -= size;
+    if (this.#instructionsLeft < 0) throw tooLarge(pattern);
+    return size;
   }
 
   /** Allows more steps, for the next record. */
@@ -52,7 +58,7 @@ export class RegexBudget {
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function compileRegex(pattern: string, budget: RegexBudget): (text: string) => boolean {
-  const regex = parse(pattern, budget);
+  const { regex } = parse(pattern, budget);
   const { dfa } = regex.re2();
   dfa.stateBudget = MAX_DFA_BYTES;
   dfa.memBudget = MAX_DFA_BYTES;
@@ -92,17 +98,35 @@ export function regexMatcher(pattern: string): (text: string) => boolean {
  */
 export function submatchFinder(pattern: string): (text: string) => readonly string[] | undefined {
   const budget = new RegexBudget();
-  const regex = parse(pattern, budget);
+  const { regex, addedGroups } = parse(pattern, budget);
+  if (regex.groupCount() - addedGroups > MAX_GROUPS) throw tooLarge(pattern);
+  const stepsPerChar = regex.programSize() * (1 + regex.groupCount() / GROUPS_PER_STEP);
   return (text) => {
     budget.nextRecord();
-    budget.takeSteps(regex.programSize() * text.length);
+    budget.takeSteps(stepsPerChar * text.length);
     const groups = regex.exec(text) as readonly (string | undefined)[] | null;
-    return groups === null ? undefined : Array.from(groups, (group) => group ?? "");
+    if (groups === null) return undefined;
+    return Array.from(groups, (group) => group ?? "").toSpliced(1, addedGroups);
   };
 }
 
-function parse(pattern: string, budget: RegexBudget): RE2JS {
-  budget.takeInstructions(pattern);
+/** re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time. */
+const ONE_PASS_MAX_INSTRUCTIONS = 64;
+/** Prevents this analysis. It matches the empty text, and a repetition after it is still an error. */
+const EMPTY_GROUP = "()*?";
+
+function parse(pattern: string, budget: RegexBudget): { regex: RE2JS; addedGroups: number } {
+  if (budget.takeInstructions(pattern) > ONE_PASS_MAX_INSTRUCTIONS) {
+    try {
+      return { regex: RE2JS.compile(EMPTY_GROUP + pattern), addedGroups: 1 };
+    } catch {
+      // The error text must quote the pattern as it was given.
+    }
+  }
+  return { regex: compile(pattern), addedGroups: 0 };
+}
+
+function compile(pattern: string): RE2JS {
   try {
     return RE2JS.compile(pattern);
   } catch (error) {
@@ -164,3 +188,5 @@ function estimateRanges(token: string): number {
 }
 
 const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
+const tooLarge = (pattern: string): RollcallError =>
+  refuse(`error parsing regexp: expression too large: \`${pattern}\``);

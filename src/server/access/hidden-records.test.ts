@@ -199,6 +199,15 @@ test("the excluded instances of a service do not contain its hidden proxies", as
   ]);
 });
 
+test("the list of services contains the tags of a readable service on a hidden node", async () => {
+  const { delegate, token: Token } = await setUp('service "payroll" { policy = "read" }');
+  const { value } = await delegate.call(
+    "Catalog.ListServices",
+    query({ NodeMetaFilters: {}, Token }),
+  );
+  expect(value.Services).toEqual({ payroll: ["blue"] });
+});
+
 test("a new session tells that a hidden check of its node is critical", async () => {
   const { delegate, token: Token } = await setUp('session "vault" { policy = "write" }');
   const Session = { ...ZERO_SESSION, Node: "vault", NodeChecks: ["k"] };

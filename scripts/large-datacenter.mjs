@@ -7,9 +7,10 @@
  * The three servers, and the clients that join and leave, are complete agents. The others run memberlist, relay Serf's messages, and
  * register a service by RPC: the member lists of 5,000 complete agents would have 25 million entries.
  *
- * A step is a timer or a packet with all work that follows from it. Its time is real, and includes garbage collections of the whole
- * simulation. With Node 24 it is CPU time, which other programs disturb less.
+ * A step is a timer or a packet with all work that follows from it. Its time is real; with Node 24 it is CPU time, which other programs
+ * disturb less. The limit does not count pauses of the garbage collector, since the heap contains all agents; the output shows both.
  */
+import { PerformanceObserver } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { loadServer, startAgent } from "../dist/agent/index.js";
 import { loadConfig } from "../dist/config/index.js";
@@ -103,15 +104,49 @@ const cpuMs = () => {
   const usage = process.threadCpuUsage?.();
   return usage === undefined ? performance.now() : (usage.user + usage.system) / 1000;
 };
-const steps = { leader: undefined, elections: 0, isLeaders: false, startMs: 0, longestMs: 0 };
+const steps = {
+  leader: undefined,
+  elections: 0,
+  isLeaders: false,
+  startMs: 0,
+  startedAt: 0,
+  long: [],
+};
 const after = clock.after.bind(clock);
 clock.after = (delayMs, fire) =>
   after(delayMs, () => {
-    if (steps.isLeaders) steps.longestMs = Math.max(steps.longestMs, cpuMs() - steps.startMs);
-    steps.isLeaders = false;
+    endStep();
     steps.startMs = cpuMs();
+    steps.startedAt = performance.now();
     fire();
   });
+
+function endStep() {
+  const ms = steps.isLeaders ? cpuMs() - steps.startMs : 0;
+  if (ms > 1) steps.long.push({ ms, startedAt: steps.startedAt, endedAt: performance.now() });
+  steps.isLeaders = false;
+}
+
+/** Advances the time. The work of this script afterwards is no part of the last step. */
+async function run(durationMs) {
+  await clock.run(durationMs);
+  endStep();
+}
+
+const pauses = [];
+new PerformanceObserver((list) => pauses.push(...list.getEntries())).observe({ type: "gc" });
+
+/** Returns the longest of the steps in ms, with and without the pauses of the garbage collector. */
+function longestOf(long) {
+  const pausedMs = ({ startedAt, endedAt }) =>
+    pauses
+      .filter(({ startTime }) => startTime >= startedAt && startTime < endedAt)
+      .reduce((sum, { duration }) => sum + duration, 0);
+  return {
+    totalMs: long.reduce((max, { ms }) => Math.max(max, ms), 0),
+    ownMs: long.reduce((max, step) => Math.max(max, step.ms - pausedMs(step)), 0),
+  };
+}
 
 async function startComplete(name, host, flags) {
   const machine = simPlatform({ seed: `${values.seed} ${name}`, hostname: name, beside: world });
@@ -208,20 +243,21 @@ async function findWrongNodes() {
   return [...wrong];
 }
 
-/** The reads of the whole catalog do not count as steps. */
+/** Resolves with the longest step since the last call. The reads of the whole catalog do not count as steps. */
 async function waitForCatalog(title) {
   const startMs = clock.now();
   for (;;) {
-    await clock.run(5000);
-    const { longestMs } = steps;
+    await run(5000);
+    const long = steps.long.splice(0);
     const wrong = await clock.until(findWrongNodes());
-    Object.assign(steps, { longestMs, isLeaders: false });
+    Object.assign(steps, { long, isLeaders: false });
     const seconds = Math.round((clock.now() - startMs) / 1000);
     if (wrong.length === 0) {
+      const { totalMs, ownMs } = longestOf(steps.long.splice(0));
       console.log(
-        `${title}: the catalog is right after ${seconds} s; longest step ${longestMs.toFixed(0)} ms`,
+        `${title}: the catalog is right after ${seconds} s; longest step ${ownMs.toFixed(0)} ms, ${totalMs.toFixed(0)} ms with garbage collection`,
       );
-      return;
+      return ownMs;
     }
     console.error(`${title}, ${seconds} s: ${wrong.length} nodes differ, such as ${wrong[0]}`);
     if (clock.now() - startMs > WAIT_MAX_MS) process.exit(1);
@@ -240,9 +276,7 @@ for (const [at, host] of SERVERS.entries()) {
 }
 while (steps.leader === undefined) await clock.run(1000);
 await clock.until(Promise.all(cluster.nodes.map(registerService)));
-await waitForCatalog(`${AGENTS} agents register`);
-const { longestMs: firstLongestMs } = steps;
-steps.longestMs = 0;
+const registrationStepMs = await waitForCatalog(`${AGENTS} agents register`);
 
 let previous;
 for (let round = 0; round < Number(values.rounds); round += 1) {
@@ -260,9 +294,9 @@ for (let round = 0; round < Number(values.rounds); round += 1) {
   if (leaving !== undefined) expected.delete(leaving.name);
   void leaving?.leave().then(() => leaving.life.end());
   previous = client;
-  await clock.run(ROUND_MS);
+  await run(ROUND_MS);
 }
-await waitForCatalog("agents join, leave and crash");
+const churnStepMs = await waitForCatalog("agents join, leave and crash");
 
 for (const kind of ["join", "crash"]) {
   const events = [...noticed].filter(([title]) => title.startsWith(kind)).map(([, event]) => event);
@@ -280,5 +314,5 @@ for (const kind of ["join", "crash"]) {
   );
 }
 console.log(`false deaths: ${falseDeaths.size}; changes of the leader: ${steps.elections - 1}`);
-const isFast = Math.max(firstLongestMs, steps.longestMs) <= STEP_MAX_MS;
+const isFast = Math.max(registrationStepMs, churnStepMs) <= STEP_MAX_MS;
 process.exit(isFast && falseDeaths.size === 0 && steps.elections === 1 ? 0 : 1);

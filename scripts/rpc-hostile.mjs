@@ -55,7 +55,7 @@ async function runServer() {
     logger: noLogger,
     handshakeTimeoutMs: 5000,
     connectionsPerClientMax: 100,
-    rpc: (stream, kind, onRequest) => server.serve(stream, kind, onRequest),
+    rpc: (stream, kind, from, onRequest) => server.serve(stream, kind, from, onRequest),
     raft: (stream, from, onRequest) => {
       const memory = server.limitMemory(stream);
       raft.accept(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });

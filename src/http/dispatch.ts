@@ -70,8 +70,10 @@ export class Dispatcher {
 
   /** Never rejects: errors become responses and log lines. */
   async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
-    if (!this.#scheduler.mayStart())
-      await new Promise<void>((start) => this.#scheduler.wait(start));
+    if (!this.#scheduler.mayStart()) {
+      const { host } = exchange.peer;
+      await new Promise<void>((start) => this.#scheduler.wait(start, route.prefix, host));
+    }
     const settings = settingsOf(this.#context.config());
     const { clock } = this.#context.platform;
     const startedAt = clock.now();

@@ -3,8 +3,11 @@ import type { Instant } from "./platform.ts";
 import { RequestScheduler } from "./request-scheduler.ts";
 import { simPlatform } from "./sim/index.ts";
 
-/** Receives requests of these durations together. Returns the order of the requests and of the iterations of the event loop. */
-async function orderOf(durationsMs: readonly number[]): Promise<string> {
+/**
+ * Receives requests of these durations together. Returns the order of the requests and of the iterations of the event loop.
+ * @param kinds one character for each request, like `clients`
+ */
+async function orderOf(durationsMs: readonly number[], kinds = "", clients = ""): Promise<string> {
   const { clock } = simPlatform({ seed: 1 });
   let busyMs = 0;
   const scheduler = new RequestScheduler({
@@ -14,7 +17,7 @@ async function orderOf(durationsMs: readonly number[]): Promise<string> {
   const order: string[] = [];
   const iterate = (): void => {
     if (order.at(-1) !== "|") order.push("|");
-    if (!order.includes(String(durationsMs.length - 1))) clock.after(0, iterate);
+    if (durationsMs.some((_, number) => !order.includes(String(number)))) clock.after(1, iterate);
   };
   clock.after(0, iterate);
   for (const [number, durationMs] of durationsMs.entries()) {
@@ -24,9 +27,9 @@ async function orderOf(durationsMs: readonly number[]): Promise<string> {
       busyMs += durationMs;
     };
     if (scheduler.mayStart()) await handle();
-    else scheduler.wait(() => void handle());
+    else scheduler.wait(() => void handle(), kinds[number], clients[number]);
   }
-  await clock.run(1);
+  await clock.run(100);
   expect(clock.timerCount).toBe(0);
   return order.join("");
 }
@@ -37,4 +40,16 @@ test("starts short requests at once", async () => {
 
 test("starts one long request in each iteration of the event loop, in order", async () => {
   expect(await orderOf([300, 300, 1, 1, 300, 300])).toBe("0|1|234|5|");
+});
+
+test("long requests of many clients do not delay requests of another kind", async () => {
+  expect(await orderOf([300, 300, 300, 300, 1, 1], "rrrrww", "abcdee")).toBe("0|1|452|3|");
+});
+
+test("long requests of one client do not delay those of another client", async () => {
+  expect(await orderOf([300, 300, 300, 300, 1, 1], "rrrrrr", "aaaabb")).toBe("0|1|452|3|");
+});
+
+test("many short requests of one kind do not delay a long one of another kind", async () => {
+  expect(await orderOf([300, 20, 20, 20, 20, 300], "wwwwwr")).toBe("0|125|34|");
 });

@@ -29,7 +29,7 @@ async function startDispatcher({
     logger,
     handshakeTimeoutMs: 5000,
     connectionsPerClientMax,
-    rpc: handler("rpc"),
+    rpc: (stream, kind, _from, onRequest) => handler("rpc")(stream, kind, onRequest),
     raft: handler("raft"),
     snapshot: handler("snapshot"),
     sendGoAway: () => seen.push("go away"),

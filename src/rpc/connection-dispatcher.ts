@@ -37,7 +37,8 @@ export interface ConnectionDispatcherOptions {
    * Each handler owns the connection, without its first byte.
    * @param onRequest must be called for the first complete request, at least
    */
-  readonly rpc: (stream: Duplex, kind: StreamKind, onRequest: () => void) => void;
+  /** @param from the IP address of the client */
+  readonly rpc: (stream: Duplex, kind: StreamKind, from: string, onRequest: () => void) => void;
   /** @param from the IP address of the client */
   readonly raft: (stream: Duplex, from: string, onRequest: () => void) => void;
   readonly snapshot: (stream: Duplex) => void;
@@ -174,7 +175,7 @@ export class ConnectionDispatcher implements Disposable {
     }
     if (first === CONNECTION_TYPE.newClient && !isSecured) {
       void tls.acceptNewClient(stream, peer).then((secured) => {
-        if (secured !== undefined) rpc(secured, "new-client", onRequest);
+        if (secured !== undefined) rpc(secured, "new-client", peer.host, onRequest);
       });
       return;
     }
@@ -185,9 +186,9 @@ export class ConnectionDispatcher implements Disposable {
     }
     switch (first) {
       case CONNECTION_TYPE.plain:
-        return rpc(stream, "plain", onRequest);
+        return rpc(stream, "plain", peer.host, onRequest);
       case CONNECTION_TYPE.multiplexed:
-        return rpc(stream, "multiplexed", onRequest);
+        return rpc(stream, "multiplexed", peer.host, onRequest);
       case CONNECTION_TYPE.raft:
         if (accepted.isServer) return raft(stream, peer.host, onRequest);
         logger.warn("Raft connection refused: the certificate is not that of a server", {

@@ -81,9 +81,10 @@ export class RpcServer implements Disposable {
 
   /**
    * @param connection without its first byte, which defines the kind
+   * @param from the IP address of the client
    * @param onRequest called for each complete request
    */
-  serve(connection: Duplex, kind: StreamKind, onRequest: () => void = () => {}): void {
+  serve(connection: Duplex, kind: StreamKind, from = "", onRequest: () => void = () => {}): void {
     if (this.#isClosed) {
       connection.destroy();
       return;
@@ -105,7 +106,7 @@ export class RpcServer implements Disposable {
         closed: () => rpcStream.closed(),
       });
       const scope = kind === "plain" ? "all" : kind;
-      const rpcStream = this.#newStream(stream, { memory, replies, onRequest, scope });
+      const rpcStream = this.#newStream(stream, { from, memory, replies, onRequest, scope });
       return;
     }
     const session = new YamuxSession(connection, {
@@ -113,7 +114,7 @@ export class RpcServer implements Disposable {
       role: "acceptor",
       accept: (stream) =>
         memory.hasRoomForStream
-          ? this.#newStream(stream, { memory, replies, onRequest, scope: "all" })
+          ? this.#newStream(stream, { from, memory, replies, onRequest, scope: "all" })
           : undefined,
       onClosed: (error) => {
         if (error !== undefined) logger.debug("RPC connection closed", { error: messageOf(error) });
@@ -147,7 +148,7 @@ export class RpcServer implements Disposable {
 
   #newStream(
     stream: ByteStream,
-    ofConnection: Pick<ServerStreamOptions, "memory" | "replies" | "onRequest" | "scope">,
+    ofConnection: Pick<ServerStreamOptions, "from" | "memory" | "replies" | "onRequest" | "scope">,
   ): ServerStream {
     const { logger, handlers } = this.#options;
     return new ServerStream(stream, {

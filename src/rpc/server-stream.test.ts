@@ -1,5 +1,5 @@
 // The server side of an RPC stream: requests may be split into chunks of any size.
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { noLogger, RequestScheduler, type Instant, type Logger } from "../platform/index.ts";
@@ -76,11 +76,12 @@ function startStream(
     memory,
     replies,
     scheduler,
+    from: "10.0.0.2",
     onRequest: () => {},
     scope,
   });
   const block = (durationMs: number): void => void (busyMs += durationMs);
-  return { peer, stream, limit, clock, block };
+  return { peer, stream, limit, clock, block, scheduler };
 }
 
 let seq = 0n;
@@ -362,6 +363,24 @@ test("after a long request, the next one waits for another iteration of the even
   await clock.settle();
   expect(keys).toEqual(["a"]);
   expect(limit.totalBytes).toBeGreaterThan(0);
-  await clock.run(0);
+  await clock.run(10);
   expect(keys).toEqual(["a", "b"]);
+});
+
+test("a waiting request is queued by its method and its client", async () => {
+  const { stream, clock, block, scheduler } = startStream(async () => {
+    block(300);
+    return nothing;
+  });
+  const wait = vi.spyOn(scheduler, "wait");
+  stream.data(Buffer.concat([request("a"), request("b")]));
+  await clock.run(0);
+  expect(wait.mock.calls).toEqual([[expect.any(Function), "KVS.Get", "10.0.0.2"]]);
+});
+
+test("a client that pipelines may send only as much as the server has handled", () => {
+  const { peer, stream } = startStream(() => new Promise(() => {}));
+  const release = vi.spyOn(peer, "release");
+  stream.data(Buffer.concat(Array.from({ length: 100 }, () => request("a"))));
+  expect(release.mock.calls).toEqual([[request("a").length]]);
 });

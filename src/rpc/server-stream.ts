@@ -10,6 +10,7 @@ import type { ConnectionMemory, ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
   decodeCall,
+  isKnownMethod,
   serverCodecOf,
   type DecodedCall,
   type MethodScope,
@@ -24,6 +25,8 @@ import {
 
 /** Only a call of a known method can be larger, and none of a client without certificate. */
 const UNIDENTIFIED_BYTES_MAX = 65_536;
+/** Reading a header of this size takes no noticeable time. */
+const USUAL_HEADER_BYTES = 256;
 /** An incomplete request counts as much at least, since Node's small buffers are parts of one of this size. */
 const INCOMPLETE_BYTES_MIN = 8192;
 /** Memory of a decoded element at most: an empty map. */
@@ -51,6 +54,8 @@ export interface ServerStreamOptions {
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
   readonly scheduler: RequestScheduler;
+  /** The IP address of the client. */
+  readonly from: string;
   /** Those of the stream's connection. */
   readonly memory: ConnectionMemory;
   readonly replies: ReplyQueue;
@@ -137,7 +142,18 @@ export class ServerStream implements StreamEvents {
       if (this.#peerHasEnded) this.#abort();
       this.#reportMemory();
     };
-    this.#options.scheduler.wait(this.#delayed);
+    this.#options.scheduler.wait(this.#delayed, this.#nextMethod(), this.#options.from);
+  }
+
+  /** Returns "" for an unknown method, and for a header that is incomplete or invalid. */
+  #nextMethod(): string {
+    try {
+      const name = this.#reader.peekHeader(USUAL_HEADER_BYTES)?.ServiceMethod ?? "";
+      return isKnownMethod(name) ? name : "";
+    } catch {
+      // `#takeRequest` reports the error.
+      return "";
+    }
   }
 
   /** Whether the next request has to wait for the current one, or for the turns of other connections. */
@@ -151,7 +167,8 @@ export class ServerStream implements StreamEvents {
       if (message !== undefined) this.#options.onRequest();
       else if (this.#reader.lengthBytes > UNIDENTIFIED_BYTES_MAX) this.#checkMethod();
       // The client may send the rest of an incomplete request, but not many more requests.
-      if (message !== undefined || this.#reader.isWaiting) this.#release();
+      if (message !== undefined) this.#release(this.#reader.lengthBytes);
+      else if (this.#reader.isWaiting) this.#release();
       return message;
     } catch (error) {
       this.#options.logger.debug("RPC stream closed", { error: messageOf(error) });
@@ -169,10 +186,12 @@ export class ServerStream implements StreamEvents {
     serverCodecOf(header.ServiceMethod, this.#options.scope);
   }
 
-  #release(): void {
-    const bytes = this.#unreleasedBytes;
-    this.#unreleasedBytes = 0;
-    if (bytes > 0) this.#stream.release(bytes);
+  /** @param keptBytes stay unreleased */
+  #release(keptBytes = 0): void {
+    const bytes = this.#unreleasedBytes - keptBytes;
+    if (bytes <= 0) return;
+    this.#unreleasedBytes = keptBytes;
+    this.#stream.release(bytes);
   }
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {

@@ -41,7 +41,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     tls,
     handshakeTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
     connectionsPerClientMax: config.limits.rpcMaxConnsPerClient,
-    rpc: (stream, kind, onRequest) => server.serve(stream, kind, onRequest),
+    rpc: (stream, kind, from, onRequest) => server.serve(stream, kind, from, onRequest),
     raft: (stream, from, onRequest) => {
       const memory = server.limitMemory(stream);
       acceptRaft(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });

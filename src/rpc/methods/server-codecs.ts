@@ -66,3 +66,5 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
     return (into) => codec.reply.write(into, reply);
   };
 }
+
+export const isKnownMethod = (name: string): boolean => SERVER_CODECS.has(name);

@@ -120,10 +120,11 @@ export class RpcMessageReader<Header> {
     return { header: this.#header.read(body), body };
   }
 
-  /** Returns the header of the next message, if it was received. The rest may be incomplete. */
-  peekHeader(): Header | undefined {
+  /** Returns the header of the next message, if it was received and ends within `maxBytes`. The rest may be incomplete. */
+  peekHeader(maxBytes = Infinity): Header | undefined {
     try {
-      return this.#header.read(new MsgpackReader(viewOf(this.#buffer, this.#start, this.#end)));
+      const end = Math.min(this.#end, this.#start + maxBytes);
+      return this.#header.read(new MsgpackReader(viewOf(this.#buffer, this.#start, end)));
     } catch (error) {
       if (error instanceof TruncatedError) return undefined;
       throw error;

@@ -107,8 +107,8 @@ export function* missingVirtualIps(
   store: Pick<Store, "view">,
   Datacenter: string,
 ): Generator<Command> {
-  for (const { Node, Service: given } of store.view().services()) {
-    if (meshNameOf(given) === undefined || virtualIpOf(given) !== undefined) continue;
+  for (const { Node, Service: given } of store.view().allMeshInstances()) {
+    if (virtualIpOf(given) !== undefined) continue;
     yield replacement(Datacenter, Node, withVirtualIp(store, given));
   }
 }

@@ -282,3 +282,15 @@ describe("a member that shares the node of another one", () => {
     expect(nodes()).toEqual([successor.name]);
   });
 });
+
+test("yields to the event loop while it reconciles a thousand members", async () => {
+  const { clock, reconciler, setMember, nodes } = setup();
+  for (let i = 0; i < 1000; i += 1) {
+    setMember(member({ name: `c${i}`, tags: { ...CLIENT, id: "" } }));
+  }
+  const started = reconciler.start();
+  await clock.settle();
+  expect(nodes()).toHaveLength(250);
+  await clock.until(started);
+  expect(nodes()).toHaveLength(1000);
+});

@@ -17,7 +17,7 @@ import {
   type NodeService,
   type RegisterRequest,
 } from "../../model/index.ts";
-import type { Clock, Logger, Meter } from "../../platform/index.ts";
+import { yieldToEvents, type Clock, type Logger, type Meter } from "../../platform/index.ts";
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
 import { serverOf } from "../../rpc/wire/index.ts";
@@ -39,6 +39,8 @@ export interface MemberReconcilerOptions {
 }
 
 const RECONCILE_INTERVAL_MS = 60_000;
+/** A member that has not changed needs no write, and so does not yield to the event loop by itself. */
+const MEMBERS_PER_ITERATION = 250;
 /** Periodic reconciles during which a server that is alone in its pool deregisters no nodes. */
 const ALONE_RECONCILES_MAX = 10;
 
@@ -93,14 +95,16 @@ export class MemberReconciler implements Disposable {
 
   async #reconcileMembers(): Promise<void> {
     const members = this.#options.members();
-    for (const member of members) await this.#runLogged(() => this.#reconcile(member));
+    for (const [at, member] of members.entries()) {
+      await this.#runLogged(() => this.#reconcile(member));
+      if ((at + 1) % MEMBERS_PER_ITERATION === 0) await yieldToEvents(this.#options.clock);
+    }
     const known = new Set(members.map(({ name }) => name));
     const view = this.#options.store.view();
     const missing = new Set<string>();
     for (const { Node: name } of view.nodes()) {
       if (known.has(name) || name === this.#options.ownName) continue;
-      const hasSerfHealth = view.checksOfNode(name).some(({ CheckID }) => CheckID === SERF_HEALTH);
-      if (hasSerfHealth) missing.add(name);
+      if (view.check(name, SERF_HEALTH)?.CheckID === SERF_HEALTH) missing.add(name);
     }
     // A server that just started knows no other members yet. Deregistering a node destroys its sessions and locks, so
     // wait.

@@ -153,6 +153,11 @@ export class ReadView extends IndexView {
     this.dependOnCatalog();
     return this.#tables.services.index("byMesh").values(joinKey(foldCase(service), ""));
   }
+  /** Returns the instances that serve any service in the mesh. */
+  allMeshInstances(): ServiceRecord[] {
+    this.#dependencies.add(dependency.row(indexRow.services));
+    return this.#tables.services.index("byMesh").values();
+  }
   /** Returns the instances with this address or tagged address. The addresses of their nodes do not count. */
   instancesAt(address: string): ServiceRecord[] {
     this.#dependencies.add(dependency.row(indexRow.services));

@@ -1,4 +1,5 @@
 /** KV entries, sessions and KV replication (Consul HTTP API, "KV Store" and "Sessions"). */
+import { indexOfText } from "./index-of-text.ts";
 import {
   bool,
   bytes,
@@ -57,9 +58,14 @@ export type KvsOp = (typeof KVS_OPS)[number];
 export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === verb);
 
 /** @param search any part of the key; upper and lower case are equal */
-export function searchKeys(keys: readonly string[], search: string): readonly string[] {
+export function keyMatcher(search: string): (key: string) => boolean {
   const wanted = search.toLowerCase();
-  return wanted === "" ? keys : keys.filter((key) => key.toLowerCase().includes(wanted));
+  return (key) => wanted === "" || indexOfText(key.toLowerCase(), wanted) !== -1;
+}
+
+/** @param search see `keyMatcher` */
+export function searchKeys(keys: readonly string[], search: string): readonly string[] {
+  return search === "" ? keys : keys.filter(keyMatcher(search));
 }
 
 export const ServiceCheck = struct("ServiceCheck", { ID: text(), Namespace: text() });

@@ -13,6 +13,7 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   fieldKind,
   goQuote,
+  indexOfText,
   parseBool,
   parseInt64,
   valuesOf,
@@ -225,7 +226,7 @@ function contains(wanted: string, schema: FieldSchema): Test {
   if (kind === "list") {
     return (list) => list !== null && (list as readonly unknown[]).includes(wanted);
   }
-  return (text) => (text as string).includes(wanted);
+  return (text) => indexOfText(text as string, wanted) !== -1;
 }
 
 function isEmpty(value: unknown): boolean {

@@ -118,7 +118,10 @@ const EMPTY_GROUP = "()*?";
 function parse(pattern: string, budget: RegexBudget): { regex: RE2JS; addedGroups: number } {
   if (budget.takeInstructions(pattern) > ONE_PASS_MAX_INSTRUCTIONS) {
     try {
-      return { regex: RE2JS.compile(EMPTY_GROUP + pattern), addedGroups: 1 };
+      const regex = RE2JS.compile(EMPTY_GROUP + pattern);
+      // The prefilter searches for the literals of the pattern with `String.indexOf`, which can take quadratic time.
+      regex.re2().prefilter = null;
+      return { regex, addedGroups: 1 };
     } catch {
       // The error text must quote the pattern as it was given.
     }

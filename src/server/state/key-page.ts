@@ -1,5 +1,5 @@
 /** Pages of lists of keys: the part after a key, up to a number of names. */
-import { compareKeys, searchKeys, type DirEntry } from "../../model/index.ts";
+import { compareKeys, indexOfText, keyMatcher, type DirEntry } from "../../model/index.ts";
 import type { ReadView } from "./read-view.ts";
 
 export interface KeyPageOptions {
@@ -30,6 +30,7 @@ export interface KeyPage {
 
 export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
   const { prefix, after, limit, separator = "", search = "", readable } = options;
+  const isWanted = keyMatcher(search);
   const names: string[] = [];
   const entries: DirEntry[] = [];
   const usesTableIndex = prefix === "" && readable === undefined;
@@ -40,7 +41,7 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
     // The rest of a folder.
     const isKnown = name === names.at(-1) || (after !== "" && compareKeys(name, after) <= 0);
     if (!isKnown) {
-      if (searchKeys([name], search).length === 0) continue;
+      if (!isWanted(name)) continue;
       if (names.length === limit && limit > 0) break;
       names.push(name);
       entries.push(entry);
@@ -67,6 +68,6 @@ export function indexOfDeletedKeys(
 
 /** Returns the key up to the first separator that follows the prefix; the whole key without one. */
 export function cutKey(key: string, prefix: string, separator: string): string {
-  const at = separator === "" ? -1 : key.indexOf(separator, prefix.length);
+  const at = separator === "" ? -1 : indexOfText(key, separator, prefix.length);
   return at === -1 ? key : key.slice(0, at + separator.length);
 }

@@ -4,21 +4,32 @@
  * Integers have the shortest form, floats never. Text and bytes are both raw. Consul's user events use the `extended` mode
  * (Go: WriteExt), where text of 32 to 255 bytes is str8 and bytes are bin.
  */
+import { refused } from "../errors/index.ts";
 import { encodeGoText } from "./go-text.ts";
 import type { ByteArena } from "./byte-arena.ts";
 
 const INITIAL_BYTES = 512;
 /** Enough for a slice of a snapshot. A larger buffer is released after the message that needed it. */
 const REUSED_MAX_BYTES = 131_072;
+/** Node encodes longer texts faster than a loop does. */
+const LOOP_MAX_CHARS = 512;
 const TWO_TO_32 = 0x1_0000_0000;
+
+interface WriterOptions {
+  readonly extended?: boolean;
+  /** Writes throw `request/refused` when the message grows beyond this size. */
+  readonly maxBytes?: number;
+}
 
 export class MsgpackWriter {
   readonly #extended: boolean;
+  readonly #maxBytes: number;
   #buffer: Buffer;
   #length = 0;
 
-  constructor({ extended = false }: { readonly extended?: boolean } = {}) {
+  constructor({ extended = false, maxBytes = Infinity }: WriterOptions = {}) {
     this.#extended = extended;
+    this.#maxBytes = maxBytes;
     this.#buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   }
 
@@ -87,6 +98,10 @@ export class MsgpackWriter {
   text(value: string): void {
     const start = this.#length;
     const { length } = value;
+    if (length > LOOP_MAX_CHARS) {
+      this.#anyText(value);
+      return;
+    }
     this.#reserve(length + 5);
     this.#textHeader(length);
     const buffer = this.#buffer;
@@ -95,7 +110,7 @@ export class MsgpackWriter {
       const code = value.charCodeAt(i);
       if (code >= 0x80) {
         this.#length = start;
-        this.#nonAsciiText(value);
+        this.#anyText(value);
         return;
       }
       buffer[at] = code;
@@ -161,7 +176,7 @@ export class MsgpackWriter {
     else this.#push64(0xd3, value);
   }
 
-  #nonAsciiText(value: string): void {
+  #anyText(value: string): void {
     const encoded = encodeGoText(value);
     this.#reserve(encoded.length + 5);
     this.#textHeader(encoded.length);
@@ -199,7 +214,11 @@ export class MsgpackWriter {
   #reserve(more: number): void {
     const needed = this.#length + more;
     if (needed <= this.#buffer.length) return;
-    const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length));
+    if (needed > this.#maxBytes) {
+      throw refused(`the response exceeds ${this.#maxBytes} bytes: request a part of the data`);
+    }
+    const doubled = Math.min(2 * this.#buffer.length, this.#maxBytes);
+    const grown = Buffer.allocUnsafe(Math.max(needed, doubled));
     this.#buffer.copy(grown, 0, 0, this.#length);
     this.#buffer = grown;
   }

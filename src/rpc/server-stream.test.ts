@@ -1,6 +1,7 @@
 // The server side of an RPC stream: requests may be split into chunks of any size.
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { ZERO_KV_ENTRY } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { noLogger, RequestScheduler, type Instant, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -383,4 +384,14 @@ test("a client that pipelines may send only as much as the server has handled", 
   const release = vi.spyOn(peer, "release");
   stream.data(Buffer.concat(Array.from({ length: 100 }, () => request("a"))));
   expect(release.mock.calls).toEqual([[request("a").length]]);
+});
+
+test("refuses a reply that repeats a long text, and serves the next call", async () => {
+  const entry = { ...ZERO_KV_ENTRY, Key: "x".repeat(1_000_000) };
+  const repeated = { ...nothing, value: { Entries: Array.from({ length: 5000 }, () => entry) } };
+  const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
+  stream.data(requests("a", "b"));
+  await runMicrotasks();
+  const error = "the response exceeds 268435456 bytes: request a part of the data";
+  expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
 });

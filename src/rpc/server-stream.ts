@@ -39,8 +39,10 @@ const REQUESTS_PER_TURN = 8;
 /** An empty error text means success. */
 const NO_TEXT = "unknown error";
 
+/** A reply is encoded without a pause, and can repeat a long text for each of its records. */
+const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 /** Shared by all messages, since its buffer has already grown. */
-const writer = new MsgpackWriter();
+const writer = new MsgpackWriter({ maxBytes: REPLY_BYTES_MAX });
 
 /**
  * Unused controllers, since creating one costs more than a call. They belong to no stream, because an idle stream with a

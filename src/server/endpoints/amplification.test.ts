@@ -86,3 +86,25 @@ test("writes that need no permission append only small commands", async () => {
   await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
   expect(commands.map((command) => encodeCommand(command).length < 1000)).toEqual([true, true]);
 });
+
+test("the reasons of excluded instances repeat only the start of a long argument", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  await delegate.call("Catalog.Register", registration("n1", { service: { Service: "web" } }));
+  const long = "x".repeat(20_000);
+  const { value } = await delegate.call(
+    "Health.ServiceNodes",
+    query({
+      ServiceName: "web",
+      Status: "any" as const,
+      ServiceTags: [long],
+      NodeMetaFilters: { [long]: long },
+      Filter: `Service.ID == "${long}"`,
+    }),
+  );
+  expect(value.Excluded[0]?.Reasons.map(({ Kind }) => Kind)).toEqual([
+    "tag",
+    "node-meta",
+    "filter",
+  ]);
+  expect(JSON.stringify(value).length).toBeLessThan(3000);
+});

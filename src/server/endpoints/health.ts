@@ -146,16 +146,23 @@ function exclusionRule(
   return (instance) => {
     const reasons: Reason[] = [];
     const Tag = missingTag(instance.Service.Tags, args.ServiceTags);
-    if (Tag !== undefined) reasons.push({ Kind: "tag", Tag });
+    if (Tag !== undefined) reasons.push({ Kind: "tag", Tag: shorten(Tag) });
     const meta = missingMeta(instance.Node.Meta, args.NodeMetaFilters);
-    if (meta !== undefined) reasons.push({ Kind: "node-meta", Key: meta[0], Value: meta[1] });
-    if (!matches(instance)) reasons.push({ Kind: "filter", Filter: args.Filter });
+    if (meta !== undefined) {
+      reasons.push({ Kind: "node-meta", Key: shorten(meta[0]), Value: shorten(meta[1]) });
+    }
+    if (!matches(instance)) reasons.push({ Kind: "filter", Filter: shorten(args.Filter) });
     for (const check of instance.Checks ?? []) {
       if (isExcludedBy(args.Status, check.Status)) reasons.push(reasonOf(check));
     }
     return reasons;
   };
 }
+
+/** The reasons of each excluded instance repeat arguments of the request. */
+const REPEATED_CHARS_MAX = 512;
+const shorten = (text: string): string =>
+  text.length > REPEATED_CHARS_MAX ? `${text.slice(0, REPEATED_CHARS_MAX)}…` : text;
 
 function isExcludedBy(wanted: HealthServiceQuery["Status"], status: string): boolean {
   switch (wanted) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";

@@ -42,13 +42,10 @@ export function resolveServiceConfig(
   const own = find("service-defaults", service);
   const globalProtocol: unknown = global?.Config?.["protocol"] ?? "";
   const { Defaults = null, Overrides = null } = own?.UpstreamConfig ?? {};
-  // Of several with the same name, the first one applies.
-  const overrides = new Map(
-    Overrides?.toReversed().map((config) => [config.Name.toLowerCase(), config]),
-  );
+  const overrides = Overrides === null ? undefined : overridesByName(Overrides);
   let length = 0;
   const upstreamConfigs = upstreams.map((name) => {
-    const override = overrides.get(name.toLowerCase());
+    const override = overrides?.get(name.toLowerCase());
     const settings = {
       ...withoutZeros({ protocol: find("service-defaults", name)?.Protocol || globalProtocol }),
       ...(Defaults === null ? {} : upstreamSettings(Defaults)),
@@ -104,6 +101,21 @@ export function mergeTransparent(
 }
 
 type Settings = Readonly<Record<string, unknown>>;
+
+const knownOverrides = new WeakMap<object, unknown>();
+
+/** Of several with the same name, the first one applies. Cached, since thousands of proxies can share thousands of overrides. */
+function overridesByName<C extends { readonly Name: string }>(
+  overrides: readonly C[],
+): ReadonlyMap<string, C> {
+  const known = knownOverrides.get(overrides) as ReadonlyMap<string, C> | undefined;
+  if (known !== undefined) return known;
+  const byName = new Map(
+    overrides.toReversed().map((config) => [config.Name.toLowerCase(), config]),
+  );
+  knownOverrides.set(overrides, byName);
+  return byName;
+}
 
 /** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. */
 const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { DEFAULT_SERVICE } from "../../model/index.ts";
 import { caContextOf } from "../ca/testkit.ts";
-import { endpointsUnderTest, query } from "./testkit.ts";
+import { endpointsUnderTest, query, registration } from "./testkit.ts";
 
 const server = () => endpointsUnderTest(1, undefined, undefined, caContextOf);
 type Server = ReturnType<typeof server>;
@@ -119,6 +120,26 @@ test("bounds the settings that thousands of upstreams share", async () => {
   expect(UpstreamIDConfigs).toHaveLength(6000);
   expect(UpstreamIDConfigs?.[0]?.Config).toMatchObject({ protocol: "grpc" });
   await expect(ask(10_000)).rejects.toThrow("the settings of the upstreams have more than");
+});
+
+test("bounds the settings that are merged into hundreds of proxies", async () => {
+  const endpoints = server();
+  const Paths = [{ Path: `/${"x".repeat(200_000)}`, LocalPathPort: 1, ListenerPort: 2 }];
+  await put(endpoints, { ...DEFAULTS, Expose: { Paths } });
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web" };
+  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
+  const registerAndRead = async (from: number, to: number) => {
+    for (let i = from; i < to; i += 1) {
+      await endpoints.delegate.call("Catalog.Register", registration(`n${i}`, { service }));
+    }
+    const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
+    return endpoints.delegate.call(
+      "Catalog.ServiceNodes",
+      query({ ...args, MergeCentralConfig: true }),
+    );
+  };
+  expect((await registerAndRead(0, 50)).value.ServiceNodes).toHaveLength(50);
+  await expect(registerAndRead(50, 200)).rejects.toThrow("the merged settings of the proxies");
 });
 
 test("refuses what a server of Consul 1.8 in the cluster does not know", async () => {

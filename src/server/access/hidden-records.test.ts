@@ -208,6 +208,29 @@ test("the list of services contains the tags of a readable service on a hidden n
   expect(value.Services).toEqual({ payroll: ["blue"] });
 });
 
+test.each([
+  ["KVS.List", { Key: "mine/" }],
+  ["KVS.ListKeys", { Prefix: "mine/", Seperator: "" }],
+] as const)(
+  "a waiting %s does not return keys after its permission was withdrawn",
+  async (method, args) => {
+    const acl = await setUp(KEYS);
+    acl.apply(kvs("set", "mine/old"));
+    const read = (MinQueryIndex: number) =>
+      acl.delegate.call(method, query({ ...args, MinQueryIndex, Token: acl.token }));
+    const { meta } = await read(0);
+    const waiting = read(meta.Index);
+    await acl.platform.clock.run(10);
+    const { value } = await acl.call("ACL.PolicyList", query({}));
+    const policy = value.Policies?.find(({ Name }) => Name === "p");
+    await acl.call("ACL.PolicySet", {
+      Policy: { ...ZERO_POLICY, ID: policy?.ID ?? "", Name: "p" },
+    });
+    acl.apply(kvs("set", "mine/new"));
+    expect(JSON.stringify((await acl.platform.clock.until(waiting)).value)).not.toContain("mine/");
+  },
+);
+
 test("a new session tells that a hidden check of its node is critical", async () => {
   const { delegate, token: Token } = await setUp('session "vault" { policy = "write" }');
   const Session = { ...ZERO_SESSION, Node: "vault", NodeChecks: ["k"] };

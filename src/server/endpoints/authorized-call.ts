@@ -18,7 +18,11 @@ interface AuthorizedCall<M extends MethodName> {
   readonly context: AccessContext;
   readonly method: M;
   readonly args: Methods[M]["args"];
-  readonly handle: (signal: AbortSignal | undefined, caller?: ResolvedToken) => Reply<M>;
+  readonly handle: (
+    args: Methods[M]["args"],
+    signal: AbortSignal | undefined,
+    caller?: ResolvedToken,
+  ) => Reply<M>;
 }
 type Reply<M extends MethodName> = Promise<Methods[M]["reply"]> | Methods[M]["reply"];
 
@@ -28,7 +32,7 @@ export function callAuthorized<M extends MethodName>(
   signal: AbortSignal | undefined,
 ): Reply<M> {
   const rule: AccessRule<M> = ACCESS_RULES[call.method];
-  if (typeof rule === "string") return call.handle(signal);
+  if (typeof rule === "string") return call.handle(call.args, signal);
   const caller = resolveCaller(call);
   return caller instanceof Promise
     ? caller.then((resolved) => callAs(resolved, call, rule, signal))
@@ -44,7 +48,7 @@ function callAs<M extends MethodName>(
   const filter = rule(caller, call.args, call.context);
   const { MinQueryIndex = 0 } = call.args as { readonly MinQueryIndex?: number };
   if (MinQueryIndex > 0) return waitAuthorized(call, rule, signal);
-  const reply = call.handle(signal, caller);
+  const reply = call.handle(call.args, signal, caller);
   if (filter === undefined) return reply;
   const filterReply = selectsByContent(call.args) ? hidingMatches(caller, filter) : filter;
   return reply instanceof Promise ? reply.then(filterReply) : filterReply(reply);
@@ -101,7 +105,7 @@ export const accessContextOf = (
 
 /**
  * A blocking query ends when its token is revoked. When it returns, the permissions are checked again, since they may have
- * changed meanwhile.
+ * changed meanwhile. If they have, the query is evaluated again: some handlers select the readable records themselves.
  */
 async function waitAuthorized<M extends MethodName>(
   call: AuthorizedCall<M>,
@@ -112,8 +116,12 @@ async function waitAuthorized<M extends MethodName>(
   const revocation = new AbortController();
   using _listener = call.acl.tokens.onRevoked(Token, (reason) => revocation.abort(reason));
   const signals = signal === undefined ? [revocation.signal] : [signal, revocation.signal];
-  const reply = await call.handle(AbortSignal.any(signals), await resolveCaller(call));
+  const first = await resolveCaller(call);
+  const reply = await call.handle(call.args, AbortSignal.any(signals), first);
   const caller = await resolveCaller(call);
+  if (caller.authorizer !== first.authorizer) {
+    return callAs(caller, { ...call, args: { ...call.args, MinQueryIndex: 0 } }, rule, signal);
+  }
   const filter = rule(caller, call.args, call.context);
   if (filter === undefined) return reply;
   return selectsByContent(call.args) ? hidingMatches(caller, filter)(reply) : filter(reply);

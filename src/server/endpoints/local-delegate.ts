@@ -66,11 +66,14 @@ export function localDelegate(endpointContext: EndpointContext): Delegate {
         }
         const known = repeated.find(args);
         if (known !== undefined) return Promise.resolve(known as Methods[M]["reply"]);
-        const handle = (signal: AbortSignal | undefined, caller?: ResolvedToken) =>
-          HANDLERS[method](context, args, signal, caller);
+        const handle = (
+          given: typeof args,
+          signal: AbortSignal | undefined,
+          caller?: ResolvedToken,
+        ) => HANDLERS[method](context, given, signal, caller);
         const reply =
           access === undefined
-            ? handle(options?.signal)
+            ? handle(args, options?.signal)
             : callAuthorized(
                 { acl: access.acl, context: access.context, method, args, handle },
                 options?.signal,

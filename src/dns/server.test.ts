@@ -102,7 +102,7 @@ test("accepts pipelined and fragmented queries over TCP", async () => {
   while (ids().length < 500) await platform.clock.settle();
   expect(ids()).toEqual(Array.from({ length: 500 }, (_, i) => i));
   await server[Symbol.asyncDispose]();
-  await platform.clock.settle();
+  await platform.clock.run(0);
   expect(stream.destroyed || stream.readableEnded).toBe(true);
   expect(platform.clock.timerCount).toBe(0);
 });

@@ -13,6 +13,7 @@ import {
   type Logger,
   type Meter,
   type Platform,
+  RequestScheduler,
 } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
@@ -105,6 +106,7 @@ function serveStreams(
   handle: Handle,
   connections: Set<Connection>,
 ): Promise<AsyncDisposable> {
+  const scheduler = new RequestScheduler(clock);
   return network.listen(local, (stream, peer) => {
     const isFull = connections.size >= CONNECTIONS_MAX;
     const idle = isFull ? findLongestIdle(connections) : undefined;
@@ -117,7 +119,14 @@ function serveStreams(
       idle.end();
     }
     const onClose = (): void => void connections.delete(connection);
-    const connection = serveConnection({ stream, clock, handle, client: peer.host, onClose });
+    const connection = serveConnection({
+      stream,
+      clock,
+      handle,
+      scheduler,
+      client: peer.host,
+      onClose,
+    });
     connections.add(connection);
   });
 }

@@ -6,7 +6,7 @@
  * client neither completes a query nor reads a reply within `IDLE_TIMEOUT_MS`.
  */
 import type { Duplex } from "node:stream";
-import type { Clock, Instant } from "../platform/index.ts";
+import type { Clock, Instant, RequestScheduler } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
 /** Queries without a reply yet. Each reply can have 64 KiB. */
@@ -19,6 +19,8 @@ export interface ConnectionOptions {
   readonly stream: Duplex;
   readonly clock: Clock;
   readonly handle: Handle;
+  /** Shared by all connections: thousands of them can each have thousands of pipelined queries. */
+  readonly scheduler: RequestScheduler;
   /** IP address of the client. */
   readonly client: string;
   readonly onClose: () => void;
@@ -36,11 +38,13 @@ export function serveConnection({
   stream,
   clock,
   handle,
+  scheduler,
   client,
   onClose,
 }: ConnectionOptions): Connection {
   let pending: Uint8Array = EMPTY;
   let outstanding = 0;
+  let isWaiting = false;
   let lastActiveAt: Instant = clock.now();
   let timer = clock.after(IDLE_TIMEOUT_MS, checkIdle);
 
@@ -50,18 +54,36 @@ export function serveConnection({
     else timer = clock.after(IDLE_TIMEOUT_MS - idleMs, checkIdle);
   }
 
-  /** Handles complete messages until there are none, or too many queries are outstanding. */
-  function handleMessages(): void {
+  function resume(): void {
+    isWaiting = false;
+    handleMessages(true);
+  }
+
+  /**
+   * Handles complete messages until there are none, too many queries are outstanding, or the scheduler delays the next one.
+   * @param isScheduled whether the scheduler has started the first message
+   */
+  function handleMessages(isScheduled = false): void {
     let at = 0;
-    while (outstanding < OUTSTANDING_MAX && !stream.writableNeedDrain && !stream.destroyed) {
+    while (
+      !isWaiting &&
+      outstanding < OUTSTANDING_MAX &&
+      !stream.writableNeedDrain &&
+      !stream.destroyed
+    ) {
       if (pending.length - at < LENGTH_BYTES) break;
       const end = at + LENGTH_BYTES + (((pending[at] ?? 0) << 8) | (pending[at + 1] ?? 0));
       if (end > pending.length) break;
+      if (!(isScheduled && at === 0) && !scheduler.mayStart()) {
+        isWaiting = true;
+        scheduler.wait(resume, "", client);
+        break;
+      }
       handleMessage(pending.subarray(at + LENGTH_BYTES, end));
       at = end;
     }
     pending = at === pending.length ? EMPTY : pending.subarray(at);
-    const isBusy = outstanding >= OUTSTANDING_MAX || stream.writableNeedDrain;
+    const isBusy = isWaiting || outstanding >= OUTSTANDING_MAX || stream.writableNeedDrain;
     if (isBusy && !stream.isPaused()) stream.pause();
     else if (!isBusy && stream.isPaused()) stream.resume();
   }

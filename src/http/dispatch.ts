@@ -123,7 +123,7 @@ export class Dispatcher {
     const timer = route.timers.get(exchange.method);
     if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
     if (settings.logsRequests) {
-      const latency = formatDuration(Math.round((clock.now() - startedAt) * MILLISECOND));
+      const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);
       this.#logger.debug("Request finished", { ...logFields(logged), latency });
     }
   }

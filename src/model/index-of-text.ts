@@ -1,6 +1,6 @@
 /** Searches texts in linear time. `String.indexOf` can take the product of both lengths, and clients choose both texts. */
 
-/** Up to this length, `String.indexOf` is faster in every case. */
+/** Up to this length of the wanted text, the worst case of `String.indexOf` is harmless. */
 const SHORT_CHARS = 16;
 
 /** Returns the same as `text.indexOf(wanted, from)`. Source: Knuth, Morris, Pratt, "Fast Pattern Matching in Strings", 1977. */

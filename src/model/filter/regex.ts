@@ -18,6 +18,7 @@ const STEPS_PER_RECORD = 4_000;
 const MAX_INSTRUCTIONS = 10_000;
 /** Each step copies the positions of all groups, also without a text. */
 const MAX_GROUPS = 100;
+/** Copying the positions of this many groups counts as one more step. */
 const GROUPS_PER_STEP = 32;
 const MAX_DFA_BYTES = 1 << 20;
 const STEPS_PER_FULL_DFA = MAX_DFA_BYTES / 8;

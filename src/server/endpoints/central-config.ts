@@ -5,7 +5,7 @@ import {
   serviceConfigRequest,
 } from "../../connect/proxy-config/index.ts";
 import { refused } from "../../errors/index.ts";
-import { isProxyKind } from "../../model/index.ts";
+import { expandedSize, isProxyKind } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 
@@ -13,18 +13,6 @@ type Options = Pick<ServiceQuery, "MergeCentralConfig">;
 
 /** Each proxy repeats the settings, so a small entry can cause a large result. */
 const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;
-
-/** Merging and encoding any value takes about as long as this number of characters. */
-const VALUE_CHARS = 16;
-
-function charsOf(value: unknown): number {
-  if (typeof value === "string") return VALUE_CHARS + value.length;
-  if (typeof value !== "object" || value === null) return VALUE_CHARS;
-  return Object.entries(value).reduce(
-    (sum, [key, item]) => sum + key.length + charsOf(item),
-    VALUE_CHARS,
-  );
-}
 
 /** @throws {RollcallError} `request/refused` if the settings of all instances together are too large */
 export function withCentralConfig(
@@ -38,7 +26,7 @@ export function withCentralConfig(
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
     const settings = resolveServiceConfig(find, serviceConfigRequest(Service));
-    totalChars += charsOf(settings);
+    totalChars += expandedSize(settings);
     if (totalChars > SETTINGS_MAX_CHARS) {
       throw refused(
         `the merged settings of the proxies have more than ${SETTINGS_MAX_CHARS} characters`,

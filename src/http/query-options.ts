@@ -163,9 +163,7 @@ export function blockingOf({
   if (index !== "") {
     const { value } = parseUint(index);
     if (value === undefined) throw badRequest("Invalid index");
-    // Higher indexes are reduced to this maximum. No actual index reaches it, so the query waits until its timeout.
-    const max = BigInt(Number.MAX_SAFE_INTEGER);
-    minQueryIndex = Number(value > max ? max : value);
+    minQueryIndex = toIndex(value);
   }
   return { MinQueryIndex: minQueryIndex, MaxQueryTimeMs: maxQueryTimeMs };
 }
@@ -234,3 +232,8 @@ export function blockingTimeoutMs(waitMs: number, random: Pick<Random, "float">)
   const boundedMs = Math.min(waitMs === 0 ? DEFAULT_WAIT_MS : waitMs, MAX_WAIT_MS);
   return boundedMs + random.float() * boundedMs * JITTER_SHARE;
 }
+
+const INDEX_MAX = BigInt(Number.MAX_SAFE_INTEGER);
+
+/** Reduces a higher index of a client to a maximum that no actual index reaches. */
+export const toIndex = (value: bigint): number => Number(value > INDEX_MAX ? INDEX_MAX : value);

@@ -21,6 +21,7 @@ import {
   READ_PARAMETERS,
   refuseNamespace,
   requireParameter,
+  toIndex,
 } from "../query-options.ts";
 import { indexHeaders, sendRead } from "../read.ts";
 import { SECRET_PARAMETER } from "../query-string.ts";
@@ -192,7 +193,7 @@ async function put(request: HttpRequest): Promise<HttpResponse> {
     Flags: flags,
     Value: value.length === 0 ? null : value,
     Session: session,
-    ModifyIndex: Number(cas),
+    ModifyIndex: toIndex(cas),
   };
   if (op === "lock") return acquire(request, options, entry);
   if (query.has("fence")) return applyFenced(request, options, op, entry);
@@ -250,7 +251,7 @@ async function remove(request: HttpRequest): Promise<HttpResponse> {
   const key = query.has("recurse") ? request.pathParameter : requireKey(request);
   const cas = query.has("cas") ? parseUnsigned(query.get("cas")) : 0n;
   const op = query.has("recurse") ? "delete-tree" : query.has("cas") ? "delete-cas" : "delete";
-  const entry: DirEntry = { ...BLANK_ENTRY, Key: key, ModifyIndex: Number(cas) };
+  const entry: DirEntry = { ...BLANK_ENTRY, Key: key, ModifyIndex: toIndex(cas) };
   if (query.has("fence")) return applyFenced(request, options, op, entry);
   const isApplied = await apply(request, options, op, entry);
   return respond(resultBody(op !== "delete-cas" || isApplied));

@@ -227,6 +227,14 @@ test.each([
   expect(response.status).toBe(status);
 });
 
+test("a cas above 2^53 becomes an index that can be encoded, and that no key has", async () => {
+  await server.send(put("/v1/kv/x?cas=18446744073709551615", "v"));
+  expect(server.delegate.calls.at(-1)).toMatchObject([
+    "KVS.Apply",
+    { DirEnt: { ModifyIndex: Number.MAX_SAFE_INTEGER } },
+  ]);
+});
+
 test.each<[string, WireRequest, string]>([
   ["flags", put("/v1/kv/x?flags=-1", "v"), '500 strconv.ParseUint: parsing "-1": invalid syntax'],
   ["cas", put("/v1/kv/x?cas", "v"), '500 strconv.ParseUint: parsing "": invalid syntax'],

@@ -15,7 +15,13 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { rejectBlockedKey } from "../blocked-endpoints.ts";
-import { DC_PARAMETERS, queryOptions, READ_PARAMETERS, tokenOf } from "../query-options.ts";
+import {
+  DC_PARAMETERS,
+  queryOptions,
+  READ_PARAMETERS,
+  tokenOf,
+  toIndex,
+} from "../query-options.ts";
 import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
@@ -119,7 +125,7 @@ function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullabl
       `Value for key ${goQuote(Key)} is too large (${sizeBytes} > ${maxBytes} bytes)`,
     );
   }
-  const ModifyIndex = Number(op.Index);
+  const ModifyIndex = toIndex(op.Index);
   return {
     Verb,
     DirEnt: {

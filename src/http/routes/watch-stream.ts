@@ -195,6 +195,11 @@ export class SharedWatch {
     return subscriber;
   }
 
+  /** Reports whether the last result has an item that `items` lacks. */
+  hasOtherThan(items: Items): boolean {
+    return [...this.#last.items.keys()].some((key) => !items.has(key));
+  }
+
   /** @param knownIndex last index that the client has seen; if it is current, the state is not sent */
   start(subscriber: Subscriber, sink: StreamSink, format: WatchFormat, knownIndex: number): void {
     if (!this.#subscribers.has(subscriber)) return;
@@ -360,6 +365,18 @@ export class SharedWatches {
     });
     this.#watches.set(key, watch);
     return watch;
+  }
+
+  /**
+   * Stops sharing the running watch with new clients if it has items that their token may no longer read.
+   * @param read returns the current result for this token
+   */
+  async verify(key: string, read: () => Promise<WatchResult>): Promise<void> {
+    const running = this.#watches.get(key);
+    if (running === undefined) return;
+    const { items } = await read();
+    if (this.#watches.get(key) === running && running.hasOtherThan(items))
+      this.#watches.delete(key);
   }
 
   #resize(beforeBytes: number, afterBytes: number): void {

@@ -4,7 +4,7 @@ import type { DirEntry } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { HEARTBEAT_MS } from "./watch-stream.ts";
-import { anEntry, META, startTestServer, type Handlers } from "../testkit.ts";
+import { anEntry, META, startTestServer, TEST_CONFIG, type Handlers } from "../testkit.ts";
 
 type Reply = Methods["KVS.List"]["reply"];
 
@@ -34,7 +34,9 @@ function fakeStore(...entries: DirEntry[]) {
     index = at;
     wake();
   };
-  return { handlers, waiting, setState };
+  /** Removes entries as a change of permissions does: without a new index. */
+  const hide = (key: string): void => void (entries = entries.filter(({ Key }) => Key !== key));
+  return { handlers, waiting, setState, hide };
 }
 
 const requestText = (headers = "", query = ""): string =>
@@ -99,6 +101,28 @@ test("does not send the state to a client with the current index; all clients sh
     ["state", "change"],
   ]);
   expect(server.delegate.calls.length).toBeLessThanOrEqual(3);
+});
+
+test("a new client does not receive keys from a running watch that its token may no longer read", async () => {
+  const store = fakeStore(anEntry("a/1", "x"), anEntry("a/2", "x"));
+  const platform = simPlatform({ seed: 1 });
+  const config = { acl: { ...TEST_CONFIG.acl, enabled: true } };
+  await using server = await startTestServer({ platform, config, handlers: store.handlers });
+  const keysOfNewClient = async (): Promise<unknown> => {
+    const stream = await server.connect();
+    stream.write(requestText());
+    let text = "";
+    stream.on("data", (bytes: Buffer) => (text += bytes.toString()));
+    await platform.clock.run(10);
+    return eventsIn(text)[0]?.Set?.map(({ Key }) => Key);
+  };
+  expect([await keysOfNewClient(), await keysOfNewClient()]).toEqual([
+    ["a/1", "a/2"],
+    ["a/1", "a/2"],
+  ]);
+  expect(store.waiting.size).toBe(1);
+  store.hide("a/2");
+  expect(await keysOfNewClient()).toEqual(["a/1"]);
 });
 
 test("returns the error of the first query", async () => {

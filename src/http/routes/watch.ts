@@ -116,12 +116,14 @@ async function watch<M extends ListMethod>(
     };
     return { index: meta.Index, items: itemsOf(value) };
   };
-  const shared = request.watches.get(JSON.stringify([method, args]), read);
+  const key = JSON.stringify([method, args]);
+  request.errorHeaders = FAILED_READ_HEADERS;
+  if (request.config.acl.enabled) await request.watches.verify(key, () => read(0, request.signal));
+  const shared = request.watches.get(key, read);
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();
   if (request.signal.aborted) unsubscribe();
   else request.signal.addEventListener("abort", unsubscribe, { once: true });
-  request.errorHeaders = FAILED_READ_HEADERS;
   await shared.started;
   return {
     status: 200,

@@ -13,6 +13,7 @@ import { Connections } from "./connection/connections.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { FastPath } from "./connection/fast-path.ts";
 import { closeListeners, openListeners } from "./connection/listeners.ts";
+import { limitFrames } from "./connection/frame-limit.ts";
 import { Http2Server } from "./connection/http2-server.ts";
 import { NodeHttpServer } from "./connection/node-http-server.ts";
 import { Dispatcher } from "./dispatch.ts";
@@ -37,14 +38,22 @@ export async function startHttpServer(context: HttpContext): Promise<HttpServer>
     maxPerClient: () => context.config().limits.httpMaxConnsPerClient,
   });
   const handle = requestHandler(context);
-  const accept = connectionHandler(context, connections, handle);
+  const reading = new FairReading(context.platform.clock);
+  const fastPath = createFastPath(context, connections, handle);
+  const accept = (stream: Duplex, peer: IpAddress): void => {
+    reading.add(stream);
+    fastPath.accept(stream, peer);
+  };
   const http2 = new Http2Server({ clock: context.platform.clock, connections, handle });
 
   const acceptSecured = async (stream: Duplex, peer: IpAddress): Promise<void> => {
     const secured = await context.acceptTls(stream, peer);
-    if (secured?.protocol === "h2") await http2.accept(secured.stream, peer);
-    else if (secured !== undefined && connections.admitSecured(secured.stream, peer))
+    if (secured?.protocol === "h2") {
+      reading.add(secured.stream);
+      await http2.accept(limitFrames(secured.stream), peer);
+    } else if (secured !== undefined && connections.admitSecured(secured.stream, peer)) {
       accept(secured.stream, peer);
+    }
   };
   const listeners = await openListeners(context, {
     http: (stream, peer) => {
@@ -84,22 +93,17 @@ function requestHandler(context: HttpContext): (exchange: Exchange) => void {
   };
 }
 
-function connectionHandler(
+function createFastPath(
   context: HttpContext,
   connections: Connections,
   handle: (exchange: Exchange) => void,
-): (stream: Duplex, peer: IpAddress) => void {
+): FastPath {
   const { maxHeaderBytes } = context.config().http;
   const nodeServer = new NodeHttpServer({ connections, maxHeaderBytes, handle });
-  const fastPath = new FastPath({
+  return new FastPath({
     connections,
     wallMs: () => context.platform.clock.wallMs(),
     handle,
     handOver: (stream) => nodeServer.accept(stream),
   });
-  const reading = new FairReading(context.platform.clock);
-  return (stream, peer) => {
-    reading.add(stream);
-    fastPath.accept(stream, peer);
-  };
 }

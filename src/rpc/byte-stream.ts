@@ -49,7 +49,6 @@ export function pauseReading(connection: Duplex, owner: object): void {
 
 /** Does nothing if the owner has not paused the connection. */
 export function resumeReading(connection: Duplex, owner: object): void {
-  if (!connection.isPaused()) return;
   const owners = pauses.get(connection);
   if (owners?.delete(owner) === true && owners.size === 0) connection.resume();
 }

@@ -27,19 +27,40 @@ function start() {
 
 test("after 10 ms of received data, all connections wait for the next iteration of the event loop", async () => {
   const { clock, order, connect } = start();
-  const connections = ["a", "b", "c", "d"].map(connect);
-  const flood = (): void => {
-    for (const connection of connections) {
-      if (!connection.isPaused()) connection.write(new Uint8Array(10_000));
-    }
-  };
+  const connections = ["a", "b", "c", "d", "e"].map(connect);
   await clock.settle();
-  flood();
+  for (const connection of connections) connection.write(new Uint8Array(10_000));
+  connections[0]?.write(new Uint8Array(10_000));
   await clock.settle();
-  expect(order).toEqual(["a", "b", "c"]);
-  expect(connections.every((connection) => connection.isPaused())).toBe(true);
+  expect(order).toEqual(["a", "b"]);
   await clock.run(1);
+  expect(order).toEqual(["a", "b", "c", "d", "e", "a"]);
   expect(connections.some((connection) => connection.isPaused())).toBe(false);
+});
+
+test("small chunks count too, and the buffered chunks of a connection do not delay others", async () => {
+  const { clock, order, connect } = start();
+  const [flood, other] = ["flood", "other"].map(connect);
+  await clock.settle();
+  for (let i = 0; i < 500; i++) flood?.write(Uint8Array.of(0));
+  other?.write(Uint8Array.of(0));
+  await clock.settle();
+  expect(order).toHaveLength(65);
+  await clock.run(1000);
+  expect(order).toHaveLength(501);
+  expect(order.indexOf("other")).toBeLessThan(70);
+});
+
+test("a small request does not wait for the large ones of other connections", async () => {
+  const { clock, order, connect } = start();
+  const floods = Array.from({ length: 300 }, () => connect("flood"));
+  const small = connect("small");
+  await clock.settle();
+  for (const flood of floods) flood.write(new Uint8Array(10_000));
+  small.write(new Uint8Array(200));
+  await clock.run(1000);
+  expect(order).toHaveLength(301);
+  expect(order.indexOf("small")).toBeLessThan(6);
 });
 
 test("connections that are accepted after these 10 ms wait too", async () => {

@@ -1,62 +1,108 @@
 /**
- * Reads from clients in turns, so that many clients with many small requests at once do not block the event loop. Otherwise, a
- * leader would miss its heartbeats.
+ * Limits the time for received data in one iteration of the event loop, over all connections of a port. Otherwise, many clients
+ * with many small frames would make a leader miss its heartbeats.
+ *
+ * Connections that have to wait continue in the order of their arrival. Those with a small request have a queue of their own, so that a
+ * flood on other connections does not delay them.
  */
 import type { Duplex } from "node:stream";
 import type { Clock, Instant } from "../platform/index.ts";
 import { pauseReading, resumeReading } from "./byte-stream.ts";
 
-/** Time for received data in one iteration of the event loop. Then all connections pause until the next one. */
-const TURN_MS = 10;
-/** Less data takes little time, however it is split into requests. */
-const LARGE_BYTES = 8192;
+/** Time for received data in one iteration of the event loop. */
+const ITERATION_MS = 10;
+/** Less data takes little time, however it is split into requests. To save timers, the time is measured only after this much. */
+const MEASURED_BYTES = 8192;
+/** Counts as the size of a smaller chunk. */
+const CHUNK_MIN_BYTES = 128;
+/** Waiting connections of each queue that one iteration can resume. */
+const RESUMED_MAX = 128;
+const SMALL_REQUEST_BYTES = 2048;
 
 export class FairReading {
   readonly #clock: Pick<Clock, "now" | "after">;
-  /** Those that were read last are at the end. */
-  readonly #connections = new Set<Duplex>();
+  readonly #small = new Set<Duplex>();
+  readonly #large = new Set<Duplex>();
+  /** The order changes in each iteration. */
+  readonly #queues = [this.#small, this.#large];
+  #unmeasuredBytes = 0;
   #startedAt: Instant | undefined;
-  #paused = new Set<Duplex>();
 
   constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
   }
 
-  /** Call this before other listeners receive the data of the connection. */
   add(connection: Duplex): void {
-    this.#connections.add(connection);
-    // Otherwise, many new connections could send their first data in one turn.
-    if (this.#isTurnOver) this.#pause(connection);
+    // A listener would be too late: the other listeners would receive the chunk too.
+    const push = connection.push.bind(connection);
+    connection.push = (bytes: Uint8Array | null) => {
+      if (!this.#isOver) return push(bytes);
+      this.#pause(connection, bytes?.length);
+      push(bytes);
+      // Stops the reading of the socket.
+      return false;
+    };
     connection.on("data", (bytes: Uint8Array) => {
-      if (bytes.length >= LARGE_BYTES) this.#received(connection);
+      if (this.#startedAt === undefined) this.#count(bytes.length);
+      else if (connection.readableLength > 0 && this.#isOver) this.#pause(connection);
     });
-    connection.once("close", () => this.#connections.delete(connection));
+    // Node emits this event before the buffered data.
+    connection.on("resume", () => {
+      if (connection.readableLength > 0 && this.#isOver) this.#pause(connection);
+      else this.#stopWaiting(connection);
+    });
+    connection.once("close", () => this.#stopWaiting(connection));
   }
 
-  #received(connection: Duplex): void {
-    this.#connections.delete(connection);
-    this.#connections.add(connection);
-    if (this.#startedAt === undefined) {
-      this.#startedAt = this.#clock.now();
-      this.#clock.after(0, () => this.#nextTurn());
-    } else if (this.#isTurnOver) {
-      for (const other of this.#connections) this.#pause(other);
+  #count(sizeBytes: number): void {
+    this.#unmeasuredBytes += Math.max(sizeBytes, CHUNK_MIN_BYTES);
+    if (this.#unmeasuredBytes >= MEASURED_BYTES) this.#startMeasuring();
+  }
+
+  get #isOver(): boolean {
+    return this.#startedAt !== undefined && this.#clock.now() - this.#startedAt >= ITERATION_MS;
+  }
+
+  #startMeasuring(): void {
+    this.#unmeasuredBytes = 0;
+    this.#startedAt = this.#clock.now();
+    this.#clock.after(0, () => this.#nextIteration());
+  }
+
+  #pause(connection: Duplex, addedBytes = 0): void {
+    const isWaiting = this.#small.has(connection) || this.#large.has(connection);
+    // Otherwise, this class would end a pause of the HTTP server.
+    if (!isWaiting && connection.isPaused()) return;
+    pauseReading(connection, this);
+    if (connection.readableLength + addedBytes > SMALL_REQUEST_BYTES) {
+      this.#small.delete(connection);
+      this.#large.add(connection);
+    } else if (!isWaiting) {
+      this.#small.add(connection);
     }
   }
 
-  get #isTurnOver(): boolean {
-    return this.#startedAt !== undefined && this.#clock.now() - this.#startedAt >= TURN_MS;
+  #stopWaiting(connection: Duplex): void {
+    const wasWaiting = this.#small.delete(connection) || this.#large.delete(connection);
+    if (wasWaiting) resumeReading(connection, this);
   }
 
-  #pause(connection: Duplex): void {
-    pauseReading(connection, this);
-    this.#paused.add(connection);
-  }
-
-  #nextTurn(): void {
+  #nextIteration(): void {
     this.#startedAt = undefined;
-    const paused = this.#paused;
-    this.#paused = new Set();
-    for (const connection of paused) resumeReading(connection, this);
+    if (this.#small.size === 0 && this.#large.size === 0) return;
+    this.#startMeasuring();
+    this.#queues.reverse();
+    for (const queue of this.#queues) this.#resumeFirst(queue);
+  }
+
+  /** A connection keeps its position until it has really resumed. */
+  #resumeFirst(queue: Set<Duplex>): void {
+    let count = 0;
+    for (const connection of queue) {
+      resumeReading(connection, this);
+      // Another owner has paused it too, and resumes it later.
+      if (connection.isPaused()) queue.delete(connection);
+      if (++count === RESUMED_MAX) return;
+    }
   }
 }

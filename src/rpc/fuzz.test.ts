@@ -72,6 +72,9 @@ class Connection extends EventEmitter {
   writtenBytes = 0;
   readonly written: Uint8Array[] = [];
   #isPaused = false;
+  push(bytes: Uint8Array): boolean {
+    return this.emit("data", bytes);
+  }
   cork(): void {}
   uncork(): void {}
   write(bytes: Uint8Array): boolean {
@@ -118,7 +121,7 @@ function startServer(kind: StreamKind) {
       server.serve(connection as unknown as Duplex, kind);
       for (const piece of pieces) {
         if (connection.destroyed) break;
-        connection.emit("data", piece);
+        connection.push(piece);
         clock.advance(0);
       }
       await runMicrotasks();

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
-import { removeStaleSocket } from "../../http/index.ts";
+import { limitFrames, removeStaleSocket } from "../../http/index.ts";
 import {
   type DisposableScope,
   type IpAddress,
@@ -12,6 +12,7 @@ import {
   type SocketPath,
   yieldToEvents,
 } from "../../platform/index.ts";
+import { FairReading } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { GrpcServer } from "../../connect/xds/index.ts";
@@ -32,11 +33,14 @@ export async function startGrpcListeners(
 ): Promise<void> {
   const { platform, logger, tls, config } = options;
   const { ports, grpcAddrs, grpcTlsAddrs } = config();
+  const reading = new FairReading(platform.clock);
   let server: Promise<GrpcServer> | undefined;
   const serve = async (stream: Duplex): Promise<void> => {
     server ??= loadServer(options, scope);
+    reading.add(stream);
+    const limited = limitFrames(stream);
     try {
-      await (await server).accept(stream);
+      await (await server).accept(limited);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });

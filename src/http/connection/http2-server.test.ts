@@ -188,6 +188,24 @@ test("ignores a client that resets many requests", async () => {
   expect(id).toBeLessThan(10_000);
 });
 
+test("closes a connection that sends a body in frames of one byte", async () => {
+  const [data, headers, settings] = [0, 1, 4];
+  const stream = await server.connect();
+  stream.resume();
+  // PUT, http, /v1/txn
+  const put = Buffer.from("\x02\x03PUT\x86\x04\x07/v1/txn\x01\x04test", "latin1");
+  const body = Array.from({ length: 1000 }, () => frame(data, 0, 1, Buffer.from(" ")));
+  stream.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+  stream.write(Buffer.concat([frame(settings, 0, 0), frame(headers, 4, 1, put), ...body]));
+  await new Promise((resolve) => stream.once("close", resolve));
+  expect(server.delegate.calls).toEqual([]);
+});
+
+test("accepts any number of requests with small bodies on one connection", async () => {
+  for (let i = 0; i < 600; i++) await responseTo({ method: "PUT", path: "/v1/kv/a", body: "v" });
+  expect(written).toHaveLength(600);
+});
+
 test("at shutdown, blocking queries end at once, and other requests get their response", async () => {
   const blocking = start(BLOCKING);
   await waitForBlocked(1);

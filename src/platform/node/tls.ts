@@ -5,6 +5,7 @@ import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { nodeClock } from "./clock.ts";
+import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 /** Locations of the bundle in Linux distributions. */
@@ -219,6 +220,9 @@ async function systemAuthorities(): Promise<string | undefined> {
   return undefined;
 }
 
+/** Of all accepted connections, because they share the event loop. */
+const recordLimit = new RecordLimit();
+
 /**
  * Performs the handshake as the server on an accepted stream, and takes ownership of it.
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
@@ -243,6 +247,7 @@ export async function secureAccepted(
     await serverHandshake(secured, requiresCertificate, signal);
     // As Node's own TLS server does. Its HTTP/2 server waits for this.
     Object.assign(secured, { secureConnecting: false });
+    recordLimit.add(secured);
     const certificate = secured.getPeerX509Certificate();
     return {
       stream: secured,

@@ -1,0 +1,61 @@
+/**
+ * Limits the TLS records that one iteration of the event loop decrypts. One read of a socket can contain 3,000 records, and Node decrypts
+ * them all, even if the stream is paused or destroyed. So only stopping the other sockets helps against thousands of such clients.
+ */
+import type { Duplex } from "node:stream";
+
+/** Records in one iteration, without the first one of each read. */
+export const RECORDS_MAX = 3000;
+/** To save timers, fewer records count for the next iteration too. */
+const UNTIMED_MAX = 100;
+
+/** Node's streams have no public method that stops the reading of their socket. */
+interface Handle {
+  /** Whether the stream wants data. */
+  readonly reading?: boolean;
+  readStart(): void;
+  readStop(): void;
+}
+
+const handleOf = (socket: Duplex): Handle | null | undefined => Reflect.get(socket, "_handle");
+
+export class RecordLimit {
+  /** Those that have exceeded the limit are at the end, and start last. */
+  readonly #sockets = new Set<Duplex>();
+  #last: Duplex | undefined;
+  #count = 0;
+
+  add(socket: Duplex): void {
+    this.#sockets.add(socket);
+    socket.once("close", () => {
+      this.#sockets.delete(socket);
+      if (this.#last === socket) this.#last = undefined;
+    });
+    const push = socket.push.bind(socket);
+    socket.push = (bytes: Uint8Array | null) => {
+      if (this.#last === socket) this.#countRecord(socket);
+      this.#last = socket;
+      return push(bytes);
+    };
+  }
+
+  #countRecord(socket: Duplex): void {
+    this.#count += 1;
+    if (this.#count === UNTIMED_MAX) setImmediate(() => this.#nextIteration());
+    if (this.#count % RECORDS_MAX !== 0) return;
+    if (this.#sockets.delete(socket)) this.#sockets.add(socket);
+    for (const handle of this.#readingHandles()) handle.readStop();
+  }
+
+  #nextIteration(): void {
+    if (this.#count >= RECORDS_MAX) for (const handle of this.#readingHandles()) handle.readStart();
+    this.#count = 0;
+  }
+
+  *#readingHandles(): Generator<Handle> {
+    for (const socket of this.#sockets) {
+      const handle = handleOf(socket);
+      if (handle?.reading === true && !socket.destroyed) yield handle;
+    }
+  }
+}

@@ -66,7 +66,7 @@ export class RaftLog {
   #lastIndex: Index;
   #runs: Position[];
   #configurations: IndexedConfiguration[];
-  #recent: Entry[] = [];
+  #recent: (Entry | undefined)[] = [];
   #recentHoles = 0;
   #recentBytes = 0;
 
@@ -190,7 +190,7 @@ export class RaftLog {
       if (bytes > maxBytes && end > start) break;
       end += 1;
     }
-    return this.#recent.slice(start, end);
+    return this.#recent.slice(start, end) as Entry[];
   }
 
   /** Removes the oldest recent entries, at most to `through`, while they exceed `maxBytes`. */
@@ -199,7 +199,7 @@ export class RaftLog {
       const first = this.#recent[this.#recentHoles];
       if (first === undefined || first.index > through) return;
       this.#recentBytes -= entrySizeBytes(first);
-      this.#recentHoles += 1;
+      this.#recent[this.#recentHoles++] = undefined;
     }
     if (this.#recentHoles > HOLES_MAX && this.#recentHoles * 2 > this.#recent.length) {
       this.#recent = this.#recent.slice(this.#recentHoles);

@@ -40,3 +40,11 @@ test.each<[name: string, body: Buffer]>([
   const { user, system } = process.cpuUsage(start);
   expect((user + system) / 1e6).toBeLessThan(2);
 });
+
+test("refuses a body with thousands of keys that are long integers", async () => {
+  const keys = Array.from({ length: 3000 }, (_, i) => `"${100_000 + i}":0`);
+  const request = { readBody: () => Buffer.from(`{"List":[{${keys.join()}}]}`) };
+  await expect(async () => read(request as unknown as HttpRequest)).rejects.toThrow(
+    "more than 2048 keys that are long integers",
+  );
+});

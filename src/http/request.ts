@@ -3,6 +3,8 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
+  hasTooManyIntegerKeys,
+  INTEGER_KEYS_MAX,
   decodeKeyText,
   hasMoreValues,
   jsonDecoder,
@@ -123,8 +125,15 @@ const VALUES_MAX = 262_144;
  * @throws {RollcallError} `request/bad` if decoding it would block the agent
  */
 export function jsonText(body: Uint8Array): string {
-  if (body.length <= VALUES_MAX || !hasMoreValues(body, VALUES_MAX)) return decodeKeyText(body);
-  throw new RollcallError("request/bad", `the JSON has more than ${VALUES_MAX} values`);
+  if (body.length > VALUES_MAX && hasMoreValues(body, VALUES_MAX)) {
+    throw new RollcallError("request/bad", `the JSON has more than ${VALUES_MAX} values`);
+  }
+  const text = decodeKeyText(body);
+  if (!hasTooManyIntegerKeys(text)) return text;
+  throw new RollcallError(
+    "request/bad",
+    `the JSON has more than ${INTEGER_KEYS_MAX} keys that are long integers`,
+  );
 }
 
 export interface BodyReaderOptions {

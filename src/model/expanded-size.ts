@@ -1,4 +1,5 @@
 /** Measures values that refer to the same records many times: they are small in memory, and large once they are encoded. */
+import { entriesOf } from "../msgpack/index.ts";
 
 /** Each value counts as this number of characters, besides those of its text. */
 const VALUE_CHARS = 32;
@@ -16,7 +17,7 @@ export function expandedSize(value: unknown, known = new WeakMap<object, number>
   size = VALUE_CHARS;
   if (Array.isArray(value)) for (const item of value) size += expandedSize(item, known);
   else {
-    for (const [key, item] of Object.entries(value)) {
+    for (const [key, item] of entriesOf(value as Readonly<Record<string, unknown>>)) {
       // Most fields of records are empty, and encodings omit them.
       if (item) size += key.length + expandedSize(item, known);
     }

@@ -51,3 +51,4 @@ export * from "./uuid.ts";
 export * from "./validate-definitions.ts";
 export * from "./version.ts";
 export * from "./zero-value.ts";
+export { entriesOf, hasTooManyIntegerKeys, INTEGER_KEYS_MAX } from "../msgpack/index.ts";

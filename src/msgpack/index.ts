@@ -9,3 +9,4 @@ export { MsgpackWriter } from "./msgpack-writer.ts";
 export { ZERO_TIME } from "./go-time.ts";
 export type { GoTime } from "./go-time.ts";
 export { decodeGoText, encodeGoText } from "./go-text.ts";
+export { entriesOf, hasTooManyIntegerKeys, INTEGER_KEYS_MAX } from "./integer-keys.ts";

@@ -188,7 +188,7 @@ function mapCodec(element: ValueCodec<unknown>): ValueCodec<never> {
     (from) => {
       const values = Object.create(null) as Record<string, unknown>;
       for (let left = from.mapHeader(); left > 0; left -= 1) {
-        const key = from.text();
+        const key = from.mapKey();
         values[key] = element.read(from);
       }
       return values;
@@ -267,7 +267,7 @@ function readAnyMap(from: MsgpackReader): AnyValue {
   const values = Object.create(null) as Record<string, AnyValue>;
   for (let left = from.mapHeader(); left > 0; left -= 1) {
     if (!isRaw(from.peek())) throw malformed("map key is not text");
-    const key = from.text();
+    const key = from.mapKey();
     values[key] = readAny(from);
   }
   return values;

@@ -12,6 +12,7 @@
 import { RollcallError } from "../errors/index.ts";
 import { viewOf, type ByteArena } from "./byte-arena.ts";
 import { decodeGoText } from "./go-text.ts";
+import { isLongInteger } from "./integer-keys.ts";
 
 /** Returns the error for invalid bytes. All codecs in this module throw it. */
 export function malformed(detail: string): RollcallError {
@@ -38,6 +39,9 @@ export class TruncatedError extends RollcallError {
 export const ELEMENTS_MAX = 1_048_576;
 /** Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their own nesting. */
 const DEPTH_MAX = 256;
+
+/** Elements that a long integer counts as, if it is a key. This limits an RPC request to `INTEGER_KEYS_MAX` of them. */
+const INTEGER_KEY_ELEMENTS = 128;
 
 const TWO_TO_32 = 0x1_0000_0000;
 
@@ -174,6 +178,13 @@ export class MsgpackReader {
     if (lead === 0xde) return this.#elements(this.#u16(), 2);
     if (lead === 0xdf) return this.#elements(this.#u32(), 2);
     throw unexpected("a map", lead);
+  }
+
+  /** Reads a key of a map that has no fixed fields. */
+  mapKey(): string {
+    const key = this.text();
+    if (isLongInteger(key)) this.countOmitted(INTEGER_KEY_ELEMENTS - 1);
+    return key;
   }
 
   /** Counts values that the message omits but that use memory once it is decoded. */

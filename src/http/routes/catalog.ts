@@ -1,5 +1,6 @@
 /** `/v1/catalog` (Consul HTTP API, "Catalog"). */
 import {
+  entriesOf,
   bool,
   DeregisterRequest,
   GatewayService,
@@ -88,7 +89,7 @@ const readDeregistration = jsonBodyReader(Deregistration, { unknown: "refuse" })
 function servicesWithNonNullTags({ Services }: NodeServices): NodeServices["Services"] {
   if (Services === null) return {};
   const services = Object.create(null) as Record<string, (typeof Services)[string]>;
-  for (const [id, service] of Object.entries(Services)) services[id] = withNonNullTags(service);
+  for (const [id, service] of entriesOf(Services)) services[id] = withNonNullTags(service);
   return services;
 }
 

@@ -2,7 +2,15 @@
  * `/v1/watch`: streams the current state and then each change in one response. Consul has no such endpoints; the data
  * is that of its blocking queries.
  */
-import { CheckServiceNode, DirEntry, jsonEncoder, list, struct, text } from "../../model/index.ts";
+import {
+  entriesOf,
+  CheckServiceNode,
+  DirEntry,
+  jsonEncoder,
+  list,
+  struct,
+  text,
+} from "../../model/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import {
   DATACENTERS_PARAMETERS,
@@ -45,10 +53,7 @@ type Value<M extends MethodName> = Methods[M]["reply"] extends { readonly value:
 
 const servicesOf = ({ Services }: Value<"Catalog.ListServices">): Items =>
   new Map(
-    Object.entries(Services).map(([Name, Tags]) => [
-      nameJson({ Name }),
-      serviceJson({ Name, Tags }),
-    ]),
+    entriesOf(Services).map(([Name, Tags]) => [nameJson({ Name }), serviceJson({ Name, Tags })]),
   );
 const instancesOf = ({ Nodes }: Value<"Health.ServiceNodes">): Items =>
   new Map(
@@ -57,7 +62,7 @@ const instancesOf = ({ Nodes }: Value<"Health.ServiceNodes">): Items =>
       instanceJson(instanceWithNonNullLists(instance)),
     ]),
   );
-const entriesOf = ({ Entries }: Value<"KVS.List">): Items =>
+const keysOf = ({ Entries }: Value<"KVS.List">): Items =>
   new Map(Entries.map((entry) => [keyJson({ Key: entry.Key }), entryJson(entry)]));
 
 function watchServices(request: HttpRequest): Promise<HttpResponse> {
@@ -89,7 +94,7 @@ function watchKeys(request: HttpRequest): Promise<HttpResponse> {
     "KVS.List",
     // Filters have no effect on keys.
     { ...watchOptions(request), Key: request.pathParameter, Filter: "" },
-    entriesOf,
+    keysOf,
   );
 }
 

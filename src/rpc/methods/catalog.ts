@@ -1,5 +1,6 @@
 /** Catalog: nodes, services and datacenters. */
 import {
+  entriesOf,
   bool,
   DeregisterRequest,
   extension,
@@ -207,6 +208,6 @@ function withoutNulls(
   services: Readonly<Record<string, readonly string[] | null>>,
 ): Readonly<Record<string, readonly string[]>> {
   const tags = Object.create(null) as Record<string, readonly string[]>;
-  for (const [name, of] of Object.entries(services)) tags[name] = of ?? [];
+  for (const [name, of] of entriesOf(services)) tags[name] = of ?? [];
   return tags;
 }

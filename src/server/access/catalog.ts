@@ -1,6 +1,7 @@
 /** Access to the catalog: nodes, services and checks, also as the health endpoints and the web UI show them. */
 import { requireAccess, type ResolvedToken, type Authorizer } from "../../acl/index.ts";
 import {
+  entriesOf,
   statusTimes,
   type CheckServiceNode,
   type HealthCheck,
@@ -268,7 +269,7 @@ function readableKeys<T>(
   isReadable: (key: string, value: T) => boolean,
 ): Record<string, T> {
   const readable = Object.create(null) as Record<string, T>;
-  for (const [key, value] of Object.entries(record)) {
+  for (const [key, value] of entriesOf(record)) {
     if (isReadable(key, value)) readable[key] = value;
   }
   return readable;

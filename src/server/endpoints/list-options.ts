@@ -3,6 +3,7 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { canReadCatalog } from "../access/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
+  entriesOf,
   distanceNs,
   type HealthCheck,
   type NodeCoordinate,
@@ -85,7 +86,7 @@ function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
 }
 
 type Metadata = Readonly<Record<string, string>>;
-const pairsOf = oncePer((wanted: Metadata) => Object.entries(wanted));
+const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 /** Maps each tag in lower case to the tag. */
 const tagsOf = oncePer(
   (wanted: readonly string[]) => new Map(wanted.map((tag) => [tag.toLowerCase(), tag])),
@@ -100,7 +101,7 @@ export function missingMeta(
     ([key, value]) => meta === null || !Object.hasOwn(meta, key) || meta[key] !== value,
   );
 }
-export const metaCacheKey = (wanted: Metadata): string => JSON.stringify(Object.entries(wanted));
+export const metaCacheKey = (wanted: Metadata): string => JSON.stringify(entriesOf(wanted));
 
 /** Returns the first wanted tag that the service does not have, ignoring case. */
 export function missingTag(

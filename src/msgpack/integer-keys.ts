@@ -18,9 +18,20 @@ export const entriesOf = <T>(map: Readonly<Record<string, T>>): [key: string, va
 
 /** Reports whether a JSON text has more than `INTEGER_KEYS_MAX` such keys, without parsing it. */
 export function hasTooManyIntegerKeys(json: string): boolean {
-  if (json.length < INTEGER_KEYS_MAX * '"10000":0,'.length) return false;
+  if (!hasManyColons(json)) return false;
   const key = /"(?:\d|\\u003\d){5,10}"\s*:/g;
   let count = 0;
   while (count <= INTEGER_KEYS_MAX && key.test(json)) count += 1;
   return count > INTEGER_KEYS_MAX;
+}
+
+/** Is much faster than the pattern, since long texts are mostly strings. */
+function hasManyColons(json: string): boolean {
+  if (json.length <= INTEGER_KEYS_MAX) return false;
+  let at = -1;
+  for (let count = 0; count <= INTEGER_KEYS_MAX; count++) {
+    at = json.indexOf(":", at + 1);
+    if (at === -1) return false;
+  }
+  return true;
 }

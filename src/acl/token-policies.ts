@@ -1,4 +1,5 @@
 /** Collects the policies of a token: its own, and those of its roles, identities and legacy rules. */
+import { refused } from "../errors/index.ts";
 import type { AclPolicy, AclRole, AclToken } from "../model/index.ts";
 import type { NamedPolicy } from "./authorizer.ts";
 import { nodeIdentityPolicy, serviceIdentityPolicy, templatedPolicy } from "./built-in-policies.ts";
@@ -10,7 +11,15 @@ export interface PolicyRecords {
   role(id: string): AclRole | undefined;
 }
 
-/** Returns the policies that apply in a datacenter. Links to unknown records are ignored. */
+/** Characters of all rules of a token. They are parsed and compiled without a pause at its first use. */
+const RULES_MAX_CHARS = 2 * 1024 * 1024;
+/** Counts as the length of the rules of an identity or a templated policy. */
+const IDENTITY_CHARS = 100;
+
+/**
+ * Returns the policies that apply in a datacenter. Links to unknown records are ignored.
+ * @throws {RollcallError} `request/refused` if their rules are too long together
+ */
 export function policiesOfToken(
   records: PolicyRecords,
   token: AclToken,
@@ -21,8 +30,10 @@ export function policiesOfToken(
   const named = policyIdsOf(token, roles).flatMap((id) => records.policy(id) ?? []);
   const applies = (Datacenters: readonly string[] | null): boolean =>
     Datacenters === null || Datacenters.length === 0 || Datacenters.includes(datacenter);
+  const policies = named.filter((policy) => applies(policy.Datacenters));
+  requireLimitedRules(policies, sources);
   return [
-    ...named.filter((policy) => applies(policy.Datacenters)).map(toNamedPolicy),
+    ...policies.map(toNamedPolicy),
     ...sources.flatMap(({ ServiceIdentities, NodeIdentities, TemplatedPolicies }) => [
       ...(ServiceIdentities ?? [])
         .filter((identity) => applies(identity.Datacenters))
@@ -41,6 +52,23 @@ export function policiesOfToken(
       : // Legacy tokens may have no AccessorID, so the SecretID is used.
         [{ id: token.SecretID, name: "legacy", rules: parsePolicy(token.Rules, "legacy") }]),
   ];
+}
+
+function requireLimitedRules(
+  policies: readonly AclPolicy[],
+  sources: ReadonlyArray<AclToken | AclRole>,
+): void {
+  let chars = 0;
+  for (const { Rules } of policies) chars += Rules.length;
+  for (const { ServiceIdentities, NodeIdentities, TemplatedPolicies } of sources) {
+    for (const identities of [ServiceIdentities, NodeIdentities, TemplatedPolicies]) {
+      chars += (identities?.length ?? 0) * IDENTITY_CHARS;
+    }
+  }
+  if (chars <= RULES_MAX_CHARS) return;
+  throw refused(
+    `the rules of the token have ${chars} characters, max: ${RULES_MAX_CHARS}; link fewer policies, roles or identities to it`,
+  );
 }
 
 /** Returns the IDs of the policies that a token and its roles link to, without duplicates. */

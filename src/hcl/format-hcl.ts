@@ -59,7 +59,7 @@ class Formatter {
       const startLine = this.#token.position.line;
       const groups = this.#takeComments();
       const above = groups.at(-1)?.endLine === startLine - 1 ? groups.pop() : undefined;
-      entries.push(...groups);
+      for (const group of groups) entries.push(group);
       const item = this.#item(indent);
       const endLine = this.#lastLine;
       const isLineComment = this.#hasLineComment(endLine);
@@ -67,7 +67,7 @@ class Formatter {
       entries.push({ comments: above?.comments ?? [], item, startLine, endLine, lineComment });
       if (this.#token.type === "COMMA") this.#next();
     }
-    entries.push(...this.#takeComments());
+    for (const comment of this.#takeComments()) entries.push(comment);
     return entries;
   }
 
@@ -178,8 +178,8 @@ function alignedGroups(entries: readonly Entry[]): Entry[][] {
 }
 
 function formatEntries(group: readonly Entry[], indent: string): string {
-  const keyWidth = Math.max(...group.map(({ item }) => item?.keys.length ?? 0));
-  const valueWidth = Math.max(...group.map(({ item }) => item?.value.length ?? 0));
+  const keyWidth = group.reduce((width, { item }) => Math.max(width, item?.keys.length ?? 0), 0);
+  const valueWidth = group.reduce((width, { item }) => Math.max(width, item?.value.length ?? 0), 0);
   return group
     .flatMap(({ comments, item, lineComment }) => {
       if (item === undefined) return comments;

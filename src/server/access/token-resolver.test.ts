@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
+import { CACHED_RULES_MAX } from "./token-resolver.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
 
 const READ_A = 'key "a" { policy = "read" }';
@@ -90,4 +91,57 @@ test("a changed policy applies at once, also while a blocking query waits for th
     seen.push(await canRead());
   }
   expect(seen).toEqual([false, true, false, true]);
+});
+
+async function tokenWith(acl: AclUnderTest, fields: Partial<AclToken>): Promise<string> {
+  const ACLToken = { ...ZERO_TOKEN, ...fields };
+  return (await acl.call("ACL.TokenSet", { ACLToken, Create: true })).SecretID;
+}
+
+const identities = (count: number, prefix = "s"): AclToken["ServiceIdentities"] =>
+  Array.from({ length: count }, (_, i) => ({ ServiceName: `${prefix}-${i}`, Datacenters: null }));
+
+test("refuses a token whose policies and identities have megabytes of rules together", async () => {
+  const acl = await aclUnderTest();
+  const Rules = `# ${"x".repeat(500_000)}`;
+  const Policies = [];
+  for (const Name of ["a", "b", "c", "d"]) {
+    Policies.push(await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name, Rules } }));
+  }
+  const [fitting, large] = [
+    await tokenWith(acl, { Policies }),
+    await tokenWith(acl, { Policies, ServiceIdentities: identities(1000) }),
+  ];
+  expect(() => acl.context.tokens.resolve(fitting)).not.toThrow();
+  expect(() => acl.context.tokens.resolve(large)).toThrow("have 2100008 characters, max: 2097152");
+});
+
+test("caches a limited number of rules of tokens", async () => {
+  const acl = await aclUnderTest();
+  const ruleCount = 10_000;
+  const Rules = Array.from({ length: ruleCount }, (_, i) => `key "${i}" {policy="read"}`).join(
+    "\n",
+  );
+  const Policies = [
+    await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } }),
+  ];
+  const secrets: string[] = [];
+  for (let i = 0; i < CACHED_RULES_MAX / ruleCount; i++) {
+    secrets.push(await tokenWith(acl, { Policies, ServiceIdentities: identities(1, `s${i}`) }));
+  }
+  const authorizerOf = async (secret = "") => (await acl.context.tokens.resolve(secret)).authorizer;
+  const first = await authorizerOf(secrets[0]);
+  expect((await authorizerOf(secrets[0])) === first).toBe(true);
+  for (const secret of secrets) await authorizerOf(secret);
+  expect((await authorizerOf(secrets[0])) === first).toBe(false);
+});
+
+test("a token with acl:write can create a token with all permissions", async () => {
+  const acl = await aclUnderTest();
+  const Policy = { ...ZERO_POLICY, Name: "p", Rules: 'acl = "write"' };
+  const Token = await tokenWith(acl, { Policies: [await acl.call("ACL.PolicySet", { Policy })] });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: "", Name: "global-management" }] };
+  const args = { Datacenter: "", Token, ACLToken, Create: true };
+  const created = await acl.delegate.call("ACL.TokenSet", args);
+  expect(created.Policies).toMatchObject([{ Name: "global-management" }]);
 });

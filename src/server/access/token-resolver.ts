@@ -57,7 +57,10 @@ interface KnownToken {
 interface Authorizers {
   /** By the IDs of the policies. */
   readonly byPolicies: Map<string, Authorizer>;
+  ruleCount: number;
 }
+/** Rules of all cached authorizers. Beyond it, the caches start again. */
+export const CACHED_RULES_MAX = 1_000_000;
 
 export class TokenResolver implements PermissionSource {
   readonly recorder: AccessRecorder;
@@ -162,20 +165,26 @@ export class TokenResolver implements PermissionSource {
   /** Returns the authorizer that all tokens with these policies share. It is cached until a policy changes. */
   #authorizerOf(policies: readonly NamedPolicy[]): Authorizer {
     const defaultPolicy = this.#options.defaultPolicy();
-    const { byPolicies } = this.#options.store.read<Authorizers>(
+    const cached = this.#options.store.read<Authorizers>(
       AUTHORIZERS[defaultPolicy],
       ({ acl }) => {
         acl.policy("");
-        return { byPolicies: new Map() };
+        return { byPolicies: new Map(), ruleCount: 0 };
       },
       () => 1,
     ).value;
     const key = JSON.stringify(policies.map(({ id, name }) => `${id} ${name}`).toSorted());
-    let authorizer = byPolicies.get(key);
-    if (authorizer === undefined) {
-      authorizer = createAuthorizer(policies, defaultPolicy);
-      byPolicies.set(key, authorizer);
+    const known = cached.byPolicies.get(key);
+    if (known !== undefined) return known;
+    const ruleCount = policies.reduce((sum, { rules }) => sum + rules.rules.length, 0);
+    if (cached.ruleCount + ruleCount > CACHED_RULES_MAX) {
+      cached.byPolicies.clear();
+      cached.ruleCount = 0;
+      this.#resolved().value.bySecret.clear();
     }
+    const authorizer = createAuthorizer(policies, defaultPolicy);
+    cached.byPolicies.set(key, authorizer);
+    cached.ruleCount += ruleCount;
     return authorizer;
   }
 

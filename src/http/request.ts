@@ -103,9 +103,13 @@ export class HttpRequest {
     }
   }
 
-  /** Returns the body as it is received, without a limit. */
-  bodyChunks(): AsyncIterable<Uint8Array> {
-    return this.#exchange.bodyChunks();
+  /** Returns the body as it is received, without a limit. @throws {RollcallError} `request/aborted` */
+  async *bodyChunks(): AsyncGenerator<Uint8Array, void> {
+    try {
+      yield* this.#exchange.bodyChunks();
+    } catch {
+      throw new RollcallError("request/aborted");
+    }
   }
 
   /** Closes the connection after the response, because the rest of the body would be parsed as the next request. */

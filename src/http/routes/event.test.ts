@@ -75,6 +75,15 @@ test("a blocking query waits while the index is the same, and supports 64-bit in
   expect(headerOf(response, "x-consul-index")).toBe("18446744073709551614");
 });
 
+test("lists an event whose ID is not a UUID", async () => {
+  const { server, add } = await startServer();
+  await using _closing = server;
+  add({ ...event("c", "1"), ID: "zz" });
+  const response = await server.send({ path: "/v1/event/list" });
+  expect(JSON.parse(response.body)).toHaveLength(3);
+  expect(headerOf(response, "x-consul-index")).toMatch(/^\d{10,20}$/);
+});
+
 test("a blocking query ignores events with another name, and ends after the wait time", async () => {
   const { server, platform, waiting, add } = await startServer();
   await using _closing = server;

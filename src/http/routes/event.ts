@@ -1,4 +1,5 @@
 /** `/v1/event` (Consul HTTP API, "Events"). */
+import { createHash } from "node:crypto";
 import { requireAccess } from "../../acl/index.ts";
 import { list, parseUint, UserEvent } from "../../model/index.ts";
 import { callerOf } from "../permission.ts";
@@ -10,7 +11,7 @@ import {
   TOKEN_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
-import { badRequest, type HttpRequest } from "../request.ts";
+import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
@@ -69,10 +70,11 @@ async function listEvents(request: HttpRequest): Promise<HttpResponse> {
 const filterByName = (events: readonly UserEvent[], name: string): readonly UserEvent[] =>
   name === "" ? events : events.filter((event) => event.Name === name);
 
-/** Returns the exclusive or of a UUID's two halves, as Consul does. */
+/** Returns the exclusive or of a UUID's two halves, as Consul does. Another ID, which any member can send, is hashed first. */
 function indexOfId(id: string): bigint {
-  const hex = id.replaceAll("-", "");
-  if (!/^[0-9a-f]{32}$/i.test(hex)) throw badRequest("Invalid index");
+  const digits = id.replaceAll("-", "");
+  const isUuid = /^[0-9a-f]{32}$/i.test(digits);
+  const hex = isUuid ? digits : createHash("sha256").update(id).digest("hex").slice(0, 32);
   return BigInt(`0x${hex.slice(0, 16)}`) ^ BigInt(`0x${hex.slice(16)}`);
 }
 

@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import type { ConfigEntry } from "../../model/index.ts";
+import { decodeConfigEntry } from "./decode-entry.ts";
+import { validateConfigEntryChange, type ConfigEntries } from "./validate-change.ts";
+
+const entryOf = (fields: object): ConfigEntry => decodeConfigEntry(JSON.stringify(fields));
+
+test("compiles each chain that leads to a changed splitter, with a pause after it", () => {
+  const routers = Array.from({ length: 30 }, (_, i) => ({
+    Kind: "service-router",
+    Name: `router-${i}`,
+    Routes: [{ Destination: { Service: i < 20 ? "split" : "other" } }],
+  }));
+  const defaults = { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } };
+  const stored = [defaults, ...routers].map(entryOf);
+  const entries = {
+    find: (kind: string, name: string) =>
+      stored.find(({ Kind, Name }) => Kind === kind && Name === name),
+    list: (kind: string) => stored.filter(({ Kind }) => Kind === kind),
+  } as ConfigEntries;
+  const Splits = [{ Weight: 100, Service: "web" }];
+  const next = entryOf({ Kind: "service-splitter", Name: "split", Splits });
+  const change = { kind: "service-splitter", name: "split", next } as const;
+  expect([...validateConfigEntryChange(entries, change)]).toHaveLength(21);
+});

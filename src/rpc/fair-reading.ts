@@ -11,13 +11,18 @@ import { pauseReading, resumeReading } from "./byte-stream.ts";
 
 /** Time for received data in one iteration of the event loop. */
 const ITERATION_MS = 10;
+/** Replaces it for small requests. Other work counts too, and would otherwise make thousands of ordinary clients wait. */
+const SMALL_REQUESTS_MS = 50;
 /** Less data takes little time, however it is split into requests. To save timers, the time is measured only after this much. */
 const MEASURED_BYTES = 8192;
 /** Counts as the size of a smaller chunk. */
 const CHUNK_MIN_BYTES = 128;
 /** Waiting connections of each queue that one iteration can resume. */
-const RESUMED_MAX = 128;
+const RESUMED_MAX = 512;
 const SMALL_REQUEST_BYTES = 2048;
+
+const isSmall = (connection: Duplex, addedBytes: number): boolean =>
+  connection.readableLength + addedBytes <= SMALL_REQUEST_BYTES;
 
 export class FairReading {
   readonly #clock: Pick<Clock, "now" | "after">;
@@ -36,7 +41,7 @@ export class FairReading {
     // A listener would be too late: the other listeners would receive the chunk too.
     const push = connection.push.bind(connection);
     connection.push = (bytes: Uint8Array | null) => {
-      if (!this.#isOver) return push(bytes);
+      if (!this.#mustWait(connection, bytes?.length)) return push(bytes);
       this.#pause(connection, bytes?.length);
       push(bytes);
       // Stops the reading of the socket.
@@ -44,11 +49,11 @@ export class FairReading {
     };
     connection.on("data", (bytes: Uint8Array) => {
       if (this.#startedAt === undefined) this.#count(bytes.length);
-      else if (connection.readableLength > 0 && this.#isOver) this.#pause(connection);
+      else if (connection.readableLength > 0 && this.#mustWait(connection)) this.#pause(connection);
     });
     // Node emits this event before the buffered data.
     connection.on("resume", () => {
-      if (connection.readableLength > 0 && this.#isOver) this.#pause(connection);
+      if (connection.readableLength > 0 && this.#mustWait(connection)) this.#pause(connection);
       else this.#stopWaiting(connection);
     });
     connection.once("close", () => this.#stopWaiting(connection));
@@ -59,8 +64,10 @@ export class FairReading {
     if (this.#unmeasuredBytes >= MEASURED_BYTES) this.#startMeasuring();
   }
 
-  get #isOver(): boolean {
-    return this.#startedAt !== undefined && this.#clock.now() - this.#startedAt >= ITERATION_MS;
+  #mustWait(connection: Duplex, addedBytes = 0): boolean {
+    if (this.#startedAt === undefined) return false;
+    const limitMs = isSmall(connection, addedBytes) ? SMALL_REQUESTS_MS : ITERATION_MS;
+    return this.#clock.now() - this.#startedAt >= limitMs;
   }
 
   #startMeasuring(): void {
@@ -74,7 +81,7 @@ export class FairReading {
     // Otherwise, this class would end a pause of the HTTP server.
     if (!isWaiting && connection.isPaused()) return;
     pauseReading(connection, this);
-    if (connection.readableLength + addedBytes > SMALL_REQUEST_BYTES) {
+    if (!isSmall(connection, addedBytes)) {
       this.#small.delete(connection);
       this.#large.add(connection);
     } else if (!isWaiting) {

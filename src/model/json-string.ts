@@ -16,6 +16,7 @@ const REPLACED_CHARS_MAX = 4096;
 const ESCAPE_CHARS_MAX = 6;
 
 export function encodeString(text: string): string {
+  if (text === "") return '""';
   if (!NEEDS_ESCAPE.test(text)) return `"${text}"`;
   return `"${text.length > REPLACED_CHARS_MAX ? escapeLong(text) : text.replace(ESCAPED, escapeCharacter)}"`;
 }

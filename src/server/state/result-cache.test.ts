@@ -48,6 +48,14 @@ test("results that are read again survive, the others are dropped", () => {
   expect(cache.get("cold")).toBeUndefined();
 });
 
+test("keeps results that are read in turn, if they fit into both generations", () => {
+  const { cache, add } = underTest();
+  const keys = Array.from({ length: 36 }, (_, i) => `q${i}`);
+  for (const key of keys) add(key, 5);
+  const missed = [...keys, ...keys, ...keys].filter((key) => cache.get(key) === undefined);
+  expect(missed).toEqual([]);
+});
+
 test("results with waiters are never dropped, and a change wakes the waiters", () => {
   const { watches, cache, add } = underTest();
   const waiters = Array.from({ length: 10 * MAX_WEIGHT }, (_, i) => {

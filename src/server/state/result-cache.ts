@@ -57,7 +57,7 @@ interface Entry {
 }
 type Generation = Map<string, Entry>;
 
-/** Entries to drop or sweep for each unit of weight that is added. */
+/** Entries to sweep for each unit of weight that is added. */
 const STEPS_PER_WEIGHT = 2;
 
 export class ResultCache {
@@ -66,15 +66,17 @@ export class ResultCache {
   #young: Generation = new Map();
   #old: Generation = new Map();
   #youngWeight = 0;
-  /** The rest of the generation that is being dropped. */
+  #oldWeight = 0;
+  /** The rest of the generation that is being dropped. It shrinks only as the young one needs its space. */
   #dropping: Generation = new Map();
+  #droppingWeight = 0;
   #dropper: Iterator<readonly [string, Entry]> = this.#dropping.entries();
   /** Dropped results that had waiters: a change must still wake them, and other callers can share the result. */
   readonly #watched: Generation = new Map();
   /** The position of the current sweep through `#watched`. */
   #sweep: Iterator<readonly [string, Entry]> | undefined;
 
-  /** @param maxWeight of one generation; the cache holds up to three, while one of them is being dropped */
+  /** @param maxWeight of one generation; the cache holds up to two */
   constructor(watches: WatchRegistry, maxWeight: number) {
     this.#watches = watches;
     this.#maxWeight = maxWeight;
@@ -88,7 +90,7 @@ export class ResultCache {
       this.#youngWeight -= young.weight;
       return undefined;
     }
-    const entry = this.#take(this.#old, cacheKey) ?? this.#take(this.#dropping, cacheKey);
+    const entry = this.#takeOlder(cacheKey);
     if (entry !== undefined) {
       if (entry.result.isStale) return undefined;
       this.#insert(cacheKey, entry);
@@ -111,7 +113,7 @@ export class ResultCache {
     const generations = [this.#young, this.#old, this.#dropping, this.#watched];
     const all = generations.flatMap((generation) => [...generation.values()]);
     for (const generation of generations) generation.clear();
-    this.#youngWeight = 0;
+    this.#youngWeight = this.#oldWeight = this.#droppingWeight = 0;
     for (const { result } of all) {
       this.#watches.remove(result);
       result.expire();
@@ -119,18 +121,20 @@ export class ResultCache {
     for (const { result } of all) result.wake();
   }
 
-  #take(from: Generation, cacheKey: string): Entry | undefined {
-    const entry = from.get(cacheKey);
-    if (entry !== undefined) from.delete(cacheKey);
+  #takeOlder(cacheKey: string): Entry | undefined {
+    const entry = this.#old.get(cacheKey) ?? this.#dropping.get(cacheKey);
+    if (entry === undefined) return undefined;
+    if (this.#old.delete(cacheKey)) this.#oldWeight -= entry.weight;
+    else if (this.#dropping.delete(cacheKey)) this.#droppingWeight -= entry.weight;
     return entry;
   }
 
   #insert(cacheKey: string, entry: Entry): void {
     if (this.#youngWeight + entry.weight > this.#maxWeight) this.#rotate();
     this.#putYoung(cacheKey, entry);
-    for (let steps = entry.weight * STEPS_PER_WEIGHT; steps > 0; steps--) {
-      if (!this.#dropNext() && !this.#sweepNext()) return;
-    }
+    let steps = entry.weight * STEPS_PER_WEIGHT;
+    while (steps > 0 && this.#sweepNext()) steps -= 1;
+    while (this.#youngWeight + this.#droppingWeight > this.#maxWeight && this.#dropNext());
   }
 
   #putYoung(cacheKey: string, entry: Entry): void {
@@ -139,11 +143,13 @@ export class ResultCache {
   }
 
   #rotate(): void {
-    // Entries are left here only if single results are heavier than a whole generation.
+    // The entries that are left weigh less than the result that did not fit.
     while (this.#dropNext());
     this.#dropping = this.#old;
+    this.#droppingWeight = this.#oldWeight;
     this.#dropper = this.#dropping.entries();
     this.#old = this.#young;
+    this.#oldWeight = this.#youngWeight;
     this.#young = new Map();
     this.#youngWeight = 0;
   }
@@ -155,6 +161,7 @@ export class ResultCache {
     if (done === true) return false;
     const [cacheKey, entry] = value;
     this.#dropping.delete(cacheKey);
+    this.#droppingWeight -= entry.weight;
     if (entry.result.isStale) return true;
     if (entry.result.hasWaiters) this.#watched.set(cacheKey, entry);
     else this.#watches.remove(entry.result);

@@ -45,10 +45,10 @@ test("small chunks count too, and the buffered chunks of a connection do not del
   for (let i = 0; i < 500; i++) flood?.write(Uint8Array.of(0));
   other?.write(Uint8Array.of(0));
   await clock.settle();
-  expect(order).toHaveLength(72);
+  expect(order).toHaveLength(80);
   await clock.run(1000);
   expect(order).toHaveLength(501);
-  expect(order.indexOf("other")).toBeLessThan(85);
+  expect(order.indexOf("other")).toBeLessThan(100);
 });
 
 test("a small request does not wait for the large ones of other connections", async () => {

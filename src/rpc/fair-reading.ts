@@ -12,7 +12,7 @@ import { pauseReading, resumeReading } from "./byte-stream.ts";
 /** Time for received data in one iteration of the event loop. */
 const ITERATION_MS = 10;
 /** Replaces it for small requests. Other work counts too, and would otherwise make thousands of ordinary clients wait. */
-const SMALL_REQUESTS_MS = 50;
+const SMALL_REQUESTS_MS = 100;
 /** Less data takes little time, however it is split into requests. To save timers, the time is measured only after this much. */
 const MEASURED_BYTES = 8192;
 /** Counts as the size of a smaller chunk. */

@@ -95,19 +95,25 @@ class SharedQuery {
     const { clock, maxQueryTimeMs, answers } = this.#options;
     const timeoutMs = Math.min(requestedMs, maxQueryTimeMs);
     return new Promise((resolve, reject) => {
-      const settle = (): void => {
+      const release = (): void => {
         signal?.removeEventListener("abort", abort);
-        this.#remove(caller);
+        caller.timer?.[Symbol.dispose]();
       };
       const caller: Caller = {
         timeoutMs,
         deadline: clock.now() + (timeoutMs === 0 ? DEFAULT_WAIT_MS : timeoutMs),
         onAnswer: (answer) => {
-          settle();
-          answers.add({ run: () => resolve(answer) });
+          this.#remove(caller);
+          // Releasing thousands of callers at once would block the event loop.
+          const run = (): void => {
+            release();
+            resolve(answer);
+          };
+          answers.add({ run });
         },
         onError: (error) => {
-          settle();
+          this.#remove(caller);
+          release();
           reject(error);
         },
         isUpToDate: false,
@@ -167,6 +173,7 @@ class SharedQuery {
   }
 
   #check(caller: Caller): void {
+    if (!this.#callers.has(caller)) return;
     this.#unchecked.add(caller);
     if (this.#isChecking) return;
     this.#isChecking = true;
@@ -204,8 +211,7 @@ class SharedQuery {
   }
 
   #remove(caller: Caller): void {
-    caller.timer?.[Symbol.dispose]();
-    this.#callers.delete(caller);
+    if (!this.#callers.delete(caller)) return;
     this.#unchecked.delete(caller);
     if (this.#callers.size > 0) return;
     this.#onEmpty();

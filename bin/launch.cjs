@@ -76,7 +76,10 @@ function adaptHeapToLoad() {
   if (v8Major === 13) switchFlag("external-memory-accounted-in-global-limit", false, isBusy);
   if (!isBusy) return;
   if (v8Major === 13) {
-    switchFlag("memory-reducer-favors-memory", true, usedBytes <= COMPACTED_MAX_BYTES);
+    const isLarge = usedBytes > COMPACTED_MAX_BYTES;
+    switchFlag("memory-reducer-favors-memory", true, !isLarge);
+    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
+    changeFlag("--minor-gc-task-trigger=80", `--minor-gc-task-trigger=${isLarge ? 30 : 80}`);
   }
   // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
   // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.

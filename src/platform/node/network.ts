@@ -21,6 +21,7 @@ import type {
   SocketPath,
   StreamListener,
 } from "../platform.ts";
+import { ConnectionLimit } from "./connection-limit.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
 
@@ -114,6 +115,9 @@ function enlargeBuffers(socket: UdpSocket): void {
   }
 }
 
+/** Of all listeners, because they share the descriptors of the process. */
+const connectionLimit = new ConnectionLimit();
+
 async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener> {
   const { createServer } = process.getBuiltinModule("node:net");
   const streams = new Set<Socket>();
@@ -121,10 +125,9 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
     streams.add(stream);
     stream.on("close", () => streams.delete(stream));
     stream.on("error", ignore);
-    accept(stream, {
-      host: unmapped(stream.remoteAddress ?? ""),
-      port: stream.remotePort ?? 0,
-    });
+    const host = unmapped(stream.remoteAddress ?? "");
+    connectionLimit.add(streams, host, stream);
+    accept(stream, { host, port: stream.remotePort ?? 0 });
   });
   try {
     await new Promise<void>((resolve, reject) => {

@@ -1,0 +1,84 @@
+/**
+ * Keeps accepted connections from using all file descriptors: the log could not open its next file. Above the limit, each new connection
+ * closes the oldest one of the address that has most, on the listener that has most.
+ */
+import { readFileSync } from "node:fs";
+import type { Duplex } from "node:stream";
+
+/** The limit of the process is read only above this number of connections. */
+const ALWAYS_ALLOWED = 128;
+/** Descriptors that remain for files and outgoing connections: this share, and at least this number. */
+const RESERVED_SHARE = 0.1;
+const RESERVED_MIN = 256;
+
+interface Listener {
+  count: number;
+  readonly byHost: Map<string, Set<Duplex>>;
+}
+
+export class ConnectionLimit {
+  readonly #openFilesMax: () => number;
+  readonly #listeners = new Map<object, Listener>();
+  #count = 0;
+  #max: number | undefined;
+
+  constructor(openFilesMax: () => number = readOpenFilesMax) {
+    this.#openFilesMax = openFilesMax;
+  }
+
+  /** Can close another connection. @param server identifies the listener */
+  add(server: object, host: string, connection: Duplex): void {
+    if (this.#count >= ALWAYS_ALLOWED && this.#count >= (this.#max ??= this.#computeMax())) {
+      this.#closeOne();
+    }
+    const listener = this.#listeners.get(server) ?? { count: 0, byHost: new Map() };
+    this.#listeners.set(server, listener);
+    listener.byHost.set(host, (listener.byHost.get(host) ?? new Set()).add(connection));
+    listener.count += 1;
+    this.#count += 1;
+    connection.on("close", () => this.#remove(server, host, connection));
+  }
+
+  #computeMax(): number {
+    const max = this.#openFilesMax();
+    return Math.min(max * (1 - RESERVED_SHARE), max - RESERVED_MIN);
+  }
+
+  #closeOne(): void {
+    const [server, listener] = largestOf(this.#listeners, ({ count }) => count);
+    const [host, [oldest]] = largestOf(listener.byHost, ({ size }) => size);
+    if (oldest === undefined) return;
+    // Its event follows later.
+    this.#remove(server, host, oldest);
+    oldest.destroy();
+  }
+
+  #remove(server: object, host: string, connection: Duplex): void {
+    const listener = this.#listeners.get(server);
+    const connections = listener?.byHost.get(host);
+    if (listener === undefined || connections?.delete(connection) !== true) return;
+    listener.count -= 1;
+    this.#count -= 1;
+    if (connections.size === 0) listener.byHost.delete(host);
+    if (listener.count === 0) this.#listeners.delete(server);
+  }
+}
+
+/** @param map must not be empty */
+function largestOf<K, V>(map: ReadonlyMap<K, V>, sizeOf: (value: V) => number): [K, V] {
+  let largest: [K, V] | undefined;
+  for (const entry of map) {
+    if (largest === undefined || sizeOf(entry[1]) > sizeOf(largest[1])) largest = entry;
+  }
+  return largest as [K, V];
+}
+
+/** Returns Infinity on other systems than Linux. */
+function readOpenFilesMax(): number {
+  try {
+    const limits = readFileSync("/proc/self/limits", "latin1");
+    return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
+  } catch {
+    return Infinity;
+  }
+}

@@ -80,6 +80,7 @@ export function startActiveCheck(context: CheckContext, probe: Probe): RunningCh
 
   const schedule = repeat({
     timetable,
+    group: context.group,
     intervalMs,
     firstDelayMs:
       definition.InitialDelay > 0

@@ -15,6 +15,8 @@ export interface CheckContext {
   readonly definition: CheckDefinition;
   /** Schedules the runs. Shared by all checks of the agent. */
   readonly timetable: Timetable;
+  /** The checks that share a part of the limit of runs, such as those of a service. Default: "". */
+  readonly group?: string;
   /** The lower of the agent's and the definition's limit. */
   readonly outputMaxBytes: number;
   /** Returns the TLS options of all checks, which those of a definition override. Default: none. */

@@ -8,6 +8,7 @@
  * bench/RESULTS.md).
  */
 import type { Clock, Instant, Random } from "../platform/index.ts";
+import { RunLimit } from "./run-limit.ts";
 
 /** Successive points on a circle at this distance always fall into the largest gap. */
 const GOLDEN_SECTION = (Math.sqrt(5) - 1) / 2;
@@ -21,6 +22,7 @@ interface TimerBucket {
 }
 
 export class Timetable {
+  readonly limit: RunLimit;
   readonly #clock: Clock;
   /** Position of the next check in its interval, from 0 to 1. */
   #phase: number;
@@ -28,6 +30,7 @@ export class Timetable {
 
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
+    this.limit = new RunLimit(clock);
     this.#phase = random.float();
   }
 
@@ -74,6 +77,8 @@ export class Timetable {
 
 export interface Schedule {
   readonly timetable: Timetable;
+  /** See `RunLimit`. Default: "". */
+  readonly group?: string | undefined;
   readonly intervalMs: number;
   readonly firstDelayMs: number;
   /** Runs the check once. Ends early when `signal` aborts; may abort it itself. */
@@ -88,6 +93,7 @@ export interface Schedule {
  */
 export function repeat({
   timetable,
+  group = "",
   intervalMs,
   firstDelayMs,
   run,
@@ -95,24 +101,39 @@ export function repeat({
 }: Schedule): Disposable {
   let isStopped = false;
   let current: AbortController | undefined;
-  let next = timetable.after(firstDelayMs, () => void runOnce());
+  /** From the time that a run is due until it has ended. */
+  let place: Disposable | undefined;
+  let next = timetable.after(firstDelayMs, requestRun);
+
+  function requestRun(): void {
+    place = timetable.limit.request(group, () => void runOnce());
+  }
+
+  function releasePlace(): void {
+    place?.[Symbol.dispose]();
+    place = undefined;
+  }
 
   async function runOnce(): Promise<void> {
     current = new AbortController();
     try {
       await run(current);
     } catch (error) {
+      // After an error without a promise, `place` is not set yet.
+      await Promise.resolve();
       onError(error);
     }
     current = undefined;
-    if (!isStopped) next = timetable.after(intervalMs, () => void runOnce());
+    releasePlace();
+    if (!isStopped) next = timetable.after(intervalMs, requestRun);
   }
 
   return {
     [Symbol.dispose]() {
       isStopped = true;
       next[Symbol.dispose]();
-      current?.abort(new Error("check stopped"));
+      if (current === undefined) releasePlace();
+      else current.abort(new Error("check stopped"));
     },
   };
 }

@@ -70,6 +70,7 @@ export class CheckRunners implements Disposable {
       checkId: CheckID,
       definition,
       timetable: this.#timetable,
+      group: check.ServiceName.toLowerCase(),
       outputMaxBytes: ownMax > 0 ? Math.min(ownMax, outputMaxBytes) : outputMaxBytes,
       tls: this.#options.checkTls,
       exposedAt: () => this.#options.exposedAt(CheckID),

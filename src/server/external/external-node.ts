@@ -161,6 +161,7 @@ export class ExternalNode implements Disposable {
       checkId: `${check.Node}/${CheckID}`,
       definition,
       timetable,
+      group: check.Node,
       outputMaxBytes,
       apiPort,
       report: (result) => this.#report(CheckID, result),

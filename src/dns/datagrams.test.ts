@@ -1,10 +1,18 @@
 /** Uses real sockets, because the kernel chooses the one that receives a datagram. */
 import { expect, test } from "vitest";
-import { DisposableScope, noLogger, type Network } from "../platform/index.ts";
+import {
+  DisposableScope,
+  noLogger,
+  RequestScheduler,
+  type Instant,
+  type Network,
+} from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 
-const real = nodePlatform().network;
+const { network: real, clock } = nodePlatform();
+const scheduler = new RequestScheduler(clock);
 /** 192.0.2.1 (RFC 5737) cannot be bound, like an address that was just removed. */
 const network: Network = {
   ...real,
@@ -29,7 +37,7 @@ test.each(["0.0.0.0", "::"])(
     const warnings: unknown[] = [];
     const logger = { ...noLogger, warn: (_: string, fields: unknown) => warnings.push(fields) };
     const handle = (bytes: Uint8Array): Uint8Array => bytes;
-    const options = { network, logger, handle, datagrams: { outstanding: 0 } };
+    const options = { network, logger, handle, scheduler, datagrams: { outstanding: 0 } };
     scope.use(await serveDatagrams({ host, port }, options));
     expect(warnings).toMatchObject([{ address: "192.0.2.1" }]);
 
@@ -54,7 +62,7 @@ test.each([
   async (host, expected) => {
     const port = await freePort(host);
     const handle = (bytes: Uint8Array): Uint8Array => bytes;
-    const options = { network, logger: noLogger, handle, datagrams: { outstanding: 0 } };
+    const options = { network, logger: noLogger, handle, scheduler, datagrams: { outstanding: 0 } };
     await using _server = await serveDatagrams({ host, port }, options);
     await using scope = new DisposableScope();
     const binding = real.bindDatagram({ host: "127.0.0.1", port }, () => {}, { isShared: true });
@@ -68,3 +76,38 @@ test.each([
     expect(outcome).toBe(expected);
   },
 );
+
+test("expensive datagrams share the time of one iteration of the event loop", async () => {
+  const simulated = simPlatform({ seed: 1 }).clock;
+  let busyMs = 0;
+  const now = (): Instant => (simulated.now() + busyMs) as Instant;
+  const replies: (readonly [id: number | undefined, port: number])[] = [];
+  let receive: Parameters<Network["bindDatagram"]>[1] | undefined;
+  const bindDatagram: Network["bindDatagram"] = async (address, onDatagram) => {
+    receive = onDatagram;
+    return {
+      address,
+      send: (bytes, to) => void replies.push([bytes[0], to.port]),
+      [Symbol.asyncDispose]: async () => {},
+    };
+  };
+  await serveDatagrams(
+    { host: "127.0.0.1", port: 53 },
+    {
+      network: { ...real, bindDatagram },
+      logger: noLogger,
+      handle: (bytes) => {
+        busyMs += 10;
+        return bytes;
+      },
+      scheduler: new RequestScheduler({ after: simulated.after.bind(simulated), now }),
+      datagrams: { outstanding: 0 },
+    },
+  );
+  // The platform reuses the sender's address.
+  const from = { host: "10.0.0.2", port: 0 };
+  for (; from.port < 100; from.port++) receive?.(Uint8Array.of(from.port), from);
+  expect(busyMs).toBe(50);
+  await simulated.run(1000);
+  expect(replies).toEqual(Array.from({ length: 100 }, (_, at) => [at, at]));
+});

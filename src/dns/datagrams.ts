@@ -13,11 +13,14 @@ import {
   type IpAddress,
   type Logger,
   type Network,
+  type RequestScheduler,
 } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
 /** Queries without a reply yet, on all addresses. Further datagrams are dropped. */
 export const DATAGRAMS_OUTSTANDING_MAX = 4096;
+/** Larger datagrams are dropped if they would have to wait. Queries are much smaller. */
+const WAITING_MAX_BYTES = 4096;
 /** Load balancers can have thousands of addresses. */
 const ADDRESS_SOCKETS_MAX = 64;
 
@@ -25,6 +28,8 @@ interface DatagramServerOptions {
   readonly network: Network;
   readonly logger: Logger;
   readonly handle: Handle;
+  /** A server evaluates its own queries at once, and hundreds of expensive ones can arrive together. */
+  readonly scheduler: RequestScheduler;
   /** Shared by all addresses. */
   readonly datagrams: { outstanding: number };
 }
@@ -69,28 +74,40 @@ function hostAddresses(network: Network, wildcard: string): readonly string[] {
 
 async function serveAddress(
   local: IpAddress,
-  { network, handle, datagrams }: DatagramServerOptions,
+  { network, handle, scheduler, datagrams }: DatagramServerOptions,
   options: DatagramOptions = {},
 ): Promise<DatagramSocket> {
   const release = (): void => {
     datagrams.outstanding -= 1;
   };
+  const answer = (bytes: Uint8Array, from: IpAddress): void => {
+    const reply = handle(bytes, "udp", from.host);
+    if (reply === undefined) return;
+    if (!(reply instanceof Promise)) {
+      socket.send(reply, from);
+      return;
+    }
+    datagrams.outstanding += 1;
+    const to = { host: from.host, port: from.port };
+    reply.then((message) => {
+      release();
+      socket.send(message, to);
+    }, release);
+  };
+  const answerLater = (bytes: Uint8Array, from: IpAddress): void => {
+    datagrams.outstanding += 1;
+    const start = (): void => {
+      release();
+      answer(bytes, from);
+    };
+    scheduler.wait(start, "udp", from.host);
+  };
   const socket: DatagramSocket = await network.bindDatagram(
     local,
     (bytes, from) => {
       if (datagrams.outstanding >= DATAGRAMS_OUTSTANDING_MAX) return;
-      const reply = handle(bytes, "udp", from.host);
-      if (reply === undefined) return;
-      if (!(reply instanceof Promise)) {
-        socket.send(reply, from);
-        return;
-      }
-      datagrams.outstanding += 1;
-      const to = { host: from.host, port: from.port };
-      reply.then((message) => {
-        datagrams.outstanding -= 1;
-        socket.send(message, to);
-      }, release);
+      if (scheduler.mayStart()) answer(bytes, from);
+      else if (bytes.length <= WAITING_MAX_BYTES) answerLater(new Uint8Array(bytes), { ...from });
     },
     options,
   );

@@ -19,7 +19,7 @@ import type { Delegate } from "../rpc/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 import { createHandler, type Handle } from "./handler.ts";
 import { Recursors } from "./recursors.ts";
-import { serveConnection, type Connection } from "./tcp-connection.ts";
+import { serveConnection, type Connection, type ConnectionOptions } from "./tcp-connection.ts";
 
 /** Concurrent TCP connections on all addresses. */
 export const CONNECTIONS_MAX = 1024;
@@ -57,6 +57,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     dnsLogger,
   );
   scope.use(recursors);
+  const scheduler = new RequestScheduler(clock);
   const datagrams = { outstanding: 0 };
   const connections = new Set<Connection>();
   const faults: string[] = [];
@@ -77,9 +78,9 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     await open(
       "udp",
       local,
-      serveDatagrams(local, { network, logger: dnsLogger, handle, datagrams }),
+      serveDatagrams(local, { network, logger: dnsLogger, handle, scheduler, datagrams }),
     );
-    await open("tcp", local, serveStreams(local, platform, handle, connections));
+    await open("tcp", local, serveStreams(local, platform, { handle, scheduler }, connections));
     addresses.push(local);
   }
   if (faults.length === 0) return { addresses, [Symbol.asyncDispose]: close };
@@ -103,10 +104,9 @@ function catchErrors(handle: Handle, logger: Logger): Handle {
 function serveStreams(
   local: IpAddress,
   { network, clock }: Platform,
-  handle: Handle,
+  { handle, scheduler }: Pick<ConnectionOptions, "handle" | "scheduler">,
   connections: Set<Connection>,
 ): Promise<AsyncDisposable> {
-  const scheduler = new RequestScheduler(clock);
   return network.listen(local, (stream, peer) => {
     const isFull = connections.size >= CONNECTIONS_MAX;
     const idle = isFull ? findLongestIdle(connections) : undefined;

@@ -10,6 +10,7 @@ import { parseDialAddress } from "../http-client/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { callUnary, rpcError } from "./grpc-call.ts";
+import { limitResponse } from "./http2-session.ts";
 
 export const GRPC_HEALTH_PATH = "/grpc.health.v1.Health/Check";
 const SERVICE_FIELD = (1 << 3) | 2;
@@ -54,7 +55,8 @@ async function checkHealth(
   const authority = address.startsWith(":") ? `localhost${address}` : address;
   const message = encodeHealthRequest(service);
   const call = { authority, path: GRPC_HEALTH_PATH, message, timeoutMs };
-  const isHealthy = isServing(await callUnary(stream, call, signal));
+  const limited = limitResponse(stream, context.timetable.reading);
+  const isHealthy = isServing(await callUnary(limited, call, signal));
   if (isHealthy === undefined) {
     throw rpcError("Internal", "grpc: failed to unmarshal the received message unexpected EOF");
   }

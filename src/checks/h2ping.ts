@@ -4,7 +4,7 @@ import { messageOf } from "../errors/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
-import { openSession } from "./http2-session.ts";
+import { limitResponse, openSession } from "./http2-session.ts";
 
 const TIMEOUT = "context deadline exceeded";
 
@@ -26,7 +26,7 @@ export function startH2ping(context: CheckContext): RunningCheck {
       return critical(`Failed to dial to ${target}: ${problem(error)}`);
     }
     try {
-      await ping(stream, signal);
+      await ping(limitResponse(stream, context.timetable.reading), signal);
       return { status: "passing", output: "HTTP2 ping was successful" };
     } catch (error) {
       return critical(`HTTP2 ping failed: ${problem(error)}`);

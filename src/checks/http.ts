@@ -120,6 +120,7 @@ async function sendWithRedirects(
       response = await sendRequest(context.platform, request, {
         signal,
         tls: tlsOptionsOf(context),
+        reading: context.timetable.reading,
         bodyMaxBytes: context.outputMaxBytes,
         followsRedirects: !context.definition.DisableRedirects,
       });

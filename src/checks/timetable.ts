@@ -7,7 +7,7 @@
  * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 % more CPU time (R10 in
  * bench/RESULTS.md).
  */
-import type { Clock, Instant, Random } from "../platform/index.ts";
+import { FairReading, type Clock, type Instant, type Random } from "../platform/index.ts";
 import { RunLimit } from "./run-limit.ts";
 
 /** Successive points on a circle at this distance always fall into the largest gap. */
@@ -23,6 +23,8 @@ interface TimerBucket {
 
 export class Timetable {
   readonly limit: RunLimit;
+  /** Shares the time for the responses of all runs. */
+  readonly reading: FairReading;
   readonly #clock: Clock;
   /** Position of the next check in its interval, from 0 to 1. */
   #phase: number;
@@ -31,6 +33,7 @@ export class Timetable {
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
     this.limit = new RunLimit(clock);
+    this.reading = new FairReading(clock);
     this.#phase = random.float();
   }
 

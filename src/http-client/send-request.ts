@@ -1,6 +1,6 @@
 /** Sends an HTTP request on its own connection, through a proxy if the environment variables name one. */
 import type { Duplex } from "node:stream";
-import type { IpAddress, Network, Platform, TlsOptions } from "../platform/index.ts";
+import type { FairReading, IpAddress, Network, Platform, TlsOptions } from "../platform/index.ts";
 import { connectThroughProxy, proxyHeaders, selectProxy } from "./http-proxy.ts";
 import { roundTrip, type HttpResponse, type RoundTripOptions } from "./http-round-trip.ts";
 import { basicAuthorization, endpointOf, type HttpUrl } from "./http-url.ts";
@@ -22,6 +22,12 @@ export interface OutgoingRequest {
   readonly ignoresProxy?: boolean;
 }
 
+interface SendOptions extends RoundTripOptions {
+  readonly tls: TlsOptions;
+  /** For callers with many requests to untrusted servers. */
+  readonly reading?: FairReading;
+}
+
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const INVALID_IN_VALUE = /[\u0000-\u0008\u000a-\u001f\u007f]/;
 
@@ -32,7 +38,7 @@ export const isToken = (text: string): boolean => TOKEN.test(text);
 export async function sendRequest(
   { network, host: machine }: Pick<Platform, "network" | "host">,
   request: OutgoingRequest,
-  { tls: tlsOptions, ...options }: RoundTripOptions & { readonly tls: TlsOptions },
+  { tls: tlsOptions, reading, ...options }: SendOptions,
 ): Promise<HttpResponse> {
   validateRequest(request);
   const { url, method, headers, host, body, ignoresProxy = false } = request;
@@ -61,6 +67,7 @@ export async function sendRequest(
     },
     body,
   };
+  reading?.add(stream);
   return roundTrip(stream, httpRequest, options);
 }
 

@@ -7,8 +7,7 @@
  * (target.ts), finds the route (route.ts), and has the dispatcher run its handler (dispatch.ts).
  */
 import type { Duplex } from "node:stream";
-import type { IpAddress, SocketPath } from "../platform/index.ts";
-import { FairReading } from "../rpc/index.ts";
+import { FairReading, type IpAddress, type SocketPath } from "../platform/index.ts";
 import { Connections } from "./connection/connections.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { FastPath } from "./connection/fast-path.ts";

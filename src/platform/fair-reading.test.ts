@@ -1,8 +1,8 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import type { Instant } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
-import { pauseReading, resumeReading } from "./byte-stream.ts";
+import type { Instant } from "./platform.ts";
+import { simPlatform } from "./sim/index.ts";
+import { pauseReading, resumeReading } from "./pause-reading.ts";
 import { FairReading } from "./fair-reading.ts";
 
 function start() {

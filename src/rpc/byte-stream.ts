@@ -4,6 +4,7 @@
  * connection.
  */
 import type { Duplex } from "node:stream";
+import { pauseReading, resumeReading } from "../platform/index.ts";
 
 export interface StreamEvents {
   /** @param bytes valid during this call only: copy them to keep them, and `release` them after use */
@@ -28,29 +29,6 @@ export interface ByteStream {
   end(): void;
   /** Closes both directions. No event follows. */
   destroy(): void;
-}
-
-/** The objects that need a connection to be paused. */
-const pauses = new WeakMap<Duplex, Set<object>>();
-
-/** Pauses a connection until `resumeReading` was called for each owner that has paused it. */
-export function pauseReading(connection: Duplex, owner: object): void {
-  const owners = pauses.get(connection) ?? new Set();
-  if (!pauses.has(connection)) {
-    pauses.set(connection, owners);
-    // Node also resumes a connection some time after its last "readable" listener was removed.
-    connection.on("resume", () => {
-      if (owners.size > 0) connection.pause();
-    });
-  }
-  owners.add(owner);
-  connection.pause();
-}
-
-/** Does nothing if the owner has not paused the connection. */
-export function resumeReading(connection: Duplex, owner: object): void {
-  const owners = pauses.get(connection);
-  if (owners?.delete(owner) === true && owners.size === 0) connection.resume();
 }
 
 /** Pauses the connection when this many bytes are unreleased. */

@@ -30,8 +30,6 @@ export type { Sessions } from "./methods/session.ts";
 export { routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
-export { pauseReading, resumeReading } from "./byte-stream.ts";
-export { FairReading } from "./fair-reading.ts";
 export { isNoLeader, isOutage, noServers, notSent, outcomeOf } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";
 export { clientDelegate, ServerList } from "./client-delegate.ts";

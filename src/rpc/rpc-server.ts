@@ -1,9 +1,8 @@
 /** Accepts RPC connections, and limits their streams and memory. The calls are handled by `RpcHandlers`. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
+import { FairReading, RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
-import { FairReading } from "./fair-reading.ts";
 import {
   MemoryLimiter,
   ReplyQueue,

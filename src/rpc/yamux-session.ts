@@ -9,8 +9,8 @@
  */
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
-import type { Clock } from "../platform/index.ts";
-import { pauseReading, resumeReading, type ByteStream, type StreamEvents } from "./byte-stream.ts";
+import { pauseReading, resumeReading, type Clock } from "../platform/index.ts";
+import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import {
   YAMUX_FLAG,
   YAMUX_GO_AWAY,

@@ -6,13 +6,13 @@ import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import { limitFrames, removeStaleSocket } from "../../http/index.ts";
 import {
+  FairReading,
   type DisposableScope,
   type IpAddress,
   type Platform,
   type SocketPath,
   yieldToEvents,
 } from "../../platform/index.ts";
-import { FairReading } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { GrpcServer } from "../../connect/xds/index.ts";

@@ -2,8 +2,8 @@
  * Protects Node's HTTP/2 server against floods of frames. It would read a socket natively, without a pause, and create a buffer for
  * each DATA frame however small.
  */
-import { Duplex } from "node:stream";
-import { pauseReading, resumeReading } from "../../rpc/index.ts";
+import type { Duplex } from "node:stream";
+import { readThrough } from "../../platform/index.ts";
 
 /** RFC 9113 §3.4, §4.1 and §6. */
 const PREFACE_BYTES = 24;
@@ -18,7 +18,7 @@ const CREDITS_MAX = 256;
 const CREDITS_PER_REQUEST = 2;
 
 /** Counts the small DATA frames of a client. Each request and each larger frame allows more of them. */
-export class SmallFrameCounter {
+class SmallFrameCounter {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
   /** Bytes before the next header. */
@@ -54,28 +54,5 @@ function creditsOf(type: number, length: number): number {
  */
 export function limitFrames(connection: Duplex): Duplex {
   const counter = new SmallFrameCounter();
-  const limited: Duplex = new Duplex({
-    read: () => resumeReading(connection, limited),
-    writev(chunks, done) {
-      connection.cork();
-      for (const [at, { chunk }] of chunks.entries()) {
-        connection.write(chunk, at === chunks.length - 1 ? done : undefined);
-      }
-      connection.uncork();
-    },
-    final: (done) => void connection.end(done),
-    destroy(_error, done) {
-      connection.destroy();
-      done();
-    },
-  });
-  connection.on("data", (bytes: Uint8Array) => {
-    if (limited.destroyed) return;
-    if (!counter.add(bytes)) limited.destroy();
-    else if (!limited.push(bytes)) pauseReading(connection, limited);
-  });
-  connection.on("end", () => limited.push(null));
-  connection.on("close", () => limited.destroy());
-  if (connection.destroyed) limited.destroy();
-  return limited;
+  return readThrough(connection, (bytes) => counter.add(bytes));
 }

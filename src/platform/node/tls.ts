@@ -67,6 +67,7 @@ export async function secure(
       ...(options.alpn === undefined ? {} : { ALPNProtocols: [...options.alpn] }),
     });
     await handshake(secured, name, signal);
+    recordLimit.add(secured);
     return secured;
   } catch (error) {
     stream.destroy();
@@ -220,7 +221,7 @@ async function systemAuthorities(): Promise<string | undefined> {
   return undefined;
 }
 
-/** Of all accepted connections, because they share the event loop. */
+/** Of all connections, because they share the event loop. */
 const recordLimit = new RecordLimit();
 
 /**

@@ -1,0 +1,61 @@
+/** Pauses the reading of connections for several reasons at the same time. */
+import { Duplex } from "node:stream";
+
+/** The objects that need a connection to be paused. */
+const pauses = new WeakMap<Duplex, Set<object>>();
+
+/** Pauses a connection until `resumeReading` was called for each owner that has paused it. */
+export function pauseReading(connection: Duplex, owner: object): void {
+  const owners = pauses.get(connection) ?? new Set();
+  if (!pauses.has(connection)) {
+    pauses.set(connection, owners);
+    // Node also resumes a connection some time after its last "readable" listener was removed.
+    connection.on("resume", () => {
+      if (owners.size > 0) connection.pause();
+    });
+  }
+  owners.add(owner);
+  connection.pause();
+}
+
+/** Does nothing if the owner has not paused the connection. */
+export function resumeReading(connection: Duplex, owner: object): void {
+  const owners = pauses.get(connection);
+  if (owners?.delete(owner) === true && owners.size === 0) connection.resume();
+}
+
+/**
+ * Returns a stream that owns `connection`, and receives nothing while that is paused. Node's HTTP/2 would read a socket natively, and
+ * ignore pauses.
+ *
+ * @param accepts inspects each received chunk; false closes both streams
+ */
+export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => boolean): Duplex {
+  const wrapper: Duplex = new Duplex({
+    read: () => resumeReading(connection, wrapper),
+    writev(chunks, done) {
+      connection.cork();
+      for (const [at, { chunk }] of chunks.entries()) {
+        connection.write(chunk, at === chunks.length - 1 ? done : undefined);
+      }
+      connection.uncork();
+    },
+    final: (done) => void connection.end(done),
+    destroy(error, done) {
+      connection.destroy();
+      done(error);
+    },
+  });
+  connection.on("data", (bytes: Uint8Array) => {
+    if (wrapper.destroyed) return;
+    if (!accepts(bytes)) wrapper.destroy();
+    else if (!wrapper.push(bytes)) pauseReading(connection, wrapper);
+  });
+  connection.on("end", () => wrapper.push(null));
+  // The user of the stream may add its listener later.
+  wrapper.on("error", () => {});
+  connection.on("error", (error) => wrapper.destroy(error));
+  connection.on("close", () => wrapper.destroy());
+  if (connection.destroyed) wrapper.destroy();
+  return wrapper;
+}

@@ -1,6 +1,6 @@
 /**
- * Limits the time for received data in one iteration of the event loop, over all connections of a port, or those of all checks. Otherwise, many clients
- * with many small frames would make a leader miss its heartbeats.
+ * Limits the time for received data in one iteration of the event loop, over all connections of a port, or those of all checks.
+ * Otherwise, many clients with many small frames would make a leader miss its heartbeats.
  *
  * Connections that have to wait continue in the order of their arrival. Those with a small request have a queue of their own, so that a
  * flood on other connections does not delay them.

@@ -104,17 +104,17 @@ export function repeat({
 }: Schedule): Disposable {
   let isStopped = false;
   let current: AbortController | undefined;
-  /** From the time that a run is due until it has ended. */
-  let place: Disposable | undefined;
+  /** The request to `RunLimit`, from the time that a run is due until it has ended. */
+  let permit: Disposable | undefined;
   let next = timetable.after(firstDelayMs, requestRun);
 
   function requestRun(): void {
-    place = timetable.limit.request(group, () => void runOnce());
+    permit = timetable.limit.request(group, () => void runOnce());
   }
 
-  function releasePlace(): void {
-    place?.[Symbol.dispose]();
-    place = undefined;
+  function releasePermit(): void {
+    permit?.[Symbol.dispose]();
+    permit = undefined;
   }
 
   async function runOnce(): Promise<void> {
@@ -122,12 +122,12 @@ export function repeat({
     try {
       await run(current);
     } catch (error) {
-      // After an error without a promise, `place` is not set yet.
+      // If `run` has thrown synchronously, `requestRun` has not set `permit` yet.
       await Promise.resolve();
       onError(error);
     }
     current = undefined;
-    releasePlace();
+    releasePermit();
     if (!isStopped) next = timetable.after(intervalMs, requestRun);
   }
 
@@ -135,7 +135,7 @@ export function repeat({
     [Symbol.dispose]() {
       isStopped = true;
       next[Symbol.dispose]();
-      if (current === undefined) releasePlace();
+      if (current === undefined) releasePermit();
       else current.abort(new Error("check stopped"));
     },
   };

@@ -25,7 +25,7 @@ export function hasTooManyIntegerKeys(json: string): boolean {
   return count > INTEGER_KEYS_MAX;
 }
 
-/** Is much faster than the pattern, since long texts are mostly strings. */
+/** Excludes most texts faster than the pattern does: each key has a colon. */
 function hasManyColons(json: string): boolean {
   if (json.length <= INTEGER_KEYS_MAX) return false;
   let at = -1;

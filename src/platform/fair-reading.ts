@@ -11,7 +11,7 @@ import { pauseReading, resumeReading } from "./pause-reading.ts";
 
 /** Time for received data in one iteration of the event loop. */
 const ITERATION_MS = 10;
-/** Replaces it for small requests. Other work counts too, and would otherwise make thousands of ordinary clients wait. */
+/** Replaces `ITERATION_MS` for small requests. Other work counts too, and would otherwise make thousands of ordinary clients wait. */
 const SMALL_REQUESTS_MS = 100;
 /** Less data takes little time, however it is split into requests. To save timers, the time is measured only after this much. */
 const MEASURED_BYTES = 8192;

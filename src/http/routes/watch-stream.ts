@@ -196,7 +196,7 @@ export class SharedWatch {
   }
 
   /** Reports whether the last result has an item that `items` lacks. */
-  hasOtherThan(items: Items): boolean {
+  hasItemsMissingFrom(items: Items): boolean {
     return [...this.#last.items.keys()].some((key) => !items.has(key));
   }
 
@@ -371,11 +371,11 @@ export class SharedWatches {
    * Stops sharing the running watch with new clients if it has items that their token may no longer read.
    * @param read returns the current result for this token
    */
-  async verify(key: string, read: () => Promise<WatchResult>): Promise<void> {
+  async unshareIfForbidden(key: string, read: () => Promise<WatchResult>): Promise<void> {
     const running = this.#watches.get(key);
     if (running === undefined) return;
     const { items } = await read();
-    if (this.#watches.get(key) === running && running.hasOtherThan(items))
+    if (this.#watches.get(key) === running && running.hasItemsMissingFrom(items))
       this.#watches.delete(key);
   }
 

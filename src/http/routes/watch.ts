@@ -123,7 +123,8 @@ async function watch<M extends ListMethod>(
   };
   const key = JSON.stringify([method, args]);
   request.errorHeaders = FAILED_READ_HEADERS;
-  if (request.config.acl.enabled) await request.watches.verify(key, () => read(0, request.signal));
+  if (request.config.acl.enabled)
+    await request.watches.unshareIfForbidden(key, () => read(0, request.signal));
   const shared = request.watches.get(key, read);
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();

@@ -1,6 +1,6 @@
 /**
- * Keeps accepted connections from using all file descriptors: the log could not open its next file. Above the limit, each new connection
- * closes the oldest one of the address that has most, on the listener that has most.
+ * Keeps accepted connections from using all file descriptors, which the Raft log needs for its next segment. Above the limit, each new
+ * connection closes another one: the oldest one of the address with the most connections, on the listener with the most.
  */
 import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
@@ -48,7 +48,7 @@ export class ConnectionLimit {
     const [server, listener] = largestOf(this.#listeners, ({ count }) => count);
     const [host, [oldest]] = largestOf(listener.byHost, ({ size }) => size);
     if (oldest === undefined) return;
-    // Its event follows later.
+    // Its "close" event follows later, and the next connection can arrive before it.
     this.#remove(server, host, oldest);
     oldest.destroy();
   }

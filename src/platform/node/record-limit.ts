@@ -4,9 +4,9 @@
  */
 import type { Duplex } from "node:stream";
 
-/** Records in one iteration, without the first one of each read. */
+/** Records in one iteration that directly follow another record of the same socket. */
 export const RECORDS_MAX = 3000;
-/** To save timers, fewer records count for the next iteration too. */
+/** To save timers, the count is reset only in iterations in which it has reached this number. */
 const UNTIMED_MAX = 100;
 
 /** Node's streams have no public method that stops the reading of their socket. */
@@ -20,7 +20,7 @@ interface Handle {
 const handleOf = (socket: Duplex): Handle | null | undefined => Reflect.get(socket, "_handle");
 
 export class RecordLimit {
-  /** Those that have exceeded the limit are at the end, and start last. */
+  /** Sockets that have exceeded the limit are at the end, and resume last. */
   readonly #sockets = new Set<Duplex>();
   #last: Duplex | undefined;
   #count = 0;

@@ -104,15 +104,29 @@ export async function restoreRegistrations({
     await restore(store, stored, state.services.has(stored.id), () =>
       services.restoreService(stored.record),
     );
-    await store.finishRestore(stored, { services: [stored.id], checks: [] });
+    await store.finishRestore([stored], { services: [stored.id], checks: [] });
   }
   await registerConfiguredChecks(services, configured);
-  for (const stored of store.checks) {
-    await restore(store, stored, state.checks.has(stored.id), () =>
-      services.restoreCheck(stored.record),
-    );
-    await store.finishRestore(stored, { services: [], checks: [stored.id] });
+  for (const checks of groupByService(store.checks)) {
+    for (const stored of checks) {
+      await restore(store, stored, state.checks.has(stored.id), () =>
+        services.restoreCheck(stored.record),
+      );
+    }
+    await store.finishRestore(checks, { services: [], checks: checks.map(({ id }) => id) });
   }
+}
+
+/** The store compares the files of all checks of a service whenever it saves one. Each check of the node is a group of its own. */
+function groupByService(checks: RegistrationStore["checks"]): Iterable<typeof checks> {
+  const groups = new Map<unknown, Array<(typeof checks)[number]>>();
+  for (const stored of checks) {
+    const key = stored.record.check.ServiceID || stored;
+    const group = groups.get(key) ?? [];
+    group.push(stored);
+    groups.set(key, group);
+  }
+  return groups.values();
 }
 
 async function restore<T>(

@@ -59,10 +59,10 @@ export interface RegistrationStore extends AsyncDisposable {
   /** Moves an invalid file to `broken/`. */
   moveToBroken(path: string, reason: string): Promise<void>;
   /**
-   * Updates the files of a stored record after it was restored, or replaced by the configuration. Until then a check
+   * Updates the files of stored records after they were restored, or replaced by the configuration. Until then a check
    * keeps its file, even without its service, because the start can still fail. Failures are only logged.
    */
-  finishRestore(stored: StoredRecord<unknown>, ids: RegistrationIds): Promise<void>;
+  finishRestore(stored: readonly StoredRecord<unknown>[], ids: RegistrationIds): Promise<void>;
 }
 
 export interface RegistrationStoreOptions {
@@ -342,13 +342,13 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   async finishRestore(
-    { path, hasOwnName }: StoredRecord<unknown>,
+    stored: readonly StoredRecord<unknown>[],
     ids: RegistrationIds,
   ): Promise<void> {
     for (const id of ids.checks) this.#unrestored.delete(id);
-    await this.#tryOrLog("Failed persisting a registration", path, async () => {
+    await this.#tryOrLog("Failed persisting a registration", stored[0]?.path ?? "", async () => {
       await this.save(ids);
-      if (!hasOwnName) await this.#files.remove(path);
+      for (const { path, hasOwnName } of stored) if (!hasOwnName) await this.#files.remove(path);
     });
   }
 

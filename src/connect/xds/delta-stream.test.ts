@@ -134,3 +134,13 @@ test("waits for the acknowledgment before it sends further changes of a type", (
   expect(envoy.stream.update(resources({ listener: "a@3" }))).toEqual([]);
   expect(envoy.answer()).toBe("listener: a@3");
 });
+
+test("limits the number and the length of requested names", () => {
+  const envoy = new TestEnvoy();
+  const names = (prefix: string): string =>
+    Array.from({ length: 20_000 }, (_, at) => prefix + at).join(" ");
+  envoy.request("endpoints", names("a"));
+  envoy.request("endpoints", names("a"));
+  expect(() => envoy.request("endpoints", names("b"))).toThrow("too many requested resources");
+  expect(() => envoy.request("routes", "a".repeat(8193))).toThrow("name of a resource is too long");
+});

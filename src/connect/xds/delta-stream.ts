@@ -11,6 +11,7 @@
  *      cluster only when it has them.
  *   3. A refused resource is sent again only after it has changed.
  */
+import { refused } from "../../errors/index.ts";
 
 /** Resources by name. */
 export type Resources = ReadonlyMap<string, Resource>;
@@ -48,6 +49,12 @@ const MISSING = "";
 /** Envoy requests all resources of these types. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
+/** V8 computes the same hash for all texts of one length above 16,383 characters. */
+const NAME_CHARS_MAX = 8192;
+/** Limit of the requested names of one type. Each counts with its length and `ENTRY_CHARS`. */
+const NAMES_CHARS_MAX = 4 * 1024 * 1024;
+const ENTRY_CHARS = 128;
+
 export interface DeltaRequest {
   readonly type_url: string;
   readonly resource_names_subscribe: readonly string[];
@@ -70,6 +77,7 @@ export interface DeltaResponse {
 interface Subscription {
   readonly isWildcard: boolean;
   readonly names: Set<string>;
+  namesChars: number;
   /** Versions by name of what Envoy has, or has refused. */
   readonly sent: Map<string, string>;
   /** Nonce of the response that is not acknowledged yet. */
@@ -81,7 +89,10 @@ export class DeltaStream {
   #resources: ResourceSet | undefined;
   #nonce = 0;
 
-  /** @returns the responses, and why Envoy has refused a resource */
+  /**
+   * @returns the responses, and why Envoy has refused a resource
+   * @throws {RollcallError} `request/refused` for too many or too long names
+   */
   receive(request: DeltaRequest): { responses: readonly DeltaResponse[]; refusal?: string } {
     const type = ORDER.find((one) => URL_PREFIX + TYPES[one] === request.type_url);
     if (type === undefined) return { responses: [] };
@@ -114,16 +125,20 @@ export class DeltaStream {
       subscription = {
         isWildcard: WILDCARD.has(type) && added.every((name) => name === "*"),
         names: new Set(),
+        namesChars: 0,
         sent: new Map(Object.entries(request.initial_resource_versions)),
         pending: undefined,
       };
       this.#subscriptions.set(type, subscription);
     }
     for (const name of removed) {
-      subscription.names.delete(name);
+      if (subscription.names.delete(name)) subscription.namesChars -= name.length + ENTRY_CHARS;
       subscription.sent.delete(name);
     }
     for (const name of added) {
+      if (name.length > NAME_CHARS_MAX) throw refused("the name of a resource is too long");
+      if (!subscription.names.has(name)) subscription.namesChars += name.length + ENTRY_CHARS;
+      if (subscription.namesChars > NAMES_CHARS_MAX) throw refused("too many requested resources");
       // Envoy expects a resource that it requests again, unless it has told its version.
       if (request.initial_resource_versions[name] === undefined) subscription.sent.delete(name);
       subscription.names.add(name);

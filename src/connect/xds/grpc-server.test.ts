@@ -124,6 +124,17 @@ test("reads messages that arrive in parts, and several at once", async () => {
   expect(await trailersOf(stream)).toEqual(["0", ""]);
 });
 
+test("yields to the event loop between portions of many messages", async () => {
+  const stream = call();
+  const bytes = Buffer.concat(Array.from({ length: 40 }, () => frame("a")));
+  let receivedCount = 0;
+  stream.on("data", (chunk: Buffer) => (receivedCount += chunk.length / frame("a").length));
+  stream.write(bytes);
+  await expect.poll(() => receivedCount).toBe(16);
+  await clock.run(1);
+  await expect.poll(() => receivedCount).toBe(40);
+});
+
 test.each([
   ["an error of the handler", frame("refuse me"), ["7", "permission denied"]],
   ["a message that is too long", frame("", 2 ** 31), ["8", "message larger than 1048576 bytes"]],

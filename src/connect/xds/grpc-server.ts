@@ -6,7 +6,7 @@
  */
 import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import type { Clock } from "../../platform/index.ts";
+import { yieldToEvents, type Clock } from "../../platform/index.ts";
 
 const HEADER_BYTES = 5;
 /** The first message of an Envoy lists its extensions and resources. */
@@ -15,6 +15,8 @@ const MESSAGE_MAX_BYTES = 1024 * 1024;
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
 /** Limit of the messages that a client has not read. Beyond it, its call ends. */
 const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
+/** Messages of one call in one iteration of the event loop. A small message can take milliseconds. */
+const MESSAGES_PER_ITERATION = 16;
 /** Time until the caller of a connection must be accepted. */
 const ACCEPT_WITHIN_MS = 10_000;
 /** Connections whose callers are not accepted yet. The server closes the oldest one for a new one. */
@@ -161,13 +163,25 @@ export class GrpcServer implements Disposable {
       this.#incompleteBytes += incomplete.capacity - before;
     };
     stream.once("close", () => count(() => incomplete.clear()));
+    const receiveMessages = (): void => {
+      for (let received = 0; received < MESSAGES_PER_ITERATION; received++) {
+        if (stream.destroyed || stream.writableEnded) return;
+        const next = incomplete.next();
+        if (next === undefined) {
+          count(() => incomplete.shrink());
+          stream.resume();
+          return;
+        }
+        if (next.kind === "error") return endCall(stream, next.status, next.text);
+        handler.receive(next.bytes);
+      }
+      if (stream.writableEnded) return;
+      stream.pause();
+      void yieldToEvents(this.#options.clock).then(receiveMessages);
+    };
     stream.on("data", (chunk: Buffer) => {
       count(() => incomplete.append(chunk));
-      for (let next = incomplete.next(); next !== undefined; next = incomplete.next()) {
-        if (next.kind === "message") handler.receive(next.bytes);
-        else return endCall(stream, next.status, next.text);
-      }
-      count(() => incomplete.shrink());
+      receiveMessages();
       if (this.#incompleteBytes > INCOMPLETE_MAX_BYTES) {
         endCall(stream, "resourceExhausted", "too many incomplete messages");
       }

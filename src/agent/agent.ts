@@ -123,6 +123,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
   const tls = await startTls(given, logger);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
+  scope.use(logConnectionLimit(platform, logger.named("connections")));
   const later: LaterParts = {};
   const autoConfig = await autoConfigure(given, { logger, tls, later });
   const options = { ...given, ...autoConfig };
@@ -274,6 +275,14 @@ async function lockDataDir(
   await disk.makeDirectory(dataDir);
   return disk.lock(dataDir, onFailure);
 }
+
+const logConnectionLimit = ({ network }: Platform, logger: Logger): Disposable =>
+  network.onConnectionLimit(({ host, limit }) =>
+    logger.warn("Too many connections; closed one. Raise the limit of open files", {
+      from: host,
+      limit,
+    }),
+  );
 
 async function startTls(
   { platform, loaded: { config } }: StartAgentOptions,

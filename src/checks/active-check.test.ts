@@ -198,6 +198,7 @@ async function tlsOf(fields: Partial<CheckDefinition>): Promise<readonly unknown
     bindDatagram: platform.network.bindDatagram.bind(platform.network),
     listen: platform.network.listen.bind(platform.network),
     exchangeDatagram: platform.network.exchangeDatagram.bind(platform.network),
+    onConnectionLimit: platform.network.onConnectionLimit.bind(platform.network),
     secure: platform.network.secure.bind(platform.network),
     secureAccepted: platform.network.secureAccepted.bind(platform.network),
     resolve: platform.network.resolve.bind(platform.network),

@@ -96,6 +96,8 @@ export interface Network {
   ): Promise<DatagramSocket>;
   /** @throws {RollcallError} `net/bind`, also if the access of a socket file cannot be set */
   listen(local: IpAddress | SocketPath, accept: Accept): Promise<StreamListener>;
+  /** Reports each accepted connection that is closed because the process has too few file descriptors. */
+  onConnectionLimit(report: (closed: ClosedConnection) => void): Disposable;
   /**
    * Resolves host names. The caller must destroy the stream.
    * @throws {RollcallError} `net/dial` with the error text of Go's dialer
@@ -140,6 +142,12 @@ export interface Network {
   resolve(host: string): Promise<readonly [string, ...string[]]>;
   /** Returns the addresses of this machine, including loopback. */
   interfaces(): readonly NetworkInterface[];
+}
+export interface ClosedConnection {
+  /** Address of the client. */
+  readonly host: string;
+  /** Limit of accepted connections on all listeners together. */
+  readonly limit: number;
 }
 /**
  * Certificates and protocol settings of TLS connections. Use one object for many connections: the real platform parses

@@ -25,6 +25,15 @@ test("connections from many addresses leave descriptors for files, other ports a
   expect([agents, client, later, flood].map(openCount)).toEqual([200, 10, 1, 4500 - 211]);
 });
 
+test("reports the address of each connection that it closes", () => {
+  const limit = new ConnectionLimit(() => 1024);
+  const closed: unknown[] = [];
+  using _subscription = limit.onClose((one) => closed.push(one));
+  for (let count = 0; count < 768; count++) limit.add(HTTP, "flood", new PassThrough());
+  limit.add(HTTP, "client", new PassThrough());
+  expect(closed).toEqual([{ host: "flood", limit: 768 }]);
+});
+
 test("closed connections do not count", async () => {
   const connect = start(1024);
   for (const connection of connect(HTTP, () => "a", 700)) connection.destroy();

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
+import type { ClosedConnection } from "../platform.ts";
 
 /** The limit of the process is read only above this number of connections. */
 const ALWAYS_ALLOWED = 128;
@@ -19,6 +20,7 @@ interface Listener {
 export class ConnectionLimit {
   readonly #openFilesMax: () => number;
   readonly #listeners = new Map<object, Listener>();
+  readonly #reports = new Set<(closed: ClosedConnection) => void>();
   #count = 0;
   #max: number | undefined;
 
@@ -39,6 +41,11 @@ export class ConnectionLimit {
     connection.on("close", () => this.#remove(server, host, connection));
   }
 
+  onClose(report: (closed: ClosedConnection) => void): Disposable {
+    this.#reports.add(report);
+    return { [Symbol.dispose]: () => void this.#reports.delete(report) };
+  }
+
   #computeMax(): number {
     const max = this.#openFilesMax();
     return Math.min(max * (1 - RESERVED_SHARE), max - RESERVED_MIN);
@@ -51,6 +58,7 @@ export class ConnectionLimit {
     // Its "close" event follows later, and the next connection can arrive before it.
     this.#remove(server, host, oldest);
     oldest.destroy();
+    for (const report of this.#reports) report({ host, limit: this.#count + 1 });
   }
 
   #remove(server: object, host: string, connection: Duplex): void {

@@ -43,6 +43,7 @@ const LAST_PORT = 65_535;
 export const nodeNetwork: Network = {
   bindDatagram,
   listen,
+  onConnectionLimit: (report) => connectionLimit.onClose(report),
   connect,
   secure: (stream, { signal, tls }) => secure(stream, tls.serverName, tls, signal),
   secureAccepted: (stream, { signal, tls }) => secureAccepted(stream, tls, signal),

@@ -246,8 +246,6 @@ export async function secureAccepted(
       ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
     });
     await serverHandshake(secured, requiresCertificate, signal);
-    // As Node's own TLS server does. Its HTTP/2 server waits for this.
-    Object.assign(secured, { secureConnecting: false });
     recordLimit.add(secured);
     const certificate = secured.getPeerX509Certificate();
     return {

@@ -155,6 +155,11 @@ export class SimNetwork implements Network {
     return this.#resolveAll(host);
   }
 
+  /** Simulated processes have no limit of descriptors. */
+  onConnectionLimit(_report: unknown): Disposable {
+    return { [Symbol.dispose]: () => {} };
+  }
+
   async exchangeDatagram(
     remote: IpAddress,
     bytes: Uint8Array,

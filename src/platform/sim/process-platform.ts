@@ -217,6 +217,7 @@ function processNetwork(network: Network, life: ProcessLifetime): Network {
       stream.destroy();
       throw new RollcallError("net/dial", "the process has ended");
     },
+    onConnectionLimit: (report) => network.onConnectionLimit(report),
     secure: (stream, options) => network.secure(stream, options),
     secureAccepted: (stream, options) => network.secureAccepted(stream, options),
     exchangeDatagram: (remote, bytes, options) => network.exchangeDatagram(remote, bytes, options),

@@ -12,8 +12,15 @@ const [listenPort, targetPort, side, leafUrl, rootsUrl] = process.argv.slice(2);
 const target = { host: "127.0.0.1", port: Number(targetPort), noDelay: true };
 
 async function fetchCertificates() {
-  const [leaf, roots] = await Promise.all([leafUrl, rootsUrl].map(async (url) => (await fetch(url)).json()));
-  return { cert: leaf.CertPEM, key: leaf.PrivateKeyPEM, ca: roots.Roots[0].RootCert, ecdhCurve: "X25519" };
+  const [leaf, roots] = await Promise.all(
+    [leafUrl, rootsUrl].map(async (url) => (await fetch(url)).json()),
+  );
+  return {
+    cert: leaf.CertPEM,
+    key: leaf.PrivateKeyPEM,
+    ca: roots.Roots[0].RootCert,
+    ecdhCurve: "X25519",
+  };
 }
 const certificates = side === undefined ? undefined : await fetchCertificates();
 const secureContext = certificates && tls.createSecureContext(certificates);
@@ -28,7 +35,9 @@ function copy(from, to) {
 function serve(client) {
   const service =
     side === "outbound"
-      ? tls.connect({ ...target, secureContext, checkServerIdentity: () => undefined }).setNoDelay(true)
+      ? tls
+          .connect({ ...target, secureContext, checkServerIdentity: () => undefined })
+          .setNoDelay(true)
       : net.connect(target);
   copy(client, service);
   copy(service, client);

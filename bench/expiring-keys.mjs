@@ -85,7 +85,8 @@ async function archiveOf(deadlineOf) {
   return Buffer.concat(parts);
 }
 /** The names are scattered like random IDs, which is the most expensive case. */
-const keyOf = (number) => `folder-${number % 1000}/session-${(Math.imul(number, 0x9e3779b1) >>> 0).toString(16)}`;
+const keyOf = (number) =>
+  `folder-${number % 1000}/session-${(Math.imul(number, 0x9e3779b1) >>> 0).toString(16)}`;
 
 const agent = new Agent({ keepAlive: true, maxSockets: Infinity });
 const read = (path) =>
@@ -97,7 +98,7 @@ const read = (path) =>
 
 /** Resolves with the time at which the key was deleted. */
 async function waitForDeletion(key) {
-  for (let index = 0; ; ) {
+  for (let index = 0; ;) {
     const { statusCode, headers } = await read(`/v1/kv/${key}?index=${index}&wait=10m`);
     if (statusCode === 404) return Date.now();
     index = headers["x-consul-index"];
@@ -111,12 +112,16 @@ async function measure(name, spreadMs) {
   const restored = await fetch(`http://${HOST}:${PORT}/v1/snapshot`, { method: "PUT", body });
   if (!restored.ok) throw new Error(await restored.text());
   // In 200 folders.
-  const watched = Array.from({ length: WATCHED }, (_, at) => (Math.floor((at * KEYS) / WATCHED) + 5 * at) % KEYS);
+  const watched = Array.from(
+    { length: WATCHED },
+    (_, at) => (Math.floor((at * KEYS) / WATCHED) + 5 * at) % KEYS,
+  );
   const waiting = watched.map(async (number) => {
     return (await waitForDeletion(keyOf(number))) - deadlineOf(number);
   });
   const leftMs = firstMs - Date.now();
-  if (leftMs < 1000) throw new Error(`the keys were written ${1000 - leftMs} ms late: use more --seconds`);
+  if (leftMs < 1000)
+    throw new Error(`the keys were written ${1000 - leftMs} ms late: use more --seconds`);
   await sleep(leftMs - 500);
   await fetchDelays();
   const cpuBefore = cpuMs();
@@ -124,16 +129,30 @@ async function measure(name, spreadMs) {
   const cpuPerKey = ((cpuMs() - cpuBefore) * 1000) / KEYS;
   const { late: blocked, own } = await fetchDelays();
   const cells = [late[late.length >> 1], late.at(-1), blocked.max, own.max, cpuPerKey];
-  console.log(`| ${[name, KEYS, ...cells.map((cell) => cell.toFixed(cell < 100 ? 1 : 0))].join(" | ")} |`);
+  console.log(
+    `| ${[name, KEYS, ...cells.map((cell) => cell.toFixed(cell < 100 ? 1 : 0))].join(" | ")} |`,
+  );
 }
 
-while ((await read("/v1/status/leader").then(({ statusCode }) => statusCode, () => 0)) !== 200) {
+while (
+  (await read("/v1/status/leader").then(
+    ({ statusCode }) => statusCode,
+    () => 0,
+  )) !== 200
+) {
   await sleep(100);
 }
-while ((await read("/v1/kv/none?consistent").then(({ statusCode }) => statusCode, () => 0)) !== 404) {
+while (
+  (await read("/v1/kv/none?consistent").then(
+    ({ statusCode }) => statusCode,
+    () => 0,
+  )) !== 404
+) {
   await sleep(100);
 }
-console.log("| keys expire | keys | late ms, median | late ms, max | blocked ms, max | own ms, max | CPU µs/key |");
+console.log(
+  "| keys expire | keys | late ms, median | late ms, max | blocked ms, max | own ms, max | CPU µs/key |",
+);
 console.log("| --- | --: | --: | --: | --: | --: | --: |");
 await measure("within a minute", 60_000);
 await measure("at the same instant", 0);

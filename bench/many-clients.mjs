@@ -52,7 +52,8 @@ class SimulatedAgent {
     this.id = randomUUID();
     this.ownAddress = `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}`;
     this.server = { name: address, address: `${address}:8300` };
-    const dial = (to, _datacenter, signal) => network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
+    const dial = (to, _datacenter, signal) =>
+      network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
     this.pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
     this.services = Array.from({ length: SERVICES_PER_NODE }, (_, at) => {
       const Service = `service-${(i * SERVICES_PER_NODE + at) % SERVICE_NAMES}`;
@@ -97,8 +98,14 @@ class SimulatedAgent {
   }
   /** Repeats a blocking query for a service until it fails, which happens when the servers stop. */
   async watch(ServiceName) {
-    const query = { ...DEFAULT_QUERY, ServiceName, ServiceTags: [], NodeMetaFilters: {}, Status: "any" };
-    for (let MinQueryIndex = 0; ; ) {
+    const query = {
+      ...DEFAULT_QUERY,
+      ServiceName,
+      ServiceTags: [],
+      NodeMetaFilters: {},
+      Status: "any",
+    };
+    for (let MinQueryIndex = 0; ;) {
       const response = await this.call("Health.ServiceNodes", { ...query, MinQueryIndex });
       MinQueryIndex = response.meta.Index;
       responseCount += 1;
@@ -117,8 +124,14 @@ async function repeatAtRate(perSecond, send) {
   const pending = new Set();
   let count = 0;
   while (performance.now() - startedAt < STEADY_MS) {
-    for (const due = ((performance.now() - startedAt) / 1000) * perSecond; count < due; count += 1) {
-      const done = send(count).catch(countFailure).finally(() => pending.delete(done));
+    for (
+      const due = ((performance.now() - startedAt) / 1000) * perSecond;
+      count < due;
+      count += 1
+    ) {
+      const done = send(count)
+        .catch(countFailure)
+        .finally(() => pending.delete(done));
       pending.add(done);
     }
     await sleep(5);
@@ -136,7 +149,9 @@ async function measurePhase(name, leader, run) {
   const { late, own } = await fetchDelays(leader);
   const cells = [late.p50, late.p99, late.max, own.p99, own.max].map((ms) => ms.toFixed(1));
   const rate = Math.round(calls / seconds);
-  console.log(`| ${[name, calls, rate, ...cells, Math.round(residentMiB(leader)), failures].join(" | ")} |`);
+  console.log(
+    `| ${[name, calls, rate, ...cells, Math.round(residentMiB(leader)), failures].join(" | ")} |`,
+  );
 }
 
 const cluster = await startCluster({
@@ -147,8 +162,13 @@ const cluster = await startCluster({
 });
 const { leader } = cluster;
 try {
-  const agents = Array.from({ length: NODES }, (_, i) => new SimulatedAgent(i, cluster.agents[i % 3]));
-  console.log("| clients | calls | a second | late p50 ms | p99 | max | own p99 | max | leader MiB | failed |");
+  const agents = Array.from(
+    { length: NODES },
+    (_, i) => new SimulatedAgent(i, cluster.agents[i % 3]),
+  );
+  console.log(
+    "| clients | calls | a second | late p50 ms | p99 | max | own p99 | max | leader MiB | failed |",
+  );
   console.log("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|");
   await measurePhase("register", leader, async () => {
     let next = 0;
@@ -159,11 +179,16 @@ try {
     return NODES * SERVICES_PER_NODE;
   });
   const agentFor = (count) => agents[(count * 7919) % NODES];
-  for (let i = 0; i < WATCHERS; i += 1) agentFor(i).watch(`service-${i % SERVICE_NAMES}`).catch(() => {});
+  for (let i = 0; i < WATCHERS; i += 1)
+    agentFor(i)
+      .watch(`service-${i % SERVICE_NAMES}`)
+      .catch(() => {});
   await sleep(1000);
   await measurePhase("sync, update checks, watch", leader, async () => {
     const syncs = repeatAtRate(SYNCS_PER_S, (count) => agentFor(count).sync());
-    const updates = repeatAtRate(CHECK_UPDATES_PER_S, (count) => agentFor(count).updateCheck(count));
+    const updates = repeatAtRate(CHECK_UPDATES_PER_S, (count) =>
+      agentFor(count).updateCheck(count),
+    );
     return 2 * (await syncs) + (await updates);
   });
   console.log(`\n${responseCount} responses to ${WATCHERS} watchers.`);

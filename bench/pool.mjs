@@ -48,12 +48,15 @@ const PROGRAMS = { rollcall, consul: values.consul };
 
 function fetchMembers(host) {
   return new Promise((resolve, reject) => {
-    const outgoing = request({ host, port: 8500, path: "/v1/agent/members", timeout: 5000 }, (response) => {
-      let text = "";
-      response.on("data", (chunk) => (text += chunk));
-      response.on("end", () => resolve(JSON.parse(text)));
-      response.on("error", reject);
-    });
+    const outgoing = request(
+      { host, port: 8500, path: "/v1/agent/members", timeout: 5000 },
+      (response) => {
+        let text = "";
+        response.on("data", (chunk) => (text += chunk));
+        response.on("end", () => resolve(JSON.parse(text)));
+        response.on("error", reject);
+      },
+    );
     outgoing.on("error", reject);
     outgoing.on("timeout", () => outgoing.destroy(new Error("timeout")));
     outgoing.end();
@@ -81,7 +84,8 @@ async function measure(name) {
   try {
     const startedAt = performance.now();
     for (let i = 0; i < AGENTS; i += 1) {
-      const role = i === 0 ? ["-server", "-bootstrap"] : [`-retry-join=${address(0)}`, "-retry-interval=1s"];
+      const role =
+        i === 0 ? ["-server", "-bootstrap"] : [`-retry-join=${address(0)}`, "-retry-interval=1s"];
       const child = spawn(
         PROGRAMS[name],
         [
@@ -107,14 +111,18 @@ async function measure(name) {
     });
     const convergedAt = performance.now();
     console.log(`${name}: all ${AGENTS} agents respond after ${ms(respondedAt - startedAt)}`);
-    console.log(`${name}: all agents list all members after ${ms(convergedAt - startedAt)}, ${ms(convergedAt - respondedAt)} later`);
+    console.log(
+      `${name}: all agents list all members after ${ms(convergedAt - startedAt)}, ${ms(convergedAt - respondedAt)} later`,
+    );
 
     const before = agents.map(({ child }) => cpuSeconds(child.pid));
     await sleep(IDLE_MS);
     const used = agents.map(({ child }, i) => cpuSeconds(child.pid) - before[i]);
     const percent = used.map((seconds) => (seconds / (IDLE_MS / 1000)) * 100).sort((a, b) => a - b);
     const mean = percent.reduce((sum, each) => sum + each, 0) / percent.length;
-    console.log(`${name}: an idle agent uses ${mean.toFixed(2)} % of a core on average, at most ${percent.at(-1).toFixed(2)} %`);
+    console.log(
+      `${name}: an idle agent uses ${mean.toFixed(2)} % of a core on average, at most ${percent.at(-1).toFixed(2)} %`,
+    );
 
     for (let kill = 1; kill <= KILLS; kill += 1) {
       const victim = agents.pop();
@@ -144,4 +152,5 @@ async function measure(name) {
 }
 
 const ms = (duration) => `${Math.round(duration)} ms`;
-for (const name of values.only === undefined ? ["consul", "rollcall"] : [values.only]) await measure(name);
+for (const name of values.only === undefined ? ["consul", "rollcall"] : [values.only])
+  await measure(name);

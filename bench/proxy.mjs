@@ -19,7 +19,10 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "5" },
     ms: { type: "string", default: "2000" },
     consul: { type: "string", default: "consul" },
-    rollcall: { type: "string", default: fileURLToPath(new URL("../bin/rollcall", import.meta.url)) },
+    rollcall: {
+      type: "string",
+      default: fileURLToPath(new URL("../bin/rollcall", import.meta.url)),
+    },
     node: { type: "string", default: process.execPath },
   },
 });
@@ -61,7 +64,7 @@ async function open(port) {
 async function exchange(socket) {
   const startedAt = performance.now();
   socket.write(SMALL);
-  for (let count = 0; count < SMALL.length; ) {
+  for (let count = 0; count < SMALL.length;) {
     const [bytes] = await once(socket, "data");
     count += bytes.length;
   }
@@ -111,7 +114,9 @@ const CASES = {
 const processes = [];
 function start(program, args) {
   const env = { ...process.env, CONSUL_HTTP_ADDR: `${HOST}:8500` };
-  const started = { process: spawn(program, args, { env, stdio: ["ignore", "ignore", "inherit"] }) };
+  const started = {
+    process: spawn(program, args, { env, stdio: ["ignore", "ignore", "inherit"] }),
+  };
   processes.push(started);
   return started;
 }
@@ -145,7 +150,9 @@ async function startProxies(name, { program, listen, upstream }) {
 }
 
 function startBare(_name, { hasTls, listen, upstream }) {
-  const urls = ["leaf/bare", "roots"].map((path) => `http://${HOST}:8500/v1/agent/connect/ca/${path}`);
+  const urls = ["leaf/bare", "roots"].map(
+    (path) => `http://${HOST}:8500/v1/agent/connect/ca/${path}`,
+  );
   const tls = (side) => (hasTls ? [side, ...urls] : []);
   return [
     start(values.node, [BARE_PROXY, listen, service.address().port, ...tls("inbound")]),
@@ -188,7 +195,11 @@ try {
       const of = (name) => median(results[name].map((result) => result[key]));
       if (of("consul") === 0) continue;
       const cellOf = (name) => `${of(name).toFixed(1)} (${(of("consul") / of(name)).toFixed(2)})`;
-      rows.push({ case: title, metric, ...Object.fromEntries(Object.keys(PROGRAMS).map((name) => [name, cellOf(name)])) });
+      rows.push({
+        case: title,
+        metric,
+        ...Object.fromEntries(Object.keys(PROGRAMS).map((name) => [name, cellOf(name)])),
+      });
     }
   }
   console.table(rows);

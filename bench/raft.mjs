@@ -59,7 +59,11 @@ const SETTINGS = {
   snapshotThreshold: 16_384,
 };
 
-const emptyStateMachine = () => ({ apply: ({ index }) => index, snapshot: () => [], restore: async () => {} });
+const emptyStateMachine = () => ({
+  apply: ({ index }) => index,
+  snapshot: () => [],
+  restore: async () => {},
+});
 const serversOf = (count) =>
   Array.from({ length: count }, (_, at) => {
     return { id: `s${at + 1}`, address: `127.0.31.${21 + at}:${PORT}`, suffrage: "voter" };
@@ -86,7 +90,10 @@ function directTransports(servers) {
 }
 
 async function tcpTransports(servers, closing) {
-  const addressOf = (address) => ({ host: address.split(":")[0], port: Number(address.split(":")[1]) });
+  const addressOf = (address) => ({
+    host: address.split(":")[0],
+    port: Number(address.split(":")[1]),
+  });
   return Promise.all(
     servers.map(async (self) => {
       const transport = new StreamTransport({
@@ -103,7 +110,10 @@ async function tcpTransports(servers, closing) {
           else stream.destroy();
         });
       });
-      closing.push(() => transport[Symbol.dispose](), () => listener[Symbol.asyncDispose]());
+      closing.push(
+        () => transport[Symbol.dispose](),
+        () => listener[Symbol.asyncDispose](),
+      );
       return transport;
     }),
   );
@@ -114,7 +124,14 @@ async function until(isTrue) {
 }
 
 /** Starts a cluster. @returns its leader */
-async function startCluster({ servers, transports, wals, closing, stateMachine = emptyStateMachine, snapshots }) {
+async function startCluster({
+  servers,
+  transports,
+  wals,
+  closing,
+  stateMachine = emptyStateMachine,
+  snapshots,
+}) {
   const rafts = await Promise.all(
     servers.map(async ({ id }, at) => {
       await bootstrap(wals[at], { servers });
@@ -181,7 +198,8 @@ async function createRawWriter(count, closing) {
   };
 }
 
-const quantile = (values, q) => [...values].sort((a, b) => a - b)[Math.round(q * (values.length - 1))];
+const quantile = (values, q) =>
+  [...values].sort((a, b) => a - b)[Math.round(q * (values.length - 1))];
 const cell = (samples, field, digits = 0) => {
   const values = samples.map((sample) => sample[field]);
   const median = quantile(values, 0.5);
@@ -200,11 +218,21 @@ async function measureThroughput() {
   const clusters = [
     {
       name: "1 server, disk",
-      leader: await startCluster({ servers: single, transports: directTransports(single), wals: [wal], closing }),
+      leader: await startCluster({
+        servers: single,
+        transports: directTransports(single),
+        wals: [wal],
+        closing,
+      }),
     },
     {
       name: "3 servers, memory, objects",
-      leader: await startCluster({ servers: local, transports: directTransports(local), wals: memory(), closing }),
+      leader: await startCluster({
+        servers: local,
+        transports: directTransports(local),
+        wals: memory(),
+        closing,
+      }),
     },
     {
       name: "3 servers, memory, TCP",
@@ -213,7 +241,12 @@ async function measureThroughput() {
   ];
   const rows = [];
   for (const count of CLIENTS) {
-    rows.push({ name: "write + fdatasync", count, run: await createRawWriter(count, closing), samples: [] });
+    rows.push({
+      name: "write + fdatasync",
+      count,
+      run: await createRawWriter(count, closing),
+      samples: [],
+    });
     for (const { name, leader } of clusters) {
       const run = () => runClients(count, ROUND_MS, () => leader.apply(body));
       rows.push({ name, count, run, samples: [] });
@@ -321,7 +354,9 @@ function print(table) {
   const line = (cells) =>
     `| ${cells.map((text, at) => (at < 1 ? text.padEnd(widths[at]) : text.padStart(widths[at]))).join(" | ")} |`;
   console.log(line(table[0]));
-  console.log(`|${widths.map((width, at) => (at < 1 ? "-".repeat(width + 2) : `${"-".repeat(width + 1)}:`)).join("|")}|`);
+  console.log(
+    `|${widths.map((width, at) => (at < 1 ? "-".repeat(width + 2) : `${"-".repeat(width + 1)}:`)).join("|")}|`,
+  );
   for (const cells of table.slice(1)) console.log(line(cells));
   console.log();
 }

@@ -20,7 +20,10 @@ const { values } = parseArgs({
     sizes: { type: "string", default: "1000/10000,10000/100000,50000/500000" },
     only: { type: "string" },
     consul: { type: "string", default: "consul" },
-    rollcall: { type: "string", default: fileURLToPath(new URL("../dist/rollcall", import.meta.url)) },
+    rollcall: {
+      type: "string",
+      default: fileURLToPath(new URL("../dist/rollcall", import.meta.url)),
+    },
   },
 });
 const PROGRAMS = {

@@ -53,7 +53,7 @@ function encodeRequest({ id, type, names = [], nonce = "" }) {
 /** Returns the values of the fields with a length, by their number. */
 function decodeFields(bytes) {
   const fields = [];
-  for (const reader = protobuf.Reader.create(bytes); reader.pos < reader.len; ) {
+  for (const reader = protobuf.Reader.create(bytes); reader.pos < reader.len;) {
     const key = reader.uint32();
     if ((key & 7) === 2) (fields[key >>> 3] ??= []).push(Buffer.from(reader.bytes()));
     else reader.skipType(key & 7);
@@ -71,7 +71,11 @@ function startSidecar(id, onEndpoints) {
   });
   const send = (request) => call.write(encodeRequest({ id, ...request }));
   const receive = (message) => {
-    const { 2: resources = [], 4: [typeUrl], 5: [nonce] } = decodeFields(message);
+    const {
+      2: resources = [],
+      4: [typeUrl],
+      5: [nonce],
+    } = decodeFields(message);
     const type = String(typeUrl);
     send({ type, nonce: String(nonce) });
     if (type === ENDPOINTS) onEndpoints(message);
@@ -96,7 +100,10 @@ function startSidecar(id, onEndpoints) {
 }
 
 async function put(path, json) {
-  const response = await fetch(`http://${HOST}:8500${path}`, { method: "PUT", body: JSON.stringify(json) });
+  const response = await fetch(`http://${HOST}:8500${path}`, {
+    method: "PUT",
+    body: JSON.stringify(json),
+  });
   const text = await response.text();
   if (!response.ok) throw new Error(`${path}: ${text}`);
 }
@@ -105,20 +112,33 @@ const registerInstance = (node, Address) =>
   put("/v1/catalog/register", {
     Node: `api-${node}`,
     Address,
-    Service: { Kind: "connect-proxy", Service: "api-proxy", Port: 21_000, Proxy: { DestinationServiceName: "api" } },
+    Service: {
+      Kind: "connect-proxy",
+      Service: "api-proxy",
+      Port: 21_000,
+      Proxy: { DestinationServiceName: "api" },
+    },
   });
 
 /** The sidecars that have not received the address yet. */
 let awaited = { address: "", missing: new Set(), resolve: () => {} };
 function onEndpoints(sidecar, message) {
-  if (message.includes(awaited.address) && awaited.missing.delete(sidecar) && awaited.missing.size === 0) awaited.resolve();
+  if (
+    message.includes(awaited.address) &&
+    awaited.missing.delete(sidecar) &&
+    awaited.missing.size === 0
+  )
+    awaited.resolve();
 }
 /** Returns the milliseconds from the start of `cause` until all sidecars have the address. */
 async function timeUntilAllHave(address, cause) {
   const startedAt = performance.now();
   const reached = new Promise((resolve, reject) => {
     awaited = { address, missing: new Set(Array(SIDECARS).keys()), resolve };
-    setTimeout(() => reject(new Error(`${awaited.missing.size} sidecars do not have ${address}`)), LIMIT_MS).unref();
+    setTimeout(
+      () => reject(new Error(`${awaited.missing.size} sidecars do not have ${address}`)),
+      LIMIT_MS,
+    ).unref();
   });
   await Promise.all([cause(), reached]);
   return performance.now() - startedAt;
@@ -130,21 +150,29 @@ const agent = { process: spawn(program, flags, { stdio: ["ignore", "ignore", "in
 process.on("exit", () => agent.process.kill("SIGKILL"));
 async function residentKb() {
   await sleep(SETTLE_MS);
-  return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${agent.process.pid}/status`, "utf8"))[1]);
+  return Number(
+    /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${agent.process.pid}/status`, "utf8"))[1],
+  );
 }
 
 const end = performance.now() + LIMIT_MS;
-while (await registerInstance(0, "10.0.0.100").catch(() => performance.now() < end)) await sleep(100);
+while (await registerInstance(0, "10.0.0.100").catch(() => performance.now() < end))
+  await sleep(100);
 for (const node of [1, 2]) await registerInstance(node, `10.0.0.${100 + node}`);
 const emptyKb = await residentKb();
 for (let i = 0; i < SIDECARS; i++) {
   const Proxy = { Upstreams: [{ DestinationName: "api", LocalBindPort: 9191 }] };
   const Checks = [{ Name: "up", TTL: "1h", Status: "passing" }];
-  await put("/v1/agent/service/register", { Name: `s${i}`, Port: 80, Connect: { SidecarService: { Port: 22_000 + i, Checks, Proxy } } });
+  await put("/v1/agent/service/register", {
+    Name: `s${i}`,
+    Port: 80,
+    Connect: { SidecarService: { Port: 22_000 + i, Checks, Proxy } },
+  });
 }
 const registeredKb = await residentKb();
 const startMs = await timeUntilAllHave("10.0.0.100", () => {
-  for (let i = 0; i < SIDECARS; i++) startSidecar(`s${i}-sidecar-proxy`, (message) => onEndpoints(i, message));
+  for (let i = 0; i < SIDECARS; i++)
+    startSidecar(`s${i}-sidecar-proxy`, (message) => onEndpoints(i, message));
 });
 const connectedKb = await residentKb();
 

@@ -26,7 +26,9 @@ const body = new Uint8Array(ENTRY_BYTES).map((_, at) => 32 + (at % 90));
 
 const append = (count) => {
   const from = wal.lastIndex + 1;
-  return wal.append(Array.from({ length: count }, (_, at) => ({ index: from + at, term: 1, bytes: body })));
+  return wal.append(
+    Array.from({ length: count }, (_, at) => ({ index: from + at, term: 1, bytes: body })),
+  );
 };
 /** Each variant is a function that stores entries and resolves with their number. */
 const appendBatch = (count) => async () => {
@@ -39,7 +41,8 @@ const appendConcurrently = (clients) => async () => {
 };
 const createRawWriter = async (count, preallocatedBytes) => {
   const file = await open(join(root, `raw-${count}-${preallocatedBytes}`), "w+");
-  if (preallocatedBytes > 0) await file.write(Buffer.alloc(preallocatedBytes), 0, preallocatedBytes, 0);
+  if (preallocatedBytes > 0)
+    await file.write(Buffer.alloc(preallocatedBytes), 0, preallocatedBytes, 0);
   await file.datasync();
   const bytes = Buffer.alloc(count * ENTRY_BYTES, 7);
   let at = 0;
@@ -92,7 +95,8 @@ for (let number = -1; number < ROUNDS; number += 1) {
   }
 }
 
-const quantile = (values, q) => [...values].sort((a, b) => a - b)[Math.round(q * (values.length - 1))];
+const quantile = (values, q) =>
+  [...values].sort((a, b) => a - b)[Math.round(q * (values.length - 1))];
 const cell = (all, field, digits = 0) => {
   const values = all.map((sample) => sample[field]);
   const median = quantile(values, 0.5);
@@ -100,7 +104,11 @@ const cell = (all, field, digits = 0) => {
   const shown = median.toLocaleString("en", { maximumFractionDigits: digits });
   return `${shown} ±${Math.round(100 * spread)}%`;
 };
-const medianOf = (all) => quantile(all.map(({ perSecond }) => perSecond), 0.5);
+const medianOf = (all) =>
+  quantile(
+    all.map(({ perSecond }) => perSecond),
+    0.5,
+  );
 const table = rows.map(({ name }) => {
   const { log, growing, preallocated } = samples.get(name);
   return [
@@ -128,7 +136,9 @@ const widths = table[0].map((_, column) => Math.max(...table.map((line) => line[
 const line = (cells) =>
   `| ${cells.map((text, at) => (at === 0 ? text.padEnd(widths[at]) : text.padStart(widths[at]))).join(" | ")} |`;
 console.log(line(table[0]));
-console.log(`|${widths.map((width, at) => (at === 0 ? "-".repeat(width + 2) : `${"-".repeat(width + 1)}:`)).join("|")}|`);
+console.log(
+  `|${widths.map((width, at) => (at === 0 ? "-".repeat(width + 2) : `${"-".repeat(width + 1)}:`)).join("|")}|`,
+);
 for (const cells of table.slice(1)) console.log(line(cells));
 
 await wal[Symbol.asyncDispose]();

@@ -64,15 +64,24 @@ function openReader() {
   });
 }
 
-while (!(await register(1).then(({ ok }) => ok, () => false))) {
+while (
+  !(await register(1).then(
+    ({ ok }) => ok,
+    () => false,
+  ))
+) {
   await new Promise((resolve) => setTimeout(resolve, 100));
 }
 const beforeBytes = residentBytes();
 for (let i = 0; i < readerCount; i += CONCURRENT_CONNECTS) {
-  await Promise.all(Array.from({ length: Math.min(CONCURRENT_CONNECTS, readerCount - i) }, openReader));
+  await Promise.all(
+    Array.from({ length: Math.min(CONCURRENT_CONNECTS, readerCount - i) }, openReader),
+  );
 }
 const perReader = (residentBytes() - beforeBytes) / readerCount;
-console.log(`${readerCount} readers; memory of the agent for each: ${(perReader / 1024).toFixed(1)} KiB`);
+console.log(
+  `${readerCount} readers; memory of the agent for each: ${(perReader / 1024).toFixed(1)} KiB`,
+);
 
 const times = [];
 const cpuBefore = cpuMs();

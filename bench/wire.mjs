@@ -25,7 +25,9 @@ const TIMED_MS = 700;
 const MEASURED_RUNS = 100;
 
 const recorded = (file) =>
-  new Uint8Array(readFileSync(new URL(`../src/gossip/serf/wire/testdata/${file}`, import.meta.url)));
+  new Uint8Array(
+    readFileSync(new URL(`../src/gossip/serf/wire/testdata/${file}`, import.meta.url)),
+  );
 const plain = { keys: [], verifyIncoming: true };
 const key = gossipKey(Buffer.from("0123456789abcdef"));
 const encrypted = { keys: [key], verifyIncoming: true };
@@ -35,7 +37,9 @@ const writer = new MsgpackWriter();
 const ping = recorded("gossip/plain-udp-ping.bin");
 const compoundPacket = recorded("gossip/plain-udp-hasCrc-compound-alive-alive-alive-user-join.bin");
 const encryptedPing = recorded("gossip/enc16-udp-enc1-ping.bin");
-const compressedPacket = recorded("consul-gossip/lan-udp-hasCrc-compress-compound-alive-alive-user-join.bin");
+const compressedPacket = recorded(
+  "consul-gossip/lan-udp-hasCrc-compress-compound-alive-alive-user-join.bin",
+);
 const pingMessage = unwrapPacket(ping, plain).messages[0];
 const compoundMessages = unwrapPacket(compoundPacket, plain).messages;
 const encodedCompound = compound(compoundMessages.map((message) => encodeGossipMessage(message)));
@@ -52,7 +56,11 @@ const node = (i) => ({
 });
 const state = encodeStreamMessage({
   kind: "pushPull",
-  body: { Join: false, nodes: Array.from({ length: 1000 }, (_, i) => node(i)), userState: joinIntent },
+  body: {
+    Join: false,
+    nodes: Array.from({ length: 1000 }, (_, i) => node(i)),
+    userState: joinIntent,
+  },
 });
 const payload = new Uint8Array(1400).map((_, i) => (i * i) & 0x3f);
 const compressedPayload = compress(payload);
@@ -74,7 +82,8 @@ const CASES = {
       crc: true,
     }),
   "decode CRC, compressed compound from Consul": () => unwrapPacket(compressedPacket, plain),
-  "encode the compound, compressed": () => wrapPacket(encodedCompound, { compress: true, crc: true }),
+  "encode the compound, compressed": () =>
+    wrapPacket(encodedCompound, { compress: true, crc: true }),
   "decode Serf join": () => decodeSerfMessage(joinIntent),
   "encode Serf join": () => encodeSerfMessage(join, writer),
   "compress 1400 bytes": () => compress(payload),

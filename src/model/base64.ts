@@ -12,7 +12,14 @@ const DECODE = new Uint8Array(256).fill(INVALID);
 for (let sextet = 0; sextet < ALPHABET.length; sextet++)
   DECODE[ALPHABET.charCodeAt(sextet)] = sextet;
 
+/** Copying a short value takes less time than creating a Buffer for its memory. */
+const scratch = Buffer.alloc(1024);
+
 export function encodeBase64(bytes: Uint8Array): string {
+  if (bytes.length <= scratch.length) {
+    scratch.set(bytes);
+    return scratch.toString("base64", 0, bytes.length);
+  }
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 

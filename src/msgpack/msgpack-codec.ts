@@ -136,7 +136,7 @@ function integerCodec(min: number, max: number): ValueCodec<never> {
 
 function wideCodec(signed: boolean): ValueCodec<never> {
   const fits = (value: bigint) =>
-    value === (signed ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value));
+    value === 0n || value === (signed ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value));
   return valueCodec(
     0n,
     (from) => {

@@ -50,6 +50,11 @@ const LOOP_COPY_MAX_BYTES = 64;
 
 /** Bytes after the lead byte of the types ca to d8, all of which have a fixed length. */
 const FIXED_LENGTHS = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17];
+/** The size of a value by its lead byte; 0 if other bytes determine it. */
+const SIZES = Uint8Array.from({ length: 256 }, (_, lead) => {
+  if (lead < 0x80 || lead >= 0xe0 || lead === 0xc0 || lead === 0xc2 || lead === 0xc3) return 1;
+  return 1 + ((lead & 0xe0) === 0xa0 ? lead & 0x1f : (FIXED_LENGTHS[lead - 0xca] ?? -1));
+});
 
 export class MsgpackReader {
   readonly bytes: Uint8Array;
@@ -205,12 +210,23 @@ export class MsgpackReader {
 
   /** Consumes one value of any type, without recursion. */
   skip(): void {
-    for (let values = 1; values > 0; values -= 1) {
-      const lead = this.peek();
-      if (this.isList()) values += this.listHeader();
-      else if (this.isMap()) values += 2 * this.mapHeader();
-      else this.#skipScalar(lead);
+    for (let values = 1; values > 0;) values += this.skipOne() - 1;
+  }
+
+  /** Consumes the header of a list or a map, or another value. @returns the number of values inside */
+  skipOne(): number {
+    const lead = this.peek();
+    const sizeBytes = SIZES[lead] ?? 0;
+    if (sizeBytes > 0) {
+      this.#need(sizeBytes);
+      this.offset += sizeBytes;
+      return 0;
     }
+    if (this.isMap()) return 2 * this.mapHeader();
+    if (this.isList()) return this.listHeader();
+    const length = isRaw(lead) || isBin(lead) ? this.#rawLength(true) : this.#extensionLength();
+    this.offset += length;
+    return 0;
   }
 
   /** Calls `read` for a nested value. @throws `wire/malformed` if the nesting is too deep */
@@ -222,28 +238,13 @@ export class MsgpackReader {
     return value;
   }
 
-  #skipScalar(lead: number): void {
-    if (lead < 0x80 || lead >= 0xe0) {
-      this.offset += 1;
-      return;
-    }
-    if (isRaw(lead) || isBin(lead)) {
-      const length = this.#rawLength(true);
-      this.offset += length;
-      return;
-    }
-    const hasNoData = lead === 0xc0 || lead === 0xc2 || lead === 0xc3;
-    const fixed = hasNoData ? 0 : FIXED_LENGTHS[lead - 0xca];
-    if (fixed !== undefined) {
-      this.#need(1 + fixed);
-      this.offset += 1 + fixed;
-      return;
-    }
+  /** Reads the length of an extension, with its type, and checks that the message has this many more bytes. */
+  #extensionLength(): number {
+    const lead = this.#lead();
     if (lead < 0xc7 || lead > 0xc9) throw unexpected("a value", lead);
-    this.offset += 1;
-    const length = lead === 0xc7 ? this.#u8() : lead === 0xc8 ? this.#u16() : this.#u32();
-    this.#need(1 + length);
-    this.offset += 1 + length;
+    const length = 1 + (lead === 0xc7 ? this.#u8() : lead === 0xc8 ? this.#u16() : this.#u32());
+    this.#need(length);
+    return length;
   }
 
   #integer(): number {

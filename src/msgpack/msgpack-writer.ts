@@ -72,8 +72,9 @@ export class MsgpackWriter {
   }
 
   wideInteger(value: bigint): void {
-    if (value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER) {
-      this.integer(Number(value));
+    const number = Number(value);
+    if (Number.isSafeInteger(number)) {
+      this.integer(number);
       return;
     }
     this.#reserve(9);

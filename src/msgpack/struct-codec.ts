@@ -138,8 +138,13 @@ function generateRead(
   parts: GeneratedCode["bindings"],
 ): GeneratedCode {
   const reads = sorted.map(
-    (_, at) => `let value${at} = zero${at};
-      if (left > 0 && from.takeBytes(key${at})) { value${at} = read${at}(from); left -= 1; }`,
+    ({ key }, at) => `let value${at} = zero${at};
+      offset = from.offset;
+      if (left > 0 && ${Array.from(key, (byte, i) => `bytes[offset + ${i}] === ${byte}`).join(" && ")}) {
+        from.offset = offset + ${key.length};
+        value${at} = read${at}(from);
+        left -= 1;
+      }`,
   );
   const properties = declared
     .filter(({ isSparse }) => !isSparse)
@@ -150,6 +155,8 @@ function generateRead(
   const source = `(from) => {
     if (from.isList()) return readList(from);
     let left = countFields(from, from.mapHeader());
+    const { bytes } = from;
+    let offset;
     ${reads.join("\n")}
     const values = { ${properties.join(", ")} };
     ${additions.join("\n")}

@@ -9,7 +9,7 @@ import { CONNECTION_TYPE } from "./connection-dispatcher.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
 import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
-import { writeRpcRequestHeader } from "./wire/index.ts";
+import { rpcMessageArena, writeRpcRequestHeader } from "./wire/index.ts";
 import { YamuxSession } from "./yamux-session.ts";
 
 export interface CallOptions {
@@ -177,7 +177,7 @@ export class ClientConnection implements Disposable {
     writeRpcRequestHeader(writer.reset(), { Seq: this.#seq, ServiceMethod });
     encoding.args.codec.write(writer, encoding.args.toWire(args, this.#options.datacenter));
     const stream = this.#idle.take() ?? this.#newStream(session);
-    const reply = await stream.call(this.#seq, writer.finish(), signal, (from) =>
+    const reply = await stream.call(this.#seq, writer.finish(rpcMessageArena), signal, (from) =>
       decodeReply(encoding, from, args),
     );
     this.#hasReply = true;

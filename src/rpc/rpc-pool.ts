@@ -37,6 +37,7 @@ export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
   /** By server and kind. The most recently used connection is last. */
   readonly #connections = new Map<string, PooledConnection>();
+  #latest: PooledConnection | undefined;
   /** Those that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();
   readonly #incomplete: IncompleteReplies;
@@ -107,6 +108,8 @@ export class RpcPool implements AsyncDisposable {
     if (pooled === undefined || !pooled.connection.isUsable) {
       pooled = { connection: this.#newConnection(key, server), server };
     }
+    if (pooled === this.#latest) return pooled.connection;
+    this.#latest = pooled;
     this.#connections.delete(key);
     this.#connections.set(key, pooled);
     this.#closeOldest();

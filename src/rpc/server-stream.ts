@@ -17,6 +17,7 @@ import {
 } from "./methods/server-codecs.ts";
 import type { RpcHandlers } from "./methods/table.ts";
 import {
+  rpcMessageArena,
   rpcRequestReader,
   writeRpcResponseHeader,
   type RpcMessage,
@@ -277,8 +278,8 @@ export class ServerStream implements StreamEvents {
     const { Seq, ServiceMethod } = header;
     writeRpcResponseHeader(writer.reset(), { Error: error, Seq, ServiceMethod });
     write(writer);
-    const bytes = writer.finish();
-    if (!this.#stream.write(bytes)) this.#replyBytes = bytes.length;
+    const bytes = writer.finish(rpcMessageArena);
+    if (!this.#stream.write(bytes)) this.#replyBytes = bytes.buffer.byteLength;
   }
 
   #end(): void {

@@ -15,32 +15,49 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   after(delayMs, fire) {
     if (Number.isNaN(delayMs)) throw new TypeError("the delay is NaN");
-    if (delayMs <= 0) return fireImmediately(fire);
-    const dueMs = now() + delayMs;
-    let timer: NodeJS.Timeout;
-    let immediate: Disposable | undefined;
-    // Long delays need several timeouts, and `setTimeout` can fire a fraction of a millisecond early.
-    const startTimeout = (restMs: number): void => {
-      timer = setTimeout(wake, Math.ceil(Math.min(restMs, TIMEOUT_MAX_MS)));
-    };
-    const wake = (): void => {
-      const restMs = dueMs - now();
-      if (restMs > 0) startTimeout(restMs);
-      // Node runs timers before it reads sockets. After a stall, the message that a timeout waits for may be unread.
-      else immediate = fireImmediately(fire);
-    };
-    startTimeout(delayMs);
-    return {
-      [Symbol.dispose]: () => {
-        clearTimeout(timer);
-        immediate?.[Symbol.dispose]();
-      },
-    };
+    return delayMs <= 0 ? new Immediate(fire) : new Timer(delayMs, fire);
   },
 };
 
-/** Uses `setImmediate`, since a timeout takes at least a millisecond. */
-function fireImmediately(fire: () => void): Disposable {
-  const handle = setImmediate(fire);
-  return { [Symbol.dispose]: () => clearImmediate(handle) };
+/** Uses `setImmediate`, since a timeout takes at least a millisecond. A class, because V8 is slow to create objects with computed keys. */
+class Immediate implements Disposable {
+  readonly #handle: NodeJS.Immediate;
+
+  constructor(fire: () => void) {
+    this.#handle = setImmediate(fire);
+  }
+
+  [Symbol.dispose](): void {
+    clearImmediate(this.#handle);
+  }
+}
+
+class Timer implements Disposable {
+  readonly #dueMs: number;
+  readonly #fire: () => void;
+  #timeout: NodeJS.Timeout;
+  #immediate: Immediate | undefined;
+
+  constructor(delayMs: number, fire: () => void) {
+    this.#dueMs = now() + delayMs;
+    this.#fire = fire;
+    this.#timeout = this.#startTimeout(delayMs);
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#timeout);
+    this.#immediate?.[Symbol.dispose]();
+  }
+
+  /** Long delays need several timeouts, and `setTimeout` can fire a fraction of a millisecond early. */
+  #startTimeout(restMs: number): NodeJS.Timeout {
+    return setTimeout(() => this.#wake(), Math.ceil(Math.min(restMs, TIMEOUT_MAX_MS)));
+  }
+
+  #wake(): void {
+    const restMs = this.#dueMs - now();
+    if (restMs > 0) this.#timeout = this.#startTimeout(restMs);
+    // Node runs timers before it reads sockets. After a stall, the message that a timeout waits for may be unread.
+    else this.#immediate = new Immediate(this.#fire);
+  }
 }

@@ -16,11 +16,12 @@ const TABLE = makeTable();
  * @returns unsigned, 32 bits
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let sum = ~seed;
   let at = start;
   for (const last = end - SLICES; at <= last; at += SLICES) {
-    const low = sum ^ word(bytes, at);
-    const high = word(bytes, at + 4);
+    const low = sum ^ words.getInt32(at, true);
+    const high = words.getInt32(at + 4, true);
     sum =
       entry(1792 + (low & 0xff)) ^
       entry(1536 + ((low >>> 8) & 0xff)) ^
@@ -37,15 +38,6 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
 
 function entry(at: number): number {
   return TABLE[at] ?? 0;
-}
-
-function word(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] ?? 0) |
-    ((bytes[at + 1] ?? 0) << 8) |
-    ((bytes[at + 2] ?? 0) << 16) |
-    ((bytes[at + 3] ?? 0) << 24)
-  );
 }
 
 function makeTable(): Int32Array {

@@ -27,6 +27,7 @@ export {
 } from "./yamux.ts";
 export type { YamuxHeader, YamuxSink } from "./yamux.ts";
 export {
+  rpcMessageArena,
   rpcRequestReader,
   rpcResponseReader,
   writeRpcRequestHeader,

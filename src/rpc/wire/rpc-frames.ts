@@ -7,6 +7,7 @@
  * Messages have no length. Their end is found by skipping values as data arrives; each byte is examined once.
  */
 import {
+  ByteArena,
   codecOf,
   TruncatedError,
   malformed,
@@ -34,6 +35,9 @@ export function writeRpcRequestHeader(into: MsgpackWriter, header: RpcRequestHea
 export function writeRpcResponseHeader(into: MsgpackWriter, header: RpcResponseHeader): void {
   responseHeader.write(into, header);
 }
+
+/** For encoded messages, which are released when they are sent. */
+export const rpcMessageArena = new ByteArena(8192);
 
 export interface RpcMessage<Header> {
   readonly header: Header;
@@ -116,7 +120,7 @@ export class RpcMessageReader<Header> {
     this.#scan.valuesLeft = VALUES_PER_MESSAGE;
     this.#scan.elements = 0;
     this.#neededBytes = 1;
-    const body = new MsgpackReader(bytes, 0, this.#bounds.elements);
+    const body = new MsgpackReader(bytes, 0, this.#bounds.elements, decodedBytes);
     return { header: this.#header.read(body), body };
   }
 
@@ -165,6 +169,7 @@ export function rpcResponseReader(): RpcMessageReader<RpcResponseHeader> {
   return new RpcMessageReader(responseHeader, RPC_RESPONSE_BOUNDS);
 }
 
+const decodedBytes = new ByteArena();
 const NOTHING = Buffer.alloc(0);
 /** Each message has two values: the header, and the arguments or the reply. */
 const VALUES_PER_MESSAGE = 2;
@@ -186,8 +191,8 @@ function skipValues(bytes: Uint8Array, scan: ScanProgress, elementsMax: number):
   const from = new MsgpackReader(bytes, scan.offset, elementsMax - scan.elements);
   try {
     while (scan.valuesLeft > 0) {
-      const inner = innerValues(from, scan);
-      scan.valuesLeft += inner - 1;
+      scan.valuesLeft += from.skipOne() - 1;
+      scan.elements = elementsMax - from.elementsLeft;
       scan.offset = from.offset;
     }
     return 0;
@@ -195,20 +200,4 @@ function skipValues(bytes: Uint8Array, scan: ScanProgress, elementsMax: number):
     if (error instanceof TruncatedError) return error.neededBytes;
     throw error;
   }
-}
-
-/** Skips the header of a list or map, or another value. @returns the number of values inside */
-function innerValues(from: MsgpackReader, scan: ScanProgress): number {
-  let count = 0;
-  let inner = 0;
-  if (from.isMap()) {
-    count = from.mapHeader();
-    inner = 2 * count;
-  } else if (from.isList()) {
-    inner = count = from.listHeader();
-  } else {
-    from.skip();
-  }
-  scan.elements += count;
-  return inner;
 }

@@ -8,10 +8,11 @@ import { forwardingDelegate } from "./forwarding.ts";
 import { SERVER_RULES } from "./server-rules.ts";
 
 /** A follower that has applied fewer entries than its leader. Both answer with their names. */
-function follower(callRemote?: (...call: unknown[]) => Promise<never>) {
+function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
   const { clock, random } = simPlatform({ seed: 1 });
   const state = {
     appliedIndex: 5,
+    lastIndex,
     lastContactMs: undefined as number | undefined,
     leader: { name: "s1", address: "10.0.0.1:8300" } as RemoteServer | undefined,
   };
@@ -76,6 +77,18 @@ test("indexes do not go back while a restarted follower catches up", async () =>
   expect(await query()).toEqual(["own"]);
   state.appliedIndex = 9;
   state.leader = undefined;
+  expect(await query()).toEqual(["own"]);
+});
+
+test("a restarted server answers no stale query before it has applied its log", async () => {
+  const { clock, state, query } = follower(undefined, 10);
+  const { leader } = state;
+  // It has voted for a candidate.
+  state.lastContactMs = 0;
+  state.leader = undefined;
+  clock.after(100, () => (state.leader = leader));
+  expect(await query()).toEqual(["leader's"]);
+  state.appliedIndex = 10;
   expect(await query()).toEqual(["own"]);
 });
 

@@ -55,7 +55,7 @@ interface ForwardingOptions {
 }
 
 export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
-  const { clock, local, consensus, leader, callRemote, answersLocally } = forwarding;
+  const { clock, local, consensus, leader, callRemote, answersLocally, holdTimeoutMs } = forwarding;
   const retryOptions: LeaderRetryOptions = {
     ...forwarding,
     onChange: (listener) =>
@@ -92,13 +92,23 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     }
     return reply;
   };
+  const startedAt = clock.now();
+  const storedIndex = consensus.lastIndex;
+  /**
+   * Whether this server has restarted, and is about to apply its log. Until then its store has an older state than before the restart, in
+   * which deleted tokens are valid.
+   */
+  const isReplaying = (): boolean =>
+    consensus.appliedIndex < Math.min(storedIndex, consensus.lastIndex) &&
+    (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
   return {
     call: (method, args, options = {}) => {
       const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
       const isBehind = (): boolean => consensus.appliedIndex < latestIndexSeen;
       /** Whether the client has a newer state than this server. It would miss changes if it got the older one. */
       const wouldGoBack = (): boolean => isBehind() && MinQueryIndex > consensus.appliedIndex;
-      const isLeaderNeeded = wouldGoBack() || (isBehind() && leader() !== undefined);
+      const isLeaderNeeded =
+        wouldGoBack() || isReplaying() || (isBehind() && leader() !== undefined);
       const hasContact = consensus.lastContactMs !== undefined && !isLeaderNeeded;
       const call = { method, consistency, isLeader: forwarding.isReady(), hasContact };
       if (answersLocally(call)) return local.call(method, args, options);
@@ -111,7 +121,9 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
         if (consensus.isLeader) return callAsLeader(forwarding, method, current, options);
         if (leader() !== undefined) return callLeader.call(method, current, options);
-        return mayAnswerStale() ? local.call(method, current, options) : undefined;
+        return mayAnswerStale() && !isReplaying()
+          ? local.call(method, current, options)
+          : undefined;
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;

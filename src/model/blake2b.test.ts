@@ -12,3 +12,9 @@ test.each([
 ])("hashes %d bytes", (length, digest) => {
   expect(Buffer.from(blake2b256(Buffer.alloc(length, "a"))).toString("hex")).toBe(digest);
 });
+
+test("hashes megabytes without blocking for seconds", () => {
+  const before = process.cpuUsage();
+  blake2b256(Buffer.alloc(8 * 1024 * 1024));
+  expect(process.cpuUsage(before).user).toBeLessThan(1_500_000);
+});

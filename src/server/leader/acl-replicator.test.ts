@@ -23,7 +23,7 @@ async function setUp({ replicatesTokens = true } = {}) {
   const primary = await aclUnderTest();
   const { clock, random } = primary.platform;
   const store = new Store();
-  const wan = { isCut: false, callCount: 0 };
+  const wan = { isCut: false, isListTooLong: false, callCount: 0 };
   const replication = { token: MANAGEMENT_SECRET };
   const commands: Command[] = [];
   const never = new AbortController().signal;
@@ -32,7 +32,11 @@ async function setUp({ replicatesTokens = true } = {}) {
       wan.callCount += 1;
       await pause(clock, WAN_DELAY_MS, never);
       if (wan.isCut) throw new RollcallError("net/dial", "unreachable");
-      return primary.delegate.call(method, args, options);
+      const reply = await primary.delegate.call(method, args, options);
+      if (wan.isListTooLong && method === "ACL.TokenList") {
+        throw new RollcallError("request/refused", "the response exceeds 268435456 bytes");
+      }
+      return reply;
     },
   };
   const write = (command: Command): void => {
@@ -125,6 +129,21 @@ test("copies policies, roles and global tokens, then changes and deletions at on
   const callCount = wan.callCount;
   await clock.run(600_000);
   expect(wan.callCount - callCount).toBeLessThanOrEqual(6);
+});
+
+test("copies changes and deletions while the list of tokens is too long for a reply", async () => {
+  const { primary, clock, wan, start, setPolicy, setToken, expectEqual } = await setUp();
+  const Policies = link((await setPolicy({ Name: "p" })).ID);
+  const [deleted, changed] = [await setToken({ Policies }), await setToken({ Policies })];
+  await setToken({ Description: "unchanged" });
+  using replicator = start();
+  await clock.run(1000);
+  wan.isListTooLong = true;
+  await primary.call("ACL.TokenDelete", { TokenID: deleted.AccessorID });
+  await setToken({ ...changed, Policies: null }, false);
+  await clock.run(5000);
+  expectEqual();
+  expect(replicator.status.LastErrorMessage).toContain("the response exceeds");
 });
 
 test("a new leader writes nothing that is equal, and keeps local tokens", async () => {

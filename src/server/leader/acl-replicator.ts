@@ -39,6 +39,8 @@ const WAIT_MS = 300_000;
 const READ_COUNT_MAX = 512;
 /** Limits of a log command, as in Consul. */
 const COMMAND_BYTES_MAX = 256 * 1024;
+/** The errors for a reply above the limits of its sender or its receiver. */
+const TOO_LONG = /the response exceeds|message too large|too many elements/;
 
 export interface AclReplicatorOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -112,10 +114,12 @@ export class AclReplicator implements Disposable {
         { signal },
       );
     const since = this.#indexes[type.name];
-    const { listed, index } = await type.list(call, {
-      MinQueryIndex: since,
-      MaxQueryTimeMs: WAIT_MS,
-    });
+    const { listed, index } = await type
+      .list(call, { MinQueryIndex: since, MaxQueryTimeMs: WAIT_MS })
+      .catch(async (error: unknown) => {
+        if (TOO_LONG.test(messageOf(error))) await this.#updateKnown(type, call, signal);
+        throw error;
+      });
     const { deleted, changed } = differences(type.known(store.view().acl), listed, since);
     for (const ids of batchesOf(deleted, ID_LIMITS)) {
       await this.#apply(type.delete(...ids), signal);
@@ -132,6 +136,27 @@ export class AclReplicator implements Disposable {
     if (failures.length > 0) throw failures[0];
     // Records that were deleted meanwhile are missing in the next list, which must not wait for another change then.
     if (missingCount === 0) this.#indexes[type.name] = index;
+  }
+
+  /** Copies changes and deletions without a list, so that too many records cannot prevent the withdrawal of permissions. */
+  async #updateKnown<T>(
+    type: RecordType<T>,
+    call: CallPrimary,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const since = this.#indexes[type.name];
+    const limits = { ...ID_LIMITS, sizeOf: ({ id }: Summary) => id.length };
+    for (const known of batchesOf(type.known(this.#options.store.view().acl), limits)) {
+      const records = await type.read(
+        call,
+        known.map(({ id }) => id),
+      );
+      const { deleted, changed } = differences(known, records.map(type.summaryOf), since);
+      if (deleted.length > 0) await this.#apply(type.delete(...deleted), signal);
+      const changedIds = new Set(changed);
+      const written = records.filter((record) => changedIds.has(type.summaryOf(record).id));
+      for (const batch of batchesOf(written, type.limits)) await this.#set(type, batch, signal);
+    }
   }
 
   /** Returns the errors of the records that the store refuses. They do not prevent the others. */
@@ -239,6 +264,7 @@ interface RecordType<T> {
     options: BlockingOptions,
   ) => Promise<{ readonly listed: readonly Summary[]; readonly index: number }>;
   readonly read: (call: CallPrimary, ids: readonly string[]) => Promise<readonly T[]>;
+  readonly summaryOf: (record: T) => Summary;
   readonly known: (acl: AclView) => readonly Summary[];
   readonly set: (records: readonly T[]) => Command;
   readonly delete: (...ids: readonly string[]) => Command;
@@ -278,6 +304,7 @@ const POLICIES: RecordType<AclPolicy> = {
   },
   read: async (call, PolicyIDs) =>
     (await call("ACL.PolicyBatchRead", { PolicyIDs })).value.Policies,
+  summaryOf,
   known: (acl) => acl.policies().map(summaryOf),
   set: aclCommand.replicatePolicies,
   delete: aclCommand.deletePolicies,
@@ -291,6 +318,7 @@ const ROLES: RecordType<AclRole> = {
     return { listed: value.Roles.map(summaryOf), index: meta.Index };
   },
   read: async (call, RoleIDs) => (await call("ACL.RoleBatchRead", { RoleIDs })).value.Roles,
+  summaryOf,
   known: (acl) => acl.roles().map(summaryOf),
   set: aclCommand.replicateRoles,
   delete: aclCommand.deleteRoles,
@@ -321,6 +349,7 @@ const TOKENS: RecordType<AclToken> = {
       "failed to retrieve unredacted tokens - replication token in use does not grant acl:write",
     );
   },
+  summaryOf: tokenSummaryOf,
   known: (acl) =>
     acl
       .tokens()

@@ -3,8 +3,11 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
+  HASHED_CHARS_MAX,
+  hasLongKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
+  refuseLongNames,
   decodeKeyText,
   hasMoreValues,
   jsonDecoder,
@@ -133,6 +136,9 @@ export function jsonText(body: Uint8Array): string {
     throw new RollcallError("request/bad", `the JSON has more than ${VALUES_MAX} values`);
   }
   const text = decodeKeyText(body);
+  if (hasLongKey(text)) {
+    throw badRequest(`the JSON has a key with more than ${HASHED_CHARS_MAX} characters`);
+  }
   if (!hasTooManyIntegerKeys(text)) return text;
   throw new RollcallError(
     "request/bad",
@@ -159,7 +165,9 @@ export function jsonBodyReader<T extends TSchema>(
   const parse = jsonDecoder(schema, { listMax: LIST_MAX, ...options });
   const decode = (bytes: Uint8Array): Static<T> => {
     try {
-      return parse(bytes.length === 0 ? emptyBody : jsonText(bytes));
+      const body = parse(bytes.length === 0 ? emptyBody : jsonText(bytes));
+      if (bytes.length > HASHED_CHARS_MAX) refuseLongNames(body);
+      return body;
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
       throw badRequest(errorPrefix + error.message);

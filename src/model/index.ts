@@ -26,6 +26,7 @@ export * from "./expanded-size.ts";
 export * from "./json-encode.ts";
 export * from "./json-parse.ts";
 export * from "./json-pretty.ts";
+export * from "./long-names.ts";
 export * from "./key-path.ts";
 export * from "./index-of-text.ts";
 export * from "./key-text.ts";
@@ -51,4 +52,10 @@ export * from "./uuid.ts";
 export * from "./validate-definitions.ts";
 export * from "./version.ts";
 export * from "./zero-value.ts";
-export { entriesOf, hasTooManyIntegerKeys, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
+export {
+  entriesOf,
+  HASHED_CHARS_MAX,
+  hasLongKey,
+  hasTooManyIntegerKeys,
+  INTEGER_KEYS_MAX,
+} from "../msgpack/index.ts";

@@ -1,4 +1,5 @@
 /** Indents compact JSON by four spaces per level, like Go's json.Indent. Empty objects and lists stay on one line. */
+import { closingQuote } from "../msgpack/index.ts";
 
 const INDENT = "    ";
 
@@ -60,17 +61,4 @@ const NEW_LINES = Array.from({ length: DEPTH_MAX + 1 }, (_, depth) => `\n${INDEN
 /** Returns a line break and the indentation for a depth. */
 export function newLine(depth: number): string {
   return NEW_LINES[Math.min(depth, DEPTH_MAX)] ?? "\n";
-}
-
-/** Returns the index of the quote that closes the string starting at `open`. */
-function closingQuote(text: string, open: number): number {
-  let at = text.indexOf('"', open + 1);
-  while (at !== -1 && precededByOddBackslashes(text, at)) at = text.indexOf('"', at + 1);
-  return at === -1 ? text.length : at;
-}
-
-function precededByOddBackslashes(text: string, index: number): boolean {
-  let at = index;
-  while (text[at - 1] === "\\") at--;
-  return (index - at) % 2 === 1;
 }

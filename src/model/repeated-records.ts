@@ -29,9 +29,15 @@ export const validateNodeLengths = (
 
 /** @returns an error text if a text is too long to be repeated, or undefined */
 export const validateServiceLengths = (
-  service: Pick<NodeService, "ID" | "Service">,
+  service: Pick<NodeService, "ID" | "Service"> & {
+    readonly Proxy?: Pick<NodeService["Proxy"], "DestinationServiceName"> | null;
+  },
 ): string | undefined =>
-  validateLengths({ "Service ID": service.ID, "Service name": service.Service });
+  validateLengths({
+    "Service ID": service.ID,
+    "Service name": service.Service,
+    "Proxy.DestinationServiceName": service.Proxy?.DestinationServiceName,
+  });
 
 /** Characters of the tags that each check of a service repeats. */
 const CHECK_TAGS_MAX_CHARS = 4096;

@@ -9,4 +9,11 @@ export { MsgpackWriter } from "./msgpack-writer.ts";
 export { ZERO_TIME } from "./go-time.ts";
 export type { GoTime } from "./go-time.ts";
 export { decodeGoText, encodeGoText } from "./go-text.ts";
-export { entriesOf, hasTooManyIntegerKeys, INTEGER_KEYS_MAX } from "./integer-keys.ts";
+export {
+  closingQuote,
+  entriesOf,
+  HASHED_CHARS_MAX,
+  hasLongKey,
+  hasTooManyIntegerKeys,
+  INTEGER_KEYS_MAX,
+} from "./colliding-keys.ts";

@@ -142,5 +142,5 @@ test("limits the number and the length of requested names", () => {
   envoy.request("endpoints", names("a"));
   envoy.request("endpoints", names("a"));
   expect(() => envoy.request("endpoints", names("b"))).toThrow("too many requested resources");
-  expect(() => envoy.request("routes", "a".repeat(8193))).toThrow("name of a resource is too long");
+  expect(() => envoy.request("routes", "a".repeat(8001))).toThrow("name of a resource is too long");
 });

@@ -12,6 +12,7 @@
  *   3. A refused resource is sent again only after it has changed.
  */
 import { refused } from "../../errors/index.ts";
+import { HASHED_CHARS_MAX } from "../../model/index.ts";
 
 /** Resources by name. */
 export type Resources = ReadonlyMap<string, Resource>;
@@ -49,8 +50,6 @@ const MISSING = "";
 /** Envoy requests all resources of these types. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
-/** V8 computes the same hash for all texts of one length above 16,383 characters. */
-const NAME_CHARS_MAX = 8192;
 /** Limit of the requested names of one type. Each counts with its length and `ENTRY_CHARS`. */
 const NAMES_CHARS_MAX = 4 * 1024 * 1024;
 const ENTRY_CHARS = 128;
@@ -136,7 +135,7 @@ export class DeltaStream {
       subscription.sent.delete(name);
     }
     for (const name of added) {
-      if (name.length > NAME_CHARS_MAX) throw refused("the name of a resource is too long");
+      if (name.length > HASHED_CHARS_MAX) throw refused("the name of a resource is too long");
       if (!subscription.names.has(name)) subscription.namesChars += name.length + ENTRY_CHARS;
       if (subscription.namesChars > NAMES_CHARS_MAX) throw refused("too many requested resources");
       // Envoy expects a resource that it requests again, unless it has told its version.

@@ -13,6 +13,7 @@ import {
   map,
   MeshGatewayConfig,
   parseUint,
+  refuseLongNames,
   struct,
   text,
   zeroValue,
@@ -74,7 +75,9 @@ function expectedIndex({ query }: HttpRequest): number {
 
 function decodeBody(body: Uint8Array): ConfigEntry {
   try {
-    return decodeConfigEntry(jsonText(body));
+    const entry = decodeConfigEntry(jsonText(body));
+    refuseLongNames(entry);
+    return entry;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw badRequest(`Bad request: Request decoding failed: ${messageOf(error)}`);

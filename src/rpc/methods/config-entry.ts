@@ -58,8 +58,11 @@ function rawCodec<T>(
   const codec: Codec<T> = {
     zero,
     read: (from) => {
-      const raw = from.raw();
-      return values.read(new MsgpackReader(raw, 0, raw.length));
+      const { elementsLeft } = from;
+      const inner = new MsgpackReader(from.raw(), 0, elementsLeft);
+      const value = values.read(inner);
+      from.countOmitted(elementsLeft - inner.elementsLeft);
+      return value;
     },
     write: (into, value) => {
       const inner = new MsgpackWriter();

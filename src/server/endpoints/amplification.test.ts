@@ -1,6 +1,8 @@
 /** Small requests cannot cause large results, and requests without permissions cannot cause large log entries. */
 import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import {
+  AclAuthMethod,
   DEFAULT_SERVICE,
   Node as NodeSchema,
   ZERO_INTENTION,
@@ -13,6 +15,7 @@ import {
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { aclUnderTest } from "../access/testkit.ts";
+import { pemOf } from "../login/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
 
@@ -26,6 +29,15 @@ test.each([
   ["Node zone", { Locality: { Region: "", Zone: LONG } }, {}],
   ["Service ID", {}, { ID: LONG }],
   ["Service name", {}, { Service: LONG }],
+  [
+    "Proxy.DestinationServiceName",
+    {},
+    {
+      Kind: "connect-proxy" as const,
+      Port: 1,
+      Proxy: { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: LONG },
+    },
+  ],
 ])("refuses a long text that other records would repeat: %s", async (name, ofNode, ofService) => {
   const { delegate } = endpointsUnderTest(1);
   const What = `${name} is longer than 1024 characters`;
@@ -107,4 +119,37 @@ test("the reasons of excluded instances repeat only the start of a long argument
     "filter",
   ]);
   expect(JSON.stringify(value).length).toBeLessThan(3000);
+});
+
+test("refuses a login with long metadata, which each list of tokens would contain", async () => {
+  const { call } = await aclUnderTest();
+  const Config = { JWTValidationPubKeys: [pemOf("rsa")] };
+  const AuthMethod = { ...zeroValue(AclAuthMethod), Name: "jwt", Type: "jwt", Config };
+  await call("ACL.AuthMethodSet", { AuthMethod });
+  for (const pod of ["x".repeat(30_000_000), "<".repeat(400)]) {
+    const Auth = { AuthMethod: "jwt", BearerToken: "", Meta: { pod } };
+    await expect(call("ACL.Login", { Auth })).rejects.toThrow("Meta has more than 2048 characters");
+  }
+});
+
+test("expands thousands of wildcards of a gateway without comparing each with all services", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  for (let at = 0; at < 2000; at += 1) {
+    const service = { ID: `s${at}`, Service: `s${at}` };
+    await delegate.call("Catalog.Register", registration("n1", { service }));
+  }
+  const Services = [{ Name: "*" }];
+  const Listeners = Array.from({ length: 10_000 }, (_, at) => ({
+    Port: 1 + at,
+    Protocol: "http",
+    Services,
+  }));
+  const Entry = decodeConfigEntry(
+    JSON.stringify({ Kind: "ingress-gateway", Name: "g", Listeners }),
+  );
+  await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
+  const before = process.cpuUsage();
+  const { value } = await delegate.call("Catalog.GatewayServices", query({ ServiceName: "g" }));
+  expect(value.Services).toBeNull();
+  expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
 });

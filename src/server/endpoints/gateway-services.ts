@@ -52,6 +52,17 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
     : view.meshInstances(name).length === 0;
 }
 
+/** Calls `compute` once for each kind and protocol of wildcards, since thousands of listeners can have one. */
+function oncePerProtocol<T>(compute: (wildcard: GatewayService) => T): typeof compute {
+  const results = new Map<string, T>();
+  return (wildcard) => {
+    const key = `${wildcard.GatewayKind} ${wildcard.Protocol}`;
+    const result = results.get(key) ?? compute(wildcard);
+    results.set(key, result);
+    return result;
+  };
+}
+
 /** Sorted by name and port. */
 export function servicesOfGateway(view: ReadView, gateway: string): readonly GatewayService[] {
   view.dependOnCatalog();
@@ -60,11 +71,14 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const declared = entries.flatMap((entry) => (entry === undefined ? [] : declaredServices(entry)));
   const keyOf = (name: string, port: number): string => `${port} ${foldCase(name)}`;
   const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
+  const coveredBy = oncePerProtocol((wildcard) =>
+    Object.keys(view.tagsByService()).filter((name) => isCovered(view, wildcard, name)),
+  );
   const expand = (one: GatewayService): readonly GatewayService[] =>
     one.Service.Name !== ALL
       ? [one]
-      : Object.keys(view.tagsByService())
-          .filter((name) => !named.has(keyOf(name, one.Port)) && isCovered(view, one, name))
+      : coveredBy(one)
+          .filter((name) => !named.has(keyOf(name, one.Port)))
           .map((Name) => ({ ...one, Service: { Name }, FromWildcard: true }));
   const services: GatewayService[] = [];
   for (const one of declared) {
@@ -83,9 +97,10 @@ const SERVICES_MAX = 100_000;
 /** Returns the instances of the gateways that lead to a service. */
 export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): ServiceRecord[] {
   view.dependOnCatalog();
+  const coversService = oncePerProtocol((wildcard) => isCovered(view, wildcard, service));
   const leadsToService = (one: GatewayService): boolean =>
     one.Service.Name === ALL
-      ? isCovered(view, one, service)
+      ? coversService(one)
       : foldCase(one.Service.Name) === foldCase(service);
   return view.configEntries
     .list(kind)

@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { entriesOf, hasTooManyIntegerKeys, INTEGER_KEYS_MAX } from "./integer-keys.ts";
+import {
+  entriesOf,
+  HASHED_CHARS_MAX,
+  hasLongKey,
+  hasTooManyIntegerKeys,
+  INTEGER_KEYS_MAX,
+} from "./colliding-keys.ts";
 import { readAny, writeAny } from "./msgpack-codec.ts";
 import { MsgpackReader } from "./msgpack-reader.ts";
 import { MsgpackWriter } from "./msgpack-writer.ts";
@@ -28,6 +34,18 @@ test("accepts fewer of them, any number of other keys, and integers as values", 
   expect(decodeRequest(maps)).toEqual(maps);
   expect(hasTooManyIntegerKeys(JSON.stringify(maps))).toBe(false);
   expect(hasTooManyIntegerKeys(JSON.stringify(Object.keys(mapOf(10_000))))).toBe(false);
+});
+
+test("refuses requests with long keys, but not with long values", () => {
+  const longest = "k".repeat(HASHED_CHARS_MAX);
+  const accepted = [{ [longest]: `${longest}": \\`, a: "" }];
+  expect(decodeRequest(accepted)).toEqual(accepted);
+  expect(hasLongKey(JSON.stringify(accepted))).toBe(false);
+  for (const key of [`${longest}k`, 'k"'.repeat(HASHED_CHARS_MAX)]) {
+    const refused = [...accepted, { [key]: "" }];
+    expect(() => decodeRequest(refused)).toThrow("map key is too long");
+    expect(hasLongKey(JSON.stringify(refused).replaceAll('":"', '" :"'))).toBe(true);
+  }
 });
 
 test("entriesOf returns the same as Object.entries", () => {

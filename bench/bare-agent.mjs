@@ -1,0 +1,205 @@
+/**
+ * A bare program with the minimum work of the benchmark's rows R1, R2, R3 and R7 for keys. Its figures show what Node permits.
+ *
+ *     ROLLCALL_BIN="node bench/bare-agent.mjs" bench run R3 --case cluster
+ *
+ * It has keys in a Map, a log with group commit, and a fixed leader that waits for one follower. It has no elections, checksums,
+ * validation, access control, ordered keys or msgpack. Messages between servers: | length: u32 | kind: u8 | id: u32 | payload |
+ */
+import { fdatasync, mkdirSync, openSync, readFileSync, writevSync } from "node:fs";
+import { connect, createServer } from "node:net";
+
+if (process.argv[2] === "version") {
+  process.stdout.write(`bare Node ${process.version}\n`);
+  process.exit();
+}
+
+const HEAD_BYTES = 9;
+const [APPEND, READ, WRITE, REPLY] = [0, 1, 2, 3];
+
+const config = JSON.parse(readFileSync(process.argv.at(-1), "utf8"));
+const host = config.client_addr;
+const [leader = host, ...followers] = (config.retry_join ?? []).map((one) => one.split(":")[0]);
+const entries = new Map();
+const watchers = new Map();
+let index = 1;
+
+/** Returns a function that appends bytes to the log, and calls back when they are durable. */
+function openLog() {
+  if (config.data_dir === undefined) return (_bytes, done) => done();
+  mkdirSync(config.data_dir, { recursive: true });
+  const file = openSync(`${config.data_dir}/log`, "a");
+  let waiting = [];
+  let isSyncing = false;
+  const sync = () => {
+    const batch = waiting;
+    waiting = [];
+    isSyncing = batch.length > 0;
+    if (!isSyncing) return;
+    writevSync(
+      file,
+      batch.map(({ bytes }) => bytes),
+    );
+    fdatasync(file, () => {
+      for (const { done } of batch) done();
+      sync();
+    });
+  };
+  return (bytes, done) => {
+    waiting.push({ bytes, done });
+    if (!isSyncing) sync();
+  };
+}
+const appendToLog = openLog();
+
+/** Returns a function that sends requests on the connection, and handles those of the other side. */
+function serveMessages(socket) {
+  const calls = new Map();
+  let lastId = 0;
+  let unsent = [];
+  let rest = Buffer.alloc(0);
+  const flush = () => {
+    socket.write(Buffer.concat(unsent));
+    unsent = [];
+  };
+  const send = (kind, id, payload) => {
+    const head = Buffer.allocUnsafe(HEAD_BYTES);
+    head.writeUInt32BE(payload.length);
+    head[4] = kind;
+    head.writeUInt32BE(id, 5);
+    if (unsent.length === 0) setImmediate(flush);
+    unsent.push(head, payload);
+  };
+  const receive = (kind, id, payload) => {
+    const reply = (bytes = payload.subarray(0, 0)) => send(REPLY, id, bytes);
+    if (kind === READ) reply(Buffer.from(listJson(payload.toString())));
+    else if (kind === WRITE) commit(payload, reply);
+    else if (kind === APPEND) {
+      appendToLog(payload, reply);
+      apply(payload);
+    } else {
+      calls.get(id)(payload);
+      calls.delete(id);
+    }
+  };
+  socket.setNoDelay().on("data", (chunk) => {
+    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    let at = 0;
+    while (rest.length >= at + HEAD_BYTES) {
+      const end = at + HEAD_BYTES + rest.readUInt32BE(at);
+      if (end > rest.length) break;
+      receive(rest[at + 4], rest.readUInt32BE(at + 5), rest.subarray(at + HEAD_BYTES, end));
+      at = end;
+    }
+    rest = rest.subarray(at);
+  });
+  return (kind, payload, done) => {
+    calls.set(++lastId, done);
+    send(kind, lastId, payload);
+  };
+}
+
+/** By the address of a server. */
+const peers = new Map();
+function connectTo(peer) {
+  const socket = connect(8300, peer, () => peers.set(peer, serveMessages(socket)));
+  socket.on("error", () => setTimeout(connectTo, 50, peer));
+}
+
+/** @param operations with `Key`, and `Value` in Base64 or as bytes */
+function encodeCommand(operations) {
+  let bytesMax = 0;
+  for (const { Key, Value } of operations) bytesMax += 8 + Key.length + Value.length;
+  const bytes = Buffer.allocUnsafe(bytesMax);
+  let at = 0;
+  const field = (length) => (at = bytes.writeUInt32BE(length, at) + length);
+  for (const { Key, Value } of operations) {
+    field(bytes.write(Key, at + 4));
+    field(
+      Buffer.isBuffer(Value) ? Value.copy(bytes, at + 4) : bytes.write(Value, at + 4, "base64"),
+    );
+  }
+  return bytes.subarray(0, at);
+}
+
+function apply(command) {
+  index += 1;
+  for (let at = 0; at < command.length;) {
+    const keyEnd = at + 4 + command.readUInt32BE(at);
+    const key = command.toString("utf8", at + 4, keyEnd);
+    at = keyEnd + 4 + command.readUInt32BE(keyEnd);
+    entries.set(key, { value: command.subarray(keyEnd + 4, at), index });
+    const sockets = watchers.get(key);
+    if (sockets === undefined) continue;
+    watchers.delete(key);
+    const bytes = Buffer.from(responseOf(listJson(key)));
+    for (const socket of sockets) socket.write(bytes);
+  }
+}
+
+function commit(command, done) {
+  if (host !== leader) return peers.get(leader)(WRITE, command, done);
+  let missing = followers.length === 0 ? 1 : 2;
+  const count = () => {
+    if (--missing !== 0) return;
+    apply(command);
+    done();
+  };
+  for (const follower of followers) peers.get(follower)(APPEND, command, count);
+  return appendToLog(command, count);
+}
+
+function entryJson(key, hasValue) {
+  const { value, index: at } = entries.get(key);
+  const json = hasValue ? `"${value.toString("base64")}"` : "null";
+  return `{"LockIndex":0,"Key":"${key}","Flags":0,"Value":${json},"CreateIndex":${at},"ModifyIndex":${at}}`;
+}
+const listJson = (key) => (entries.has(key) ? `[${entryJson(key, true)}]` : "[]");
+const responseOf = (json) =>
+  `HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nX-Consul-Index: ${index}\r\nContent-Length: ${json.length}\r\n\r\n${json}`;
+
+function runTransaction(body, respond) {
+  const operations = JSON.parse(body.toString()).map(({ KV }) => KV);
+  const isRead = operations[0].Verb === "get";
+  const done = () => {
+    const results = operations.map(({ Key }) => `{"KV":${entryJson(Key, isRead)}}`);
+    respond(`{"Results":[${results.join(",")}],"Errors":null}`);
+  };
+  if (isRead) done();
+  else commit(encodeCommand(operations), done);
+}
+
+function handle(socket, head, body) {
+  const respond = (json) => socket.write(responseOf(json), "latin1");
+  const [method, target] = head.split(" ", 2);
+  const [path, query = ""] = target.split("?");
+  const key = path.slice("/v1/kv/".length);
+  if (path === "/v1/status/leader") {
+    respond(peers.size < followers.length ? '""' : `"${leader}:8300"`);
+  } else if (path === "/v1/txn") runTransaction(body, respond);
+  else if (method === "PUT")
+    commit(encodeCommand([{ Key: key, Value: body }]), () => respond("true"));
+  else if (query.includes("index="))
+    watchers.set(key, (watchers.get(key) ?? new Set()).add(socket));
+  else if (host === leader || query === "stale") respond(listJson(key));
+  else peers.get(leader)(READ, Buffer.from(key), (json) => respond(json.toString("latin1")));
+}
+
+function serveHttp(socket) {
+  let received = Buffer.alloc(0);
+  socket.on("error", () => {});
+  socket.on("data", (chunk) => {
+    received = received.length === 0 ? chunk : Buffer.concat([received, chunk]);
+    const start = received.indexOf("\r\n\r\n") + 4;
+    if (start < 4) return;
+    const head = received.toString("latin1", 0, start);
+    const end = start + Number(/content-length: (\d+)/i.exec(head)?.[1] ?? 0);
+    if (received.length < end) return;
+    handle(socket, head, received.subarray(start, end));
+    received = received.subarray(end);
+  });
+}
+
+createServer(serveMessages).listen(8300, host);
+createServer({ noDelay: true }, serveHttp).listen(8500, host);
+for (const peer of [leader, ...followers]) if (peer !== host) connectTo(peer);

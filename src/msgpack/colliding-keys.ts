@@ -1,0 +1,68 @@
+/**
+ * Keys that an attacker can make collide in the hash tables of V8, so that they need quadratic time.
+ *
+ * - Integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash table without a random seed: 32,768 take
+ *   almost a second. Short integers cannot collide that often.
+ * - Texts of more than 16,383 characters, whose hash is their length: 2,000 take nine seconds, in an object, a Map or a Set.
+ */
+
+/** Limit of every text of a client that becomes a key. It leaves room for a prefix, and for lower case, which can double the length. */
+export const HASHED_CHARS_MAX = 8000;
+
+/** Keys of one request that are long integers. */
+export const INTEGER_KEYS_MAX = 2048;
+
+const LONG_INTEGER = /^\d{5,10}$/;
+const DIGIT_NINE = 0x39;
+
+export const isLongInteger = (key: string): boolean =>
+  key.charCodeAt(0) <= DIGIT_NINE && LONG_INTEGER.test(key);
+
+/** Like `Object.entries`, in linear time. Use it for maps that many requests have filled, such as services by their IDs. */
+export const entriesOf = <T>(map: Readonly<Record<string, T>>): [key: string, value: T][] =>
+  Object.keys(map).map((key) => [key, map[key] as T]);
+
+/** Reports whether a JSON text has more than `INTEGER_KEYS_MAX` such keys, without parsing it. */
+export function hasTooManyIntegerKeys(json: string): boolean {
+  if (!hasManyColons(json)) return false;
+  const key = /"(?:\d|\\u003\d){5,10}"\s*:/g;
+  let count = 0;
+  while (count <= INTEGER_KEYS_MAX && key.test(json)) count += 1;
+  return count > INTEGER_KEYS_MAX;
+}
+
+/** Excludes most texts faster than the pattern does: each key has a colon. */
+function hasManyColons(json: string): boolean {
+  if (json.length <= INTEGER_KEYS_MAX) return false;
+  let at = -1;
+  for (let count = 0; count <= INTEGER_KEYS_MAX; count++) {
+    at = json.indexOf(":", at + 1);
+    if (at === -1) return false;
+  }
+  return true;
+}
+
+/** Reports whether a JSON text has a key with more than `HASHED_CHARS_MAX` characters, without parsing it. */
+export function hasLongKey(json: string): boolean {
+  if (json.length <= HASHED_CHARS_MAX) return false;
+  const colon = /\s*:/y;
+  for (let open = json.indexOf('"'); open !== -1;) {
+    const end = (colon.lastIndex = closingQuote(json, open) + 1);
+    if (end - open - 2 > HASHED_CHARS_MAX && colon.test(json)) return true;
+    open = json.indexOf('"', end);
+  }
+  return false;
+}
+
+/** Returns the index of the quote that closes the JSON string starting at `open`. */
+export function closingQuote(text: string, open: number): number {
+  let at = text.indexOf('"', open + 1);
+  while (at !== -1 && precededByOddBackslashes(text, at)) at = text.indexOf('"', at + 1);
+  return at === -1 ? text.length : at;
+}
+
+function precededByOddBackslashes(text: string, index: number): boolean {
+  let at = index;
+  while (text[at - 1] === "\\") at--;
+  return (index - at) % 2 === 1;
+}

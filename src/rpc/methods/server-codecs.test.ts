@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import { any, codecOf, MsgpackReader, MsgpackWriter, type AnyValue } from "../../msgpack/index.ts";
+import { decodeCall, serverCodecOf } from "./server-codecs.ts";
+import type { RpcHandlers } from "./table.ts";
+
+const REQUEST_ELEMENTS = 262_144;
+
+function encode(...values: readonly AnyValue[]): Uint8Array {
+  const into = new MsgpackWriter();
+  for (const value of values) codecOf(any).write(into, value);
+  return into.finish();
+}
+/** The handlers have no methods, so a call that reaches them fails with another error. */
+const call = async (method: string, args: AnyValue): Promise<unknown> =>
+  decodeCall(serverCodecOf(method), new MsgpackReader(encode(args), 0, REQUEST_ELEMENTS))(
+    {} as RpcHandlers,
+    new AbortController().signal,
+  );
+const configEntry = (Entry: AnyValue): Uint8Array => encode("service-router", { Entry });
+
+test("refuses long names before any handler uses them", async () => {
+  const long = "x".repeat(17_000);
+  await expect(call("Catalog.Register", { Service: { Tags: [long] } })).rejects.toThrow(
+    "Service.Tags has a text with more than 8000 characters",
+  );
+  await expect(
+    call("ConfigEntry.Apply", configEntry({ Kind: "service-router", Name: long })),
+  ).rejects.toThrow("Entry.Name has a text");
+});
+
+test("counts the elements of a config entry, which is encoded as bytes", async () => {
+  const Methods = Array.from({ length: REQUEST_ELEMENTS }, () => "");
+  const entry = { Kind: "service-router", Routes: [{ Match: { HTTP: { Methods } } }] };
+  await expect(call("ConfigEntry.Apply", configEntry(entry))).rejects.toThrow("too many elements");
+});

@@ -3,7 +3,7 @@
  * write-response.ts adds the headers that all responses have.
  *
  * A value in an RPC result stays the same object until it changes (`Answer` in rpc/methods/query.ts). `cachedJsonBody`
- * therefore caches the encoded bytes in a WeakMap under that object: a frequent response is encoded once.
+ * therefore caches the encoded bytes with that object: a frequent response is encoded once.
  */
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
@@ -229,13 +229,15 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
   select: (value: V) => Static<T>,
 ): (value: V) => Body {
   const encode = variantEncoder(schema);
-  const bodies = new WeakMap<V, Body>();
+  // A hidden property. A WeakMap takes 7 % of the time of an agent that forwards reads, because each of its values is new.
+  const cached = Symbol("body");
   return (value) => {
-    const known = bodies.get(value);
+    const known = (value as { readonly [cached]?: Body })[cached];
     if (known !== undefined) return known;
     const json: Json = (variant) => encode(select(value), variant);
     const body = cachedBody(json);
-    bodies.set(value, body);
+    // Has no effect on a frozen value.
+    Reflect.defineProperty(value, cached, { value: body });
     return body;
   };
 }

@@ -55,7 +55,7 @@ export interface QueryMeta {
 
 /**
  * The result of a query. `value` is the same object for as long as the result has not changed, so that callers can
- * cache its encoded bytes in a WeakMap. It must not be changed.
+ * cache its encoded bytes. Its fields must not be changed.
  */
 export interface Answer<T extends object> {
   readonly value: T;

@@ -525,11 +525,12 @@ function handlePoolEvents(core: Core, registrations: Registrations, userEvents: 
     pools.lan.subscribe((event) => {
       if (event.kind === "query") return tasks.notify(event.query);
       if (event.kind !== "user") {
-        floodJoin.update();
         for (const member of event.members) role.memberChanged(toPoolMember(member, event.kind));
         const hasServers = event.members.some(({ tags }) => serverOf(tags));
         if (hasServers && event.kind === "join") antiEntropy.serversChanged();
-        if (hasServers) external?.rebalance();
+        if (!hasServers) return;
+        floodJoin.update();
+        external?.rebalance();
       } else if (event.name === NEW_LEADER_EVENT) {
         logger.info("New leader elected", { payload: new TextDecoder().decode(event.payload) });
         antiEntropy.serversChanged();

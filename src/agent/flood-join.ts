@@ -30,7 +30,7 @@ export class FloodJoin implements Disposable {
     this.update();
   }
 
-  /** Joins missing servers. Called after each change of the LAN pool. */
+  /** Joins missing servers. Called after each change of a server in the LAN pool. */
   update(): void {
     if (this.#options.pools.wan === undefined || this.#abort.signal.aborted) return;
     this.#isStale = true;

@@ -13,7 +13,7 @@ import { CONSUL_VERSION, formatDuration, MILLISECOND, parseDuration } from "../m
 import type { Logger, Metrics, Platform } from "../platform/index.ts";
 import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../rpc/wire/index.ts";
 import { openKeyring } from "./keyring-file.ts";
-import { admitAddresses, admitToLan, admitToWan } from "./pool-admission.ts";
+import { admitAddresses, admitToLan, admitToWan, NodeIds } from "./pool-admission.ts";
 
 export interface PoolOptions {
   readonly platform: Platform;
@@ -46,14 +46,18 @@ export async function startPool(options: PoolOptions, pool: PoolName): Promise<S
   const advertised = pool === "lan" ? config.advertiseAddr : config.advertiseAddrWan;
   const isPersistent = !config.devMode && config.dataDir !== "";
   if (isPersistent) await platform.disk.makeDirectory(join(config.dataDir, "serf"));
+  const nodeIds = new NodeIds();
   const own = {
     nodeName,
     nodeId,
     datacenter,
     segment: SEGMENT,
-    nodeWithId: (id: string) =>
-      serf?.members().find(({ tags, status }) => tags["id"] === id && status === "alive")?.name,
-    hasId: (name: string, id: string) => {
+    nodeWithId: (id: string) => {
+      // The member can be leaving.
+      const name = nodeIds.nameOf(id);
+      return name !== undefined && own.hasId(name, id) ? name : undefined;
+    },
+    hasId: (name: string, id: string): boolean => {
       const member = serf?.member(name);
       return member?.status === "alive" && member.tags["id"] === id;
     },
@@ -83,6 +87,9 @@ export async function startPool(options: PoolOptions, pool: PoolName): Promise<S
     resolveNameConflicts: false,
     disableCoordinates: config.disableCoordinates,
     compilePattern: regexMatcher,
+    listener: (event) => {
+      if ("members" in event) for (const member of event.members) nodeIds.update(member);
+    },
     checkMerge: (members) => {
       const ownName = poolNodeName(config, pool);
       admitAddresses(members, { ownName, allowed: settings.allowedCidrs });

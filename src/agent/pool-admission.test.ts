@@ -1,7 +1,7 @@
 /** The rules for members of a pool, with one row for each. */
 import { expect, test } from "vitest";
 import type { Tags } from "../gossip/serf/wire/index.ts";
-import { admitToLan, admitToWan, type JoiningMember } from "./pool-admission.ts";
+import { admitToLan, admitToWan, NodeIds, type JoiningMember } from "./pool-admission.ts";
 
 const OWN = {
   nodeName: "me",
@@ -102,4 +102,16 @@ test("the error for a conflicting ID says how to fix it", () => {
 test("WAN: accepts only servers, of any datacenter", () => {
   expect(() => admitToWan([joining("s.dc2", { ...SERVER, dc: "dc2" })])).not.toThrow();
   expect(() => admitToWan([joining("c.dc2", CLIENT)])).toThrow("Member 'c.dc2' is not a server");
+});
+
+test("finds a member by its current node ID until it fails", () => {
+  const ids = new NodeIds();
+  ids.update({ name: "a", tags: { id: "1" }, status: "alive" });
+  ids.update({ name: "a", tags: { id: "2" }, status: "alive" });
+  expect([ids.nameOf("1"), ids.nameOf("2")]).toEqual([undefined, "a"]);
+  ids.update({ name: "a", tags: { id: "2" }, status: "failed" });
+  expect(ids.nameOf("2")).toBeUndefined();
+  ids.update({ name: "renamed", tags: { id: "2" }, status: "alive" });
+  ids.update({ name: "a", tags: { id: "2" }, status: "left" });
+  expect(ids.nameOf("2")).toBe("renamed");
 });

@@ -4,6 +4,7 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import { bytesToHost } from "../gossip/index.ts";
+import type { SerfMember } from "../gossip/serf/index.ts";
 import type { Tags } from "../gossip/serf/wire/index.ts";
 import { networkContains, parseCidr } from "../model/index.ts";
 import { serverOf } from "../rpc/wire/index.ts";
@@ -22,6 +23,26 @@ export interface OwnNode {
   readonly nodeWithId: (id: string) => string | undefined;
   /** Whether the member with this name is alive and has this node ID already. */
   readonly hasId: (name: string, id: string) => boolean;
+}
+
+/** The members of a pool that have neither failed nor left, by their node IDs. A search for each new member would take seconds in a large pool. */
+export class NodeIds {
+  readonly #nameOfId = new Map<string, string>();
+  readonly #idOfName = new Map<string, string>();
+
+  nameOf(id: string): string | undefined {
+    return this.#nameOfId.get(id);
+  }
+
+  update({ name, tags, status }: Pick<SerfMember, "name" | "tags" | "status">): void {
+    const previous = this.#idOfName.get(name) ?? "";
+    if (this.#nameOfId.get(previous) === name) this.#nameOfId.delete(previous);
+    this.#idOfName.delete(name);
+    const { id } = tags;
+    if ((status !== "alive" && status !== "leaving") || id === undefined) return;
+    this.#nameOfId.set(id, name);
+    this.#idOfName.set(name, id);
+  }
 }
 
 /** Node IDs were not unique before this version. */

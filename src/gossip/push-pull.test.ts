@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
 import type { GossipMember } from "./member.ts";
-import { memberMessageOf, memberOfNode, pushPullNodeOf } from "./push-pull.ts";
+import { memberMessageOf, memberOfNode, pushPullNodeOf, PushPulls } from "./push-pull.ts";
 
 function member(state: GossipMember["state"]): GossipMember {
   const vsn = Uint8Array.of(1, 5, 2, 2, 5, 4);
@@ -30,4 +31,23 @@ test.each([
   const message = memberMessageOf(member(state), "a");
   expect(message.kind).toBe(kind);
   expect(message.body).toMatchObject({ Node: "b", Incarnation: 3, ...(from && { From: from }) });
+});
+
+test("merges thousands of members in portions", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  let mergedCount = 0;
+  const options = {
+    // Each member takes a millisecond.
+    clock: { now: () => clock.now() + mergedCount, after: clock.after.bind(clock) },
+    membership: { local: { name: "a" }, table: { members: () => [] } },
+    membershipDriver: { receive: () => (mergedCount += 1) },
+    streams: { isClosed: false },
+    delegate: { localState: () => new Uint8Array(0) },
+  };
+  const nodes = Array.from({ length: 3000 }, () => pushPullNodeOf(member("alive")));
+  const request = { Join: false, nodes, userState: new Uint8Array(0) };
+  const merged = new PushPulls(options as never).respond(request).afterReply?.();
+  expect(mergedCount).toBe(10);
+  await clock.until(Promise.resolve(merged));
+  expect(mergedCount).toBe(3000);
 });

@@ -3,7 +3,13 @@
  * recovered and a healed partition converges (memberlist: `pushPullNode`, `mergeRemoteState`).
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, IpAddress, Logger, Meter } from "../platform/index.ts";
+import {
+  yieldToEvents,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Meter,
+} from "../platform/index.ts";
 import {
   NODE_STATES,
   type MemberMessage,
@@ -20,6 +26,9 @@ import type { StreamResponse, Streams } from "./streams.ts";
 
 /** `join`: the first exchange, which either side may reject. */
 type Purpose = "join" | "refresh";
+
+/** A merge yields to the event loop after this time: each of thousands of new members causes an event. */
+const MERGE_PORTION_MS = 10;
 
 interface PushPullsOptions {
   readonly clock: Clock;
@@ -54,7 +63,7 @@ export class PushPulls {
     if (reply.kind !== "pushPull") {
       throw new RollcallError("net/dial", `unexpected response to a push/pull: ${reply.kind}`);
     }
-    this.#merge(reply.body, purpose);
+    await this.#merge(reply.body, purpose);
     meter.sample("memberlist.pushPullNode", clock.now() - startedAt);
   }
 
@@ -79,9 +88,9 @@ export class PushPulls {
     const purpose = request.Join ? "join" : "refresh";
     return {
       reply: { kind: "pushPull", body: this.#localState(purpose) },
-      afterReply: () => {
+      afterReply: async () => {
         try {
-          this.#merge(request, purpose);
+          await this.#merge(request, purpose);
         } catch (error) {
           this.#options.logger.error(`memberlist: Failed push/pull merge: ${messageOf(error)}`);
         }
@@ -97,14 +106,20 @@ export class PushPulls {
   }
 
   /** @throws if versions are incompatible or the delegate rejects the members; nothing is merged then */
-  #merge({ nodes, userState }: PushPull, purpose: Purpose): void {
-    const { membership, membershipDriver, delegate, port } = this.#options;
+  async #merge({ nodes, userState }: PushPull, purpose: Purpose): Promise<void> {
+    const { membership, membershipDriver, delegate, port, clock, streams } = this.#options;
     const members = nodes.map((node) => memberOfNode(node, port));
     verifyProtocol([...membership.table.members(), ...members]);
     const isJoin = purpose === "join";
     if (isJoin) delegate.checkMerge(members);
-    for (const member of members)
+    let startedAt = clock.now();
+    for (const member of members) {
       membershipDriver.receive(memberMessageOf(member, membership.local.name));
+      if (clock.now() - startedAt < MERGE_PORTION_MS) continue;
+      await yieldToEvents(clock);
+      if (streams.isClosed) return;
+      startedAt = clock.now();
+    }
     if (userState.length > 0) delegate.mergeRemoteState(userState, isJoin);
   }
 }

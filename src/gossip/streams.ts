@@ -36,7 +36,7 @@ interface StreamsOptions {
 }
 export interface StreamResponse {
   readonly reply?: StreamMessage;
-  readonly afterReply?: () => void;
+  readonly afterReply?: () => Promise<void>;
 }
 
 export class Streams {
@@ -50,6 +50,10 @@ export class Streams {
 
   constructor(options: StreamsOptions) {
     this.#options = options;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   close(): void {
@@ -185,7 +189,7 @@ export class Streams {
       const key = wrapPolicy.primary && (request.key ?? wrapPolicy.primary);
       await endWith(stream, this.#wrap(response.reply, key), signal);
     }
-    response?.afterReply?.();
+    await response?.afterReply?.();
   }
 
   async #withConnection<T>(

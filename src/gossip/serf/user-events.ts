@@ -4,7 +4,7 @@ import { encodeSerfMessage, type SerfPushPull, type UserEvent } from "./wire/ind
 import { refused } from "./incoming-query.ts";
 import type { BroadcastQueues } from "./broadcast-queues.ts";
 import type { LamportClock } from "./lamport-clock.ts";
-import { RecentMessages } from "./recent-messages.ts";
+import { MESSAGES_PER_TIME_MAX, RecentMessages, RING_SLOTS } from "./recent-messages.ts";
 import type { SerfUserEvent } from "./events.ts";
 
 /** Limit for name and payload, and for the encoded message. Consul always uses this one. */
@@ -87,8 +87,9 @@ export class UserEvents {
 
   /** Delivers the events of a push/pull that this node has missed. */
   merge(slots: PushPullEvents): void {
-    for (const slot of slots) {
-      for (const { Name, Payload } of slot?.Events ?? []) {
+    // The ring has no room for more.
+    for (const slot of slots.slice(0, RING_SLOTS)) {
+      for (const { Name, Payload } of slot?.Events?.slice(0, MESSAGES_PER_TIME_MAX) ?? []) {
         this.receive({ LTime: slot?.LTime ?? 0, Name, Payload, CC: false });
       }
     }

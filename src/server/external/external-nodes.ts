@@ -52,7 +52,8 @@ export class ExternalNodes implements Disposable {
   /** Starts and stops monitoring nodes after a change of the servers or the nodes. */
   rebalance(): void {
     const { servers, ownName, logger } = this.#options;
-    const names = servers();
+    // Searches all members of the pool.
+    const names = this.#nodes.length === 0 ? [] : servers();
     const own =
       this.#hasEsm === false
         ? this.#nodes.filter(({ Node }) => responsibleServer(Node, names) === ownName)

@@ -153,3 +153,12 @@ test("expands thousands of wildcards of a gateway without comparing each with al
   expect(value.Services).toBeNull();
   expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
 });
+
+test("refuses a session with thousands of checks", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  const NodeChecks = Array.from({ length: 33 }, (_, at) => `c${at}`);
+  const Session = { ...ZERO_SESSION, Node: "n1", NodeChecks };
+  await expect(
+    delegate.call("Session.Apply", { Datacenter: "dc1", Op: "create", Session }),
+  ).rejects.toThrow("at most 32 checks");
+});

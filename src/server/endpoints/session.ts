@@ -10,11 +10,13 @@ import {
   ZERO_SESSION,
   type Session,
 } from "../../model/index.ts";
-import { indexRow, type IndexView } from "../state/index.ts";
+import { checksOfSession, indexRow, type IndexView } from "../state/index.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const TTL_MAX_NS = 24 * HOUR;
+/** The store has a row for each check of a session, and one write can end all sessions of a node. */
+const CHECKS_MAX = 32;
 
 /** Index and weight of results that consist of sessions. */
 const SESSION_RESULT = {
@@ -68,6 +70,9 @@ function validate({ limits }: EndpointContext, session: Session): void {
   if (session.Node === "") throw refused("Must provide Node");
   if (!["", "release", "delete"].includes(session.Behavior)) {
     throw refused(`Invalid Behavior setting '${session.Behavior}'`);
+  }
+  if (checksOfSession(session).length > CHECKS_MAX) {
+    throw refused(`A session can have at most ${CHECKS_MAX} checks`);
   }
   if (session.TTL === "") return;
   const ttlNs = parseDuration(session.TTL);

@@ -162,3 +162,11 @@ test("reaping deletes tombstones and lowers the index of their prefix", () => {
   apply({ type: "Tombstone", body: { Datacenter: "dc1", Op: "reap", ReapIndex: 5 } });
   expect(store.view().tombstoneIndex("p/")).toBe(0);
 });
+
+test("one command deletes a tree of any size", () => {
+  const { store, apply } = storeWithSessions();
+  for (let at = 0; at < 10_000; at += 1) apply(kvs("set", `tree/${at}`));
+  expect(store.view().keysUnder("tree/")).toHaveLength(10_000);
+  apply(kvs("delete-tree", "tree/"));
+  expect(store.view().keysUnder("tree/")).toEqual([]);
+});

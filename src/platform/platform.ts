@@ -226,8 +226,11 @@ export interface Disk {
   remove(path: string): Promise<void>;
   /** Deletes an empty directory. Does nothing if it does not exist. */
   removeDirectory(path: string): Promise<void>;
-  /** Opens a file for reading and writing, and creates it if it does not exist. */
-  open(path: string): Promise<DiskFile>;
+  /**
+   * Opens a file for reading and writing, and creates it if it does not exist.
+   * @param options.syncsEachWrite tells that the caller syncs after each write, so that the platform can combine both
+   */
+  open(path: string, options?: { readonly syncsEachWrite?: boolean }): Promise<DiskFile>;
   /**
    * Reserves an existing directory until disposal or the end of the process. A lock that a crash left does not count.
    * @param onLost called if another process has reserved the directory because this one did not respond

@@ -1,26 +1,36 @@
 /** An open file. Reads and writes are complete, and after a failed sync all later ones fail. */
 import type { FileHandle } from "node:fs/promises";
-import { diskError } from "../go-errors.ts";
+import { diskError, errnoOf } from "../go-errors.ts";
 import type { DiskFile } from "../platform.ts";
+
+interface FileOptions {
+  readonly path: string;
+  /** Whether the handle has the flag O_DSYNC. */
+  readonly hasDurableWrites: boolean;
+}
 
 export class NodeDiskFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #path: string;
+  readonly #hasDurableWrites: boolean;
   #sizeBytes: number;
+  /** Whether `sync` has work. An earlier process can have left writes in the cache of the kernel. */
+  #needsSync = true;
   #syncFailure: Error | undefined;
   #closed: Promise<void> | undefined;
 
-  private constructor(handle: FileHandle, path: string, sizeBytes: number) {
+  private constructor(handle: FileHandle, options: FileOptions, sizeBytes: number) {
     this.#handle = handle;
-    this.#path = path;
+    this.#path = options.path;
+    this.#hasDurableWrites = options.hasDurableWrites;
     this.#sizeBytes = sizeBytes;
   }
 
   /** Takes ownership of `handle`. */
-  static async from(handle: FileHandle, path: string): Promise<NodeDiskFile> {
+  static async from(handle: FileHandle, options: FileOptions): Promise<NodeDiskFile> {
     try {
       const { size } = await handle.stat();
-      return new NodeDiskFile(handle, path, size);
+      return new NodeDiskFile(handle, options, size);
     } catch (error) {
       await handle.close();
       throw error;
@@ -49,22 +59,36 @@ export class NodeDiskFile implements DiskFile {
     let done = 0;
     while (done < bytes.byteLength) {
       const { bytesWritten } = await this.#attempt("write", () =>
-        this.#handle.write(bytes, done, bytes.byteLength - done, offset + done),
+        this.#handle
+          .write(bytes, done, bytes.byteLength - done, offset + done)
+          .catch(this.#writeFailed),
       );
       done += bytesWritten;
       this.#sizeBytes = Math.max(this.#sizeBytes, offset + done);
     }
   }
 
+  /** The error of a durable write can be that of its sync, which the kernel reports only once. */
+  readonly #writeFailed = (error: unknown): never => {
+    this.#needsSync = true;
+    if (this.#hasDurableWrites && errnoOf(error) === "EIO") {
+      this.#syncFailure ??= diskError("sync", this.#path, error);
+    }
+    throw error;
+  };
+
   async truncate(sizeBytes: number): Promise<void> {
     await this.#attempt("truncate", () => this.#handle.truncate(sizeBytes));
     this.#sizeBytes = sizeBytes;
+    this.#needsSync = true;
   }
 
   async sync(): Promise<void> {
     if (this.#syncFailure !== undefined) throw this.#syncFailure;
+    if (!this.#needsSync) return;
     try {
       await this.#handle.datasync();
+      this.#needsSync = !this.#hasDurableWrites;
     } catch (error) {
       this.#syncFailure = diskError("sync", this.#path, error);
       throw this.#syncFailure;

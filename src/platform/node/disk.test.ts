@@ -1,4 +1,16 @@
-import { chmod, mkdtemp, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { constants } from "node:fs";
+import {
+  chmod,
+  mkdtemp,
+  readdir,
+  readFile,
+  readlink,
+  realpath,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -62,4 +74,16 @@ test("large reads and writes are complete", async () => {
   await file.write(3, bytes);
   await file.sync();
   expect(Buffer.from(await file.read(3, bytes.length)).equals(bytes)).toBe(true);
+});
+
+test.runIf(process.platform === "linux")("opens a log with durable writes on Linux", async () => {
+  const path = join(await realpath(directory), "log");
+  await using _file = await nodeDisk.open(path, { syncsEachWrite: true });
+  const flags: number[] = [];
+  for (const fd of await readdir("/proc/self/fd")) {
+    if ((await readlink(`/proc/self/fd/${fd}`).catch(() => "")) !== path) continue;
+    const info = await readFile(`/proc/self/fdinfo/${fd}`, "latin1");
+    flags.push(Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "", 8) & constants.O_DSYNC);
+  }
+  expect(flags).toEqual([constants.O_DSYNC]);
 });

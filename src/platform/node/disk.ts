@@ -124,15 +124,19 @@ async function removeWith(
   }
 }
 
-async function openFile(path: string): Promise<DiskFile> {
+async function openFile(path: string, { syncsEachWrite = false } = {}): Promise<DiskFile> {
+  // Saves a task in the thread pool for each write. On macOS, O_DSYNC would not flush the cache of the drive.
+  const hasDurableWrites = syncsEachWrite && process.platform === "linux";
+  const flags = constants.O_RDWR | (hasDurableWrites ? constants.O_DSYNC : 0);
   try {
-    const existing = await fs.open(path, constants.O_RDWR).catch((error: unknown) => {
+    const existing = await fs.open(path, flags).catch((error: unknown) => {
       if (errnoOf(error) !== "ENOENT") throw error;
     });
-    if (existing !== undefined) return await NodeDiskFile.from(existing, path);
-    const created = await fs.open(path, constants.O_RDWR | constants.O_CREAT, FILE_MODE);
+    if (existing !== undefined)
+      return await NodeDiskFile.from(existing, { path, hasDurableWrites });
+    const created = await fs.open(path, flags | constants.O_CREAT, FILE_MODE);
     await syncDirectory(dirname(path));
-    return await NodeDiskFile.from(created, path);
+    return await NodeDiskFile.from(created, { path, hasDurableWrites });
   } catch (error) {
     throw diskError("open", path, error);
   }

@@ -111,7 +111,7 @@ async function findSegments(
     if (name.endsWith(".tmp")) await disk.remove(path);
     const named = parseSegmentName(name);
     if (named === undefined) continue;
-    const file = await disk.open(path);
+    const file = await disk.open(path, { syncsEachWrite: true });
     const read = readSegmentHeader(await file.read(0, HEADER_BYTES));
     const isHeaderValid =
       read?.sequence === named.sequence && read.previousIndex === named.previousIndex;

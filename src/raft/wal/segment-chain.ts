@@ -200,7 +200,7 @@ export class SegmentChain implements AsyncDisposable {
     this.#isAppendable = false;
     const path = `${this.#options.directory}/${segmentName(header)}`;
     await this.#options.disk.replace(path, content);
-    const file = await this.#options.disk.open(path);
+    const file = await this.#options.disk.open(path, { syncsEachWrite: true });
     const segment = new Segment({ path, file, header });
     for (const offset of offsets) segment.push(offset);
     segment.end = end;
@@ -252,7 +252,7 @@ export class SegmentChain implements AsyncDisposable {
     // Until the new file is open, writes to the old one would be lost.
     if (isActive) this.#isAppendable = false;
     await this.#options.disk.replace(path, content);
-    const file = await this.#options.disk.open(path);
+    const file = await this.#options.disk.open(path, { syncsEachWrite: true });
     await segment[Symbol.asyncDispose]();
     const replaced = offsets.map((offset, at) => (records[at]?.bytes === undefined ? 0 : offset));
     segment.replaceFile(file, replaced, content.length);

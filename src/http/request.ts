@@ -132,9 +132,7 @@ const VALUES_MAX = 262_144;
  * @throws {RollcallError} `request/bad` if decoding it would block the agent
  */
 export function jsonText(body: Uint8Array): string {
-  if (body.length > VALUES_MAX && hasMoreValues(body, VALUES_MAX)) {
-    throw new RollcallError("request/bad", `the JSON has more than ${VALUES_MAX} values`);
-  }
+  requireFewValues(body);
   const text = decodeKeyText(body);
   if (hasLongKey(text)) {
     throw badRequest(`the JSON has a key with more than ${HASHED_CHARS_MAX} characters`);
@@ -144,6 +142,18 @@ export function jsonText(body: Uint8Array): string {
     "request/bad",
     `the JSON has more than ${INTEGER_KEYS_MAX} keys that are long integers`,
   );
+}
+
+function requireFewValues(body: Uint8Array): void {
+  if (body.length > VALUES_MAX && hasMoreValues(body, VALUES_MAX)) {
+    throw badRequest(`the JSON has more than ${VALUES_MAX} values`);
+  }
+}
+
+function decodeUnusual<T>(body: Uint8Array, decode: (text: string) => T): T {
+  const value = decode(jsonText(body));
+  if (body.length > HASHED_CHARS_MAX) refuseLongNames(value);
+  return value;
 }
 
 export interface BodyReaderOptions {
@@ -162,12 +172,11 @@ export function jsonBodyReader<T extends TSchema>(
   options: DecodeOptions<T> & BodyReaderOptions,
 ): (request: HttpRequest, limit?: BodyLimit) => Static<T> | Promise<Static<T>> {
   const { errorPrefix = "Request decode failed: ", emptyBody = "" } = options;
-  const parse = jsonDecoder(schema, { listMax: LIST_MAX, ...options });
+  const parse = jsonDecoder(schema, { listMax: LIST_MAX, decodeUnusual, ...options });
   const decode = (bytes: Uint8Array): Static<T> => {
     try {
-      const body = parse(bytes.length === 0 ? emptyBody : jsonText(bytes));
-      if (bytes.length > HASHED_CHARS_MAX) refuseLongNames(body);
-      return body;
+      requireFewValues(bytes);
+      return parse(bytes.length === 0 ? emptyBody : bytes);
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
       throw badRequest(errorPrefix + error.message);

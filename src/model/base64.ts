@@ -1,6 +1,6 @@
 /**
  * Standard Base64 (RFC 4648 §4), decoded like in Go: line breaks are skipped, padding is required, trailing bits are
- * ignored, and errors have Go's offsets. Buffer decodes texts for which it gives the same result.
+ * ignored, and errors have Go's offsets.
  */
 import { RollcallError } from "../errors/index.ts";
 import { ByteArena } from "../msgpack/index.ts";
@@ -25,54 +25,49 @@ export function encodeBase64(bytes: Uint8Array): string {
 
 /** Not Buffer's pool: decoded values may be stored, and would keep the whole pool alive. */
 const memory = new ByteArena();
-const WIDE = /[\u0100-\uffff]/;
 
-/** @returns undefined for a text that has line breaks or may be invalid; `decodeBase64` decodes those */
-export function tryDecodeBase64(text: string): Uint8Array | undefined {
-  if (text.length % 4 !== 0) return undefined;
-  const padding = text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0;
-  const bytes = memory.allocate((text.length / 4) * 3 - padding);
-  const written = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).write(text, "base64");
-  // Buffer skips invalid characters, so it writes fewer bytes. It accepts the URL alphabet, and truncates wide characters.
-  const isPlain = written === bytes.length && !text.includes("-") && !text.includes("_");
-  return isPlain && !WIDE.test(text) ? bytes : undefined;
+/**
+ * Decodes the characters from `start` to `end`.
+ * @returns undefined if they are invalid, or contain a line break
+ */
+export function tryDecodeBase64(
+  text: Uint8Array,
+  start = 0,
+  end = text.length,
+): Uint8Array | undefined {
+  if ((end - start) % 4 !== 0) return undefined;
+  const padding =
+    end === start || text[end - 1] !== PADDING ? 0 : text[end - 2] === PADDING ? 2 : 1;
+  const bytes = memory.allocate(((end - start) / 4) * 3 - padding);
+  let sextets = 0;
+  let to = 0;
+  let at = start;
+  for (const wholeEnd = padding === 0 ? end : end - 4; at < wholeEnd; at += 4, to += 3) {
+    const a = sextetAt(text, at);
+    const b = sextetAt(text, at + 1);
+    const c = sextetAt(text, at + 2);
+    const d = sextetAt(text, at + 3);
+    sextets |= a | b | c | d;
+    bytes[to] = (a << 2) | (b >> 4);
+    bytes[to + 1] = (b << 4) | (c >> 2);
+    bytes[to + 2] = (c << 6) | d;
+  }
+  // Each character of the last group but the first completes a byte.
+  for (let shift = 2; to < bytes.length; at++, to++, shift += 2) {
+    sextets |= sextetAt(text, at) | sextetAt(text, at + 1);
+    bytes[to] = (sextetAt(text, at) << shift) | (sextetAt(text, at + 1) >> (6 - shift));
+  }
+  return sextets === INVALID ? undefined : bytes;
 }
+
+const sextetAt = (text: Uint8Array, at: number): number => DECODE[text[at] ?? 0] ?? INVALID;
 
 /** @throws {RollcallError} `request/bad`: `illegal base64 data at input byte 4` */
 export function decodeBase64(text: string): Uint8Array {
-  const plain = tryDecodeBase64(text);
-  if (plain !== undefined) return plain;
   const compact = text.includes("\n") || text.includes("\r") ? text.replace(/[\r\n]/g, "") : text;
-  const padding = compact.endsWith("==") ? 2 : compact.endsWith("=") ? 1 : 0;
-  const sextets = compact.length - padding;
-  if (compact.length % 4 !== 0) throw illegal(text);
-  const out = new Uint8Array((compact.length / 4) * 3 - padding);
-  let bits = 0;
-  let at = 0;
-  for (let i = 0; i < sextets; i++) {
-    const code = compact.charCodeAt(i);
-    const sextet = code < 256 ? byte(DECODE, code) : INVALID;
-    if (sextet === INVALID) throw illegal(text);
-    bits = (bits << 6) | sextet;
-    switch (i & 3) {
-      case 1:
-        out[at++] = bits >> 4;
-        break;
-      case 2:
-        if (at < out.length) out[at++] = bits >> 2;
-        break;
-      case 3:
-        out[at++] = bits;
-        bits = 0;
-        break;
-      default:
-    }
-  }
-  return out;
-}
-
-function byte(bytes: Uint8Array, index: number): number {
-  return bytes[index] ?? 0;
+  const bytes = tryDecodeBase64(Buffer.from(compact));
+  if (bytes === undefined) throw illegal(text);
+  return bytes;
 }
 
 function illegal(text: string): RollcallError {

@@ -1,155 +1,179 @@
 /**
- * The fast path of the JSON decoder, for JSON that matches its schema exactly. It returns NOT_DECODED at the first
- * unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test checks
- * that both return the same records.
+ * The fast path of the JSON decoder, for JSON that matches its schema exactly. It decodes bytes to records in one pass, and returns
+ * NOT_DECODED at the first unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test
+ * checks that both return the same records.
  */
-import { numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
-import { tryDecodeBase64 } from "./base64.ts";
+import { isLongInteger, numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
 import { parseDuration } from "./duration.ts";
-import { isJsonObject, type JsonValue } from "./json-parse.ts";
+import { JsonReader, NOT_DECODED } from "./json-reader.ts";
 import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "./schema.ts";
 import { parseTime } from "./time.ts";
 import { zeroFactory, zeroRecordFactory } from "./zero-value.ts";
 
-/** Returned instead of a value: the full decoder has to decode the text. */
-export const NOT_DECODED: unique symbol = Symbol("not decoded");
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
 
-type Decode = (value: JsonValue) => unknown;
+type Decode = (from: JsonReader) => unknown;
 
-/** @param initial values of missing and null fields, if not Go's zero value */
-export function fastDecoder(schema: FieldSchema, initial?: object): Decode {
-  const decode = compileValue(schema, initial);
-  const zero = zeroFactory(schema);
-  return (value) => (value === null ? zero() : decode(value));
+interface FastOptions {
+  /** Values of missing and null fields, if not Go's zero value. */
+  readonly initial?: object | undefined;
+  readonly listMax?: number | undefined;
 }
 
-function compileValue(schema: FieldSchema, initial?: object): Decode {
-  const kind = fieldKind(schema);
-  if (kind === "struct") return structDecoder(schema, initial);
-  if (kind === "list") return listDecoder(schema.items ?? {});
-  return kind === "map" ? mapDecoder(valuesOf(schema)) : SCALARS[kind];
-}
-
-const SCALARS: Readonly<Record<Exclude<FieldKind, "struct" | "list" | "map">, Decode>> = {
-  text: (value) => (typeof value === "string" ? value : NOT_DECODED),
-  bool: (value) => (typeof value === "boolean" ? value : NOT_DECODED),
-  // The full decoder handles negative numbers, which some fields do not allow. `+ 0` turns -0 into 0.
-  int: (value) => (typeof value === "number" && value >= 0 ? value + 0 : NOT_DECODED),
-  uint64: (value) => (typeof value === "number" && value >= 0 ? BigInt(value) : NOT_DECODED),
-  float: (value) => (typeof value === "number" ? value : NOT_DECODED),
-  bytes: (value) =>
-    typeof value === "string" ? (tryDecodeBase64(value) ?? NOT_DECODED) : NOT_DECODED,
-  duration: (value) => {
-    if (typeof value === "string") return parseDuration(value) ?? NOT_DECODED;
-    return typeof value === "number" ? value + 0 : NOT_DECODED;
-  },
-  time: (value) => (typeof value === "string" ? (parseTime(value) ?? NOT_DECODED) : NOT_DECODED),
-  any: (value) => (typeof value === "object" ? NOT_DECODED : value),
-};
-
-function listDecoder(items: FieldSchema): Decode {
-  const decode = fastDecoder(items);
-  return (value) => {
-    if (!Array.isArray(value)) return NOT_DECODED;
-    const list: unknown[] = [];
-    for (let i = 0; i < value.length; i++) {
-      const item = decode(value[i] as JsonValue);
-      if (item === NOT_DECODED) return NOT_DECODED;
-      list.push(item);
-    }
-    return list;
+export function fastDecoder(
+  schema: FieldSchema,
+  options: FastOptions,
+): (json: Uint8Array) => unknown {
+  const decode = compile(schema, options);
+  return (json) => {
+    const from = new JsonReader(json);
+    const value = decode(from);
+    return from.peek() === -1 ? value : NOT_DECODED;
   };
 }
 
-function mapDecoder(values: FieldSchema): Decode {
-  const decode = fastDecoder(values);
-  return (value) => {
-    if (!isJsonObject(value)) return NOT_DECODED;
+/** Returns a decoder that also accepts null. */
+function compile(schema: FieldSchema, options: FastOptions): Decode {
+  const decode = compileValue(schema, options);
+  const zero = zeroFactory(schema);
+  return (from) => (from.takeNull() ? zero() : decode(from));
+}
+
+function compileValue(schema: FieldSchema, options: FastOptions): Decode {
+  const kind = fieldKind(schema);
+  const { listMax = Infinity } = options;
+  if (kind === "struct") return structDecoder(schema, options);
+  if (kind === "list") return listDecoder(compile(schema.items ?? {}, { listMax }), listMax);
+  return kind === "map" ? mapDecoder(compile(valuesOf(schema), { listMax })) : SCALARS[kind];
+}
+
+function parseText(from: JsonReader, parse: (text: string) => unknown): unknown {
+  const text = from.text();
+  return text === NOT_DECODED ? text : (parse(text) ?? NOT_DECODED);
+}
+
+const SCALARS: Readonly<Record<Exclude<FieldKind, "struct" | "list" | "map">, Decode>> = {
+  text: (from) => from.text(),
+  bool: (from) => from.bool(),
+  int: (from) => from.integer(),
+  uint64: (from) => {
+    const value = from.integer();
+    return value === NOT_DECODED ? value : BigInt(value);
+  },
+  float: (from) => from.integer(),
+  bytes: (from) => from.base64(),
+  duration: (from) => (from.peek() === QUOTE ? parseText(from, parseDuration) : from.integer()),
+  time: (from) => parseText(from, parseTime),
+  any: (from) => {
+    if (from.peek() === QUOTE) return from.text();
+    const value = from.bool();
+    return value === NOT_DECODED ? from.integer() : value;
+  },
+};
+
+function listDecoder(decode: Decode, listMax: number): Decode {
+  return (from) => {
+    if (!from.take(OPEN_LIST)) return NOT_DECODED;
+    const list: unknown[] = [];
+    if (from.take(CLOSE_LIST)) return list;
+    do {
+      const item = decode(from);
+      if (item === NOT_DECODED || list.length === listMax) return NOT_DECODED;
+      list.push(item);
+    } while (from.take(COMMA));
+    return from.take(CLOSE_LIST) ? list : NOT_DECODED;
+  };
+}
+
+function mapDecoder(decode: Decode): Decode {
+  return (from) => {
+    if (!from.take(OPEN_OBJECT)) return NOT_DECODED;
     const map = Object.create(null) as Record<string, unknown>;
-    for (const key in value) {
-      const item = decode(value[key] as JsonValue);
+    if (from.take(CLOSE_OBJECT)) return map;
+    do {
+      const key = from.text();
+      if (key === NOT_DECODED || isLongInteger(key) || !from.take(COLON)) return NOT_DECODED;
+      const item = decode(from);
       if (item === NOT_DECODED) return NOT_DECODED;
       map[key] = item;
-    }
-    return map;
+    } while (from.take(COMMA));
+    return from.take(CLOSE_OBJECT) ? map : NOT_DECODED;
   };
 }
 
 interface Field {
   readonly name: string;
-  readonly isNullable: boolean;
   readonly decode: Decode;
+  /** Return the value if the field is missing, and if it is null. */
+  readonly ifMissing: () => unknown;
+  readonly ifNull: () => unknown;
 }
 
-function structDecoder(schema: FieldSchema, initial?: object): Decode {
-  const zero = zeroRecordFactory(schema);
-  const fields = new Map<string, Field>();
-  for (const [name, field] of Object.entries(schema.properties ?? {})) {
-    const isNullable = field["x-nullable"] === true;
-    fields.set(name, { name, isNullable, decode: compileValue(field) });
-  }
-  for (const [name, { "x-alias": aliases = [] }] of Object.entries(schema.properties ?? {})) {
-    const field = fields.get(name);
-    for (const alias of aliases) {
-      if (field !== undefined && !fields.has(alias)) fields.set(alias, field);
-    }
-  }
-  const interpret: Decode = (value) => {
-    if (!isJsonObject(value)) return NOT_DECODED;
-    const record = initial === undefined ? zero() : Object.assign(zero(), initial);
-    for (const key in value) {
-      const field = fields.get(key);
+function structDecoder(schema: FieldSchema, { initial = {}, listMax }: FastOptions): Decode {
+  const fields = Object.entries(schema.properties ?? {}).map(([name, field]): Field => {
+    const zero = zeroFactory(field);
+    const ifMissing = name in initial ? () => initial[name as keyof typeof initial] : zero;
+    const ifNull = field["x-nullable"] === true ? zero : ifMissing;
+    return { name, decode: compileValue(field, { listMax }), ifMissing, ifNull };
+  });
+  const keys = fields.map(({ name }) => Buffer.from(JSON.stringify(name)));
+  const newRecord = zeroRecordFactory(schema);
+  const interpret: Decode = (from) => {
+    if (!from.take(OPEN_OBJECT)) return NOT_DECODED;
+    const record = Object.assign(newRecord(), initial) as Record<string, unknown>;
+    if (from.take(CLOSE_OBJECT)) return record;
+    let at = -1;
+    do {
+      const field = fields[(at = from.takeKey(keys, at + 1))];
       if (field === undefined) return NOT_DECODED;
-      // The full decoder decides between a name and its alias.
-      if (field.name !== key && Object.hasOwn(value, field.name)) return NOT_DECODED;
-      const given = value[key] as JsonValue;
-      if (given === null) {
-        if (field.isNullable) record[field.name] = null;
-        continue;
-      }
-      const decoded = field.decode(given);
-      if (decoded === NOT_DECODED) return NOT_DECODED;
-      record[field.name] = decoded;
-    }
-    return record;
+      const value = from.takeNull() ? field.ifNull() : field.decode(from);
+      if (value === NOT_DECODED) return NOT_DECODED;
+      record[field.name] = value;
+    } while (from.take(COMMA));
+    return from.take(CLOSE_OBJECT) ? record : NOT_DECODED;
   };
-  if (initial !== undefined) return interpret;
-  return specialize<JsonValue, void, unknown>(interpret, () =>
-    generateStruct(schema, fields, interpret),
-  );
+  if (Object.keys(initial).length > 0) return interpret;
+  return specialize<JsonReader, void, unknown>(interpret, () => generateStruct(fields, keys));
 }
 
-/** The code calls `interpret` for objects with other keys than the names of the fields. */
-function generateStruct(
-  schema: FieldSchema,
-  fields: ReadonlyMap<string, Field>,
-  interpret: Decode,
-): GeneratedCode {
-  const properties = Object.entries(schema.properties ?? {});
-  const names = properties.map(([name]) => JSON.stringify(name));
-  const cases = names.map((name, at) => `case ${name}: given${at} = value[key]; break;`);
-  const decodings = names.map(
-    (_, at) => `const field${at} = given${at} === null ? zero${at}() : decode${at}(given${at});
-      if (field${at} === NOT_DECODED) return NOT_DECODED;`,
+function generateStruct(fields: readonly Field[], keys: readonly Uint8Array[]): GeneratedCode {
+  const cases = fields.map(
+    (_, at) => `case ${at}:
+      value${at} = from.takeNull() ? zero${at}() : decode${at}(from);
+      if (value${at} === NOT_DECODED) return NOT_DECODED;
+      break;`,
   );
-  const source = `(value) => {
-    if (!isJsonObject(value)) return NOT_DECODED;
-    ${names.map((_, at) => `let given${at} = null;`).join(" ")}
-    for (const key in value) {
-      switch (key) { ${cases.join(" ")} default: return interpret(value); }
+  const properties = fields.map(
+    ({ name }, at) =>
+      `${JSON.stringify(name)}: value${at} === undefined ? zero${at}() : value${at}`,
+  );
+  const source = `(from) => {
+    if (!from.take(${OPEN_OBJECT})) return NOT_DECODED;
+    ${fields.map((_, at) => `let value${at};`).join(" ")}
+    if (!from.take(${CLOSE_OBJECT})) {
+      let at = -1;
+      do {
+        switch (at = from.takeKey(keys, at + 1)) { ${cases.join("\n")} default: return NOT_DECODED; }
+      } while (from.take(${COMMA}));
+      if (!from.take(${CLOSE_OBJECT})) return NOT_DECODED;
     }
-    ${decodings.join("\n")}
-    return { ${names.map((name, at) => `${name}: field${at}`).join(", ")} };
+    return { ${properties.join(", ")} };
   }`;
   const bindings = {
     ...numbered(
       "zero",
-      properties.map(([, field]) => zeroFactory(field)),
+      fields.map(({ ifMissing }) => ifMissing),
     ),
     ...numbered(
       "decode",
-      properties.map(([name]) => fields.get(name)?.decode),
+      fields.map(({ decode }) => decode),
     ),
   };
-  return { source, bindings: { ...bindings, isJsonObject, NOT_DECODED, interpret } };
+  return { source, bindings: { ...bindings, keys, NOT_DECODED } };
 }

@@ -24,7 +24,9 @@ import {
   STRUCTS_WITHOUT_NAMESPACE_NOTE,
 } from "./json-decode-error.ts";
 import { decodeScalar, decodeDuration, type Decode } from "./json-decode-scalar.ts";
-import { fastDecoder, NOT_DECODED } from "./json-decode-fast.ts";
+import { fastDecoder } from "./json-decode-fast.ts";
+import { NOT_DECODED } from "./json-reader.ts";
+import { decodeKeyText, encodeKeyText } from "./key-text.ts";
 import { goQuote } from "./go-strconv.ts";
 import { isJsonObject, parseJson, type JsonValue } from "./json-parse.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
@@ -37,6 +39,11 @@ export interface DecodeOptions<T extends TSchema> {
   readonly initial?: Partial<Static<T>>;
   /** Maximum length of each list; unlimited by default. */
   readonly listMax?: number;
+  /**
+   * Replaces `decode(decodeKeyText(json))` for unusual JSON, to check its limits. Usual JSON has neither long texts nor keys that are long
+   * integers.
+   */
+  readonly decodeUnusual?: (json: Uint8Array, decode: (text: string) => Static<T>) => Static<T>;
 }
 
 /**
@@ -47,19 +54,24 @@ export interface DecodeOptions<T extends TSchema> {
 export function jsonDecoder<T extends TSchema>(
   schema: T,
   options: DecodeOptions<T>,
-): (text: string) => Static<T> {
-  const { unknown, initial, listMax } = options;
-  let fast: ((value: JsonValue) => unknown) | undefined;
+): (json: string | Uint8Array) => Static<T> {
+  const { unknown, initial, listMax, decodeUnusual } = options;
+  let fast: ((json: Uint8Array) => unknown) | undefined;
   let full: ((value: JsonValue) => unknown) | undefined;
-  return (text) => {
+  const decodeText = (text: string): Static<T> => {
     const json = parseJson(text);
     // A list has at least one character for each element and each comma.
     if (listMax !== undefined && text.length > 2 * listMax) requireShortLists(json, listMax);
-    fast ??= fastDecoder(schema, initial);
-    const record = fast(json);
-    if (record !== NOT_DECODED) return record as Static<T>;
     full ??= fullDecoder(schema, unknown, initial);
     return full(json) as Static<T>;
+  };
+  return (json) => {
+    const bytes = typeof json === "string" ? encodeKeyText(json) : json;
+    fast ??= fastDecoder(schema, { initial, listMax });
+    const record = fast(bytes);
+    if (record !== NOT_DECODED) return record as Static<T>;
+    if (decodeUnusual !== undefined) return decodeUnusual(bytes, decodeText);
+    return decodeText(typeof json === "string" ? json : decodeKeyText(json));
   };
 }
 

@@ -14,6 +14,7 @@ export {
   entriesOf,
   HASHED_CHARS_MAX,
   hasLongKey,
+  isLongInteger,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
 } from "./colliding-keys.ts";

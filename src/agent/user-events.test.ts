@@ -5,7 +5,7 @@ import { regexMatcher } from "../model/filter/index.ts";
 import { DEFAULT_SERVICE, type UserEventRequest } from "../model/index.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { serfNameOfEvent } from "../rpc/wire/index.ts";
+import { encodeConsulUserEvent, serfNameOfEvent } from "../rpc/wire/index.ts";
 import { UserEvents } from "./user-events.ts";
 
 /** Creates the user events of an agent in a pool without other members. */
@@ -115,8 +115,9 @@ describe("size limit", () => {
 });
 
 test("keeps the latest 256 events, oldest first, with increasing Lamport times", async () => {
-  const { events } = await underTest();
+  const { events, platform } = await underTest();
   for (let i = 0; i < 300; i++) await events.fire(request({ Name: `e${i}` }), HERE);
+  await platform.clock.run(1);
   expect(events.events).toHaveLength(256);
   expect(events.events[0]).toMatchObject({ Name: "e44", LTime: 45 });
   expect(events.events.at(-1)).toMatchObject({ Name: "e299", LTime: 300 });
@@ -140,4 +141,44 @@ test("waitForChange resolves at the next event, after the timeout, and when abor
   await second;
   expect(log).toEqual(["abort", "event", "time"]);
   await events.waitForChange([], 1000, abort.signal);
+});
+
+test("checks the filters of one expensive event in each iteration of the event loop, for a limited time", async () => {
+  const platform = simPlatform({ seed: 1 });
+  let serviceCount = 0;
+  const events = new UserEvents({
+    ...platform,
+    // Each service takes a millisecond.
+    clock: {
+      now: () => platform.clock.now() + serviceCount,
+      after: platform.clock.after.bind(platform.clock),
+    } as never,
+    logger: noLogger,
+    nodeName: "node-a",
+    *services() {
+      for (;;) yield { ...DEFAULT_SERVICE, Service: `s${(serviceCount += 1)}` };
+    },
+    send: async () => {},
+    startRemoteExec: undefined,
+  });
+  for (const ServiceFilter of ["none", "none", ""]) {
+    const event = {
+      ...request({ ServiceFilter }),
+      ID: "1",
+      Version: 1,
+      Payload: new Uint8Array(0),
+    };
+    const payload = encodeConsulUserEvent(event);
+    events.receive({
+      kind: "user",
+      name: serfNameOfEvent("abc"),
+      payload,
+      ltime: 1,
+      coalesce: false,
+    });
+  }
+  expect(serviceCount).toBe(501);
+  await platform.clock.run(1);
+  expect(serviceCount).toBe(1002);
+  expect(events.events).toMatchObject([{ ServiceFilter: "" }]);
 });

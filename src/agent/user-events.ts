@@ -12,7 +12,7 @@ import {
   type UserEvent,
   type UserEventRequest,
 } from "../model/index.ts";
-import { pause, type Clock, type Logger, type Random } from "../platform/index.ts";
+import { EventLoopQueue, pause, type Clock, type Logger, type Random } from "../platform/index.ts";
 import {
   decodeConsulUserEvent,
   encodeConsulUserEvent,
@@ -21,6 +21,10 @@ import {
 } from "../rpc/wire/index.ts";
 
 const MAX_EVENTS = 256;
+/** Received events whose filters are not checked yet. Further ones are dropped. */
+const WAITING_MAX = 4096;
+/** Time for the filters of one event, over all services and tags. */
+const FILTER_MAX_MS = 500;
 const NO_PAYLOAD = new Uint8Array(0);
 
 export interface UserEventsOptions {
@@ -47,10 +51,14 @@ interface EventTarget {
 export class UserEvents {
   readonly #options: UserEventsOptions;
   readonly #listeners = new Set<() => void>();
+  /** Filters can take a tenth of a second, and hundreds of events can arrive at once. */
+  readonly #received: EventLoopQueue;
+  #waitingCount = 0;
   #events: readonly UserEvent[] = [];
 
   constructor(options: UserEventsOptions) {
     this.#options = options;
+    this.#received = new EventLoopQueue(options.clock);
   }
 
   /** Returns the latest 256 events, oldest first; a new array after each event. */
@@ -93,7 +101,7 @@ export class UserEvents {
         });
       }
       const Payload = event.Payload.length === 0 ? null : event.Payload;
-      this.#add({ ...event, Payload, LTime: ltime });
+      this.#enqueue({ ...event, Payload, LTime: ltime });
     } catch (error) {
       logger.error("Failed to decode event", { error: messageOf(error) });
     }
@@ -113,6 +121,23 @@ export class UserEvents {
     this.#listeners.delete(listener);
   }
 
+  #enqueue(event: UserEvent): void {
+    const drop = (error: string): void =>
+      this.#options.logger.warn("Dropped an event", { event_name: event.Name, error });
+    if (this.#waitingCount >= WAITING_MAX) return drop("too many events wait for their filters");
+    const run = (): void => {
+      this.#waitingCount -= 1;
+      try {
+        this.#add(event);
+      } catch (error) {
+        drop(messageOf(error));
+      }
+    };
+    this.#waitingCount += 1;
+    this.#received.add({ run });
+  }
+
+  /** @throws {RollcallError} `request/refused` for filters that are invalid or take too long */
   #add(event: UserEvent): void {
     if (!this.#matchesFilters(event)) return;
     if (event.Name === REMOTE_EXEC_EVENT) {
@@ -136,11 +161,19 @@ export class UserEvents {
   }
 
   #matchesFilters({ NodeFilter, ServiceFilter, TagFilter }: UserEvent): boolean {
-    const { nodeName, services } = this.#options;
+    const { nodeName, services, clock } = this.#options;
     if (NodeFilter !== "" && !regexMatcher(NodeFilter)(nodeName)) return false;
     if (ServiceFilter === "") return true;
-    const isService = regexMatcher(ServiceFilter);
-    const isTag = TagFilter === "" ? undefined : regexMatcher(TagFilter);
+    const deadline = clock.now() + FILTER_MAX_MS;
+    const matcherOf = (pattern: string): ((text: string) => boolean) => {
+      const matches = regexMatcher(pattern);
+      return (text) => {
+        if (clock.now() > deadline) throw refuse("Filter takes too long");
+        return matches(text);
+      };
+    };
+    const isService = matcherOf(ServiceFilter);
+    const isTag = TagFilter === "" ? undefined : matcherOf(TagFilter);
     for (const { ID, Service, Tags } of services()) {
       if (!isService(Service) && !isService(ID)) continue;
       if (isTag === undefined || (Tags ?? []).some((tag) => isTag(tag))) return true;

@@ -227,6 +227,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     await startHttpServer({
       ...serverOptions,
       snapshots: role.snapshots,
+      pauseLargeReplies: () => role.pauseLargeReplies(),
       acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),
       permissions: core.permissions,
       audit,

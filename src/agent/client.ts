@@ -47,6 +47,8 @@ export interface Client extends AsyncDisposable {
   readonly knownServerCount: number;
   /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
+  /** See `RpcPool.pauseLargeReplies`. */
+  pauseLargeReplies(): Disposable;
   transferLeadership(): Promise<void>;
   drain(): Promise<void>;
   waitForRemoval(): Promise<void>;
@@ -118,6 +120,7 @@ export function startClient(options: ClientOptions): Client {
       restore: async (archive, request) =>
         requestRestore(await dialAny(), withDatacenter(request), archive),
     },
+    pauseLargeReplies: () => pool.pauseLargeReplies(),
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
     datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),
     keyring: async () => {

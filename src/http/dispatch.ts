@@ -62,7 +62,7 @@ export class Dispatcher {
     this.#context = context;
     this.#cache = new ResponseCache(context.platform.clock);
     this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
-    this.#largeResponses = new LargeResponses(context.platform.clock);
+    this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
     this.#scheduler = new RequestScheduler(context.platform.clock);
     this.#logger = context.logger.named("http");
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);

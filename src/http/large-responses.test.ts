@@ -9,6 +9,7 @@ import type { LargeEncoding } from "./response.ts";
 import { anEntry, META, startTestServer } from "./testkit.ts";
 
 const ENCODED = { data: "", sizeBytes: 0 };
+const pauseNothing = (): Disposable => ({ [Symbol.dispose]: () => {} });
 
 /** Returns an encoding of portions that take 10 ms each, and that logs them. */
 const encodingOf =
@@ -24,7 +25,7 @@ const encodingOf =
 
 test("encodes one large response at a time, and none for disconnected clients", async () => {
   const { clock } = simPlatform({ seed: 1 });
-  const responses = new LargeResponses(clock);
+  const responses = new LargeResponses(clock, pauseNothing);
   const log: string[] = [];
   const clients = ["a", "b", "c", "d"].map((name) => {
     const controller = new AbortController();
@@ -50,9 +51,24 @@ test("encodes one large response at a time, and none for disconnected clients", 
   ]);
 });
 
+test("receives no large replies of servers while many responses wait", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const log: string[] = [];
+  const responses = new LargeResponses(clock, () => {
+    log.push("pause");
+    return { [Symbol.dispose]: () => void log.push("resume") };
+  });
+  const { signal } = new AbortController();
+  const encoded = [..."abcdef"].map((name) =>
+    responses.encode(encodingOf(name, clock, log), signal),
+  );
+  await clock.until(Promise.all(encoded));
+  expect(log.join(" ")).toBe("pause a1 a2 b1 b2 resume c1 c2 d1 d2 e1 e2 f1 f2");
+});
+
 test("encoding takes half of the time while many responses wait", async () => {
   const { clock } = simPlatform({ seed: 1 });
-  const responses = new LargeResponses(clock);
+  const responses = new LargeResponses(clock, pauseNothing);
   const { signal } = new AbortController();
   await clock.run(3_600_000);
   const startedAt = clock.now();

@@ -1,7 +1,8 @@
 /**
  * The queue of large responses. They are encoded one at a time, so that only one incomplete response is in memory, and in portions:
  * other requests are handled in between. Nothing is encoded for clients that have disconnected meanwhile. While many wait, encoding
- * takes half of the time at most, so that the agent also receives what the other requests need.
+ * takes half of the time at most, so that the agent also receives what the other requests need. It receives no further large
+ * replies of servers then: each waiting response keeps a decoded reply in memory.
  */
 import { pause, yieldToEvents, type Clock } from "../platform/index.ts";
 import type { Encoded, LargeEncoding } from "./response.ts";
@@ -15,18 +16,31 @@ export class LargeResponses {
   /** Resolves when all responses in the queue are encoded. */
   #last: Promise<unknown> = Promise.resolve();
   #count = 0;
+  readonly #pauseLargeReplies: () => Disposable;
+  #paused: Disposable | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, pauseLargeReplies: () => Disposable) {
     this.#clock = clock;
+    this.#pauseLargeReplies = pauseLargeReplies;
   }
 
   /** @throws the signal's reason if the client disconnects, or the error of the encoding */
   encode(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {
-    this.#count += 1;
+    this.#addCount(1);
     const encoded = this.#last.then(() => this.#run(encoding, signal));
-    const done = (): void => void (this.#count -= 1);
+    const done = (): void => this.#addCount(-1);
     this.#last = encoded.then(done, done);
     return encoded;
+  }
+
+  #addCount(step: 1 | -1): void {
+    this.#count += step;
+    if (this.#count > MANY) {
+      this.#paused ??= this.#pauseLargeReplies();
+      return;
+    }
+    this.#paused?.[Symbol.dispose]();
+    this.#paused = undefined;
   }
 
   async #run(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {

@@ -210,6 +210,7 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     permissions: options.permissions,
     audit: undefined,
     readWebUi: options.readWebUi ?? (async () => undefined),
+    pauseLargeReplies: () => ({ [Symbol.dispose]: () => {} }),
     dnsSelection: ({ nodes, excluded }) => ({ included: nodes, excluded, limit: "all" }),
   };
   const server = await startHttpServer(context);

@@ -41,3 +41,14 @@ test("an aborted reply is not received further", async () => {
   await clock.run(1);
   expect(released).toEqual({ first: 64 * MIB });
 });
+
+test("no reply is received further during a pause", async () => {
+  const { clock, replies, released, reply } = setup();
+  const paused = replies.pause();
+  replies.add(reply("first"), MIB);
+  await clock.run(1);
+  expect(released).toEqual({});
+  paused[Symbol.dispose]();
+  await clock.run(1);
+  expect(released).toEqual({ first: MIB });
+});

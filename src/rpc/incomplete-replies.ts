@@ -19,6 +19,7 @@ export class IncompleteReplies {
   /** The oldest is the first. */
   readonly #replies = new Set<IncompleteReply>();
   #totalBytes = 0;
+  #pauseCount = 0;
   #isTimerSet = false;
 
   constructor(clock: Clock) {
@@ -32,7 +33,18 @@ export class IncompleteReplies {
     reply.unreleasedBytes += sizeBytes;
     this.#totalBytes += sizeBytes;
     const [oldest] = this.#replies;
-    if (this.#hasRoom || reply === oldest) release(reply);
+    if (this.#pauseCount === 0 && (this.#hasRoom || reply === oldest)) release(reply);
+  }
+
+  /** Lets the servers send no more than one window of each reply, until the result is disposed. Dispose it once. */
+  pause(): Disposable {
+    this.#pauseCount += 1;
+    return {
+      [Symbol.dispose]: () => {
+        this.#pauseCount -= 1;
+        this.#continueSoon();
+      },
+    };
   }
 
   /** Call this when a reply is complete or not needed any more. */
@@ -52,6 +64,7 @@ export class IncompleteReplies {
     this.#isTimerSet = true;
     this.#clock.after(0, () => {
       this.#isTimerSet = false;
+      if (this.#pauseCount > 0) return;
       const [oldest] = this.#replies;
       for (const reply of this.#replies) {
         if (!this.#hasRoom && reply !== oldest) return;

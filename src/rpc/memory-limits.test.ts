@@ -170,14 +170,14 @@ test("continues with a delayed reply as soon as other clients read", async () =>
   const { clock } = simPlatform({ seed: 1 });
   const all = new UnsentReplies(clock);
   const others = Array.from({ length: 20 }, () => new ReplyQueue(all));
-  for (const other of others) other.add(4 * MEBIBYTE);
+  for (const other of others) other.update(0, 4 * MEBIBYTE);
   const waiting = new ReplyQueue(all);
-  waiting.add(1);
+  waiting.update(0, 1);
   let isEncoded = false;
   waiting.wait(() => (isEncoded = true));
   await clock.run(1000);
   expect(isEncoded).toBe(false);
-  for (const other of others) other.add(-4 * MEBIBYTE);
+  for (const other of others) other.update(4 * MEBIBYTE, 0);
   await clock.run(1);
   expect(isEncoded).toBe(true);
 });

@@ -126,6 +126,12 @@ export class ConnectionMemory {
 const CONNECTION_BYTES_MAX = 4 * 1024 * 1024;
 /** For all connections together. */
 const ALL_BYTES_MAX = 64 * 1024 * 1024;
+export const SMALL_REPLY_BYTES = 32_768;
+/** For each connection. */
+const SMALL_REPLIES_BYTES_MAX = 512 * 1024;
+
+const smallPartOf = (replyBytes: number): number =>
+  replyBytes <= SMALL_REPLY_BYTES ? replyBytes : 0;
 
 /** The size of the encoded replies that the clients have not read yet. */
 export class UnsentReplies {
@@ -152,13 +158,16 @@ export class UnsentReplies {
 
 /**
  * The replies of one connection. They are encoded while little is unsent. A connection without unsent replies may
- * always encode one, so that clients that read are not blocked by others.
+ * always encode one, so that clients that read are not blocked by others. Small replies have a limit of their own, so that
+ * they do not wait behind large ones.
  */
 export class ReplyQueue {
   readonly #all: UnsentReplies;
   readonly #waiting = new Set<() => void>();
   #bytes = 0;
   #timer: Disposable | undefined;
+  /** The part of `#bytes` in small replies. */
+  #smallBytes = 0;
 
   constructor(all: UnsentReplies) {
     this.#all = all;
@@ -170,9 +179,16 @@ export class ReplyQueue {
     return this.#bytes < CONNECTION_BYTES_MAX && this.#all.hasRoom;
   }
 
-  /** @param bytes the change of the unsent size */
-  add(bytes: number): void {
+  /** Whether a reply of at most `SMALL_REPLY_BYTES` may be encoded now. */
+  get hasRoomForSmall(): boolean {
+    return this.#smallBytes < SMALL_REPLIES_BYTES_MAX;
+  }
+
+  /** Replaces the size of a stream's unsent reply; 0 if it has none. */
+  update(previousBytes: number, currentBytes: number): void {
+    const bytes = currentBytes - previousBytes;
     if (bytes === 0) return;
+    this.#smallBytes += smallPartOf(currentBytes) - smallPartOf(previousBytes);
     this.#bytes += bytes;
     this.#all.add(bytes);
     this.encodeSoon();

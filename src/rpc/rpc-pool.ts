@@ -71,6 +71,11 @@ export class RpcPool implements AsyncDisposable {
     }
   }
 
+  /** Receives no large replies until the result is disposed. Small ones still arrive. */
+  pauseLargeReplies(): Disposable {
+    return this.#incomplete.pause();
+  }
+
   /**
    * Replaces all connections by new ones, because the rules for new ones have changed. Calls use the previous connection
    * until the new one is established: if that fails, nothing changes.

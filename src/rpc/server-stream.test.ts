@@ -82,7 +82,7 @@ function startStream(
     scope,
   });
   const block = (durationMs: number): void => void (busyMs += durationMs);
-  return { peer, stream, limit, clock, block, scheduler };
+  return { peer, stream, limit, clock, block, scheduler, replies };
 }
 
 let seq = 0n;
@@ -394,4 +394,24 @@ test("refuses a reply that repeats a long text, and serves the next call", async
   await runMicrotasks();
   const error = "the response exceeds 268435456 bytes: request a part of the data";
   expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
+});
+
+test.each([
+  ["a small reply does not wait for large ones", 0, 30_000, ["1"]],
+  ["a large reply waits for them", 0, 40_000, []],
+  ["a small reply waits for many small ones", 16, 100, []],
+])("%s", async (_, unsentSmallCount, valueBytes, expected) => {
+  const Entries = [{ ...ZERO_KV_ENTRY, Value: new Uint8Array(valueBytes) }];
+  const { peer, stream, replies, clock } = startStream(async () => ({
+    ...nothing,
+    value: { Entries },
+  }));
+  replies.update(0, 10_000_000);
+  for (let count = 0; count < unsentSmallCount; count++) replies.update(0, 32_768);
+  stream.data(requests("a"));
+  await clock.run(1);
+  expect(peer.replies()).toEqual(expected);
+  replies.update(10_000_000, 0);
+  await clock.run(1);
+  expect(peer.replies()).toEqual(["1"]);
 });

@@ -6,7 +6,7 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
 import { clientMessageOf, type Logger, type RequestScheduler } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import type { ConnectionMemory, ReplyQueue } from "./memory-limits.ts";
+import { SMALL_REPLY_BYTES, type ConnectionMemory, type ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
   decodeCall,
@@ -44,6 +44,8 @@ const NO_TEXT = "unknown error";
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 /** Shared by all messages, since its buffer has already grown. */
 const writer = new MsgpackWriter({ maxBytes: REPLY_BYTES_MAX });
+/** Finds out whether a reply is small enough to overtake others. */
+const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
 
 /**
  * Unused controllers, since creating one costs more than a call. They belong to no stream, because an idle stream with a
@@ -230,7 +232,11 @@ export class ServerStream implements StreamEvents {
 
   #reply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
     const { replies } = this.#options;
-    if (this.#isClosed || replies.hasRoom) {
+    if (
+      this.#isClosed ||
+      replies.hasRoom ||
+      (replies.hasRoomForSmall && isSmall(header, error, write))
+    ) {
       this.#sendReply(header, error, write);
       return;
     }
@@ -310,10 +316,24 @@ export class ServerStream implements StreamEvents {
     const more = bytes - this.#reportedBytes;
     this.#reportedBytes = bytes;
     const replyBytes = this.#isClosed ? 0 : this.#replyBytes;
-    const moreUnread = replyBytes - this.#reportedReplyBytes;
+    const previousReplyBytes = this.#reportedReplyBytes;
     this.#reportedReplyBytes = replyBytes;
     this.#options.memory.add(more);
-    this.#options.replies.add(moreUnread);
+    this.#options.replies.update(previousReplyBytes, replyBytes);
+  }
+}
+
+function isSmall(
+  { Seq, ServiceMethod }: RpcRequestHeader,
+  error: string,
+  write: (into: MsgpackWriter) => void,
+): boolean {
+  try {
+    writeRpcResponseHeader(smallWriter.reset(), { Error: error, Seq, ServiceMethod });
+    write(smallWriter);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -51,5 +51,5 @@ test("long requests of one client do not delay those of another client", async (
 });
 
 test("many short requests of one kind do not delay a long one of another kind", async () => {
-  expect(await orderOf([300, 20, 20, 20, 20, 300], "wwwwwr")).toBe("0|125|34|");
+  expect(await orderOf([300, 20, 20, 20, 20, 300], "wwwwwr")).toBe("0|12|5|34|");
 });

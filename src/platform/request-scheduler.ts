@@ -10,7 +10,7 @@
  */
 import type { Clock, Instant } from "./platform.ts";
 
-const ITERATION_MS = 50;
+const ITERATION_MS = 30;
 /** Waiting requests that one iteration can start. */
 const STARTED_MAX = 256;
 /** After a long iteration, short ones follow for this time, because Node accepts only one new connection in each. */

@@ -5,6 +5,7 @@
  * A value in an RPC result stays the same object until it changes (`Answer` in rpc/methods/query.ts). `cachedJsonBody`
  * therefore caches the encoded bytes with that object: a frequent response is encoded once.
  */
+import { isAscii } from "node:buffer";
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
 import { refused } from "../errors/index.ts";
@@ -90,64 +91,53 @@ const TEXT_MAX_BYTES = 4096;
 /** Bodies of this size and more are compressed in another thread. */
 const GZIP_ASYNC_MIN_BYTES = 32_768;
 const gzipInThread = promisify(gzip);
-const ASCII = /^[\0-\x7f]*$/;
 
 const JSON_TYPE = "application/json";
 /** The type that Go's http.DetectContentType returns for error texts. */
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
-function encodeText(text: string): Encoded {
-  if (text.length <= TEXT_MAX_BYTES && ASCII.test(text)) {
-    return { data: text, sizeBytes: text.length };
-  }
-  const data = Buffer.from(text, "utf8");
-  return { data, sizeBytes: data.length };
+function uncompressed(bytes: Buffer): Encoded {
+  const isShort = bytes.length <= TEXT_MAX_BYTES && isAscii(bytes);
+  return { data: isShort ? bytes.toString("latin1") : bytes, sizeBytes: bytes.length };
 }
 
 /** Longer JSON texts take more than about 10 ms, and are encoded in portions. */
-const AT_ONCE_MAX_CHARS = 1024 * 1024;
-const PORTION_CHARS = 65_536;
+const AT_ONCE_MAX_BYTES = 1024 * 1024;
 const BODY_MAX_BYTES = 512 * 1024 * 1024;
+const NEW_LINE = Buffer.from("\n");
 
-/** Returns the JSON text of a variant or its parts, without compression. */
-type Json = (variant: Variant) => string | Iterable<string>;
+/** Returns the JSON text of a variant or its portions, without compression. */
+type Json = (variant: Variant) => Buffer | Iterable<Buffer>;
 
 function encodeVariant(json: Json, variant: Variant): Encoding {
   const text = json(variant);
-  const end = (variant & PRETTY) === 0 ? "" : "\n";
-  const isCompressed = (variant & GZIP) !== 0;
-  if (typeof text === "string") {
-    return isCompressed ? compress(Buffer.from(text + end, "utf8")) : encodeText(text + end);
-  }
-  return async (pause) => {
-    const bytes = await joinParts(text, end, pause);
-    return isCompressed ? compress(bytes) : encodedBytes(bytes);
-  };
+  const end = (variant & PRETTY) === 0 ? [] : [NEW_LINE];
+  const finish = (variant & GZIP) === 0 ? uncompressed : compress;
+  if (Buffer.isBuffer(text)) return finish(end.length === 0 ? text : Buffer.concat([text, ...end]));
+  return async (pause) =>
+    finish(await join([...(await encodePortions(text, pause)), ...end], pause));
 }
 
 /** @throws {RollcallError} `request/refused` above `BODY_MAX_BYTES` */
-async function joinParts(parts: Iterable<string>, end: string, pause: Pause): Promise<Uint8Array> {
-  const portions: Buffer[] = [];
+async function encodePortions(
+  portions: Iterable<Buffer>,
+  pause: Pause,
+): Promise<readonly Buffer[]> {
+  const encoded: Buffer[] = [];
   let sizeBytes = 0;
-  let text = "";
-  const endPortion = (): void => {
-    const portion = Buffer.from(text, "utf8");
-    portions.push(portion);
+  for (const portion of portions) {
+    encoded.push(portion);
     sizeBytes += portion.length;
-    text = "";
     if (sizeBytes > BODY_MAX_BYTES) {
       throw refused(`the response exceeds ${BODY_MAX_BYTES} bytes: request a part of the data`);
     }
-  };
-  for (const part of parts) {
-    text += part;
-    if (text.length < PORTION_CHARS && part !== "") continue;
-    endPortion();
     await pause();
   }
-  text += end;
-  endPortion();
-  const bytes = Buffer.allocUnsafeSlow(sizeBytes);
+  return encoded;
+}
+
+async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(portions.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const portion of portions) {
     at += portion.copy(bytes, at);
@@ -174,8 +164,7 @@ export function bytesBody(bytes: Uint8Array, contentType: string): Body {
 export function textBody(text: string, contentType = TEXT_TYPE): Body {
   return {
     contentType,
-    encode: (variant) =>
-      (variant & GZIP) === 0 ? encodeText(text) : compress(Buffer.from(text, "utf8")),
+    encode: (variant) => ((variant & GZIP) === 0 ? uncompressed : compress)(Buffer.from(text)),
   };
 }
 
@@ -196,13 +185,13 @@ function variantEncoder<T extends TSchema>(
   const compile = (variant: number): ((value: Static<T>) => ReturnType<Json>) => {
     const fields = (variant & OLD_FIELDS) === 0 ? schema : withoutNewFields(schema);
     const style = (variant & PRETTY) === 0 ? "compact" : "pretty";
-    const encode = partialJsonEncoder(fields, style, AT_ONCE_MAX_CHARS);
+    const encode = partialJsonEncoder(fields, style, AT_ONCE_MAX_BYTES);
     encoders.set(variant, encode);
     return encode;
   };
   return (value, variant) => {
-    const uncompressed = variant & ~GZIP;
-    return (encoders.get(uncompressed) ?? compile(uncompressed))(value);
+    const withoutGzip = variant & ~GZIP;
+    return (encoders.get(withoutGzip) ?? compile(withoutGzip))(value);
   };
 }
 
@@ -215,7 +204,7 @@ export function plainJsonBody(value: Readonly<Record<string, unknown>>): Body {
       GO_ESCAPES,
       (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
     );
-    return (variant & PRETTY) === 0 ? text : prettyJson(text);
+    return Buffer.from((variant & PRETTY) === 0 ? text : prettyJson(text));
   });
 }
 

@@ -5,21 +5,14 @@
 import { RollcallError } from "../errors/index.ts";
 import { ByteArena } from "../msgpack/index.ts";
 
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+export const BASE64_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const PADDING = 0x3d;
 const INVALID = 0xff;
 const DECODE = new Uint8Array(256).fill(INVALID);
-for (let sextet = 0; sextet < ALPHABET.length; sextet++)
-  DECODE[ALPHABET.charCodeAt(sextet)] = sextet;
-
-/** Copying a short value takes less time than creating a Buffer for its memory. */
-const scratch = Buffer.alloc(1024);
+for (let sextet = 0; sextet < BASE64_ALPHABET.length; sextet++)
+  DECODE[BASE64_ALPHABET.charCodeAt(sextet)] = sextet;
 
 export function encodeBase64(bytes: Uint8Array): string {
-  if (bytes.length <= scratch.length) {
-    scratch.set(bytes);
-    return scratch.toString("base64", 0, bytes.length);
-  }
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 

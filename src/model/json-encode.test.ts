@@ -27,15 +27,16 @@ import {
   type TSchema,
 } from "./schema.ts";
 
+const partsOf = (json: Buffer | Iterable<Buffer>): readonly string[] =>
+  Array.from(Buffer.isBuffer(json) ? [json] : json, String);
+
 /** Returns the compact text. The pretty text must equal the indented compact text, and the parts must equal both. */
 function encode(schema: TSchema, value: unknown): string {
   const compact = jsonEncoder(schema)(value);
   expect(jsonEncoder(schema, "pretty")(value)).toBe(prettyJson(compact));
-  for (const charsMax of [0, 20]) {
-    expect(Array.from(partialJsonEncoder(schema, "compact", charsMax)(value)).join("")).toBe(
-      compact,
-    );
-    expect(Array.from(partialJsonEncoder(schema, "pretty", charsMax)(value)).join("")).toBe(
+  for (const bytesMax of [0, 20]) {
+    expect(partsOf(partialJsonEncoder(schema, "compact", bytesMax)(value)).join("")).toBe(compact);
+    expect(partsOf(partialJsonEncoder(schema, "pretty", bytesMax)(value)).join("")).toBe(
       prettyJson(compact),
     );
   }
@@ -208,7 +209,7 @@ test("no part of a long text is much longer than the limit, at any depth", () =>
   const numbers = Array.from({ length: 5000 }, (_, at) => at);
   const value = [{ Config: { nested: [[numbers], { numbers }] } }];
   const schema = list(struct("Proxy", { Config: map(any()) }));
-  const parts = Array.from(partialJsonEncoder(schema, "compact", 1000)(value));
+  const parts = partsOf(partialJsonEncoder(schema, "compact", 1000)(value));
   expect(parts.join("")).toBe(JSON.stringify(value));
   expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(1100);
 });
@@ -233,5 +234,26 @@ test("escapes a long text like its parts", () => {
       const part = pieces.join("");
       expect(encodeText(part.repeat(5000))).toBe(`"${encodeText(part).slice(1, -1).repeat(5000)}"`);
     }),
+  );
+});
+
+test("encodes bytes and numbers of any length like Node", () => {
+  const Values = struct("Values", { Bytes: bytes(), Number: float() });
+  const encodeValues = jsonEncoder(Values);
+  const numbers = fc.oneof(
+    fc.nat(1100),
+    fc.maxSafeInteger(),
+    fc.integer({ min: 2 ** 31 - 2, max: 2 ** 31 + 1 }),
+  );
+  fc.assert(
+    fc.property(
+      fc.uint8Array({ minLength: 1, maxLength: 1000, size: "max" }),
+      numbers,
+      (Bytes, Number) => {
+        const expected = { Bytes: Buffer.from(Bytes).toString("base64"), Number };
+        expect(encodeValues({ Bytes, Number })).toBe(JSON.stringify(expected));
+      },
+    ),
+    { numRuns: 2000 },
   );
 });

@@ -5,38 +5,57 @@
  * A schema is compiled once, to a tree of closures. Frequent structs get generated code (`specialize`).
  */
 import { numbered, specialize, type GeneratedCode, type GoTime } from "../msgpack/index.ts";
-import { encodeBase64 } from "./base64.ts";
 import { formatDuration } from "./duration.ts";
 import { newLine } from "./json-pretty.ts";
 import { encodeString } from "./json-string.ts";
+import { JsonWriter, literal, type Literal } from "./json-writer.ts";
 import { compareKeys } from "./key-text.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 import { formatTime } from "./time.ts";
 
-type Encode = (value: unknown) => string;
+type Encode = (into: JsonWriter, value: unknown) => void;
 
 /** "pretty": one item per line, indented by four spaces per level. */
 export type JsonStyle = "compact" | "pretty";
 
+/** Shared by all texts that are encoded at once, since its buffer has already grown. */
+const writer = new JsonWriter();
+
+/** Returns an encoder, which is compiled at its first use. */
 export function jsonEncoder<T extends TSchema>(
   schema: T,
   style: JsonStyle = "compact",
 ): (value: Static<T>) => string {
-  return compile(schema, layoutOf(style, Infinity));
+  let encode: Encode | undefined;
+  return (value) => {
+    encode ??= compile(schema, layoutOf(style, Infinity));
+    writer.clear();
+    encode(writer, value);
+    return writer.takeText();
+  };
 }
 
 /**
- * Like `jsonEncoder`, for callers that must not block. If a list or a map is expected to exceed `charsMax`, the encoder returns
- * the parts of the text instead, and encodes each when it is requested. An empty part follows each failed attempt to
- * encode an item at once, which takes as long as encoding `charsMax`.
+ * Like `jsonEncoder`, but returns UTF-8, for callers that must not block. If a list or a map is expected to exceed `bytesMax`, the encoder
+ * returns the parts of the text instead, and encodes each when it is requested. A part, which can be empty, follows each failed attempt to
+ * encode an item at once, which takes as long as encoding `bytesMax`.
  */
 export function partialJsonEncoder<T extends TSchema>(
   schema: T,
   style: JsonStyle,
-  charsMax: number,
-): (value: Static<T>) => string | Iterable<string> {
-  const { encode, split } = compilePartial(schema, layoutOf(style, charsMax));
-  return (value) => tryEncode(encode, value) ?? { [Symbol.iterator]: () => split(value) };
+  bytesMax: number,
+): (value: Static<T>) => Buffer | Iterable<Buffer> {
+  const { encode, split } = compilePartial(schema, layoutOf(style, bytesMax));
+  function* partsOf(value: unknown): Generator<Buffer> {
+    const into = new JsonWriter();
+    yield* split(into, value);
+    yield into.takeBytes();
+  }
+  return (value) => {
+    writer.clear();
+    if (tryEncode(encode, writer, value)) return writer.takeBytes();
+    return { [Symbol.iterator]: () => partsOf(value) };
+  };
 }
 
 /** The texts around the items of a list or an object. They are compiled once, since a schema defines each value's depth. */
@@ -49,70 +68,73 @@ interface Layout {
   readonly colon: string;
   /** The layout of nested lists and objects. */
   readonly inner: () => Layout;
-  /** Encoders of lists and maps throw `TOO_LONG` if they expect more characters. */
-  readonly charsMax: number;
+  /** Encoders of lists and maps throw `TOO_LONG` if they expect more bytes. */
+  readonly bytesMax: number;
 }
 
-function layoutOf(style: JsonStyle, charsMax: number, depth = 0): Layout {
-  const inner = (): Layout => layoutOf(style, charsMax, depth + 1);
+function layoutOf(style: JsonStyle, bytesMax: number, depth = 0): Layout {
+  const inner = (): Layout => layoutOf(style, bytesMax, depth + 1);
   if (style === "compact") {
-    return { first: "", next: ",", last: "", colon: ":", inner, charsMax };
+    return { first: "", next: ",", last: "", colon: ":", inner, bytesMax };
   }
   const line = newLine(depth + 1);
-  return { first: line, next: `,${line}`, last: newLine(depth), colon: ": ", inner, charsMax };
+  return { first: line, next: `,${line}`, last: newLine(depth), colon: ": ", inner, bytesMax };
 }
 
 /** Never leaves this file. */
 const TOO_LONG = new RangeError("the text is too long");
 
-function tryEncode(encode: Encode, value: unknown): string | undefined {
+/** @returns false if the value is too long; nothing is written then */
+function tryEncode(encode: Encode, into: JsonWriter, value: unknown): boolean {
+  const { lengthBytes } = into;
   try {
-    return encode(value);
+    encode(into, value);
+    return true;
   } catch (error) {
-    if (error === TOO_LONG) return undefined;
-    throw error;
+    if (error !== TOO_LONG) throw error;
+    into.lengthBytes = lengthBytes;
+    return false;
   }
 }
+
+const NULL = literal("null");
+const TRUE = literal("true");
+const FALSE = literal("false");
+const EMPTY_LIST = literal("[]");
+const EMPTY_OBJECT = literal("{}");
 
 function compile(schema: FieldSchema, layout: Layout): Encode {
   const encode = compileValue(schema, layout);
   if (schema["x-nullable"] !== true) return encode;
-  return (value) => (value === null ? "null" : encode(value));
+  return (into, value) => (value === null ? into.literal(NULL) : encode(into, value));
 }
 
 function compileValue(schema: FieldSchema, layout: Layout): Encode {
   switch (fieldKind(schema)) {
     case "struct":
       return structEncoder(schema.properties ?? {}, layout);
-    case "list": {
-      const items = schema.items ?? {};
-      const encodeItem = compile(items, layout.inner());
-      const isStruct = fieldKind(items) === "struct";
-      const encode = isStruct
-        ? structListEncoder(encodeItem, layout)
-        : listEncoder(encodeItem, layout);
-      return fieldKind(items) === "text" ? encodeRepeatedOnce(encode) : encode;
-    }
+    case "list":
+      return listEncoder(compile(schema.items ?? {}, layout.inner()), layout);
     case "map":
       return mapEncoder(compile(valuesOf(schema), layout.inner()), layout);
     case "bytes":
       return encodeBytes;
     case "duration":
       return schema["x-output"] === "string"
-        ? (value) => encodeString(formatDuration(value as number))
+        ? (into, value) => into.text(formatDuration(value as number))
         : encodeNumber;
     case "time":
-      return (value) => `"${formatTime(value as GoTime)}"`;
+      return (into, value) => into.text(formatTime(value as GoTime));
     case "int":
       return encodeNumber;
     case "float":
       return schema["x-bits"] === 32 ? encodeFloat32 : encodeNumber;
     case "uint64":
-      return (value) => (value as bigint).toString();
+      return (into, value) => (value === 0n ? into.number(0) : into.raw(String(value as bigint)));
     case "text":
-      return (value) => encodeString(value as string);
+      return (into, value) => into.text(value as string);
     case "bool":
-      return (value) => (value === true ? "true" : "false");
+      return (into, value) => into.literal(value === true ? TRUE : FALSE);
     case "any":
       return anyEncoder(layout);
   }
@@ -121,8 +143,8 @@ function compileValue(schema: FieldSchema, layout: Layout): Encode {
 interface FieldEncoder {
   readonly name: string;
   /** `"Name":` with the text before the first field, and before other fields. */
-  readonly firstLabel: string;
-  readonly nextLabel: string;
+  readonly firstLabel: Literal;
+  readonly nextLabel: Literal;
   readonly encode: Encode;
   /** Reports whether to omit a value. Undefined: never. */
   readonly isEmpty: ((value: unknown) => boolean) | undefined;
@@ -134,60 +156,62 @@ function structEncoder(
 ): Encode {
   const fields: readonly FieldEncoder[] = Object.entries(properties).map(([name, schema]) => ({
     name,
-    firstLabel: `${first}${encodeString(name)}${colon}`,
-    nextLabel: `${next}${encodeString(name)}${colon}`,
+    firstLabel: literal(`{${first}${encodeString(name)}${colon}`),
+    nextLabel: literal(`${next}${encodeString(name)}${colon}`),
     encode: compile(schema, inner()),
     isEmpty: schema["x-omitempty"] === true ? emptyTest(schema) : undefined,
   }));
-  const interpret: Encode = (value) => {
+  const end = literal(`${last}}`);
+  const interpret: Encode = (into, value) => {
     const record = value as Readonly<Record<string, unknown>>;
-    let out = "";
+    let isFirst = true;
     for (const { name, firstLabel, nextLabel, encode, isEmpty } of fields) {
       const field = record[name];
       if (isEmpty?.(field) === true) continue;
-      out += out === "" ? firstLabel : nextLabel;
-      out += encode(field);
+      into.literal(isFirst ? firstLabel : nextLabel);
+      encode(into, field);
+      isFirst = false;
     }
-    return out === "" ? "{}" : `{${out}${last}}`;
+    into.literal(isFirst ? EMPTY_OBJECT : end);
   };
-  return specialize<unknown, void, string>(interpret, () => generateStruct(fields, last));
+  return specialize(interpret, () => generateStruct(fields, end));
 }
 
-function generateStruct(fields: readonly FieldEncoder[], last: string): GeneratedCode {
-  const quote = (text: string): string => JSON.stringify(text);
-  const statements = fields.map(({ name, firstLabel, nextLabel, isEmpty }, at) => {
-    const field = `record[${quote(name)}]`;
-    const label = `(out === "" ? ${quote(`{${firstLabel}`)} : ${quote(nextLabel)})`;
-    const append = `out += ${label} + encode${at}(${field});`;
-    return isEmpty === undefined ? append : `if (!isEmpty${at}(${field})) ${append}`;
+function generateStruct(fields: readonly FieldEncoder[], end: Literal): GeneratedCode {
+  const statements = fields.map(({ name, isEmpty }, at) => {
+    const field = `record[${JSON.stringify(name)}]`;
+    const write = `into.literal(isFirst ? firstLabel${at} : nextLabel${at}); encode${at}(into, ${field}); isFirst = false;`;
+    return isEmpty === undefined ? write : `if (!isEmpty${at}(${field})) { ${write} }`;
   });
-  const source = `(record) => {
-    let out = "";
+  const source = `(into, record) => {
+    let isFirst = true;
     ${statements.join("\n")}
-    return out === "" ? "{}" : out + ${quote(`${last}}`)};
+    into.literal(isFirst ? EMPTY_OBJECT : end);
   }`;
-  const encoders = numbered(
-    "encode",
-    fields.map(({ encode }) => encode),
-  );
-  const tests = numbered(
-    "isEmpty",
-    fields.map(({ isEmpty }) => isEmpty),
-  );
-  return { source, bindings: { ...encoders, ...tests } };
+  const bindings = { end, EMPTY_OBJECT };
+  for (const part of ["firstLabel", "nextLabel", "encode", "isEmpty"] as const) {
+    Object.assign(
+      bindings,
+      numbered(
+        part,
+        fields.map((field) => field[part]),
+      ),
+    );
+  }
+  return { source, bindings };
 }
 
 /** Digits that identify every number of 32 bits. */
 const FLOAT32_DIGITS = 9;
 
 /** Writes the fewest digits that identify a number of 32 bits: 99.99, not 99.98999786376953. */
-function encodeFloat32(value: unknown): string {
+function encodeFloat32(into: JsonWriter, value: unknown): void {
   const exact = Math.fround(value as number);
   for (let digits = 1; digits <= FLOAT32_DIGITS; digits++) {
     const rounded = Number(exact.toPrecision(digits));
-    if (Math.fround(rounded) === exact) return encodeNumber(rounded);
+    if (Math.fround(rounded) === exact) return into.number(rounded);
   }
-  return encodeNumber(exact);
+  into.number(exact);
 }
 
 /** Go's omitempty omits 0, false, "", null, and empty lists and maps, but never structs. */
@@ -216,141 +240,97 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
   }
 }
 
-/**
- * V8 keeps all parts of a text that `+` has built until the whole response is written, and collecting millions of them takes longer than
- * the encoding. `join` copies the parts, so long lists are joined in groups of this number of items.
- */
-const JOINED_ITEMS = 64;
+/** After this number of items, the length of a list is estimated, so that little work is lost if it is too long. */
+const ESTIMATED_ITEMS = 64;
 
 function listEncoder(encode: Encode, layout: Layout): Encode {
-  const { first, next, last, charsMax } = layout;
-  return (value) => {
+  const [open, next, close] = [
+    literal(`[${layout.first}`),
+    literal(layout.next),
+    literal(`${layout.last}]`),
+  ];
+  const { bytesMax } = layout;
+  return (into, value) => {
     const items = value as readonly unknown[];
-    if (items.length >= JOINED_ITEMS) return `[${first}${joinItems(items, encode, layout)}${last}]`;
-    let out = "";
-    for (const item of items) {
-      out += out === "" ? first : next;
-      out += encode(item);
-      if (out.length > charsMax) throw TOO_LONG;
+    const start = into.lengthBytes;
+    for (let at = 0; at < items.length; at++) {
+      into.literal(at === 0 ? open : next);
+      encode(into, items[at]);
+      const lengthBytes = into.lengthBytes - start;
+      const factor = at < ESTIMATED_ITEMS ? 1 : items.length / (at + 1);
+      if (factor * lengthBytes > bytesMax) throw TOO_LONG;
     }
-    return out === "" ? "[]" : `[${out}${last}]`;
+    into.literal(items.length === 0 ? EMPTY_LIST : close);
   };
 }
 
-function joinItems(items: readonly unknown[], encode: Encode, { next, charsMax }: Layout): string {
-  const groups: string[] = [];
-  let length = 0;
-  const encodeItem = (item: unknown): string => {
-    const text = encode(item);
-    length += text.length + next.length;
-    if (length > charsMax) throw TOO_LONG;
-    return text;
-  };
-  for (let at = 0; at < items.length; at += JOINED_ITEMS) {
-    // Estimates the length from the first items, so that little work is lost.
-    if (at > 0 && (length / at) * items.length > charsMax) throw TOO_LONG;
-    groups.push(
-      items
-        .slice(at, at + JOINED_ITEMS)
-        .map(encodeItem)
-        .join(next),
-    );
-  }
-  return groups.join(next);
-}
-
-/**
- * Reuses the texts of structs while lists begin with the same one: the instances on a node all have its checks, followed
- * by their own. Keeps no texts of lists that are not repeated.
- */
-function structListEncoder(encode: Encode, layout: Layout): Encode {
-  let first: unknown;
-  const texts = new Map<unknown, string>();
-  const encodeList = listEncoder(encode, layout);
-  const encodeRepeated = listEncoder((item) => {
-    const known = texts.get(item);
-    if (known !== undefined) return known;
-    const text = encode(item);
-    texts.set(item, text);
-    return text;
-  }, layout);
-  return (value) => {
-    const [item] = value as readonly unknown[];
-    if (item !== undefined && item === first) return encodeRepeated(value);
-    first = item;
-    texts.clear();
-    return encodeList(value);
-  };
-}
-
-/** Reuses the text of a list that follows itself: all checks of a service share its tags, which can be thousands. */
-function encodeRepeatedOnce(encode: Encode): Encode {
-  let last: unknown;
-  let text = "";
-  return (value) => {
-    if (value !== last) {
-      text = encode(value);
-      last = value;
-    }
-    return text;
-  };
-}
-
-function mapEncoder(encode: Encode, { first, next, last, colon, charsMax }: Layout): Encode {
-  return (value) => {
+function mapEncoder(encode: Encode, layout: Layout): Encode {
+  const [open, next, close] = [
+    literal(`{${layout.first}`),
+    literal(layout.next),
+    literal(`${layout.last}}`),
+  ];
+  const colon = literal(layout.colon);
+  return (into, value) => {
     const map = value as Readonly<Record<string, unknown>>;
     const keys = Object.keys(map);
     if (keys.length > 1) keys.sort(compareKeys);
-    let out = "";
+    const start = into.lengthBytes;
     for (const key of keys) {
-      out += out === "" ? first : next;
-      out += encodeString(key) + colon + encode(map[key]);
-      if (out.length > charsMax) throw TOO_LONG;
+      into.literal(into.lengthBytes === start ? open : next);
+      into.text(key);
+      into.literal(colon);
+      encode(into, map[key]);
+      if (into.lengthBytes - start > layout.bytesMax) throw TOO_LONG;
     }
-    return out === "" ? "{}" : `{${out}${last}}`;
+    into.literal(keys.length === 0 ? EMPTY_OBJECT : close);
   };
 }
 
 /** Returns an encoder for values without a schema. `undefined` becomes null. */
 function anyEncoder(layout: Layout): Encode {
   let inner: Encode | undefined;
-  const encodeInner: Encode = (value) => (inner ??= anyEncoder(layout.inner()))(value);
+  const encodeInner: Encode = (into, value) => (inner ??= anyEncoder(layout.inner()))(into, value);
   const encodeList = listEncoder(encodeInner, layout);
   const encodeMap = mapEncoder(encodeInner, layout);
-  return (value) => {
-    if (typeof value === "string") return encodeString(value);
-    if (typeof value === "number") return encodeNumber(value);
-    if (typeof value === "boolean" || typeof value === "bigint") return String(value);
-    if (typeof value !== "object" || value === null) return "null";
-    if (Array.isArray(value)) return encodeList(value);
-    return value instanceof Uint8Array ? encodeBytes(value) : encodeMap(value);
+  return (into, value) => {
+    if (typeof value === "string") into.text(value);
+    else if (typeof value === "number") into.number(value);
+    else if (typeof value === "boolean" || typeof value === "bigint") into.raw(String(value));
+    else if (typeof value !== "object" || value === null) into.literal(NULL);
+    else if (Array.isArray(value)) encodeList(into, value);
+    else if (value instanceof Uint8Array) encodeBytes(into, value);
+    else encodeMap(into, value);
   };
 }
 
 interface PartialEncoder {
   /** @throws `TOO_LONG` */
   readonly encode: Encode;
-  /** Yields the text of a value for which `encode` throws. */
-  readonly split: (value: unknown) => Generator<string>;
+  /** Writes a value for which `encode` throws, and yields the written bytes in between. */
+  readonly split: (into: JsonWriter, value: unknown) => Generator<Buffer>;
 }
+
+/** A part ends with the item that makes it longer than this fraction of `bytesMax`. */
+const PART_FRACTION = 1 / 16;
 
 function compilePartial(schema: FieldSchema, layout: Layout): PartialEncoder {
   const compiled = new Map<FieldSchema, PartialEncoder>();
-  function* split(value: unknown): Generator<string> {
+  function* split(into: JsonWriter, value: unknown): Generator<Buffer> {
     const isList = Array.isArray(value);
-    let before = `${isList ? "[" : "{"}${layout.first}`;
+    const next = literal(layout.next);
+    let before = literal(`${isList ? "[" : "{"}${layout.first}`);
     for (const [key, itemSchema, item] of itemsOf(schema, value)) {
       const inner = compiled.get(itemSchema) ?? compilePartial(itemSchema, layout.inner());
       compiled.set(itemSchema, inner);
-      const text = tryEncode(inner.encode, item);
-      yield `${before}${isList ? "" : encodeString(key) + layout.colon}${text ?? ""}`;
-      if (text === undefined) {
-        yield "";
-        yield* inner.split(item);
-      }
-      before = layout.next;
+      into.literal(before);
+      if (!isList) into.raw(encodeString(key) + layout.colon);
+      const isWritten = tryEncode(inner.encode, into, item);
+      if (!isWritten || into.lengthBytes > PART_FRACTION * layout.bytesMax) yield into.takeBytes();
+      if (!isWritten) yield* inner.split(into, item);
+      before = next;
     }
-    yield `${layout.last}${isList ? "]" : "}"}`;
+    into.raw(`${layout.last}${isList ? "]" : "}"}`);
   }
   return { encode: compile(schema, layout), split };
 }
@@ -376,12 +356,10 @@ function* itemsOf(
   }
 }
 
-function encodeBytes(value: unknown): string {
+function encodeBytes(into: JsonWriter, value: unknown): void {
   const bytes = value as Uint8Array | null;
-  return bytes === null || bytes.length === 0 ? "null" : `"${encodeBase64(bytes)}"`;
+  if (bytes === null || bytes.length === 0) into.literal(NULL);
+  else into.base64(bytes);
 }
 
-/** Except for -0, JavaScript formats numbers like Go. */
-function encodeNumber(value: unknown): string {
-  return Object.is(value, -0) ? "-0" : String(value);
-}
+const encodeNumber: Encode = (into, value) => into.number(value as number);

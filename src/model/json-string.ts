@@ -27,6 +27,9 @@ const ASCII_ESCAPES = Array.from({ length: 0x80 }, (_, code) => {
   return NEEDS_ESCAPE.test(character) ? escapeCharacter(character) : undefined;
 });
 
+/** Reports whether an ASCII character needs no escape. */
+export const isPlainAscii = (code: number): boolean => ASCII_ESCAPES[code] === undefined;
+
 function escapeLong(text: string): string {
   const parts: string[] = [];
   const units = new Uint16Array((REPLACED_CHARS_MAX + 1) * ESCAPE_CHARS_MAX);

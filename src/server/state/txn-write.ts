@@ -43,7 +43,10 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
   for (const op of ops) {
     OpIndex++;
     try {
-      for (const result of applyOp(tx, op)) Results.push(result);
+      if (op.KV === null) for (const result of applyOtherOp(tx, op)) Results.push(result);
+      else
+        for (const KV of applyKvOp(tx, op.KV))
+          Results.push({ KV, Node: null, Service: null, Check: null });
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
       Errors.push({ OpIndex, What: error.message });
@@ -56,9 +59,7 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
 
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
-function applyOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
-  if (op.KV !== null)
-    return applyKvOp(tx, op.KV).map((KV) => ({ KV, Node: null, Service: null, Check: null }));
+function applyOtherOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
   if (op.Node !== null) return applyNodeOp(tx, op.Node).map((Node) => ({ ...NO_RESULT, Node }));
   if (op.Service !== null) {
     return applyServiceOp(tx, op.Service).map((Service) => ({ ...NO_RESULT, Service }));
@@ -148,11 +149,14 @@ const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
   },
 };
 
+/** An object would convert each decoded verb to a property name, which takes longer. */
+const OPERATION_OF_VERB = new Map(Object.entries(KV_OPERATIONS));
+
 function applyKvOp(
   tx: WriteTx,
   { Verb: verb, DirEnt, HasEmptyResult }: NonNullable<TxnOp["KV"]>,
 ): readonly DirEntry[] {
-  const operation = Object.hasOwn(KV_OPERATIONS, verb) ? KV_OPERATIONS[verb] : undefined;
+  const operation = OPERATION_OF_VERB.get(verb);
   if (operation === undefined) throw refused(`unknown KV verb ${goQuote(verb)}`);
   const results = operation(tx, DirEnt);
   return HasEmptyResult ? [withoutValue(DirEnt)] : results;

@@ -162,8 +162,9 @@ const durationCodec = valueCodec(
   },
   (into, value) => {
     const nanoseconds = BigInt(Math.round(value));
-    // As a number, the maximum is rounded up to a value out of range.
-    into.wideInteger(nanoseconds > DURATION_MAX ? DURATION_MAX : nanoseconds);
+    // As a number, the maximum is rounded up to a value out of range. Seconds that are converted can exceed both limits.
+    if (nanoseconds > DURATION_MAX) into.wideInteger(DURATION_MAX);
+    else into.wideInteger(nanoseconds < -DURATION_MAX ? -DURATION_MAX - 1n : nanoseconds);
   },
 );
 

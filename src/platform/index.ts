@@ -32,4 +32,5 @@ export { pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { every, pause, yieldToEvents } from "./timers.ts";
+export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./repeat-limit.ts";

@@ -7,6 +7,7 @@ import type { Duplex } from "node:stream";
 import type { Clock, Instant, IpAddress } from "../../platform/index.ts";
 import type { Encoded } from "../response.ts";
 import { BodyBudget } from "./body-budget.ts";
+import { RequestMemory } from "./request-memory.ts";
 import { UnreadResponses } from "./unread-responses.ts";
 
 /** Time to send the head of a request, from its first byte. */
@@ -76,6 +77,7 @@ export class Connections implements AsyncDisposable {
   readonly #unread = new UnreadResponses();
   /** Of the requests that Node's HTTP servers parse. */
   readonly bodyBudget: BodyBudget;
+  readonly requestMemory = new RequestMemory();
   #sweep: Disposable | undefined;
   #sweepDelayMs = 0;
   #isClosing = false;
@@ -222,6 +224,8 @@ export class Connections implements AsyncDisposable {
     connection.inFlight--;
     connection.isBlocking = false;
     connection.abortsAtEnd = false;
+    // It refers to the request, which an idle connection must not keep in memory.
+    if (connection.body?.isComplete() === true) connection.body = undefined;
     connection.bytesAtLastResponse = bytesConsumed(stream);
     if (this.#isClosing && connection.inFlight === 0) stream.end();
   }

@@ -12,6 +12,7 @@ export type { Http2Headers };
 interface Http2ExchangeOptions {
   readonly peer: IpAddress;
   readonly budget: BodyBudget;
+  readonly onRequestBody: (sizeBytes: number) => void;
   readonly onBlocking: () => void;
   readonly onLargeBody: (body: Encoded) => void;
 }
@@ -49,7 +50,8 @@ export class Http2Exchange implements Exchange {
     if (this.#stream.endAfterHeaders) return new Uint8Array();
     const declaredBytes = Number(this.headers["content-length"] ?? 0);
     this.#continue();
-    return readBody(this.#stream, { declaredBytes, limit, budget: this.#options.budget });
+    const { budget, onRequestBody: onComplete } = this.#options;
+    return readBody(this.#stream, { declaredBytes, limit, budget, onComplete });
   }
   bodyChunks(): AsyncIterable<Uint8Array> {
     this.#continue();

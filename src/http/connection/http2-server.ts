@@ -99,8 +99,16 @@ export class Http2Server implements AsyncDisposable {
       if (left === 0) this.#streams.delete(peer.host);
       else this.#streams.set(peer.host, left);
     });
+    const countBytes = (sizeBytes: number): void =>
+      connections.requestMemory.add(stream, peer.host, sizeBytes);
+    countBytes(
+      Object.entries(headers)
+        .flat(2)
+        .reduce<number>((sum, text) => sum + String(text).length, 0),
+    );
     const exchange = new Http2Exchange(stream, headers, {
       peer,
+      onRequestBody: countBytes,
       budget: connections.bodyBudget,
       onBlocking: () => {
         this.#blocking.add(stream);

@@ -17,7 +17,6 @@ import type { Duplex } from "node:stream";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { escapeTarget, malformedRequestResponse } from "../target.ts";
-import type { BodyBudget } from "./body-budget.ts";
 import type { Connections } from "./connections.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
 import { drainBody, readBody } from "./read-body.ts";
@@ -38,6 +37,8 @@ export class NodeHttpServer {
   readonly #waiting = new WeakMap<Duplex, Array<() => void>>();
   /** The last request of each connection: until it is complete, received bytes belong to its body. */
   readonly #latest = new WeakMap<Duplex, IncomingMessage>();
+  /** The bytes that the parser has received for the next head of each connection. */
+  readonly #headBytes = new WeakMap<Duplex, number>();
 
   constructor(options: NodeHttpServerOptions) {
     this.#options = options;
@@ -55,7 +56,11 @@ export class NodeHttpServer {
     const isBody = this.#latest.get(stream)?.complete === false;
     const bytes = isBody ? received : escapeTarget(received);
     const end = this.#hasWaiting(stream) ? 0 : endOfHeads(bytes, HEADS_MAX);
-    if (end > 0) parse(bytes.subarray(0, end));
+    if (!isBody) {
+      this.#headBytes.set(stream, (this.#headBytes.get(stream) ?? 0) + end);
+      this.#countBytes(stream, end);
+    }
+    if (end > 0 && !stream.destroyed) parse(bytes.subarray(0, end));
     if (end === bytes.length || stream.destroyed) return;
     // Node itself pauses the stream while the client does not read responses, and resumes it later.
     const isPausedByNode = stream.isPaused();
@@ -64,6 +69,11 @@ export class NodeHttpServer {
     if (!isPausedByNode && !this.#hasWaiting(stream)) {
       this.#options.connections.runLater(() => stream.resume());
     }
+  }
+
+  #countBytes(stream: Duplex, moreBytes: number): void {
+    const { connections } = this.#options;
+    connections.requestMemory.add(stream, (connections.peerOf(stream) ?? NO_PEER).host, moreBytes);
   }
 
   #createServer(): Server {
@@ -100,12 +110,25 @@ export class NodeHttpServer {
         isComplete: () => request.complete,
         hasResponse: () => response.headersSent,
       });
+      let sizeBytes = this.#headBytes.get(socket) ?? 0;
+      this.#headBytes.delete(socket);
+      const onBody = (bodyBytes: number): void => {
+        if (response.closed) return;
+        sizeBytes += bodyBytes;
+        this.#countBytes(socket, bodyBytes);
+      };
       response.once("close", () => {
+        // The rest of a body that no handler has read follows later, and its request counts until then.
+        const release = (): void => {
+          if (this.#latest.get(socket) === request) this.#latest.delete(socket);
+          this.#countBytes(socket, -sizeBytes);
+        };
+        if (request.complete) release();
+        else request.once("end", release);
         connections.requestFinished(socket);
         this.#handleNext(socket);
       });
-      const start = (): void =>
-        handle(new NodeExchange(request, response, connections, connections.bodyBudget));
+      const start = (): void => handle(new NodeExchange(request, response, connections, onBody));
       if (inFlight <= 1) start();
       else this.#wait(socket, start);
     });
@@ -152,7 +175,7 @@ class NodeExchange implements Exchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #connections: Connections;
-  readonly #budget: BodyBudget;
+  readonly #onBody: (sizeBytes: number) => void;
   /** Whether the handler iterated over the body, which may leave a part unread. */
   #isBodyIterated = false;
 
@@ -160,10 +183,10 @@ class NodeExchange implements Exchange {
     request: IncomingMessage,
     response: ServerResponse,
     connections: Connections,
-    budget: BodyBudget,
+    onBody: (sizeBytes: number) => void,
   ) {
     this.#request = request;
-    this.#budget = budget;
+    this.#onBody = onBody;
     this.#response = response;
     this.#connections = connections;
   }
@@ -187,7 +210,8 @@ class NodeExchange implements Exchange {
   }
   readBody(limit: BodyLimit): Promise<Uint8Array> {
     const declaredBytes = Number(this.#request.headers["content-length"] ?? 0);
-    return readBody(this.#request, { declaredBytes, limit, budget: this.#budget });
+    const budget = this.#connections.bodyBudget;
+    return readBody(this.#request, { declaredBytes, limit, budget, onComplete: this.#onBody });
   }
   bodyChunks(): AsyncIterable<Uint8Array> {
     this.#isBodyIterated = true;

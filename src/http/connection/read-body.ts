@@ -13,17 +13,22 @@ const SMALL_CHUNK_BYTES = 64;
 const CHUNKS_TEXT = "Request body in too many small chunks.";
 const BUDGET_TEXT = "Too many large request bodies at the same time. Retry later.";
 
+/** Stays on the request. A closure would keep the body in memory. */
+const ignore = (): void => {};
+
 interface ReadOptions {
   /** The Content-Length header; 0 without one. */
   readonly declaredBytes: number;
   readonly limit: BodyLimit;
   readonly budget: BodyBudget;
+  /** Called when the body leaves the budget, because it is complete. */
+  readonly onComplete: (sizeBytes: number) => void;
 }
 
 /** @throws {RollcallError} `request/too-large`, at once if the client declared the length; `request/aborted` */
 export function readBody(
   request: Readable,
-  { declaredBytes, limit, budget }: ReadOptions,
+  { declaredBytes, limit, budget, onComplete }: ReadOptions,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const tooLarge = (): void => reject(new RollcallError("request/too-large", limit.tooLarge()));
@@ -58,8 +63,10 @@ export function readBody(
       chunks.push(chunk);
       budget.add(body, chunk.length);
     };
-    const complete = (): void =>
+    const complete = (): void => {
+      onComplete(body.sizeBytes);
       resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
+    };
     const onEnd = (): void => {
       request.off("close", onClose);
       budget.whenUsable(() => settle(complete));
@@ -77,7 +84,7 @@ export function readBody(
     request.on("end", onEnd);
     request.on("close", onClose);
     // "close" reports a broken connection; without a listener its error would be thrown.
-    request.on("error", () => {});
+    request.on("error", ignore);
   });
 }
 

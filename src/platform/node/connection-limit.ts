@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
+import { largestOf } from "../largest-of.ts";
 import type { ClosedConnection } from "../platform.ts";
 
 /** The limit of the process is read only above this number of connections. */
@@ -70,15 +71,6 @@ export class ConnectionLimit {
     if (connections.size === 0) listener.byHost.delete(host);
     if (listener.count === 0) this.#listeners.delete(server);
   }
-}
-
-/** @param map must not be empty */
-function largestOf<K, V>(map: ReadonlyMap<K, V>, sizeOf: (value: V) => number): [K, V] {
-  let largest: [K, V] | undefined;
-  for (const entry of map) {
-    if (largest === undefined || sizeOf(entry[1]) > sizeOf(largest[1])) largest = entry;
-  }
-  return largest as [K, V];
 }
 
 /** Returns Infinity on other systems than Linux. */

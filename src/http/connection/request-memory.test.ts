@@ -1,0 +1,67 @@
+import { PassThrough } from "node:stream";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { expect, test } from "vitest";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { startTestServer, TEST_CONFIG } from "../testkit.ts";
+import { RequestMemory } from "./request-memory.ts";
+
+const MIB = 1024 * 1024;
+
+test("closes the largest request of the client with the most bytes", () => {
+  const memory = new RequestMemory();
+  const start = (host: string, mebibytes: number): PassThrough => {
+    const stream = new PassThrough();
+    memory.add(stream, host, mebibytes * MIB);
+    return stream;
+  };
+  const answered = start("a", 200);
+  memory.add(answered, "a", -200 * MIB);
+  const streams = [answered, start("a", 100), start("b", 70), start("b", 80), start("c", 7)];
+  expect(streams.map(({ destroyed }) => destroyed)).toEqual([false, false, false, true, false]);
+});
+
+async function sendFromMany(request: string, count: number) {
+  const platform = simPlatform({ seed: 1 });
+  const server = await startTestServer({
+    platform,
+    config: { limits: { ...TEST_CONFIG.limits, httpMaxConnsPerClient: 0 } },
+  });
+  const streams = [];
+  const bytes = Buffer.from(request);
+  while (streams.length < count) {
+    const stream = await server.connect();
+    stream
+      .on("error", () => {})
+      .resume()
+      .write(bytes);
+    streams.push(stream);
+    await platform.clock.run(10);
+  }
+  return { server, openCount: streams.filter(({ destroyed }) => !destroyed).length };
+}
+
+test("incomplete heads share a limit", async () => {
+  const sent = await sendFromMany(`GET / HTTP/1.1\r\nA: ${"a".repeat(1_000_000)}`, 280);
+  await using _server = sent.server;
+  expect(sent.openCount).toBe(268);
+});
+
+test("an idle connection keeps neither the head nor the body of its last request", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const usedBytes = (): number => {
+    // The second collection waits until the buffers of the first one are freed.
+    collectGarbage();
+    collectGarbage();
+    const { heapUsed, external } = process.memoryUsage();
+    return heapUsed + external;
+  };
+  const before = usedBytes();
+  const long = " ".repeat(999_999);
+  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
+  const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 150);
+  await using _server = sent.server;
+  expect(sent.openCount).toBe(150);
+  expect(usedBytes() - before).toBeLessThan(50 * MIB);
+});

@@ -18,12 +18,15 @@ import {
   virtualIpOf,
   type Command,
   type NodeService,
+  type ServiceAddress,
 } from "../../model/index.ts";
 import type { ReadView, ServiceRecord, Store } from "../state/index.ts";
+import { cacheKeyOf } from "./blocking-query.ts";
 
 const ATTEMPTS_MAX = 64;
 /** Each adds about 60 bytes to every instance of the gateway. */
 const LINKED_ADDRESSES_MAX = 1000;
+const ADDRESSES_PER_KILOBYTE = 4;
 
 /** Returns the folded name of the service that an instance serves in the mesh; undefined if it serves none. */
 function meshNameOf({ Kind, Service, Connect, Proxy }: NodeService): string | undefined {
@@ -34,48 +37,68 @@ function meshNameOf({ Kind, Service, Connect, Proxy }: NodeService): string | un
 const isGateway = ({ Kind }: NodeService): boolean => Kind === "terminating-gateway";
 
 /** Returns an instance with the virtual IPs of its services. Replaces those that the caller has set: they could belong to other services. */
-export function withVirtualIp(store: Pick<Store, "view">, given: NodeService): NodeService {
-  const service = isGateway(given) ? withLinkedAddresses(store.view(), given) : given;
+export function withVirtualIp(
+  store: Pick<Store, "view" | "read">,
+  given: NodeService,
+): NodeService {
+  const service = isGateway(given) ? withLinkedAddresses(store, given) : given;
   const name = meshNameOf(service);
   if (name === undefined) return service;
   const { [VIRTUAL_IP_TAG]: _given, ...others } = service.TaggedAddresses ?? {};
-  const Address = chooseAddress(store.view(), name, [], new Set());
+  const Address = chooseAddress(store.view(), name, undefined, new Set());
   const own = Address === undefined ? {} : { [VIRTUAL_IP_TAG]: { Address, Port: service.Port } };
   return { ...service, TaggedAddresses: { ...others, ...own } };
 }
 
-/** Adds an address for each service that the entry of a gateway names. A wildcard would copy the whole catalog into the record. */
-function withLinkedAddresses(view: ReadView, gateway: NodeService): NodeService {
-  const linked = view.configEntries.find("terminating-gateway", gateway.Service)?.Services ?? [];
-  const names = new Set(linked.map(({ Name }) => foldCase(Name)).filter((name) => name !== "*"));
-  const stored = view.instances(gateway.Service).filter(({ Service }) => isGateway(Service));
+function withLinkedAddresses(store: Pick<Store, "read">, gateway: NodeService): NodeService {
+  const { value: linked } = store.read(
+    cacheKeyOf("gateway addresses", gateway.Service),
+    (view) => linkedAddresses(view, gateway.Service),
+    ({ length }) => 1 + length / ADDRESSES_PER_KILOBYTE,
+  );
   const given = Object.entries(gateway.TaggedAddresses ?? {});
-  const tagged = given.filter(([tag]) => !isGatewayVirtualIpTag(tag));
-  if (names.size === 0 && tagged.length === given.length) return gateway;
-  const chosen = new Set<string>();
-  for (const name of [...names].slice(0, LINKED_ADDRESSES_MAX)) {
-    const Address = chooseAddress(view, name, stored, chosen);
-    if (Address === undefined) continue;
-    chosen.add(Address);
-    tagged.push([gatewayVirtualIpTag(name), { Address, Port: 0 }]);
+  const others = given.filter(([tag]) => !isGatewayVirtualIpTag(tag));
+  if (linked.length === 0 && others.length === given.length) return gateway;
+  return { ...gateway, TaggedAddresses: Object.fromEntries([...others, ...linked]) };
+}
+
+/** Returns an address for each service that the entry of a gateway names. A wildcard would copy the whole catalog into the record. */
+function linkedAddresses(
+  view: ReadView,
+  gateway: string,
+): ReadonlyArray<[tag: string, ServiceAddress]> {
+  const linked = view.configEntries.find("terminating-gateway", gateway)?.Services ?? [];
+  const names = new Set(linked.map(({ Name }) => foldCase(Name)).filter((name) => name !== "*"));
+  // The instances of a gateway have the same addresses, except while they follow a change: then the newest one has them.
+  let newest: NodeService | undefined;
+  for (const { Service } of view.instances(gateway)) {
+    if (isGateway(Service) && Service.ModifyIndex >= (newest?.ModifyIndex ?? 0)) newest = Service;
   }
-  return { ...gateway, TaggedAddresses: Object.fromEntries(tagged) };
+  const chosen = new Set<string>();
+  return [...names].slice(0, LINKED_ADDRESSES_MAX).flatMap((name) => {
+    const Address = chooseAddress(view, name, newest && virtualIpFor(name, newest), chosen);
+    if (Address === undefined) return [];
+    chosen.add(Address);
+    return [[gatewayVirtualIpTag(name), { Address, Port: 0 }]];
+  });
 }
 
 /**
- * @param gateways instances that can have an address for the service already
+ * @param assigned the address of the service at another instance of the gateway. It is not compared with the catalog again, which would
+ *   take the product of the instances and the services of a gateway.
  * @param reserved addresses of other services that are not in the catalog yet
  */
 function chooseAddress(
   view: ReadView,
   name: string,
-  gateways: readonly ServiceRecord[],
+  assigned: string | undefined,
   reserved: ReadonlySet<string>,
 ): string | undefined {
-  for (const address of candidates(name, [...view.meshInstances(name), ...gateways])) {
+  for (const address of candidates(name, view.meshInstances(name), assigned)) {
     const isTaken =
       reserved.has(address) ||
-      view.instancesAt(address).some(({ Service }) => usesForOther(Service, address, name));
+      (address !== assigned &&
+        view.instancesAt(address).some(({ Service }) => usesForOther(Service, address, name)));
     if (!isTaken) return address;
   }
   return undefined;
@@ -90,10 +113,15 @@ function usesForOther(instance: NodeService, address: string, name: string): boo
   );
 }
 
-function* candidates(name: string, instances: readonly ServiceRecord[]): Generator<string> {
-  const current = instances
-    .map(({ Service }) => virtualIpFor(name, Service) ?? "")
-    .find(isVirtualIp);
+function* candidates(
+  name: string,
+  instances: readonly ServiceRecord[],
+  assigned = "",
+): Generator<string> {
+  const current = [
+    ...instances.map(({ Service }) => virtualIpFor(name, Service) ?? ""),
+    assigned,
+  ].find(isVirtualIp);
   if (current !== undefined) yield current;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const [a = 0, b = 0, c = 0, d = 0] = blake2b256(new TextEncoder().encode(`${attempt} ${name}`));
@@ -104,7 +132,7 @@ function* candidates(name: string, instances: readonly ServiceRecord[]): Generat
 
 /** Returns commands that add the virtual IPs that are missing, because Consul has written the instances. Apply each before the next. */
 export function* missingVirtualIps(
-  store: Pick<Store, "view">,
+  store: Pick<Store, "view" | "read">,
   Datacenter: string,
 ): Generator<Command> {
   for (const { Node, Service: given } of store.view().allMeshInstances()) {
@@ -115,7 +143,7 @@ export function* missingVirtualIps(
 
 /** Returns commands that make the addresses of these terminating gateways follow their entries. Apply each before the next. */
 export function* outdatedGatewayIps(
-  store: Pick<Store, "view">,
+  store: Pick<Store, "view" | "read">,
   Datacenter: string,
   gateways: Iterable<string>,
 ): Generator<Command> {

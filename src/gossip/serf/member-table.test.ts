@@ -178,3 +178,12 @@ describe("intents of unknown members", () => {
     expect(intents.get("n4999")).toBeDefined();
   });
 });
+
+test("a member that is still present a minute after a leave intent is alive again", () => {
+  const { table } = after("joined, leave 1");
+  const statusAt = (ms: number): unknown => {
+    table.reap(at(ms), { failedMs: () => DAY, leftMs: DAY });
+    return table.get("x")?.status;
+  };
+  expect([1000, 60_000, 61_000].map(statusAt)).toEqual(["leaving", "leaving", "alive"]);
+});

@@ -33,12 +33,19 @@ interface Entry {
   leaveLTime: number;
   /** Time at which memberlist reported that the node had left. */
   leaveTime: Instant | undefined;
+  /** Time at which `reap` first found the member leaving. */
+  leavingSince?: Instant | undefined;
   /** Other addresses at which the member was present, the latest first. */
   formerAddresses: readonly string[];
 }
 
 /** Former addresses that are kept for each member. */
 const FORMER_ADDRESSES_MAX = 3;
+/**
+ * A leave takes seconds. A member that is present for longer has not sent the intent, and does not know of it: a forced leave can have the
+ * same Lamport time as the member's own join intent. In Serf it stays leaving.
+ */
+const LEAVING_MAX_MS = 60_000;
 
 export class SerfMemberTable {
   readonly #self: string;
@@ -160,6 +167,7 @@ export class SerfMemberTable {
     if (isFalse) return { outcome: "refute" };
     entry.statusLTime = LTime;
     entry.leaveLTime = LTime;
+    entry.leavingSince = undefined;
     const before = entry.member.status;
     if (before === "alive") entry.member = { ...entry.member, status: "leaving" };
     if (before === "failed") entry.member = { ...entry.member, status: "left" };
@@ -183,14 +191,16 @@ export class SerfMemberTable {
     return { kind: "reap", member: entry.member };
   }
 
-  /** Removes members that left or failed longer ago than the limit for their status. */
+  /** Removes members that left or failed longer ago than the limit for their status. Members that do not complete a leave become alive. */
   reap(
     now: Instant,
     limits: { readonly failedMs: (member: SerfMember) => number; readonly leftMs: number },
   ): readonly MemberChange[] {
     this.#intents.removeOld(now);
     const changes: MemberChange[] = [];
-    for (const { member, leaveTime } of this.#entries.values()) {
+    for (const entry of this.#entries.values()) {
+      if (entry.member.name !== this.#self) cancelUnfinishedLeave(entry, now);
+      const { member, leaveTime } = entry;
       if (leaveTime === undefined) continue;
       const limitMs = member.status === "failed" ? limits.failedMs(member) : limits.leftMs;
       if (now - leaveTime <= limitMs) continue;
@@ -205,6 +215,12 @@ export class SerfMemberTable {
     const leaveTime = this.#entries.get(name)?.leaveTime;
     return leaveTime === undefined ? undefined : now - leaveTime;
   }
+}
+
+function cancelUnfinishedLeave(entry: Entry, now: Instant): void {
+  entry.leavingSince = entry.member.status === "leaving" ? (entry.leavingSince ?? now) : undefined;
+  if (now - (entry.leavingSince ?? now) < LEAVING_MAX_MS) return;
+  entry.member = { ...entry.member, status: "alive" };
 }
 
 function textOf(member: SerfMember): string {

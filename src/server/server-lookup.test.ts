@@ -20,6 +20,15 @@ test.each<[what: string, members: readonly PoolMember[], expected: string | unde
     [server("b", "b", "10.0.0.2", "alive")],
     undefined,
   ],
+  [
+    "a server whose ID another one had for a while",
+    [
+      server("a", "a", "10.0.0.9", "alive"),
+      server("b", "a", "10.0.0.3", "alive"),
+      server("b", "b", "10.0.0.3", "alive"),
+    ],
+    "10.0.0.9:8300",
+  ],
   ["a failed server", [server("a", "a", "10.0.0.2", "failed")], "10.0.0.2:8300"],
   [
     "a failed server whose address another one uses",

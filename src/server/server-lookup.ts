@@ -91,7 +91,13 @@ export class ServerLookup {
 
   #remove(server: ServerEntry): void {
     this.#byName.delete(server.name);
-    if (this.#byId.get(server.id) === server) this.#byId.delete(server.id);
+    if (this.#byId.get(server.id) !== server) return;
+    this.#byId.delete(server.id);
+    // A forged message can give a server the ID of another one, which has no event when that is corrected.
+    const owner = this.all.find(({ id, status }) => id === server.id && status === "alive");
+    if (owner === undefined) return;
+    this.#byId.set(owner.id, owner);
+    this.#addresses.set(owner.id, owner.address);
   }
 }
 

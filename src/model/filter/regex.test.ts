@@ -1,6 +1,9 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { compileRegex as compile, RegexBudget, submatchFinder } from "./regex.ts";
+import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
+import { compileRegex as compile, RegexBudget, regexMatcher, submatchFinder } from "./regex.ts";
 
 const compileRegex = (pattern: string) => compile(pattern, new RegexBudget());
 
@@ -310,4 +313,24 @@ test("a long pattern has the same groups and errors as a short one", () => {
   for (const repetition of ["*", "+", "?", "{2}"]) {
     expect(() => submatchFinder(repetition + long)).toThrow("missing argument to repetition");
   }
+});
+
+test("an unused pattern keeps no compiled program in memory", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const usedBytes = async (): Promise<number> => {
+    await yieldToEventLoop();
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const before = await usedBytes();
+  const patterns = Array.from({ length: 40 }, (_, at) => `${"a{1000}".repeat(9)}|b${at}`);
+  const matchers = patterns.map(regexMatcher);
+  const finders = patterns.map(submatchFinder);
+  expect((await usedBytes()) - before).toBeLessThan(5_000_000);
+  expect([matchers[7]?.("b7"), matchers[7]?.("b8"), finders[7]?.("b7")]).toEqual([
+    true,
+    false,
+    ["b7"],
+  ]);
 });

@@ -59,19 +59,38 @@ export class RegexBudget {
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function compileRegex(pattern: string, budget: RegexBudget): (text: string) => boolean {
-  const { regex } = parse(pattern, budget);
-  const { dfa } = regex.re2();
-  dfa.stateBudget = MAX_DFA_BYTES;
-  dfa.memBudget = MAX_DFA_BYTES;
-  const clearCache = dfa.clearCache.bind(dfa);
+  const size = budget.takeInstructions(pattern);
   let lengthChars = 0;
-  dfa.clearCache = () => {
-    budget.takeSteps(STEPS_PER_FULL_DFA + regex.programSize() * lengthChars);
-    clearCache();
-  };
+  const compiled = weakly(() => {
+    const { regex } = parse(pattern, size);
+    const { dfa } = regex.re2();
+    dfa.stateBudget = MAX_DFA_BYTES;
+    dfa.memBudget = MAX_DFA_BYTES;
+    const clearCache = dfa.clearCache.bind(dfa);
+    dfa.clearCache = () => {
+      budget.takeSteps(STEPS_PER_FULL_DFA + regex.programSize() * lengthChars);
+      clearCache();
+    };
+    return regex;
+  });
   return (text) => {
     lengthChars = text.length;
-    return regex.test(text);
+    return compiled().test(text);
+  };
+}
+
+/**
+ * Calls `create` at once, and again whenever the garbage collector has removed its result. A pattern of a hundred characters can need a
+ * megabyte, and thousands of blocking queries or templates can each have one.
+ */
+function weakly<T extends object>(create: () => T): () => T {
+  let reference = new WeakRef(create());
+  return () => {
+    const known = reference.deref();
+    if (known !== undefined) return known;
+    const created = create();
+    reference = new WeakRef(created);
+    return created;
   };
 }
 
@@ -99,13 +118,16 @@ export function regexMatcher(pattern: string): (text: string) => boolean {
  */
 export function submatchFinder(pattern: string): (text: string) => readonly string[] | undefined {
   const budget = new RegexBudget();
-  const { regex, addedGroups } = parse(pattern, budget);
-  if (regex.groupCount() - addedGroups > MAX_GROUPS) throw tooLarge(pattern);
-  const stepsPerChar = regex.programSize() * (1 + regex.groupCount() / GROUPS_PER_STEP);
+  const size = budget.takeInstructions(pattern);
+  const compiled = weakly(() => parse(pattern, size));
+  const groupCount = compiled().regex.groupCount();
+  const { addedGroups } = compiled();
+  if (groupCount - addedGroups > MAX_GROUPS) throw tooLarge(pattern);
+  const stepsPerChar = compiled().regex.programSize() * (1 + groupCount / GROUPS_PER_STEP);
   return (text) => {
     budget.nextRecord();
     budget.takeSteps(stepsPerChar * text.length);
-    const groups = regex.exec(text) as readonly (string | undefined)[] | null;
+    const groups = compiled().regex.exec(text) as readonly (string | undefined)[] | null;
     if (groups === null) return undefined;
     return Array.from(groups, (group) => group ?? "").toSpliced(1, addedGroups);
   };
@@ -116,8 +138,9 @@ const ONE_PASS_MAX_INSTRUCTIONS = 64;
 /** Prevents this analysis. It matches the empty text, and a repetition after it is still an error. */
 const EMPTY_GROUP = "()*?";
 
-function parse(pattern: string, budget: RegexBudget): { regex: RE2JS; addedGroups: number } {
-  if (budget.takeInstructions(pattern) > ONE_PASS_MAX_INSTRUCTIONS) {
+/** @param size the estimated number of instructions */
+function parse(pattern: string, size: number): { regex: RE2JS; addedGroups: number } {
+  if (size > ONE_PASS_MAX_INSTRUCTIONS) {
     try {
       const regex = RE2JS.compile(EMPTY_GROUP + pattern);
       // The prefilter searches for the literals of the pattern with `String.indexOf`, which can take quadratic time.

@@ -76,7 +76,7 @@ export class ProxyConfiguration implements Disposable {
   readonly #rebuild = (): void => this.#update();
   /** By the service that a terminating gateway represents; "" for other proxies. */
   readonly #generations = new Map<string, Generation>();
-  #dialed: NonNullable<ProxySnapshot["dialed"]> = [];
+  #previous: Pick<ProxySnapshot, "upstreams" | "dialed"> = { upstreams: [] };
   #resources: ResourceSet | undefined;
   /** The snapshot from which `#resources` follow; undefined if some of its settings were ignored. */
   #snapshot: ProxySnapshot | undefined;
@@ -141,7 +141,7 @@ export class ProxyConfiguration implements Disposable {
           this.#generations.set(identity, generation);
           return generation.id;
         },
-        this.#dialed,
+        this.#previous,
       ),
     );
     if (snapshot === undefined) return;
@@ -149,7 +149,7 @@ export class ProxyConfiguration implements Disposable {
       this.#startFirstWait();
       return;
     }
-    this.#dialed = snapshot.dialed ?? [];
+    this.#previous = snapshot;
     const { state, id, config, logger } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
     const { proxy, omitted } = omitLargeServices({ ...snapshot, checks });

@@ -140,21 +140,34 @@ test("the first configuration waits for the config entries that make a proxy tra
   expect(await agent.upstreams()).toEqual(["api db"]);
 });
 
-test("an upstream keeps its last settings until the instances of its new target are known; intentions do not wait", async () => {
-  using agent = await agentWith(TRANSPARENT);
-  agent.state.markConfigured(TRANSPARENT.ID);
-  agent.connect();
-  expect(await agent.upstreams()).toEqual(["api db"]);
-  const resume = agent.stall("Health.ConnectNodes", "new-db");
-  await agent.write({ Kind: "service-resolver", Name: "db", Redirect: { Service: "new-db" } });
-  await agent.clock.run(SETTLE_MS);
-  const Sources = [{ Name: "api", Action: "deny" }];
-  await agent.write({ Kind: "service-intentions", Name: "web", Sources });
-  expect(new Set(await agent.upstreams())).toEqual(new Set(["api db"]));
-  expect(agent.received.at(-1)?.extension).not.toEqual(agent.received[0]?.extension);
-  resume();
-  expect((await agent.upstreams()).at(-1)).toBe("api new-db");
-});
+test.each([
+  ["a transparent proxy", TRANSPARENT],
+  [
+    "a registration",
+    sidecarOf(
+      "web",
+      { Upstreams: [upstreamTo("api", 9000), upstreamTo("db", 9001)] },
+      { Port: 21_000 },
+    ),
+  ],
+])(
+  "an upstream of %s keeps its last settings until its new target is known; intentions do not wait",
+  async (_, proxy) => {
+    using agent = await agentWith(proxy);
+    agent.state.markConfigured(proxy.ID);
+    agent.connect();
+    expect(await agent.upstreams()).toEqual(["api db"]);
+    const resume = agent.stall("Health.ConnectNodes", "new-db");
+    await agent.write({ Kind: "service-resolver", Name: "db", Redirect: { Service: "new-db" } });
+    await agent.clock.run(SETTLE_MS);
+    const Sources = [{ Name: "api", Action: "deny" }];
+    await agent.write({ Kind: "service-intentions", Name: "web", Sources });
+    expect(new Set(await agent.upstreams())).toEqual(new Set(["api db"]));
+    expect(agent.received.at(-1)?.extension).not.toEqual(agent.received[0]?.extension);
+    resume();
+    expect((await agent.upstreams()).at(-1)).toBe("api new-db");
+  },
+);
 
 test.each<[string, Partial<NodeService["Proxy"]>]>([
   ["EnvoyExtensions", { EnvoyExtensions: [{ Name: "builtin/ext-authz" }] }],

@@ -1,11 +1,6 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
-import type {
-  Access,
-  DialedService,
-  ProxySnapshot,
-  UpstreamSnapshot,
-} from "../../connect/xds/index.ts";
+import type { Access, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
@@ -20,20 +15,31 @@ import { readUpstream, type Read, type SnapshotContext } from "./read-upstream.t
 
 const NO_INGRESS = { listeners: [], dnsNames: [] };
 
+/** Identifies an upstream by its destination and its listener. */
+const keyOf = (one: UpstreamSnapshot["upstream"]): string =>
+  JSON.stringify([
+    one.DestinationType,
+    one.DestinationName,
+    one.Datacenter,
+    one.LocalBindAddress,
+    one.LocalBindPort,
+    one.LocalBindSocketPath,
+  ]);
+
 /** Returns the generation of the connections to a service; see `nextGeneration`. */
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
 
 /**
- * Returns undefined until all values are known. The agent reads them with the token of the registration.
+ * Returns undefined until the values are known. An upstream that is not known keeps its last settings, or is left out. The agent reads them with the token of the registration.
  * @param read follows a value from its first use on
- * @param previous the services of a transparent proxy in the last result
+ * @param previous of the last result
  */
 export function readSnapshot(
   context: SnapshotContext,
   { service, token }: Pick<ServiceEntry, "service" | "token">,
   read: Read,
   generationOf: FindGeneration,
-  previous: readonly DialedService[],
+  previous: Pick<ProxySnapshot, "upstreams" | "dialed">,
 ): ProxySnapshot | undefined {
   const Token = token || context.config().tokens.default;
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
@@ -52,17 +58,24 @@ export function readSnapshot(
   const proxy = identify(name, ingress?.dnsNames ?? []);
   const { datacenter } = context.config();
   const names = { Token, datacenter, trustDomain: proxy?.trustDomain ?? "" };
-  const upstreams = (service.Proxy.Upstreams ?? []).map((upstream) =>
-    upstream.DestinationType === "prepared_query"
-      ? readPreparedQuery(context, upstream, names, read)
-      : readUpstream(context, upstream, Token, read),
-  );
-  const isComplete = (all: typeof upstreams): all is UpstreamSnapshot[] => !all.includes(undefined);
+  const known = new Map(previous.upstreams.map((one) => [keyOf(one.upstream), one]));
+  // The owner of an upstream can make it unreadable, which must not delay changes of intentions and certificates.
+  const upstreams = (service.Proxy.Upstreams ?? []).flatMap((upstream) => {
+    const current =
+      upstream.DestinationType === "prepared_query"
+        ? readPreparedQuery(context, upstream, names, read)
+        : readUpstream(context, upstream, Token, read);
+    return current ?? known.get(keyOf(upstream)) ?? [];
+  });
   if (proxy === undefined || ingress === undefined || linked === undefined) return undefined;
-  if (!isComplete(upstreams)) return undefined;
   const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
-    ? readDialedServices(context, { proxy: service, Token, previous }, upstreams, read)
+    ? readDialedServices(
+        context,
+        { proxy: service, Token, previous: previous.dialed ?? [] },
+        upstreams,
+        read,
+      )
     : [];
   if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>

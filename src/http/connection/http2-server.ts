@@ -38,6 +38,10 @@ export class Http2Server implements AsyncDisposable {
   readonly #blocking = new Set<ServerHttp2Stream>();
   /** Number of open streams by client address. */
   readonly #streams = new Map<string, number>();
+  /** Requests that have not started, the oldest first. Streams can be closed faster than they start, and must not stay in memory. */
+  readonly #waiting = new Map<ServerHttp2Stream, Exchange>();
+  /** Calls of `#handleNext` that are scheduled. */
+  #taskCount = 0;
   #server: NodeServer | undefined;
   #drained: (() => void) | undefined;
   #isClosing = false;
@@ -85,7 +89,7 @@ export class Http2Server implements AsyncDisposable {
   }
 
   #start(stream: ServerHttp2Stream, headers: Http2Headers, peer: IpAddress): void {
-    const { connections, handle } = this.#options;
+    const { connections } = this.#options;
     stream.on("error", () => {});
     const count = (this.#streams.get(peer.host) ?? 0) + 1;
     if (count > STREAMS_PER_CLIENT_MAX) {
@@ -95,6 +99,7 @@ export class Http2Server implements AsyncDisposable {
     this.#streams.set(peer.host, count);
     stream.once("close", () => {
       this.#blocking.delete(stream);
+      this.#waiting.delete(stream);
       const left = (this.#streams.get(peer.host) ?? 1) - 1;
       if (left === 0) this.#streams.delete(peer.host);
       else this.#streams.set(peer.host, left);
@@ -117,8 +122,17 @@ export class Http2Server implements AsyncDisposable {
       onLargeBody: (body) => connections.bodyWritten(stream, body, peer.host),
     });
     // Many requests can arrive at once, and must not delay other clients.
-    connections.runLater(() => {
-      if (!stream.closed && !stream.destroyed) handle(exchange);
-    });
+    this.#waiting.set(stream, exchange);
+    if (this.#taskCount >= this.#waiting.size) return;
+    this.#taskCount += 1;
+    connections.runLater(this.#handleNext);
   }
+
+  readonly #handleNext = (): void => {
+    this.#taskCount -= 1;
+    const [[stream, exchange] = []] = this.#waiting;
+    if (stream === undefined || exchange === undefined) return;
+    this.#waiting.delete(stream);
+    if (!stream.closed && !stream.destroyed) this.#options.handle(exchange);
+  };
 }

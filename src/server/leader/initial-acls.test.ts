@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { RollcallError } from "../../errors/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, GLOBAL_MANAGEMENT_ID, policyHash } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { ACL_CONFIG, aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
@@ -63,4 +64,27 @@ test("restores the rules of the built-in policy, and keeps its name", async () =
     Name: "admin",
     Rules: known.Rules,
   });
+});
+
+test("a record that conflicts with a snapshot does not prevent the leadership, but a lost one does", async () => {
+  const acl = await aclUnderTest();
+  acl.apply(
+    aclCommand.deleteTokens(
+      acl.store.view().acl.tokenBySecret(MANAGEMENT_SECRET)?.AccessorID ?? "",
+    ),
+  );
+  const createDespite = (error: Error): Promise<void> =>
+    createInitialAcls({
+      ...acl,
+      logger: noLogger,
+      config: ACL_CONFIG,
+      apply: () => Promise.reject(error),
+    });
+  await expect(
+    createDespite(new RollcallError("request/refused", "exists")),
+  ).resolves.toBeUndefined();
+  const lost = new RollcallError("request/refused", "leadership lost", {
+    cause: new Error("raft"),
+  });
+  await expect(createDespite(lost)).rejects.toBe(lost);
 });

@@ -6,6 +6,7 @@
  * so the servers of a mixed cluster could not update it.
  */
 import type { AclConfig } from "../../config/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -32,10 +33,23 @@ export interface InitialAclsOptions {
   readonly apply: (command: Command) => Promise<void>;
 }
 
+/** Only logs a record that conflicts with those of a restored snapshot: without a leader, nobody could restore another one. */
 export async function createInitialAcls(options: InitialAclsOptions): Promise<void> {
-  await createManagementPolicy(options);
-  await createManagementToken(options);
-  await createAnonymousToken(options);
+  for (const create of [createManagementPolicy, createManagementToken, createAnonymousToken]) {
+    try {
+      await create(options);
+    } catch (error) {
+      // A refusal of Raft has a cause.
+      const isConflict =
+        error instanceof RollcallError &&
+        error.code === "request/refused" &&
+        error.cause === undefined;
+      if (!isConflict) throw error;
+      options.logger.error("Cannot create a built-in ACL record; restore a valid snapshot", {
+        error: error.message,
+      });
+    }
+  }
 }
 
 /** The text that Consul 1.8 writes. Its leaders replace any other text. */

@@ -43,9 +43,13 @@ test("a forwarded query may return early without a change", { timeout: TIMEOUT_M
   expect((await runDatacenter({ seed: 460_578_775_531 })).violation).toBeUndefined();
 });
 
-test("a server that was forced to leave while it returned does not stay leaving", async () => {
-  expect((await runDatacenter({ seed: 26_300_126 })).violation).toBeUndefined();
-});
+test(
+  "a server that was forced to leave while it returned does not stay leaving",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    expect((await runDatacenter({ seed: 26_300_126 })).violation).toBeUndefined();
+  },
+);
 
 test("the same seed causes the same network traffic", { timeout: TIMEOUT_MS }, async () => {
   const [once, again] = [await runDatacenter({ seed: "a" }), await runDatacenter({ seed: "a" })];

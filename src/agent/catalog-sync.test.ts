@@ -86,7 +86,7 @@ test("the removal of a service and its check from the catalog does not affect ot
 
 const LONG = "x".repeat(9_000_000);
 test.each([
-  ["service", { Name: "my-long", Tags: [LONG] }],
+  ["service", { Name: "my-long", Tags: LONG.match(/.{1,8000}/g) }],
   ["service", { Name: "my-long", Check: { TTL: "1h", Notes: LONG } }],
   ["check", { Name: "my-long", ServiceID: "my", TTL: "1h", Notes: LONG }],
 ])("refuses a %s that the servers would refuse for its size", async (kind, body) => {

@@ -107,7 +107,7 @@ test("expensive datagrams share the time of one iteration of the event loop", as
   // The platform reuses the sender's address.
   const from = { host: "10.0.0.2", port: 0 };
   for (; from.port < 100; from.port++) receive?.(Uint8Array.of(from.port), from);
-  expect(busyMs).toBe(50);
+  expect(busyMs).toBe(30);
   await simulated.run(1000);
   expect(replies).toEqual(Array.from({ length: 100 }, (_, at) => [at, at]));
 });

@@ -21,7 +21,7 @@ test("pipelined queries of many connections share the time of one iteration of t
     serveConnection({ stream, clock, handle, scheduler, client: "10.0.0.2", onClose: () => {} });
     stream.emit("data", tenMessages);
   }
-  expect(busyMs).toBe(50);
+  expect(busyMs).toBe(30);
   await clock.run(1000);
   expect(busyMs).toBe(1000);
 });

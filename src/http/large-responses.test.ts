@@ -59,7 +59,7 @@ test("receives no large replies of servers while many responses wait", async () 
     return { [Symbol.dispose]: () => void log.push("resume") };
   });
   const { signal } = new AbortController();
-  const encoded = [..."abcdef"].map((name) =>
+  const encoded = ["a", "b", "c", "d", "e", "f"].map((name) =>
     responses.encode(encodingOf(name, clock, log), signal),
   );
   await clock.until(Promise.all(encoded));

@@ -130,7 +130,7 @@ function compileValue(schema: FieldSchema, layout: Layout): Encode {
     case "float":
       return schema["x-bits"] === 32 ? encodeFloat32 : encodeNumber;
     case "uint64":
-      return (into, value) => (value === 0n ? into.number(0) : into.raw(String(value as bigint)));
+      return (into, value) => (value === 0n ? into.number(0) : into.raw(String(value)));
     case "text":
       return (into, value) => into.text(value as string);
     case "bool":

@@ -11,6 +11,7 @@ beforeAll(async () => {
     "/v1/kv/secret",
     "/v1/health/service/db",
     "/v1/catalog/services",
+    "/v1/acl/tokens",
     "/v1/agent/service/deregister/db",
   ];
   server = await startTestServer({
@@ -48,6 +49,7 @@ test.each([
   "GET /v1/watch/service/DB",
   "GET /v1/health/service/dB",
   "GET /v1/watch/services",
+  "GET /v1/acl/list",
   "GET /v1/snapshot",
   "GET /v1/internal/ui/changes",
   "PUT /v1/snapshot",
@@ -64,6 +66,7 @@ test.each([
   "/v1/kv/app/?keys",
   "/v1/kv/?raw",
   "/v1/catalog/service/db",
+  "/v1/acl/token/self",
 ])("does not block %s", async (path) => {
   expect((await server.send({ path })).status).not.toBe(403);
 });

@@ -21,6 +21,11 @@ const AGENT_CHANGES: readonly string[] = [
   "/v1/agent/service/maintenance/",
   "/v1/agent/service/deregister/",
 ];
+/** Endpoints that return the records of another one. */
+const ORIGINAL_PATHS: ReadonlyMap<string, string> = new Map([
+  ["/v1/watch/services", "/v1/catalog/services"],
+  ["/v1/acl/list", "/v1/acl/tokens"],
+]);
 const WATCH_KV = "/v1/watch/kv/";
 const WATCH_SERVICE = "/v1/watch/service/";
 
@@ -50,7 +55,8 @@ export function isBlocked(
   if (path.startsWith(OTHER_AGENT)) {
     return AGENT_CHANGES.some((change) => isSubtreeBlocked(blockEndpoints, change));
   }
-  if (path === "/v1/watch/services") return isPathBlocked("/v1/catalog/services");
+  const original = ORIGINAL_PATHS.get(path);
+  if (original !== undefined) return isPathBlocked(original);
   return WHOLE_STATE.has(path) && isTreeBlocked(blockEndpoints, "");
 }
 

@@ -11,6 +11,9 @@ import { nonBlocking, YIELD_INTERVAL_MS } from "./snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
 const READ_BYTES_MAX = 256 * 1024;
+/** After an entry of this duration, a pause of a tenth of it follows: Node accepts only one new connection in each iteration. */
+const LONG_ENTRY_MS = 50;
+const PAUSE_FRACTION = 0.1;
 
 export interface ApplierOptions<Result> {
   readonly clock: Clock;
@@ -38,6 +41,7 @@ interface PendingSnapshot extends StoredSnapshot {
 
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>;
+  #lastEntryMs = 0;
   /** Calls that wait for the result of an entry, by its index. */
   readonly #results = new Map<Index, PendingResult<Result>>();
   #waiters: IndexWaiter[] = [];
@@ -108,7 +112,7 @@ export class Applier<Result> {
 
   async #loop(): Promise<void> {
     const { clock } = this.#options;
-    let yieldAt = clock.now() + YIELD_INTERVAL_MS;
+    let startedAt = clock.now();
     while (this.#stopReason === undefined) {
       if (this.#snapshot !== undefined) await this.#restoreSnapshot(this.#snapshot);
       else if (this.#applied.index < this.#commitIndex) await this.#applyBatch();
@@ -117,9 +121,11 @@ export class Applier<Result> {
         this.#isRunning = false;
         return;
       }
-      if (clock.now() < yieldAt) continue;
-      await new Promise<void>((resume) => clock.after(0, resume));
-      yieldAt = clock.now() + YIELD_INTERVAL_MS;
+      if (clock.now() - startedAt < YIELD_INTERVAL_MS) continue;
+      const pauseMs = this.#lastEntryMs < LONG_ENTRY_MS ? 0 : PAUSE_FRACTION * this.#lastEntryMs;
+      this.#lastEntryMs = 0;
+      await new Promise<void>((resume) => clock.after(pauseMs, resume));
+      startedAt = clock.now();
     }
   }
 
@@ -137,12 +143,16 @@ export class Applier<Result> {
     const { clock, wal } = this.#options;
     const from = this.#applied.index + 1;
     const stored = await wal.read(from, this.#commitIndex, READ_BYTES_MAX);
-    const yieldAt = clock.now() + YIELD_INTERVAL_MS;
+    let now = clock.now();
+    const yieldAt = now + YIELD_INTERVAL_MS;
     for (const entry of stored) {
       // A snapshot may have arrived in the meantime.
       if (this.#stopReason !== undefined || this.#snapshot !== undefined) return;
       this.#applyOne(fromWalEntry(entry));
-      if (clock.now() >= yieldAt) return;
+      const before = now;
+      now = clock.now();
+      this.#lastEntryMs = now - before;
+      if (now >= yieldAt) return;
     }
   }
 

@@ -53,7 +53,7 @@ export async function startPool(options: PoolOptions, pool: PoolName): Promise<S
     datacenter,
     segment: SEGMENT,
     nodeWithId: (id: string) => {
-      // The member can be leaving.
+      // The index also returns members that are leaving, which do not count as alive.
       const name = nodeIds.nameOf(id);
       return name !== undefined && own.hasId(name, id) ? name : undefined;
     },

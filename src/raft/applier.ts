@@ -41,6 +41,7 @@ interface PendingSnapshot extends StoredSnapshot {
 
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>;
+  /** Time taken to apply the latest entry. A pause follows a slow one. */
   #lastEntryMs = 0;
   /** Calls that wait for the result of an entry, by its index. */
   readonly #results = new Map<Index, PendingResult<Result>>();

@@ -37,6 +37,7 @@ export class RpcPool implements AsyncDisposable {
   readonly #options: RpcPoolOptions;
   /** By server and kind. The most recently used connection is last. */
   readonly #connections = new Map<string, PooledConnection>();
+  /** The most recently used connection, which need not be moved to the end again. */
   #latest: PooledConnection | undefined;
   /** Those that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();

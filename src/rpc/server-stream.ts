@@ -285,6 +285,7 @@ export class ServerStream implements StreamEvents {
     writeRpcResponseHeader(writer.reset(), { Error: error, Seq, ServiceMethod });
     write(writer);
     const bytes = writer.finish(rpcMessageArena);
+    // Until it is sent, a reply keeps the whole buffer that it is part of in memory.
     if (!this.#stream.write(bytes)) this.#replyBytes = bytes.buffer.byteLength;
   }
 

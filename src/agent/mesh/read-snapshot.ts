@@ -30,9 +30,10 @@ const keyOf = (one: UpstreamSnapshot["upstream"]): string =>
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
 
 /**
- * Returns undefined until the values are known. An upstream that is not known keeps its last settings, or is left out. The agent reads them with the token of the registration.
+ * Reads the values with the token of the registration, and returns undefined until they are known. An upstream that is not known keeps
+ * its last settings, or is left out.
  * @param read follows a value from its first use on
- * @param previous of the last result
+ * @param previous the last snapshot of this proxy, which has those settings
  */
 export function readSnapshot(
   context: SnapshotContext,

@@ -87,7 +87,7 @@ export class UserEvents {
 
   /** Delivers the events of a push/pull that this node has missed. */
   merge(slots: PushPullEvents): void {
-    // The ring has no room for more.
+    // A peer can send more slots and events than the buffer of recent events keeps.
     for (const slot of slots.slice(0, RING_SLOTS)) {
       for (const { Name, Payload } of slot?.Events?.slice(0, MESSAGES_PER_TIME_MAX) ?? []) {
         this.receive({ LTime: slot?.LTime ?? 0, Name, Payload, CC: false });

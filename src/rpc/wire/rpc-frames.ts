@@ -169,6 +169,7 @@ export function rpcResponseReader(): RpcMessageReader<RpcResponseHeader> {
   return new RpcMessageReader(responseHeader, RPC_RESPONSE_BOUNDS);
 }
 
+/** Memory for the binary fields of decoded messages. */
 const decodedBytes = new ByteArena();
 const NOTHING = Buffer.alloc(0);
 /** Each message has two values: the header, and the arguments or the reply. */

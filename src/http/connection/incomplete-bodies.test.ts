@@ -50,6 +50,20 @@ test.each(HALF_BODIES)(
   },
 );
 
+test.each(["", "Connection: upgrade\r\nUpgrade: websocket\r\n"])(
+  "closes a connection at once that ends after half a body, with the headers %j",
+  async (headers) => {
+    const platform = simPlatform({ seed: 1 });
+    await using server = await startTestServer({ platform });
+    const stream = await server.connect();
+    const received = readStream(stream);
+    stream.end(`PUT /v1/kv/a ${HEAD}${headers}Content-Length: 9\r\n\r\nhalf`);
+    await platform.clock.run(100);
+    expect(stream.destroyed).toBe(true);
+    expect(await received).toBe("");
+  },
+);
+
 test("a body in thousands of small chunks closes its connection", async () => {
   const platform = simPlatform({ seed: 1 });
   await using server = await startTestServer({ platform });

@@ -50,6 +50,10 @@ export class NodeHttpServer {
     const parse = stream.listeners("data").at(-1) as (bytes: Buffer) => void;
     stream.off("data", parse);
     stream.on("data", (bytes: Buffer) => this.#parse(stream, bytes, parse));
+    // Node's parser does not report an incomplete body if its request has an Upgrade header.
+    stream.once("end", () => {
+      if (this.#latest.get(stream)?.complete === false) stream.destroy();
+    });
   }
 
   #parse(stream: Duplex, received: Buffer, parse: (bytes: Buffer) => void): void {

@@ -28,7 +28,7 @@ async function freePorts(count) {
   return ports;
 }
 
-const PORTS = ["http", "dns", "server", "serf-lan", "serf-wan"];
+const PORTS = ["http", "dns", "server", "serf-lan", "serf-wan", "grpc"];
 const free = await freePorts(2 * PORTS.length);
 const portsOf = (i) =>
   Object.fromEntries(PORTS.map((name, at) => [name, free[i * PORTS.length + at]]));
@@ -94,7 +94,7 @@ async function sendRequests(round) {
   await send("PUT", "catalog/register", {
     Node: "n",
     Address: HOST,
-    Service: service(round),
+    Service: { Service: "web", Port: round, Tags: ["v1"] },
     Check: { Name: "c", Status: "passing", ServiceID: "web" },
   });
   for (const path of [

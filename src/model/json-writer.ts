@@ -19,15 +19,15 @@ const IS_PLAIN = Uint8Array.from({ length: 0x80 }, (_, code) => Number(isPlainAs
 /** The two characters for each value of twelve bits. Filled at the first use. */
 const BASE64_PAIRS = new Uint16Array(4096);
 
-/** A constant part of a text, in words of four bytes. */
+/** A constant part of a text, in words of eight bytes. Valid UTF-8 is never a NaN, whose bits V8 could change. */
 export interface Literal {
-  readonly words: Int32Array;
+  readonly words: Float64Array;
   readonly lengthBytes: number;
 }
 
 export function literal(text: string): Literal {
   const lengthBytes = Buffer.byteLength(text);
-  const words = new Int32Array(Math.ceil(lengthBytes / 4));
+  const words = new Float64Array(Math.ceil(lengthBytes / 8));
   // All supported processors are little-endian.
   Buffer.from(words.buffer).write(text);
   return { words, lengthBytes };
@@ -60,9 +60,9 @@ export class JsonWriter {
   }
 
   literal({ words, lengthBytes }: Literal): void {
-    const start = this.#reserve(4 * words.length);
+    const start = this.#reserve(8 * words.length);
     const view = this.#view;
-    for (let i = 0; i < words.length; i++) view.setInt32(start + 4 * i, words[i] ?? 0, true);
+    for (let i = 0; i < words.length; i++) view.setFloat64(start + 8 * i, words[i] ?? 0, true);
     this.lengthBytes = start + lengthBytes;
   }
 
@@ -103,13 +103,22 @@ export class JsonWriter {
   /** Writes bytes as a string in Base64. */
   base64(bytes: Uint8Array): void {
     const { length } = bytes;
-    let at = this.#reserve(4 * Math.ceil(length / 3) + 2);
+    const groupCount = Math.ceil(length / 3);
+    // The quotes, and one more byte for the zeros that complete the last group.
+    const start = this.#reserve(4 * groupCount + 3) + 1;
+    const end = start + 4 * groupCount;
     const buffer = this.#buffer;
-    buffer[at++] = QUOTE;
-    if (length > LOOP_MAX_BYTES) at += buffer.write(encodeBase64(bytes), at, "latin1");
-    else at = writeBase64(bytes, this.#view, at);
-    buffer[at] = QUOTE;
-    this.lengthBytes = at + 1;
+    if (length > LOOP_MAX_BYTES) {
+      buffer.write(encodeBase64(bytes), start, "latin1");
+    } else {
+      buffer.set(bytes, start + groupCount);
+      this.#view.setUint16(start + groupCount + length, 0);
+      expandToBase64(this.#view, start, groupCount);
+      for (let at = end - (3 * groupCount - length); at < end; at++) buffer[at] = PADDING;
+    }
+    buffer[start - 1] = QUOTE;
+    buffer[end] = QUOTE;
+    this.lengthBytes = end + 1;
   }
 
   /** @returns the end of the written bytes */
@@ -129,22 +138,20 @@ export class JsonWriter {
   }
 }
 
-/** @returns the end of the written characters */
-function writeBase64(bytes: Uint8Array, into: DataView, start: number): number {
+/**
+ * Replaces bytes by their Base64. One read of a word is faster than three of a byte, but needs a DataView.
+ *
+ * @param groupCount number of groups of three bytes. They begin this number of bytes after `start`, so that no character overwrites an unread byte.
+ */
+function expandToBase64(view: DataView, start: number, groupCount: number): void {
   const pairs = BASE64_PAIRS;
   for (let bits = pairs[0] === 0 ? 4095 : -1; bits >= 0; bits--) {
     pairs[bits] =
       (BASE64_ALPHABET.charCodeAt(bits >> 6) << 8) | BASE64_ALPHABET.charCodeAt(bits & 0x3f);
   }
-  const { length } = bytes;
-  let to = start;
-  for (let at = 0; at < length; at += 3, to += 4) {
-    const second = at + 1 < length ? (bytes[at + 1] ?? 0) : 0;
-    const third = at + 2 < length ? (bytes[at + 2] ?? 0) : 0;
-    const high = pairs[((bytes[at] ?? 0) << 4) | (second >> 4)] ?? 0;
-    into.setInt32(to, (high << 16) | (pairs[((second & 0x0f) << 8) | third] ?? 0));
+  const end = start + 4 * groupCount;
+  for (let from = start + groupCount, to = start; to < end; from += 3, to += 4) {
+    const word = view.getInt32(from);
+    view.setInt32(to, ((pairs[word >>> 20] ?? 0) << 16) | (pairs[(word >>> 8) & 0xfff] ?? 0));
   }
-  if (length % 3 === 1) into.setUint8(to - 2, PADDING);
-  if (length % 3 !== 0) into.setUint8(to - 1, PADDING);
-  return to;
 }

@@ -72,7 +72,14 @@ export class Dispatcher {
   async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
     if (!this.#scheduler.mayStart()) {
       const { host } = exchange.peer;
-      await new Promise<void>((start) => this.#scheduler.wait(start, route.prefix, host));
+      const isStarted = await new Promise<boolean>((resolve) => {
+        const waiting = this.#scheduler.wait(() => resolve(true), route.prefix, host);
+        exchange.onAborted(() => {
+          waiting[Symbol.dispose]();
+          resolve(false);
+        });
+      });
+      if (!isStarted) return;
     }
     const settings = settingsOf(this.#context.config());
     const { clock } = this.#context.platform;

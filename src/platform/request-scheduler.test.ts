@@ -53,3 +53,20 @@ test("long requests of one client do not delay those of another client", async (
 test("many short requests of one kind do not delay a long one of another kind", async () => {
   expect(await orderOf([300, 20, 20, 20, 20, 300], "wwwwwr")).toBe("0|12|5|34|");
 });
+
+test.each(["a", "b", "c", "ab", "abc"])(
+  "does not start the removed requests %s",
+  async (removed) => {
+    const { clock } = simPlatform({ seed: 1 });
+    const scheduler = new RequestScheduler(clock);
+    const started: string[] = [];
+    const wait = (name: string) => scheduler.wait(() => started.push(name));
+    scheduler.mayStart();
+    const waiting = new Map([..."abc"].map((name) => [name, wait(name)]));
+    for (const name of removed + removed) waiting.get(name)?.[Symbol.dispose]();
+    wait("d");
+    await clock.run(100);
+    expect(started).toEqual([..."abcd"].filter((name) => !removed.includes(name)));
+    expect(clock.timerCount).toBe(0);
+  },
+);

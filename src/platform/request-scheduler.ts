@@ -18,6 +18,44 @@ const PAUSE_MS = 3;
 /** Time for the requests of one kind or client, before those of the next one. */
 const SLICE_MS = 25;
 
+/** An element of a `LinkedQueue`. */
+interface Link<T> {
+  readonly value: T;
+  previous: Link<T> | undefined;
+  next: Link<T> | undefined;
+}
+
+/** A queue from which any element can be removed in constant time. A `Set` is slow to find its first element after many removals. */
+class LinkedQueue<T> {
+  #first: Link<T> | undefined;
+  #last: Link<T> | undefined;
+
+  get first(): T | undefined {
+    return this.#first?.value;
+  }
+
+  push(value: T): Link<T> {
+    const link: Link<T> = { value, previous: this.#last, next: undefined };
+    if (this.#last === undefined) this.#first = link;
+    else this.#last.next = link;
+    this.#last = link;
+    return link;
+  }
+
+  /** @returns false if it was removed before */
+  remove(link: Link<T>): boolean {
+    const { previous, next } = link;
+    if (previous === undefined && link !== this.#first) return false;
+    if (previous === undefined) this.#first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    link.previous = undefined;
+    link.next = undefined;
+    return true;
+  }
+}
+
 /** Queues by name. The first one is served until it has used its time slice; then it becomes the last one. */
 class RoundRobin<Q> {
   readonly #queues = new Map<string, Q>();
@@ -33,9 +71,9 @@ class RoundRobin<Q> {
     return queue;
   }
 
-  removeFirst(): void {
-    this.#queues.delete(this.first?.[0] ?? "");
-    this.#usedMs = 0;
+  remove(name: string): void {
+    if (name === this.first?.[0]) this.#usedMs = 0;
+    this.#queues.delete(name);
   }
 
   /** Adds the time of a request. Does nothing if its queue was removed. */
@@ -44,16 +82,18 @@ class RoundRobin<Q> {
     if (first !== queue) return;
     this.#usedMs += durationMs;
     if (this.#usedMs < SLICE_MS) return;
-    this.removeFirst();
+    this.remove(name);
     this.#queues.set(name, queue);
   }
 }
 
-type Starts = (() => void)[];
+interface WaitingRequest extends Disposable {
+  readonly start: () => void;
+}
 
 export class RequestScheduler {
   readonly #clock: Pick<Clock, "now" | "after">;
-  readonly #kinds = new RoundRobin<RoundRobin<Starts>>();
+  readonly #kinds = new RoundRobin<RoundRobin<LinkedQueue<WaitingRequest>>>();
   #waitingCount = 0;
   /** Charges the time since the start of the last waiting request to its kind and client. */
   #charge: (() => void) | undefined;
@@ -77,11 +117,20 @@ export class RequestScheduler {
    *
    * @param kind one of a fixed set of names, such as an RPC method
    * @param client its IP address
+   * @returns removes the request. Clients can abort requests faster than they start, and these must not stay in memory.
    */
-  wait(start: () => void, kind = "", client = ""): void {
+  wait(start: () => void, kind = "", client = ""): Disposable {
     const clients = this.#kinds.queueOf(kind, () => new RoundRobin());
-    clients.queueOf(client, () => []).push(start);
+    const requests = clients.queueOf(client, () => new LinkedQueue());
+    const remove = (): void => {
+      if (!requests.remove(link)) return;
+      this.#waitingCount -= 1;
+      if (requests.first === undefined) clients.remove(client);
+      if (clients.first === undefined) this.#kinds.remove(kind);
+    };
+    const link = requests.push({ start, [Symbol.dispose]: remove });
     this.#waitingCount += 1;
+    return link.value;
   }
 
   get #isOver(): boolean {
@@ -116,19 +165,17 @@ export class RequestScheduler {
 
   #startNext(): void {
     const clients = this.#kinds.first?.[1];
-    const starts = clients?.first?.[1];
-    if (clients === undefined || starts === undefined) return;
-    const start = starts.shift();
-    this.#waitingCount -= 1;
-    if (starts.length === 0) clients.removeFirst();
-    if (clients.first === undefined) this.#kinds.removeFirst();
+    const requests = clients?.first?.[1];
+    const request = requests?.first;
+    if (clients === undefined || requests === undefined || request === undefined) return;
+    request[Symbol.dispose]();
     const startedAt = this.#clock.now();
     this.#charge = () => {
       const durationMs = this.#clock.now() - startedAt;
       this.#kinds.charge(clients, durationMs);
-      clients.charge(starts, durationMs);
+      clients.charge(requests, durationMs);
     };
-    start?.();
+    request.start();
   }
 
   #endRequest(): void {

@@ -30,6 +30,8 @@ interface ServeOptions {
   readonly isIdentified?: () => boolean;
   /** Called with each change of the memory that incomplete and unanswered messages use. */
   readonly onBuffered?: (moreBytes: number) => void;
+  /** Called before each request. If it returns a promise, the request waits for it. */
+  readonly waitForTurn?: () => Promise<void> | undefined;
   /** Called when a request is refused; the connection is closed then. */
   readonly onError: (error: unknown) => void;
 }
@@ -49,6 +51,8 @@ export async function serveConnection(stream: Duplex, options: ServeOptions): Pr
   try {
     for await (const chunk of stream as AsyncIterable<Uint8Array>) {
       for (const part of decoder.read(chunk)) {
+        // The chunk can contain thousands of requests after one that was refused.
+        if (stream.destroyed) return;
         if (part.kind === "snapshotBytes") body = await passOn(part, body);
         else body = await handleRequest(stream, part, decoder.requestBytes, responses, options);
       }
@@ -76,9 +80,11 @@ async function handleRequest(
   part: RaftRequest,
   sizeBytes: number,
   responses: ResponseWriter,
-  { clock, handle, idAt }: ServeOptions,
+  { clock, handle, idAt, waitForTurn }: ServeOptions,
 ): Promise<SnapshotBody | undefined> {
   await responses.waitForCapacity();
+  const turn = waitForTurn?.();
+  if (turn !== undefined) await turn;
   const request = fromWireRequest(part, idAt);
   const incoming =
     part.kind === "installSnapshot" ? new SnapshotBody(clock, () => stream.destroy()) : undefined;

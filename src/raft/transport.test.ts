@@ -1,7 +1,7 @@
 /** Senders that do not identify themselves, as TimeoutNow before raft 1.3; replaced connections. */
 import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { noLogger } from "../platform/index.ts";
+import { noLogger, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { StreamTransport, type TransportOptions } from "./transport.ts";
 import { encodeRaftRequest, type RaftRequest } from "./wire/index.ts";
@@ -44,6 +44,50 @@ test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]
   await clock.run(100);
   expect(handled).toEqual(isHandled ? ["timeoutNow"] : []);
   stream.destroy();
+});
+
+/** Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that were examined at once, and at the end. */
+async function floodWithVotes({ isKnown }: { readonly isKnown: boolean }) {
+  const { clock, network } = simPlatform({ seed: 1 });
+  let count = 0;
+  let countAtOnce: number | undefined;
+  using transport = new StreamTransport({
+    clock: {
+      after: clock.after.bind(clock),
+      now: () => (clock.now() + count) as Instant,
+      wallMs: () => 0,
+    },
+    logger: noLogger,
+    self: { id: "a", address: "10.0.0.1:8300" },
+    dial: () => Promise.reject(new Error("not used")),
+    idAt: () => undefined,
+    isKnown: () => {
+      if (++count === 1) clock.after(0, () => (countAtOnce = count));
+      return isKnown;
+    },
+    hasAddress: () => false,
+    shortTimeoutMs: 1000,
+  });
+  transport.serve(async () => ({ kind: "preVote", term: 1, granted: false }));
+  const address = { host: "10.0.0.1", port: 8300 };
+  await using _listener = await network.listen(address, (stream) => transport.accept(stream));
+  const { signal } = new AbortController();
+  const stream = await clock.until(network.connect(address, { signal }));
+  const body = { ...NOBODY, ID: Buffer.from("b"), Term: 9, LastLogIndex: 9, LastLogTerm: 9 };
+  const vote = encodeRaftRequest({ kind: "requestPreVote", body });
+  stream.on("error", () => {}).resume();
+  stream.write(Buffer.concat(Array.from({ length: 1000 }, () => vote)));
+  await clock.run(1000);
+  stream.destroy();
+  return { countAtOnce, count };
+}
+
+test("ignores the requests after one that was refused", async () => {
+  expect((await floodWithVotes({ isKnown: false })).count).toBeLessThan(10);
+});
+
+test("handles many small requests from an address of no server in portions", async () => {
+  expect(await floodWithVotes({ isKnown: true })).toEqual({ countAtOnce: 30, count: 1000 });
 });
 
 test("replaces connections without losing a request", async () => {

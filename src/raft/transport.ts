@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, Logger } from "../platform/index.ts";
+import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
 import type { Handler, Peer, Transport } from "./api.ts";
 import type { ServerId } from "./configuration.ts";
 import {
@@ -66,11 +66,14 @@ export class StreamTransport implements Transport, Disposable {
   readonly #identifiedHosts = new Set<string>();
   #handler: Handler | undefined;
   readonly #refusals: RefusalLog;
+  /** For connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
+  readonly #scheduler: RequestScheduler;
   #isClosed = false;
 
   constructor(options: TransportOptions) {
     this.#options = options;
     this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   async send(to: Peer, request: Request): Promise<Response> {
@@ -148,6 +151,10 @@ export class StreamTransport implements Transport, Disposable {
       handle,
       idAt,
       isIdentified: () => this.#identifiedHosts.has(from),
+      waitForTurn: () =>
+        verified !== undefined || this.#scheduler.mayStart()
+          ? undefined
+          : new Promise((start) => void this.#scheduler.wait(start, "", from)),
       ...(onBuffered && { onBuffered }),
       onError,
     })

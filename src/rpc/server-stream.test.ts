@@ -379,6 +379,18 @@ test("a waiting request is queued by its method and its client", async () => {
   expect(wait.mock.calls).toEqual([[expect.any(Function), "KVS.Get", "10.0.0.2"]]);
 });
 
+test("a closed stream removes its waiting request from the scheduler", () => {
+  const { stream, block, scheduler } = startStream();
+  scheduler.mayStart();
+  block(300);
+  stream.data(request("a"));
+  // The time of the iteration is left again, so only a waiting request prevents a start.
+  block(-300);
+  expect(scheduler.mayStart()).toBe(false);
+  stream.closed();
+  expect(scheduler.mayStart()).toBe(true);
+});
+
 test("a client that pipelines may send only as much as the server has handled", () => {
   const { peer, stream } = startStream(() => new Promise(() => {}));
   const release = vi.spyOn(peer, "release");

@@ -83,8 +83,10 @@ export class ServerStream implements StreamEvents {
   #turnCount = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
-  /** Continues the stream, while `ReplyQueue` delays its reply or `RequestScheduler` its next request. */
+  /** Continues the stream, while `ReplyQueue` delays it. */
   #delayed: (() => void) | undefined;
+  /** The next request, while `RequestScheduler` delays it. */
+  #scheduled: Disposable | undefined;
   #peerHasEnded = false;
   #isClosed = false;
 
@@ -141,13 +143,13 @@ export class ServerStream implements StreamEvents {
   }
 
   #schedule(): void {
-    this.#delayed = () => {
-      this.#delayed = undefined;
+    const start = (): void => {
+      this.#scheduled = undefined;
       this.#next(true);
       if (this.#peerHasEnded) this.#abort();
       this.#reportMemory();
     };
-    this.#options.scheduler.wait(this.#delayed, this.#nextMethod(), this.#options.from);
+    this.#scheduled = this.#options.scheduler.wait(start, this.#nextMethod(), this.#options.from);
   }
 
   /** Returns "" for an unknown method, and for a header that is incomplete or invalid. */
@@ -163,7 +165,7 @@ export class ServerStream implements StreamEvents {
 
   /** Whether the next request has to wait for the current one, or for the turns of other connections. */
   get #isWaiting(): boolean {
-    return this.#aborting !== undefined || this.#delayed !== undefined;
+    return (this.#aborting ?? this.#delayed ?? this.#scheduled) !== undefined;
   }
 
   #takeRequest(): RpcMessage<RpcRequestHeader> | undefined {
@@ -299,6 +301,7 @@ export class ServerStream implements StreamEvents {
     this.#isClosed = true;
     this.#options.memory.addStream(-1);
     if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
+    this.#scheduled?.[Symbol.dispose]();
     this.#reportMemory();
     // Further data is released at once, so that the client is not blocked.
     this.#release();

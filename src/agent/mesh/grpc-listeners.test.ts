@@ -99,6 +99,24 @@ test("a token needs service:write for the service of the proxy", async () => {
   expect(await requestClusters(agent, address, "none")).toBe("unauthenticated: ACL not found");
 });
 
+test("a proxy gets the upstreams that the token of its registration may read", async () => {
+  await using agent = await startTestAgent(
+    `acl { enabled = true, default_policy = "deny", tokens { master = "root", default = "root" } }`,
+  );
+  const { clock } = agent.platform;
+  const SecretID = "aaaaaaaa-1111-4111-8111-aaaaaaaaaaaa";
+  const Rules = 'service "web" { policy = "write" }';
+  const resolver = { Kind: "service-resolver", Name: "db", Redirect: { Service: "hidden" } };
+  await clock.until(agent.put("/v1/acl/policy", { Name: "web", Rules }));
+  await clock.until(agent.put("/v1/acl/token", { SecretID, Policies: [{ Name: "web" }] }));
+  await clock.until(agent.put("/v1/config", resolver));
+  await clock.until(agent.put("/v1/agent/service/register", WEB));
+  const chain = agent.get(`/v1/discovery-chain/db?token=${SecretID}`);
+  await expect(clock.until(chain)).rejects.toThrow("Permission denied");
+  const address = { host: "127.0.0.1", port: 8502 };
+  expect(await requestClusters(agent, address, SecretID)).toBe("local_app hidden");
+});
+
 test("refuses a proxy whose configuration would block the agent", async () => {
   await using agent = await startTestAgent("");
   const Upstreams = Array.from({ length: 1001 }, (_, i) => ({

@@ -1,5 +1,6 @@
 /** Answers do not depend on the content of records that the caller may not read. */
 import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import {
   DEFAULT_SERVICE,
   ZERO_CHECK,
@@ -206,6 +207,23 @@ test("the list of services contains the tags of a readable service on a hidden n
     query({ NodeMetaFilters: {}, Token }),
   );
   expect(value.Services).toEqual({ payroll: ["blue"] });
+});
+
+test("the settings of a readable service contain protocols and routes of hidden ones", async () => {
+  const { call, delegate, token: Token } = await setUp('service "web" { policy = "write" }');
+  const write = (entry: object) =>
+    ({ Datacenter: "", Op: "upsert", Entry: decodeConfigEntry(JSON.stringify(entry)) }) as const;
+  const defaults = { Kind: "service-defaults", Name: "web", Protocol: "http" };
+  const Splits = [{ Weight: 100, Service: "web" }];
+  await call("ConfigEntry.Apply", write(defaults));
+  await call("ConfigEntry.Apply", write({ ...defaults, Name: "payroll" }));
+  await call("ConfigEntry.Apply", write({ Kind: "service-splitter", Name: "payroll", Splits }));
+  const upstreams = { UpstreamIDs: [{ ID: "payroll" }], Upstreams: null };
+  const request = query({ Name: "web", ...upstreams, MeshGateway: { Mode: "" }, Token });
+  const { value } = await delegate.call("ConfigEntry.ResolveServiceConfig", request);
+  expect(value.UpstreamIDConfigs).toMatchObject([{ Config: { protocol: "http" } }]);
+  const conflicting = { ...write({ ...defaults, Protocol: "tcp" }), Token };
+  await expect(delegate.call("ConfigEntry.Apply", conflicting)).rejects.toThrow('"payroll"');
 });
 
 test.each([

@@ -1,0 +1,35 @@
+import { once } from "node:events";
+import { connect } from "node:http2";
+import { expect, test } from "vitest";
+import type { Clock, Instant } from "../platform/index.ts";
+import { nodePlatform } from "../platform/node/index.ts";
+import { META, startTestServer, TEST_CONFIG } from "./testkit.ts";
+
+test("does not start waiting requests that their client has aborted", async () => {
+  const platform = nodePlatform();
+  let startedCount = 0;
+  /** Each request takes 300 ms. */
+  const clock: Clock = {
+    after: (delayMs, fire) => platform.clock.after(delayMs, fire),
+    now: () => (platform.clock.now() + 300 * startedCount) as Instant,
+    wallMs: () => 0,
+  };
+  const read = () => {
+    if (++startedCount === 20) aborted.destroy();
+    return { value: { Entries: [] }, meta: META };
+  };
+  await using server = await startTestServer({
+    platform: { ...platform, clock },
+    handlers: { "KVS.Get": read },
+    config: { ports: { ...TEST_CONFIG.ports, http: -1, https: 0 } },
+  });
+  const open = () => connect(`http://127.0.0.1:${server.address.port}`).on("error", () => {});
+  const aborted = open();
+  for (let i = 0; i < 100; i++) aborted.request({ ":path": "/v1/kv/a" }).on("error", () => {});
+  await once(aborted, "close");
+  // It starts after all earlier requests of its client.
+  const last = open();
+  await once(last.request({ ":path": "/v1/kv/a" }), "response");
+  last.destroy();
+  expect(startedCount).toBeLessThan(50);
+});

@@ -28,6 +28,13 @@ test("after thousands of TLS records of one client, no socket is read until the 
   expect(calls).toEqual(["start other", "start flood"]);
 });
 
+test.each(["keylog", "session"])("counts records without data, which emit %s", (event) => {
+  const { calls, connect } = start();
+  const flood = connect("flood");
+  for (let i = 0; i <= RECORDS_MAX; i++) flood.emit(event);
+  expect(calls).toEqual(["stop flood"]);
+});
+
 test("single records of many clients stop no socket", async () => {
   const { calls, connect } = start();
   const sockets = [connect("a"), connect("b")];

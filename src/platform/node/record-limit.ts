@@ -31,12 +31,17 @@ export class RecordLimit {
       this.#sockets.delete(socket);
       if (this.#last === socket) this.#last = undefined;
     });
-    const push = socket.push.bind(socket);
-    socket.push = (bytes: Uint8Array | null) => {
+    const onRecord = (): void => {
       if (this.#last === socket) this.#countRecord(socket);
       this.#last = socket;
+    };
+    const push = socket.push.bind(socket);
+    socket.push = (bytes: Uint8Array | null) => {
+      onRecord();
       return push(bytes);
     };
+    // Key updates and session tickets contain no data. OpenSSL 3.0, which Node 20 has, does not report key updates.
+    socket.on("keylog", onRecord).on("session", onRecord);
   }
 
   #countRecord(socket: Duplex): void {

@@ -27,6 +27,7 @@ import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { DeniedRequests } from "./denied-requests.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
+import { HandlerMemory, headBytes } from "./handler-memory.ts";
 import { LargeResponses } from "./large-responses.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import { EMPTY_QUERY, parseQuery, SECRET_PARAMETER, type Query } from "./query-string.ts";
@@ -57,6 +58,7 @@ export class Dispatcher {
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
   readonly #scheduler: RequestScheduler;
+  readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
     this.#context = context;
@@ -92,7 +94,7 @@ export class Dispatcher {
     if (parsed === undefined) {
       response = this.#reject(respondEmpty(500), logged, "Failed to decode query");
     } else {
-      request = new HttpRequest(exchange, {
+      request = new HttpRequest(exchange, this.#memory, {
         context: this.#context,
         config: settings.config,
         cache: this.#cache,
@@ -102,6 +104,7 @@ export class Dispatcher {
         query,
       });
       try {
+        request.reserveMemory(headBytes(exchange.url, exchange.headers));
         response = await (this.#context.audit === undefined
           ? this.#respond(route, settings, request, logged)
           : this.#respondAudited(this.#context.audit, settings, request, logged));
@@ -112,6 +115,8 @@ export class Dispatcher {
           return;
         }
         response = this.#errorResponse(error, logged, request.errorHeaders);
+      } finally {
+        request.releaseMemory();
       }
     }
     const options: ResponseOptions = {

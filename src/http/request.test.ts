@@ -33,7 +33,7 @@ test.each<[name: string, body: Buffer]>([
 ])("decodes or rejects 16 MB within two seconds: %s", async (_name, body) => {
   const start = process.cpuUsage();
   try {
-    await read({ readBody: () => body } as unknown as HttpRequest);
+    await read({ reserveMemory: () => {}, readBody: () => body } as unknown as HttpRequest);
   } catch (error) {
     expect(error).toBeInstanceOf(RollcallError);
   }
@@ -43,7 +43,10 @@ test.each<[name: string, body: Buffer]>([
 
 test("refuses a body with thousands of keys that are long integers", async () => {
   const keys = Array.from({ length: 3000 }, (_, i) => `"${100_000 + i}":0`);
-  const request = { readBody: () => Buffer.from(`{"List":[{${keys.join()}}]}`) };
+  const request = {
+    reserveMemory: () => {},
+    readBody: () => Buffer.from(`{"List":[{${keys.join()}}]}`),
+  };
   await expect(async () => read(request as unknown as HttpRequest)).rejects.toThrow(
     "more than 2048 keys that are long integers",
   );

@@ -17,6 +17,7 @@ import {
 } from "../model/index.ts";
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
+import { decodedBytes, type HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
 import type { ResponseCache } from "./response-cache.ts";
@@ -31,7 +32,11 @@ export class HttpRequest {
   readonly query: Query;
   readonly cache: ResponseCache;
   readonly watches: SharedWatches;
+  /** IP address of the client; empty on a Unix socket. */
+  readonly peerHost: string;
   readonly #exchange: Exchange;
+  readonly #memory: HandlerMemory;
+  #reservedBytes = 0;
   #signal: AbortSignal | undefined;
   /** Headers of the response if the handler fails. */
   errorHeaders: readonly string[] = [];
@@ -40,6 +45,7 @@ export class HttpRequest {
 
   constructor(
     exchange: Exchange,
+    memory: HandlerMemory,
     parts: Pick<
       HttpRequest,
       "context" | "config" | "path" | "pathParameter" | "query" | "cache" | "watches"
@@ -52,7 +58,17 @@ export class HttpRequest {
     this.query = parts.query;
     this.cache = parts.cache;
     this.watches = parts.watches;
+    this.peerHost = exchange.peer.host;
     this.#exchange = exchange;
+    this.#memory = memory;
+  }
+  /** Counts memory until `releaseMemory`. @throws {RollcallError} `request/too-large` if the client uses too much */
+  reserveMemory(sizeBytes: number): void {
+    this.#reservedBytes += this.#memory.reserve(this.peerHost, sizeBytes);
+  }
+  releaseMemory(): void {
+    this.#memory.release(this.peerHost, this.#reservedBytes);
+    this.#reservedBytes = 0;
   }
   /** Whether the agent follows a change of the API since Consul 1.8 (`api_compatibility`). */
   follows(_change: ApiChangeName): boolean {
@@ -64,10 +80,6 @@ export class HttpRequest {
   }
   get headers(): IncomingHttpHeaders {
     return this.#exchange.headers;
-  }
-  /** IP address of the client; empty on a Unix socket. */
-  get peerHost(): string {
-    return this.#exchange.peer.host;
   }
   /** Returns a header's value, or "" if it was not sent. */
   header(name: string): string {
@@ -100,7 +112,11 @@ export class HttpRequest {
   readBody(limit: BodyLimit = DEFAULT_BODY_LIMIT): Uint8Array | Promise<Uint8Array> {
     try {
       const body = this.#exchange.readBody(limit);
-      return body instanceof Promise ? body.catch((error: unknown) => this.#failBody(error)) : body;
+      if (!(body instanceof Promise)) return this.#countBody(body);
+      return body.then(
+        (bytes) => this.#countBody(bytes),
+        (error: unknown) => this.#failBody(error),
+      );
     } catch (error) {
       return this.#failBody(error);
     }
@@ -113,6 +129,11 @@ export class HttpRequest {
     } catch {
       throw new RollcallError("request/aborted");
     }
+  }
+
+  #countBody(body: Uint8Array): Uint8Array {
+    this.reserveMemory(body.length);
+    return body;
   }
 
   /** Closes the connection after the response, because the rest of the body would be parsed as the next request. */
@@ -173,7 +194,8 @@ export function jsonBodyReader<T extends TSchema>(
 ): (request: HttpRequest, limit?: BodyLimit) => Static<T> | Promise<Static<T>> {
   const { errorPrefix = "Request decode failed: ", emptyBody = "" } = options;
   const parse = jsonDecoder(schema, { listMax: LIST_MAX, decodeUnusual, ...options });
-  const decode = (bytes: Uint8Array): Static<T> => {
+  const decode = (request: HttpRequest, bytes: Uint8Array): Static<T> => {
+    request.reserveMemory(decodedBytes(bytes));
     try {
       requireFewValues(bytes);
       return parse(bytes.length === 0 ? emptyBody : bytes);
@@ -184,7 +206,9 @@ export function jsonBodyReader<T extends TSchema>(
   };
   return (request, limit) => {
     const body = request.readBody(limit);
-    return body instanceof Promise ? body.then(decode) : decode(body);
+    return body instanceof Promise
+      ? body.then((bytes) => decode(request, bytes))
+      : decode(request, body);
   };
 }
 

@@ -171,3 +171,11 @@ test("returns a lower index to all callers, including new ones", async () => {
   await clock.run(10);
   expect(outcomes.toSorted()).toEqual(["early: 1", "late: 1"]);
 });
+
+test("passes on a call with an index whose reply has none", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const server: Delegate = { call: () => Promise.resolve([]) as never };
+  const delegate = sharingDelegate(server, { clock, random, maxQueryTimeMs: MAX_QUERY_TIME_MS });
+  const args = { ...DEFAULT_QUERY, MinQueryIndex: 5, Requests: [] };
+  expect(await delegate.call("ACL.Authorize", args)).toEqual([]);
+});

@@ -9,7 +9,7 @@
  */
 import { EventLoopQueue, type Clock, type Random } from "../platform/index.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
-import { routingOf, type Delegate } from "./methods/table.ts";
+import { METHODS, type Delegate } from "./methods/table.ts";
 
 /** Consul's default for queries without a timeout. */
 const DEFAULT_WAIT_MS = 300_000;
@@ -30,7 +30,7 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
     call: (method, args, options = {}) => {
       const query = args as Partial<QueryOptions>;
       const { MinQueryIndex = 0, MaxQueryTimeMs: timeoutMs = 0, ...rest } = query;
-      if (MinQueryIndex === 0 || routingOf(method) !== "by-consistency") {
+      if (MinQueryIndex === 0 || METHODS[method].isQuery !== true) {
         return delegate.call(method, args, options);
       }
       const key = `${method} ${MinQueryIndex} ${JSON.stringify(rest)}`;

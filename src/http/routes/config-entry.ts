@@ -32,6 +32,7 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { discoveryHeaders, indexHeaders, read } from "../read.ts";
+import { decodedBytes } from "../handler-memory.ts";
 import { badRequest, jsonBodyReader, jsonText, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
@@ -55,7 +56,9 @@ const writtenBody = jsonBody(bool());
 async function putEntry(request: HttpRequest): Promise<HttpResponse> {
   const { query, context } = request;
   refuseNamespace(request);
-  const entry = decodeBody(await request.readBody());
+  const body = await request.readBody();
+  request.reserveMemory(decodedBytes(body));
+  const entry = decodeBody(body);
   const ModifyIndex = expectedIndex(request);
   const isWritten = await context.delegate.call("ConfigEntry.Apply", {
     Datacenter: query.get("dc"),

@@ -51,6 +51,8 @@ export interface Encoding<A, R> {
 /** A method of `Delegate`. */
 export interface Method<A, R> extends Encoding<A, R> {
   readonly routing: Routing;
+  /** Whether its reply is an `Answer`, whose index a caller can wait for. */
+  readonly isQuery?: true;
   /** Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. */
   readonly isIdempotent?: boolean;
   /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
@@ -99,7 +101,7 @@ export const method = <A, R>(definition: Method<A, R>): Method<A, R> => definiti
 /** Defines a query. Its handler is in `server/endpoints/`. */
 export const query = <A extends QueryOptions, V extends object>(
   definition: Omit<Method<A, Answer<V>>, "routing">,
-): Method<A, Answer<V>> => ({ routing: "by-consistency", ...definition });
+): Method<A, Answer<V>> => ({ routing: "by-consistency", isQuery: true, ...definition });
 
 export const serverMethod = <A, R>(definition: ServerMethod<A, R>): ServerMethod<A, R> =>
   definition;

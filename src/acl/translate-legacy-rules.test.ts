@@ -65,3 +65,12 @@ test("translates a block with more items than a call has arguments", () => {
   const translated = translateLegacyRules(`a {\n${"b=1\n".repeat(130_000)}}`);
   expect(translated.match(/b = 1/g)).toHaveLength(130_000);
 });
+
+test.each([
+  ["a long key", `x {\n${"a".repeat(50_000)} = 1\n${"b = 1\n".repeat(10_000)}}`],
+  ["a long value", `x {\na = "${"a".repeat(50_000)}"\n${"b = 1 #\n".repeat(10_000)}}`],
+  ["deep blocks", `${"x {\n".repeat(25)}${"b = 1\n".repeat(80_000)}${"}".repeat(25)}`],
+  ["deep lists", `x = ${"[\n".repeat(25)}${"1,".repeat(200_000)}${"]".repeat(25)}`],
+])("refuses rules whose formatted text would be too long: %s", (_, rules) => {
+  expect(() => translateLegacyRules(rules)).toThrow("the formatted text would be too long");
+});

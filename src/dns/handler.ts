@@ -22,12 +22,18 @@ import { QueryCache } from "./query-cache.ts";
 import { QUESTION_OFFSET, RECORD_TYPES } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { RECURSION_FAILED, reply } from "./reply.ts";
-import { parseQuestion, Resolver, type ParsedQuestion, type Resolution } from "./resolver.ts";
+import {
+  parseQuestion,
+  Resolver,
+  type ParsedQuestion,
+  type Resolution,
+  type ResolverOptions,
+} from "./resolver.ts";
 import { parseSettings, type DnsSettings } from "./settings.ts";
 import { createRandomInt, type RandomInt } from "./shuffle.ts";
 import { limitsOf, selectAnswers, srvAnswerMax, type Limits, type Transport } from "./truncate.ts";
 
-export interface HandlerOptions {
+export interface HandlerOptions extends Pick<ResolverOptions, "waitForTurn"> {
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly clock: Clock;
@@ -72,13 +78,13 @@ const SERVER_FAILURE: CompiledReply = compileReply(reply({ rcode: "SERVFAIL" }),
 const COMPILED_RECURSION_FAILED: CompiledReply = compileReply(RECURSION_FAILED, undefined);
 
 export function createHandler(options: HandlerOptions): Handle {
-  const { config, delegate, clock, random, logger, meter, recursors } = options;
+  const { config, delegate, clock, random, logger, meter, recursors, waitForTurn } = options;
   const randomInt = createRandomInt(random);
   const encoder = new MessageEncoder();
   const cache = new QueryCache<QueryPlan>();
   const reportFailure = createFailureReporter(clock, (line, fields) => logger.error(line, fields));
   const report = (error: unknown): void => reportFailure("rpc error", error);
-  const resolver = new Resolver({ delegate, clock, randomInt, recursors, report });
+  const resolver = new Resolver({ delegate, clock, randomInt, recursors, report, waitForTurn });
   let validSettings = parseSettings(config());
   let invalidConfig: RuntimeConfig | undefined;
 

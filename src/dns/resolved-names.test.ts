@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { noLogger, noMeter } from "../platform/index.ts";
+import { noLogger, noMeter, RequestScheduler, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
 import { NAMES_PER_LEVEL_MAX } from "./resolved-names.ts";
@@ -20,7 +20,7 @@ interface Aliases {
   readonly addressOf: (i: number) => string;
 }
 
-function setUp(aliases: readonly Aliases[]) {
+function setUp(aliases: readonly Aliases[], waitForTurn?: () => Promise<void>) {
   const platform = simPlatform({ seed: "aliases" });
   const delegate = new FakeCatalog();
   for (const { service, count, addressOf } of aliases) {
@@ -36,6 +36,7 @@ function setUp(aliases: readonly Aliases[]) {
     delegate,
     logger: noLogger,
     recursors: testRecursors(platform),
+    waitForTurn,
   });
   const sendQuery = async (transport: Transport, edns?: number): Promise<ShownMessage> => {
     const packet = query("a.service.consul", "SRV", edns === undefined ? {} : { edns });
@@ -85,3 +86,21 @@ test.each([
     expect(delegate.callCount).toBe(1 + names);
   },
 );
+
+test("reads one large service in each iteration of the event loop", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const scheduler = new RequestScheduler({
+    after: clock.after.bind(clock),
+    // Each read takes 300 ms.
+    now: () => (clock.now() + 300 * delegate.callCount) as Instant,
+  });
+  const { delegate, sendQuery } = setUp(
+    [{ service: "a", count: 20, addressOf: (i) => `tag${i}.b.service.consul` }],
+    () => scheduler.nextTurn("", ""),
+  );
+  const reply = sendQuery("tcp");
+  await clock.run(1);
+  expect(delegate.callCount).toBe(2);
+  expect((await clock.until(reply)).answer).toHaveLength(20);
+  expect(delegate.callCount).toBe(21);
+});

@@ -52,12 +52,22 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const dnsLogger = logger.named("dns");
   const recursors = new Recursors({ network, clock, random, logger: dnsLogger });
   const { delegate, meter } = options;
+  const scheduler = new RequestScheduler(clock);
+  const waitForTurn = (client: string): Promise<void> => scheduler.nextTurn("names", client);
   const handle = catchErrors(
-    createHandler({ config, delegate, clock, random, logger: dnsLogger, meter, recursors }),
+    createHandler({
+      config,
+      delegate,
+      clock,
+      random,
+      logger: dnsLogger,
+      meter,
+      recursors,
+      waitForTurn,
+    }),
     dnsLogger,
   );
   scope.use(recursors);
-  const scheduler = new RequestScheduler(clock);
   const datagrams = { outstanding: 0 };
   const connections = new Set<Connection>();
   const faults: string[] = [];

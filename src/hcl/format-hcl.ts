@@ -2,8 +2,12 @@
  * Formats HCL documents like `hclfmt`: two spaces of indentation, a blank line between blocks, and aligned values of
  * consecutive lines.
  */
+import { RollcallError } from "../errors/index.ts";
 import { parseHcl } from "./parse-hcl.ts";
 import { HclScanner, type Token } from "./scan.ts";
+
+/** Of all levels together, since each copies the text of the inner ones. Alignment can make a text ten thousand times as long. */
+const FORMATTED_MAX_CHARS = 16 * 1024 * 1024;
 
 /** An item, or a group of comments that belongs to no item. */
 interface Entry {
@@ -25,7 +29,7 @@ interface Entry {
 
 /**
  * @param renameKey returns the new name of an item, for example `key_prefix` for `key`
- * @throws {RollcallError} `config/invalid`, if the document is invalid
+ * @throws {RollcallError} `config/invalid`, if the document is invalid or the result too long
  */
 export function formatHcl(text: string, renameKey: (key: string) => string): string {
   parseHcl(text);
@@ -39,6 +43,7 @@ class Formatter {
   /** Comments that have been read, but do not belong to an entry yet. */
   #comments: Token[] = [];
   #lastLine = 0;
+  #formattedChars = 0;
 
   constructor(text: string, renameKey: (key: string) => string) {
     this.#scanner = new HclScanner(text);
@@ -49,7 +54,7 @@ class Formatter {
 
   document(): string {
     const entries = this.#entries("");
-    const text = entries.map((entry) => formatEntries([entry], "")).join("\n\n");
+    const text = entries.map((entry) => this.#format([entry], "")).join("\n\n");
     return entries.at(-1)?.item === undefined && entries.length > 0 ? `${text}\n` : text;
   }
 
@@ -101,7 +106,7 @@ class Formatter {
     const entries = this.#entries(inner);
     this.#next();
     if (entries.length === 0) return "{}";
-    const groups = alignedGroups(entries).map((group) => formatEntries(group, inner));
+    const groups = alignedGroups(entries).map((group) => this.#format(group, inner));
     return `{\n${groups.join("\n\n")}\n${indent}}`;
   }
 
@@ -117,8 +122,39 @@ class Formatter {
       else items.push(this.#value(inner));
     }
     this.#next();
+    this.#count(items.reduce((sum, item) => sum + inner.length + item.length, 0));
     if (!hasSeveralLines) return `[${items.join(", ")}]`;
     return `[\n${items.map((item) => `${inner}${item},\n`).join("")}${indent}]`;
+  }
+
+  #format(group: readonly Entry[], indent: string): string {
+    const keyWidth = group.reduce((width, { item }) => Math.max(width, item?.keys.length ?? 0), 0);
+    const valueWidth = group.reduce(
+      (width, { item }) => Math.max(width, item?.value.length ?? 0),
+      0,
+    );
+    const lineCount = group.reduce((count, { comments }) => count + 1 + comments.length, 0);
+    this.#count(lineCount * indent.length + group.length * (keyWidth + valueWidth));
+    return group
+      .flatMap(({ comments, item, lineComment }) => {
+        if (item === undefined) return comments;
+        const { keys, hasAssign, value, isScalar } = item;
+        const start = `${isScalar ? keys.padEnd(keyWidth) : keys}${hasAssign ? " =" : ""} `;
+        const end =
+          lineComment === undefined
+            ? value
+            : `${value.padEnd(isScalar ? valueWidth : 0)} ${lineComment}`;
+        return [...comments, start + end];
+      })
+      .map((line) => indent + line)
+      .join("\n");
+  }
+
+  /** @throws {RollcallError} `config/invalid` beyond `FORMATTED_MAX_CHARS` */
+  #count(moreChars: number): void {
+    this.#formattedChars += moreChars;
+    if (this.#formattedChars <= FORMATTED_MAX_CHARS) return;
+    throw new RollcallError("config/invalid", "the formatted text would be too long");
   }
 
   /** Returns the text of the token, and goes to the next one. */
@@ -175,22 +211,4 @@ function alignedGroups(entries: readonly Entry[]): Entry[][] {
     else groups.push([entry]);
   }
   return groups;
-}
-
-function formatEntries(group: readonly Entry[], indent: string): string {
-  const keyWidth = group.reduce((width, { item }) => Math.max(width, item?.keys.length ?? 0), 0);
-  const valueWidth = group.reduce((width, { item }) => Math.max(width, item?.value.length ?? 0), 0);
-  return group
-    .flatMap(({ comments, item, lineComment }) => {
-      if (item === undefined) return comments;
-      const { keys, hasAssign, value, isScalar } = item;
-      const start = `${isScalar ? keys.padEnd(keyWidth) : keys}${hasAssign ? " =" : ""} `;
-      const end =
-        lineComment === undefined
-          ? value
-          : `${value.padEnd(isScalar ? valueWidth : 0)} ${lineComment}`;
-      return [...comments, start + end];
-    })
-    .map((line) => indent + line)
-    .join("\n");
 }

@@ -133,6 +133,16 @@ export class RequestScheduler {
     return link.value;
   }
 
+  /**
+   * Resolves when one of several concurrent parts of a request may start. Each has a timer of its own, so that the promises of the
+   * earlier parts count.
+   */
+  nextTurn(kind: string, client: string): Promise<void> {
+    return new Promise((start) => {
+      this.#clock.after(0, () => (this.mayStart() ? start() : this.wait(start, kind, client)));
+    });
+  }
+
   get #isOver(): boolean {
     return this.#clock.now() - this.#startedAt >= ITERATION_MS;
   }

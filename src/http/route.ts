@@ -123,10 +123,10 @@ export class Router {
     }
   }
 
-  /** Returns the prefixes whose path without the final slash has no route. Go redirects that path to the prefix. */
-  prefixes(): ReadonlySet<string> {
-    const prefixes = [...this.#byPrefix.keys()];
-    return new Set(prefixes.filter((prefix) => !this.#exact.has(prefix.slice(0, -1))));
+  /** Returns the paths that have a route only with a final slash. Go redirects them. */
+  redirectedPaths(): ReadonlySet<string> {
+    const paths = [...this.#byPrefix.keys()].map((prefix) => prefix.slice(0, -1));
+    return new Set(paths.filter((path) => !this.#exact.has(path)));
   }
 
   /** @param path decoded and clean */

@@ -62,11 +62,11 @@ test.each(["a", "b", "c", "ab", "abc"])(
     const started: string[] = [];
     const wait = (name: string) => scheduler.wait(() => started.push(name));
     scheduler.mayStart();
-    const waiting = new Map([..."abc"].map((name) => [name, wait(name)]));
+    const waiting = new Map(["a", "b", "c"].map((name) => [name, wait(name)]));
     for (const name of removed + removed) waiting.get(name)?.[Symbol.dispose]();
     wait("d");
     await clock.run(100);
-    expect(started).toEqual([..."abcd"].filter((name) => !removed.includes(name)));
+    expect(started).toEqual(["a", "b", "c", "d"].filter((name) => !removed.includes(name)));
     expect(clock.timerCount).toBe(0);
   },
 );

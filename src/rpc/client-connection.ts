@@ -147,22 +147,23 @@ export class ClientConnection implements Disposable {
     return this.#session;
   }
 
-  async #call<M extends RemoteMethodName>(
+  #call<M extends RemoteMethodName>(
     method: M,
     args: RemoteMethods[M]["args"],
     signal: AbortSignal | undefined,
   ): Promise<RemoteMethods[M]["reply"]> {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
-    try {
-      return await this.#send(method, definition, args, signal);
-    } catch (error) {
-      if (definition.fallback === undefined || !isUnknownMethod(error)) throw error;
-      return await definition.fallback(
+    const reply = this.#send(method, definition, args, signal);
+    const { fallback } = definition;
+    if (fallback === undefined) return reply;
+    return reply.catch((error: unknown) => {
+      if (!isUnknownMethod(error)) throw error;
+      return fallback(
         (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, signal),
         args,
       );
-    }
+    });
   }
 
   async #send<A, R>(

@@ -39,6 +39,8 @@ export class RpcPool implements AsyncDisposable {
   readonly #connections = new Map<string, PooledConnection>();
   /** The most recently used connection, which need not be moved to the end again. */
   #latest: PooledConnection | undefined;
+  /** Joining and hashing a new key takes longer than the rest of the search. */
+  #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
   /** Those that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();
   readonly #incomplete: IncompleteReplies;
@@ -107,9 +109,8 @@ export class RpcPool implements AsyncDisposable {
   }
 
   #connection(server: RemoteServer, method: RemoteMethodName): ClientConnection {
-    const { name, address } = server;
     if (this.#isClosed) throw notSent("rpc: connection pool is closed");
-    const key = `${name}:${address}${BULK_METHODS.has(method) ? " bulk" : ""}`;
+    const key = this.#keyOf(server, BULK_METHODS.has(method));
     let pooled = this.#connections.get(key);
     if (pooled === undefined || !pooled.connection.isUsable) {
       pooled = { connection: this.#newConnection(key, server), server };
@@ -120,6 +121,14 @@ export class RpcPool implements AsyncDisposable {
     this.#connections.set(key, pooled);
     this.#closeOldest();
     return pooled.connection;
+  }
+
+  #keyOf({ name, address }: RemoteServer, isBulk: boolean): string {
+    const last = this.#lastKey;
+    if (last?.name === name && last.address === address && last.isBulk === isBulk) return last.key;
+    const key = `${name}:${address}${isBulk ? " bulk" : ""}`;
+    this.#lastKey = { name, address, isBulk, key };
+    return key;
   }
 
   #newConnection(key: string, server: RemoteServer): ClientConnection {

@@ -29,10 +29,10 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
   return {
     call: (method, args, options = {}) => {
       const query = args as Partial<QueryOptions>;
-      const { MinQueryIndex = 0, MaxQueryTimeMs: timeoutMs = 0, ...rest } = query;
-      if (MinQueryIndex === 0 || METHODS[method].isQuery !== true) {
+      if ((query.MinQueryIndex ?? 0) === 0 || METHODS[method].isQuery !== true) {
         return delegate.call(method, args, options);
       }
+      const { MinQueryIndex = 0, MaxQueryTimeMs: timeoutMs = 0, ...rest } = query;
       const key = `${method} ${MinQueryIndex} ${JSON.stringify(rest)}`;
       let shared = queries.get(key);
       if (shared === undefined) {

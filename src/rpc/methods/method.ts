@@ -220,10 +220,11 @@ export function answer<F extends Fields, V extends object, A>(
 ): ReplyCodec<Answer<V>, A> {
   const reply: ReplyCodec<Answer<V>, A, WireAnswer<F>, never> = {
     codec: answerCodec(fields),
-    toWire: ({ value, meta }, wireArgs) => ({
-      ...fromMeta(convert.index === undefined ? meta : { ...meta, Index: convert.index }),
-      ...convert.toWire(value, wireArgs),
-    }),
+    toWire: ({ value, meta }, wireArgs) =>
+      Object.assign(
+        fromMeta(convert.index === undefined ? meta : { ...meta, Index: convert.index }),
+        convert.toWire(value, wireArgs),
+      ),
     fromWire: (wire, args) => ({ value: convert.fromWire(wire, args), meta: toMeta(wire) }),
   };
   return reply;

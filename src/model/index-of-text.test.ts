@@ -32,3 +32,9 @@ test.each<[name: string, search: () => boolean]>([
   expect(search()).toBe(false);
   expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
 });
+
+test("refuses a search in more than 64 Mi characters of keys", () => {
+  const keys = Array.from({ length: 34 }, () => LONG);
+  expect(searchKeys(keys.slice(1), "b")).toEqual([]);
+  expect(() => searchKeys(keys, "b")).toThrow("search below a longer prefix");
+});

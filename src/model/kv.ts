@@ -1,4 +1,5 @@
 /** KV entries, sessions and KV replication (Consul HTTP API, "KV Store" and "Sessions"). */
+import { refused } from "../errors/index.ts";
 import { indexOfText } from "./index-of-text.ts";
 import {
   bool,
@@ -57,10 +58,26 @@ export type KvsOp = (typeof KVS_OPS)[number];
 /** @param verb of a KVS request or of a KV operation in a transaction */
 export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === verb);
 
-/** @param search any part of the key; upper and lower case are equal */
+/** Of all keys in one search. Converting some characters to lower case takes 20 ns each. */
+const SEARCHED_MAX_CHARS = 64 * 1024 * 1024;
+
+/**
+ * Returns a function for one search, which throws `request/refused` beyond `SEARCHED_MAX_CHARS`.
+ * @param search any part of the key; upper and lower case are equal
+ */
 export function keyMatcher(search: string): (key: string) => boolean {
+  if (search === "") return () => true;
   const wanted = search.toLowerCase();
-  return (key) => wanted === "" || indexOfText(key.toLowerCase(), wanted) !== -1;
+  let searchedChars = 0;
+  return (key) => {
+    searchedChars += key.length;
+    if (searchedChars > SEARCHED_MAX_CHARS) {
+      throw refused(
+        `the keys have more than ${SEARCHED_MAX_CHARS} characters; search below a longer prefix`,
+      );
+    }
+    return indexOfText(key.toLowerCase(), wanted) !== -1;
+  };
 }
 
 /** @param search see `keyMatcher` */

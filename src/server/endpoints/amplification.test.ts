@@ -122,6 +122,25 @@ test("the reasons of excluded instances repeat only the start of a long argument
   expect(JSON.stringify(value).length).toBeLessThan(3000);
 });
 
+test("compares megabytes of tags in one query", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  for (let i = 0; i < 200; i++) {
+    const service = { ID: `w${i}`, Service: "web", Tags: [`${"İ".repeat(7000)}${i}`] };
+    await delegate.call("Catalog.Register", registration("n1", { service }));
+  }
+  const wanted = {
+    ServiceName: "web",
+    ServiceTags: [`${"İ".repeat(7000)}199`],
+    NodeMetaFilters: {},
+  };
+  // The virtual clock does not run, so the query cannot pause.
+  const { value } = await delegate.call(
+    "Health.ServiceNodes",
+    query({ ...wanted, Status: "any" as const }),
+  );
+  expect(value.Nodes.map(({ Service }) => Service.ID)).toEqual(["w199"]);
+});
+
 test("refuses a login with long metadata, which each list of tokens would contain", async () => {
   const { call } = await aclUnderTest();
   const Config = { JWTValidationPubKeys: [pemOf("rsa")] };

@@ -70,3 +70,27 @@ test.each(["a", "b", "c", "ab", "abc"])(
     expect(clock.timerCount).toBe(0);
   },
 );
+
+test("long requests that waited for the same event continue in different iterations", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const started: number[] = [];
+  const scheduler = new RequestScheduler({
+    after: clock.after.bind(clock),
+    now: () => (clock.now() + 300 * started.length) as Instant,
+  });
+  const event = Promise.resolve();
+  const aborting = new AbortController();
+  const requests = [0, 1, 2, 3, 4].map(async (number) => {
+    await event;
+    await scheduler.afterSharedWait("", number === 3 ? aborting.signal : undefined);
+    started.push(number);
+  });
+  const outcomes = Promise.allSettled(requests);
+  await clock.run(1);
+  expect(started).toEqual([0, 1]);
+  aborting.abort();
+  await clock.run(100);
+  expect(started).toEqual([0, 1, 2, 4]);
+  expect((await outcomes)[3]?.status).toBe("rejected");
+  expect(scheduler.afterSharedWait("")).toBeUndefined();
+});

@@ -99,6 +99,8 @@ export class RequestScheduler {
   #charge: (() => void) | undefined;
   #startedAt = -Infinity as Instant;
   #isMeasuring = false;
+  /** Whether a request has just continued after a shared wait. */
+  #hasContinued = false;
 
   constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
@@ -136,11 +138,38 @@ export class RequestScheduler {
   /**
    * Resolves when one of several concurrent parts of a request may start. Each has a timer of its own, so that the promises of the
    * earlier parts count.
+   *
+   * @throws the signal's reason
    */
-  nextTurn(kind: string, client: string): Promise<void> {
-    return new Promise((start) => {
-      this.#clock.after(0, () => (this.mayStart() ? start() : this.wait(start, kind, client)));
+  nextTurn(kind: string, client: string, signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const abort = (): void => {
+        waiting[Symbol.dispose]();
+        reject(signal?.reason);
+      };
+      const start = (): void => {
+        signal?.removeEventListener("abort", abort);
+        resolve();
+      };
+      let waiting = this.#clock.after(0, () => {
+        if (this.mayStart()) start();
+        else waiting = this.wait(start, kind, client);
+      });
+      signal?.addEventListener("abort", abort);
     });
+  }
+
+  /**
+   * Call this after an event that many requests can wait for, such as an election. Otherwise, they would all continue without a pause.
+   * @returns undefined for the first request, which continues at once; otherwise as `nextTurn`
+   */
+  afterSharedWait(kind: string, signal?: AbortSignal): Promise<void> | undefined {
+    if (this.#hasContinued) return this.nextTurn(kind, "", signal);
+    this.#hasContinued = true;
+    // Runs after the other requests, whose promises are resolved already.
+    queueMicrotask(() => (this.#hasContinued = false));
+    return undefined;
   }
 
   get #isOver(): boolean {

@@ -28,7 +28,7 @@ import {
   type AclRole,
   type AclToken,
 } from "../model/index.ts";
-import type { Clock, Instant, Logger } from "../platform/index.ts";
+import { RequestScheduler, type Clock, type Instant, type Logger } from "../platform/index.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 
@@ -78,24 +78,31 @@ export class AclClient implements PermissionSource {
   readonly #options: AclClientOptions;
   readonly #cached = new Map<string, CachedToken>();
   readonly #running = new Map<string, Promise<ResolvedToken>>();
+  readonly #scheduler: RequestScheduler;
 
   constructor(options: AclClientOptions) {
     this.#options = options;
     this.recorder = options.recorder;
+    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   async resolve(secret: string): Promise<ResolvedToken> {
     const { clock, config } = this.#options;
     const id = secret === "" ? ANONYMOUS_SECRET : secret;
     const cached = this.#cached.get(id);
-    if (cached === undefined) return this.#refresh(id);
+    if (cached === undefined) return this.#waitForRefresh(id);
     if (clock.now() >= cached.refreshAt) {
-      const refreshed = this.#refresh(id);
-      if (config().acl.downPolicy !== "async-cache") return refreshed;
+      if (config().acl.downPolicy !== "async-cache") return this.#waitForRefresh(id);
       // A failure is logged, and an unknown token is cached.
-      refreshed.catch(() => {});
+      this.#refresh(id).catch(() => {});
     }
     return this.#permissionsOf(cached);
+  }
+
+  async #waitForRefresh(id: string): Promise<ResolvedToken> {
+    const resolved = await this.#refresh(id);
+    await this.#scheduler.afterSharedWait("");
+    return resolved;
   }
 
   #permissionsOf(cached: CachedToken): ResolvedToken {

@@ -4,7 +4,7 @@
  * `rpc_hold_timeout`.
  */
 import { RollcallError } from "../errors/index.ts";
-import type { Clock, Random } from "../platform/index.ts";
+import { RequestScheduler, type Clock, type Random } from "../platform/index.ts";
 import {
   callWithLeaderRetry,
   isNoLeader,
@@ -63,6 +63,13 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         if (consensus.leader !== undefined) listener();
       }),
   };
+  const scheduler = new RequestScheduler(clock);
+  /** Answers a stale query after the leader has failed, which many can have waited for. */
+  const callStale: Delegate["call"] = async (method, args, options = {}) => {
+    await scheduler.afterSharedWait(method, options.signal);
+    return local.call(method, args, options);
+  };
+  const asLeader = { ...forwarding, scheduler };
   const callLeader = sharingDelegate(
     {
       call: (method, args, options = {}) => {
@@ -119,11 +126,9 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       const attempt = (
         current: typeof args,
       ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
-        if (consensus.isLeader) return callAsLeader(forwarding, method, current, options);
+        if (consensus.isLeader) return callAsLeader(asLeader, method, current, options);
         if (leader() !== undefined) return callLeader.call(method, current, options);
-        return mayAnswerStale() && !isReplaying()
-          ? local.call(method, current, options)
-          : undefined;
+        return mayAnswerStale() && !isReplaying() ? callStale(method, current, options) : undefined;
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;
@@ -132,24 +137,29 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return answered.catch((error: unknown) => {
         const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
         if (!hasNoAnswer || !mayAnswerStale() || signal?.aborted === true) throw error;
-        return local.call(method, args, options);
+        return callStale(method, args, options);
       });
     },
   };
 }
 
 async function callAsLeader<M extends MethodName>(
-  forwarding: ForwardingOptions,
+  forwarding: ForwardingOptions & { readonly scheduler: RequestScheduler },
   method: M,
   args: Methods[M]["args"],
   options: CallOptions,
 ): Promise<Methods[M]["reply"]> {
-  const { local, consensus, waitUntilReady } = forwarding;
+  const { local, consensus, waitUntilReady, scheduler } = forwarding;
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
   // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
   await waitUntilReady(options.signal);
+  if (Consistency === "consistent") await consensus.confirm();
+  const turn = scheduler.afterSharedWait(method, options.signal);
+  if (turn !== undefined) {
+    await turn;
+    if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
+  }
   if (Consistency !== "consistent") return local.call(method, args, options);
-  await consensus.confirm();
   const reply = await local.call(method, args, options);
   // This server may have lost its leadership while the query was blocking.
   if (MinQueryIndex > 0) await consensus.confirm();

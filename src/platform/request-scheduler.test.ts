@@ -92,5 +92,4 @@ test("long requests that waited for the same event continue in different iterati
   await clock.run(100);
   expect(started).toEqual([0, 1, 2, 4]);
   expect((await outcomes)[3]?.status).toBe("rejected");
-  expect(scheduler.afterSharedWait("")).toBeUndefined();
 });

@@ -17,6 +17,8 @@ const STARTED_MAX = 256;
 const PAUSE_MS = 3;
 /** Time for the requests of one kind or client, before those of the next one. */
 const SLICE_MS = 25;
+/** About as many as a request needs until its work begins. If it needs twice as many, one more request starts too early. */
+const SKIPPED_MICROTASKS = 4;
 
 /** An element of a `LinkedQueue`. */
 interface Link<T> {
@@ -91,6 +93,10 @@ interface WaitingRequest extends Disposable {
   readonly start: () => void;
 }
 
+async function skipMicrotasks(): Promise<void> {
+  for (let left = SKIPPED_MICROTASKS; left > 0; left -= 1) await Promise.resolve();
+}
+
 export class RequestScheduler {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #kinds = new RoundRobin<RoundRobin<LinkedQueue<WaitingRequest>>>();
@@ -99,8 +105,8 @@ export class RequestScheduler {
   #charge: (() => void) | undefined;
   #startedAt = -Infinity as Instant;
   #isMeasuring = false;
-  /** Whether a request has just continued after a shared wait. */
-  #hasContinued = false;
+  /** Resolves when the next request may continue after a shared wait. */
+  #lastTurn = Promise.resolve();
 
   constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
@@ -162,14 +168,16 @@ export class RequestScheduler {
 
   /**
    * Call this after an event that many requests can wait for, such as an election. Otherwise, they would all continue without a pause.
-   * @returns undefined for the first request, which continues at once; otherwise as `nextTurn`
+   * Each continues some microtasks after the previous one, so that the time of that one counts. A timer for each would make consistent
+   * reads a seventh slower.
+   *
+   * @throws the signal's reason
    */
-  afterSharedWait(kind: string, signal?: AbortSignal): Promise<void> | undefined {
-    if (this.#hasContinued) return this.nextTurn(kind, "", signal);
-    this.#hasContinued = true;
-    // Runs after the other requests, whose promises are resolved already.
-    queueMicrotask(() => (this.#hasContinued = false));
-    return undefined;
+  async afterSharedWait(kind: string, signal?: AbortSignal): Promise<void> {
+    const turn = this.#lastTurn;
+    this.#lastTurn = turn.then(skipMicrotasks);
+    await turn;
+    if (!this.mayStart()) await this.nextTurn(kind, "", signal);
   }
 
   get #isOver(): boolean {

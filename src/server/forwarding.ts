@@ -154,11 +154,9 @@ async function callAsLeader<M extends MethodName>(
   // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
-  const turn = scheduler.afterSharedWait(method, options.signal);
-  if (turn !== undefined) {
-    await turn;
-    if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
-  }
+  await scheduler.afterSharedWait(method, options.signal);
+  // The turn can come seconds later.
+  if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
   if (Consistency !== "consistent") return local.call(method, args, options);
   const reply = await local.call(method, args, options);
   // This server may have lost its leadership while the query was blocking.

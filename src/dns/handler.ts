@@ -33,7 +33,7 @@ import { parseSettings, type DnsSettings } from "./settings.ts";
 import { createRandomInt, type RandomInt } from "./shuffle.ts";
 import { limitsOf, selectAnswers, srvAnswerMax, type Limits, type Transport } from "./truncate.ts";
 
-export interface HandlerOptions extends Pick<ResolverOptions, "waitForTurn"> {
+export interface HandlerOptions extends Pick<ResolverOptions, "waitForStart"> {
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly clock: Clock;
@@ -78,13 +78,13 @@ const SERVER_FAILURE: CompiledReply = compileReply(reply({ rcode: "SERVFAIL" }),
 const COMPILED_RECURSION_FAILED: CompiledReply = compileReply(RECURSION_FAILED, undefined);
 
 export function createHandler(options: HandlerOptions): Handle {
-  const { config, delegate, clock, random, logger, meter, recursors, waitForTurn } = options;
+  const { config, delegate, clock, random, logger, meter, recursors, waitForStart } = options;
   const randomInt = createRandomInt(random);
   const encoder = new MessageEncoder();
   const cache = new QueryCache<QueryPlan>();
   const reportFailure = createFailureReporter(clock, (line, fields) => logger.error(line, fields));
   const report = (error: unknown): void => reportFailure("rpc error", error);
-  const resolver = new Resolver({ delegate, clock, randomInt, recursors, report, waitForTurn });
+  const resolver = new Resolver({ delegate, clock, randomInt, recursors, report, waitForStart });
   let validSettings = parseSettings(config());
   let invalidConfig: RuntimeConfig | undefined;
 

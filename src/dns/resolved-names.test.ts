@@ -20,7 +20,7 @@ interface Aliases {
   readonly addressOf: (i: number) => string;
 }
 
-function setUp(aliases: readonly Aliases[], waitForTurn?: () => Promise<void>) {
+function setUp(aliases: readonly Aliases[], waitForStart?: () => Promise<void>) {
   const platform = simPlatform({ seed: "aliases" });
   const delegate = new FakeCatalog();
   for (const { service, count, addressOf } of aliases) {
@@ -36,7 +36,7 @@ function setUp(aliases: readonly Aliases[], waitForTurn?: () => Promise<void>) {
     delegate,
     logger: noLogger,
     recursors: testRecursors(platform),
-    waitForTurn,
+    waitForStart,
   });
   const sendQuery = async (transport: Transport, edns?: number): Promise<ShownMessage> => {
     const packet = query("a.service.consul", "SRV", edns === undefined ? {} : { edns });
@@ -96,7 +96,7 @@ test("reads one large service in each iteration of the event loop", async () => 
   });
   const { delegate, sendQuery } = setUp(
     [{ service: "a", count: 20, addressOf: (i) => `tag${i}.b.service.consul` }],
-    () => scheduler.nextTurn("", ""),
+    () => scheduler.waitForStart("", ""),
   );
   const reply = sendQuery("tcp");
   await clock.run(1);

@@ -19,11 +19,11 @@ export class ResolvedNames {
   /** Maximum number of answers in the reply: others need no additional records. */
   readonly answerMax: number;
   readonly #levels = Array.from({ length: LEVELS_MAX }, () => new Map<string, Records>());
-  readonly #waitForTurn: () => Promise<void> | undefined;
+  readonly #waitForStart: () => Promise<void> | undefined;
 
-  /** @param waitForTurn called before each name. Reading many large services at once would block the event loop. */
-  constructor(answerMax: number, waitForTurn: () => Promise<void> | undefined) {
-    this.#waitForTurn = waitForTurn;
+  /** @param waitForStart called before each name. Reading many large services at once would block the event loop. */
+  constructor(answerMax: number, waitForStart: () => Promise<void> | undefined) {
+    this.#waitForStart = waitForStart;
     this.answerMax = answerMax;
   }
 
@@ -38,7 +38,7 @@ export class ResolvedNames {
     const known = names.get(key);
     if (known !== undefined) return known;
     if (names.size >= NAMES_PER_LEVEL_MAX) return [];
-    const records = this.#waitForTurn()?.then(resolve) ?? resolve();
+    const records = this.#waitForStart()?.then(resolve) ?? resolve();
     names.set(key, records);
     return records;
   }

@@ -89,7 +89,7 @@ export interface ResolverOptions {
   /** Receives errors that only make a reply incomplete. */
   readonly report: (error: unknown) => void;
   /** Delays each further name that a query resolves. Default: no delay. */
-  readonly waitForTurn?: ((client: string) => Promise<void>) | undefined;
+  readonly waitForStart?: ((client: string) => Promise<void>) | undefined;
 }
 /** "recurse": the catalog has no answer, but a recursor may have one. */
 export type Resolution = CompiledReply | "recurse";
@@ -170,7 +170,7 @@ export class Resolver {
   readonly #randomInt: RandomInt;
   readonly #recursors: Pick<Recursors, "addressesOf">;
   readonly #report: (error: unknown) => void;
-  readonly #waitForTurn: ResolverOptions["waitForTurn"];
+  readonly #waitForStart: ResolverOptions["waitForStart"];
   readonly #reverse: ReverseLookup;
   readonly #datacenters: KnownDatacenters;
   /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
@@ -186,13 +186,13 @@ export class Resolver {
   /** Caches `soaPointers`, which would take a third of the time of a negative reply. */
   readonly #pointers = new WeakMap<ParsedQuestion, string>();
 
-  constructor({ delegate, clock, randomInt, recursors, report, waitForTurn }: ResolverOptions) {
+  constructor({ delegate, clock, randomInt, recursors, report, waitForStart }: ResolverOptions) {
     this.#delegate = delegate;
     this.#clock = clock;
     this.#randomInt = randomInt;
     this.#recursors = recursors;
     this.#report = report;
-    this.#waitForTurn = waitForTurn;
+    this.#waitForStart = waitForStart;
     this.#reverse = new ReverseLookup(delegate);
     this.#datacenters = new KnownDatacenters({ delegate, clock, report });
   }
@@ -222,7 +222,7 @@ export class Resolver {
     const known = cached?.get(question.cacheKey);
     if (known !== undefined) return known;
     const built = await this.#build(question, result, settings, {
-      names: new ResolvedNames(answerMax, () => this.#waitForTurn?.(client)),
+      names: new ResolvedNames(answerMax, () => this.#waitForStart?.(client)),
       level: 0,
     });
     if (built.reply === RECURSION_FAILED) return "recurse";

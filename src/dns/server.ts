@@ -53,7 +53,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const recursors = new Recursors({ network, clock, random, logger: dnsLogger });
   const { delegate, meter } = options;
   const scheduler = new RequestScheduler(clock);
-  const waitForTurn = (client: string): Promise<void> => scheduler.nextTurn("names", client);
+  const waitForStart = (client: string): Promise<void> => scheduler.waitForStart("names", client);
   const handle = catchErrors(
     createHandler({
       config,
@@ -63,7 +63,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
       logger: dnsLogger,
       meter,
       recursors,
-      waitForTurn,
+      waitForStart,
     }),
     dnsLogger,
   );

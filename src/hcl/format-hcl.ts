@@ -6,7 +6,7 @@ import { RollcallError } from "../errors/index.ts";
 import { parseHcl } from "./parse-hcl.ts";
 import { HclScanner, type Token } from "./scan.ts";
 
-/** Of all levels together, since each copies the text of the inner ones. Alignment can make a text ten thousand times as long. */
+/** Maximum characters of all nesting levels together, since each copies the text of the inner ones. Alignment can make a text ten thousand times as long. */
 const FORMATTED_MAX_CHARS = 16 * 1024 * 1024;
 
 /** An item, or a group of comments that belongs to no item. */

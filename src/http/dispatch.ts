@@ -27,7 +27,7 @@ import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { DeniedRequests } from "./denied-requests.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
-import { HandlerMemory, headBytes } from "./handler-memory.ts";
+import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
 import { LargeResponses } from "./large-responses.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import { EMPTY_QUERY, parseQuery, SECRET_PARAMETER, type Query } from "./query-string.ts";
@@ -104,7 +104,7 @@ export class Dispatcher {
         query,
       });
       try {
-        request.reserveMemory(headBytes(exchange.url, exchange.headers));
+        request.reserveMemory(countHeadBytes(exchange.url, exchange.headers));
         response = await (this.#context.audit === undefined
           ? this.#respond(route, settings, request, logged)
           : this.#respondAudited(this.#context.audit, settings, request, logged));

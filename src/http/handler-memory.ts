@@ -14,9 +14,6 @@ const COUNTED_MIN_BYTES = 8192;
 const RECORD_BYTES = 384;
 /** A body with more records is refused before it is decoded (request.ts). */
 const RECORDS_MAX = 262_144;
-/** Shorter texts count with a fixed factor, which saves the search. */
-const SEARCHED_MIN_BYTES = 4096;
-const SHORT_JSON_FACTOR = 32;
 const OPEN_OBJECT = 0x7b;
 
 export class HandlerMemory {
@@ -52,15 +49,14 @@ export class HandlerMemory {
   }
 }
 
-export function headBytes(url: string, headers: IncomingHttpHeaders): number {
+export function countHeadBytes(url: string, headers: IncomingHttpHeaders): number {
   let sizeBytes = url.length;
   for (const name in headers) sizeBytes += name.length + String(headers[name]).length;
   return sizeBytes;
 }
 
 /** Estimates the memory of a JSON text after decoding. Braces in strings count as records too. */
-export function decodedBytes(json: Uint8Array): number {
-  if (json.length < SEARCHED_MIN_BYTES) return json.length * SHORT_JSON_FACTOR;
+export function estimateDecodedBytes(json: Uint8Array): number {
   let count = 0;
   for (let at = 0; count < RECORDS_MAX && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;) count++;
   return json.length + count * RECORD_BYTES;

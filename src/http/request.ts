@@ -17,7 +17,7 @@ import {
 } from "../model/index.ts";
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
-import { decodedBytes, type HandlerMemory } from "./handler-memory.ts";
+import { estimateDecodedBytes, type HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
 import type { ResponseCache } from "./response-cache.ts";
@@ -195,7 +195,7 @@ export function jsonBodyReader<T extends TSchema>(
   const { errorPrefix = "Request decode failed: ", emptyBody = "" } = options;
   const parse = jsonDecoder(schema, { listMax: LIST_MAX, decodeUnusual, ...options });
   const decode = (request: HttpRequest, bytes: Uint8Array): Static<T> => {
-    request.reserveMemory(decodedBytes(bytes));
+    request.reserveMemory(estimateDecodedBytes(bytes));
     try {
       requireFewValues(bytes);
       return parse(bytes.length === 0 ? emptyBody : bytes);

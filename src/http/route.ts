@@ -124,7 +124,7 @@ export class Router {
   }
 
   /** Returns the paths that have a route only with a final slash. Go redirects them. */
-  redirectedPaths(): ReadonlySet<string> {
+  listRedirectedPaths(): ReadonlySet<string> {
     const paths = [...this.#byPrefix.keys()].map((prefix) => prefix.slice(0, -1));
     return new Set(paths.filter((path) => !this.#exact.has(path)));
   }

@@ -77,7 +77,7 @@ function requestHandler(context: HttpContext): (exchange: Exchange) => void {
   const router = new Router([...ROUTES, ...webUiRoutes(context)]);
   const dispatcher = new Dispatcher(context);
   const rules: TargetRules = {
-    redirectedPaths: router.redirectedPaths(),
+    redirectedPaths: router.listRedirectedPaths(),
     get allowUnprintable() {
       return context.config().http.disableUnprintableCharFilter;
     },

@@ -58,7 +58,7 @@ export type KvsOp = (typeof KVS_OPS)[number];
 /** @param verb of a KVS request or of a KV operation in a transaction */
 export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === verb);
 
-/** Of all keys in one search. Converting some characters to lower case takes 20 ns each. */
+/** Maximum characters of all keys in one search. Converting some characters to lower case takes 20 ns each. */
 const SEARCHED_MAX_CHARS = 64 * 1024 * 1024;
 
 /**

@@ -82,7 +82,7 @@ test("long requests that waited for the same event continue in different iterati
   const aborting = new AbortController();
   const requests = [0, 1, 2, 3, 4].map(async (number) => {
     await event;
-    await scheduler.afterSharedWait("", number === 3 ? aborting.signal : undefined);
+    await scheduler.stagger("", "", number === 3 ? aborting.signal : undefined);
     started.push(number);
   });
   const outcomes = Promise.allSettled(requests);

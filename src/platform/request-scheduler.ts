@@ -17,8 +17,10 @@ const STARTED_MAX = 256;
 const PAUSE_MS = 3;
 /** Time for the requests of one kind or client, before those of the next one. */
 const SLICE_MS = 25;
-/** About as many as a request needs until its work begins. If it needs twice as many, one more request starts too early. */
+/** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
+/** Clients can send megabytes as a token. */
+const TOKEN_MAX_CHARS = 64;
 
 /** An element of a `LinkedQueue`. */
 interface Link<T> {
@@ -106,7 +108,7 @@ export class RequestScheduler {
   #startedAt = -Infinity as Instant;
   #isMeasuring = false;
   /** Resolves when the next request may continue after a shared wait. */
-  #lastTurn = Promise.resolve();
+  #previousStart = Promise.resolve();
 
   constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
@@ -147,7 +149,7 @@ export class RequestScheduler {
    *
    * @throws the signal's reason
    */
-  nextTurn(kind: string, client: string, signal?: AbortSignal): Promise<void> {
+  waitForStart(kind: string, client: string, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const abort = (): void => {
@@ -167,17 +169,18 @@ export class RequestScheduler {
   }
 
   /**
-   * Call this after an event that many requests can wait for, such as an election. Otherwise, they would all continue without a pause.
+   * Staggers requests that waited for the same event, such as an election. Otherwise, they would all continue without a pause.
    * Each continues some microtasks after the previous one, so that the time of that one counts. A timer for each would make consistent
    * reads a seventh slower.
    *
+   * @param token identifies the client, whose address is not known here
    * @throws the signal's reason
    */
-  async afterSharedWait(kind: string, signal?: AbortSignal): Promise<void> {
-    const turn = this.#lastTurn;
-    this.#lastTurn = turn.then(skipMicrotasks);
-    await turn;
-    if (!this.mayStart()) await this.nextTurn(kind, "", signal);
+  async stagger(kind: string, token: string, signal?: AbortSignal): Promise<void> {
+    const previous = this.#previousStart;
+    this.#previousStart = previous.then(skipMicrotasks);
+    await previous;
+    if (!this.mayStart()) await this.waitForStart(kind, token.slice(0, TOKEN_MAX_CHARS), signal);
   }
 
   get #isOver(): boolean {

@@ -31,7 +31,7 @@ interface ServeOptions {
   /** Called with each change of the memory that incomplete and unanswered messages use. */
   readonly onBuffered?: (moreBytes: number) => void;
   /** Called before each request. If it returns a promise, the request waits for it. */
-  readonly waitForTurn?: () => Promise<void> | undefined;
+  readonly waitForStart?: () => Promise<void> | undefined;
   /** Called when a request is refused; the connection is closed then. */
   readonly onError: (error: unknown) => void;
 }
@@ -80,11 +80,11 @@ async function handleRequest(
   part: RaftRequest,
   sizeBytes: number,
   responses: ResponseWriter,
-  { clock, handle, idAt, waitForTurn }: ServeOptions,
+  { clock, handle, idAt, waitForStart }: ServeOptions,
 ): Promise<SnapshotBody | undefined> {
   await responses.waitForCapacity();
-  const turn = waitForTurn?.();
-  if (turn !== undefined) await turn;
+  const started = waitForStart?.();
+  if (started !== undefined) await started;
   const request = fromWireRequest(part, idAt);
   const incoming =
     part.kind === "installSnapshot" ? new SnapshotBody(clock, () => stream.destroy()) : undefined;

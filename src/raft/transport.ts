@@ -66,7 +66,7 @@ export class StreamTransport implements Transport, Disposable {
   readonly #identifiedHosts = new Set<string>();
   #handler: Handler | undefined;
   readonly #refusals: RefusalLog;
-  /** For connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
+  /** Schedules the requests of connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
   readonly #scheduler: RequestScheduler;
   #isClosed = false;
 
@@ -151,7 +151,7 @@ export class StreamTransport implements Transport, Disposable {
       handle,
       idAt,
       isIdentified: () => this.#identifiedHosts.has(from),
-      waitForTurn: () =>
+      waitForStart: () =>
         verified !== undefined || this.#scheduler.mayStart()
           ? undefined
           : new Promise((start) => void this.#scheduler.wait(start, "", from)),

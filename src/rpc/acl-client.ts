@@ -101,7 +101,7 @@ export class AclClient implements PermissionSource {
 
   async #waitForRefresh(id: string): Promise<ResolvedToken> {
     const resolved = await this.#refresh(id);
-    await this.#scheduler.afterSharedWait("");
+    await this.#scheduler.stagger("", id);
     return resolved;
   }
 

@@ -39,7 +39,7 @@ export class RpcPool implements AsyncDisposable {
   readonly #connections = new Map<string, PooledConnection>();
   /** The most recently used connection, which need not be moved to the end again. */
   #latest: PooledConnection | undefined;
-  /** Joining and hashing a new key takes longer than the rest of the search. */
+  /** The most recent key. Joining and hashing a new one takes longer than the rest of the search. */
   #lastKey: Readonly<{ name: string; address: string; isBulk: boolean; key: string }> | undefined;
   /** Those that are not established yet. */
   readonly #replacements = new Set<ClientConnection>();

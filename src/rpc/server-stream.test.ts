@@ -384,7 +384,7 @@ test("a closed stream removes its waiting request from the scheduler", () => {
   scheduler.mayStart();
   block(300);
   stream.data(request("a"));
-  // The time of the iteration is left again, so only a waiting request prevents a start.
+  // The iteration has time left, so only a waiting request prevents a start.
   block(-300);
   expect(scheduler.mayStart()).toBe(false);
   stream.closed();

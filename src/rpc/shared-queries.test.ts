@@ -172,7 +172,7 @@ test("returns a lower index to all callers, including new ones", async () => {
   expect(outcomes.toSorted()).toEqual(["early: 1", "late: 1"]);
 });
 
-test("passes on a call with an index whose reply has none", async () => {
+test("does not share a call whose reply has no index", async () => {
   const { clock, random } = simPlatform({ seed: 1 });
   const server: Delegate = { call: () => Promise.resolve([]) as never };
   const delegate = sharingDelegate(server, { clock, random, maxQueryTimeMs: MAX_QUERY_TIME_MS });

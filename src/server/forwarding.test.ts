@@ -1,6 +1,7 @@
 /** Stale queries on a follower: answered by the leader or from its own store. */
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import type { Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DEFAULT_QUERY, notSent, type Delegate, type RemoteServer } from "../rpc/index.ts";
 import type { Consensus } from "./consensus.ts";
@@ -127,4 +128,37 @@ test.each([
   const startedAt = clock.now();
   expect(await query(9)).toEqual(["own"]);
   expect(clock.now() - startedAt).toBeLessThan(failsAfterMs + 1000);
+});
+
+test("long consistent reads that one heartbeat confirms start in portions, round robin by token", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const started: string[] = [];
+  const confirmed = Promise.resolve();
+  const delegate = forwardingDelegate({
+    clock: {
+      after: clock.after.bind(clock),
+      now: () => (clock.now() + 300 * started.length) as Instant,
+      wallMs: () => 0,
+    },
+    random,
+    holdTimeoutMs: 7000,
+    maxQueryTimeMs: 600_000,
+    consensus: { isLeader: true, confirm: () => confirmed } as unknown as Consensus,
+    answersLocally: SERVER_RULES.answersLocally,
+    local: { call: async (_, args) => started.push((args as { Token: string }).Token) as never },
+    leader: () => undefined,
+    callRemote: () => Promise.reject(new Error("not used")),
+    isReady: () => true,
+    waitUntilReady: () => Promise.resolve(),
+    noLeader: () => new RollcallError("raft/no-leader"),
+    isLeaving: () => false,
+  });
+  const args = { ...DEFAULT_QUERY, Consistency: "consistent", NodeMetaFilters: {} } as const;
+  const replies = ["a", "a", "a", "a", "a", "b"].map((Token) =>
+    delegate.call("Catalog.ListNodes", { ...args, Token }),
+  );
+  await clock.settle();
+  expect(started).toEqual(["a"]);
+  await clock.until(Promise.all(replies));
+  expect(started.join("")).toBe("aaabaa");
 });

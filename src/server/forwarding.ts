@@ -64,11 +64,6 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       }),
   };
   const scheduler = new RequestScheduler(clock);
-  /** Answers a stale query after the leader has failed, which many can have waited for. */
-  const callStale: Delegate["call"] = async (method, args, options = {}) => {
-    await scheduler.afterSharedWait(method, options.signal);
-    return local.call(method, args, options);
-  };
   const asLeader = { ...forwarding, scheduler };
   const callLeader = sharingDelegate(
     {
@@ -123,12 +118,18 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       /** Whether this server may answer the query itself if the leader cannot be reached. */
       const mayAnswerStale = (): boolean =>
         consistency === "stale" && consensus.lastContactMs !== undefined && !wouldGoBack();
+      /** Answers a stale query locally. Many queries can reach this point together when the leader fails. */
+      const answerStale = async (current: typeof args) => {
+        await scheduler.stagger(method, tokenOf(current), signal);
+        if (!mayAnswerStale()) throw new RollcallError("raft/no-leader");
+        return local.call(method, current, options);
+      };
       const attempt = (
         current: typeof args,
       ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
         if (consensus.isLeader) return callAsLeader(asLeader, method, current, options);
         if (leader() !== undefined) return callLeader.call(method, current, options);
-        return mayAnswerStale() && !isReplaying() ? callStale(method, current, options) : undefined;
+        return mayAnswerStale() && !isReplaying() ? answerStale(current) : undefined;
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
       if (consistency !== "stale") return reply;
@@ -137,11 +138,13 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       return answered.catch((error: unknown) => {
         const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
         if (!hasNoAnswer || !mayAnswerStale() || signal?.aborted === true) throw error;
-        return callStale(method, args, options);
+        return answerStale(args);
       });
     },
   };
 }
+
+const tokenOf = (args: unknown): string => (args as Partial<QueryOptions>).Token ?? "";
 
 async function callAsLeader<M extends MethodName>(
   forwarding: ForwardingOptions & { readonly scheduler: RequestScheduler },
@@ -154,8 +157,8 @@ async function callAsLeader<M extends MethodName>(
   // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
-  await scheduler.afterSharedWait(method, options.signal);
-  // The turn can come seconds later.
+  await scheduler.stagger(method, tokenOf(args), options.signal);
+  // This server can lose its leadership during the wait.
   if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
   if (Consistency !== "consistent") return local.call(method, args, options);
   const reply = await local.call(method, args, options);

@@ -63,8 +63,11 @@ export class Http2Exchange implements Exchange {
     if (waits && !this.#stream.destroyed) this.#stream.additionalHeaders({ ":status": 100 });
   }
   onAborted(listener: () => void): void {
-    if (this.#stream.aborted) listener();
-    else this.#stream.once("aborted", listener);
+    const stream = this.#stream;
+    if (stream.aborted || stream.destroyed) return listener();
+    // Node ends the response to HEAD at once, and so never reports it as aborted.
+    if (this.method !== "HEAD") stream.once("aborted", listener);
+    else stream.once("close", () => stream.headersSent || listener());
   }
   /** Clients always close their side after the request, and reset the stream to cancel it. */
   abortWhenClientEnds(): void {}

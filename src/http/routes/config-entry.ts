@@ -32,7 +32,7 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { discoveryHeaders, indexHeaders, read } from "../read.ts";
-import { decodedBytes } from "../handler-memory.ts";
+import { estimateDecodedBytes } from "../handler-memory.ts";
 import { badRequest, jsonBodyReader, jsonText, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
@@ -57,7 +57,7 @@ async function putEntry(request: HttpRequest): Promise<HttpResponse> {
   const { query, context } = request;
   refuseNamespace(request);
   const body = await request.readBody();
-  request.reserveMemory(decodedBytes(body));
+  request.reserveMemory(estimateDecodedBytes(body));
   const entry = decodeBody(body);
   const ModifyIndex = expectedIndex(request);
   const isWritten = await context.delegate.call("ConfigEntry.Apply", {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { noLogger, noMeter, RequestScheduler, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
-import { NAMES_PER_LEVEL_MAX } from "./resolved-names.ts";
+import { NAMES_PER_LEVEL_MAX, WAITING_MAX_BYTES } from "./resolved-names.ts";
 import {
   FakeCatalog,
   query,
@@ -103,4 +103,32 @@ test("reads one large service in each iteration of the event loop", async () => 
   expect(delegate.callCount).toBe(2);
   expect((await clock.until(reply)).answer).toHaveLength(20);
   expect(delegate.callCount).toBe(21);
+});
+
+test("resolves no further names while the waiting queries have large results", async () => {
+  let start = (): void => {};
+  const started = new Promise<void>((resolve) => (start = resolve));
+  const { delegate, sendQuery } = setUp(
+    [{ service: "b", count: 1, addressOf: () => "10.0.0.9" }],
+    () => started,
+  );
+  const Service = {
+    ID: "a",
+    Service: "a",
+    Address: "b.service.consul",
+    Tags: ["x".repeat(WAITING_MAX_BYTES / 2)],
+  };
+  delegate.register({ Node: "n1", Address: "10.0.0.1", Service });
+  // As on a client agent, each query gets a result of its own.
+  const call = delegate.call.bind(delegate);
+  delegate.call = (async (...args: Parameters<typeof call>) => {
+    const reply = (await call(...args)) as { readonly value: object };
+    return { ...reply, value: { ...reply.value } };
+  }) as typeof call;
+  const countAdditional = async () => (await sendQuery("tcp")).additional.length;
+  const counts = [countAdditional(), countAdditional(), countAdditional()];
+  expect(await counts[2]).toBe(0);
+  start();
+  expect(await Promise.all(counts)).toEqual([1, 1, 0]);
+  expect(await countAdditional()).toBe(1);
 });

@@ -43,3 +43,51 @@ export class ResolvedNames {
     return records;
   }
 }
+
+export const WAITING_MAX_BYTES = 64 * 1024 * 1024;
+/** Memory of a value without its content. */
+const VALUE_BYTES = 16;
+
+/**
+ * The catalog results of all queries that wait for other names. On a client agent each query has a copy of its own, which can have
+ * megabytes. Beyond `WAITING_MAX_BYTES`, further queries resolve no names.
+ */
+export class WaitingResults {
+  readonly #results = new Map<object, { readonly sizeBytes: number; queryCount: number }>();
+  /** Servers return the same result for many queries. */
+  readonly #sizes = new WeakMap<object, number>();
+  #totalBytes = 0;
+
+  /** @returns removes the result; undefined if it does not fit */
+  add(result: object): Disposable | undefined {
+    let entry = this.#results.get(result);
+    if (entry === undefined) {
+      if (this.#totalBytes >= WAITING_MAX_BYTES) return undefined;
+      const sizeBytes = this.#sizes.get(result) ?? estimateBytes(result, WAITING_MAX_BYTES);
+      this.#sizes.set(result, sizeBytes);
+      this.#results.set(result, (entry = { sizeBytes, queryCount: 0 }));
+      this.#totalBytes += sizeBytes;
+    }
+    const added = entry;
+    added.queryCount += 1;
+    return {
+      [Symbol.dispose]: () => {
+        if (--added.queryCount > 0) return;
+        this.#results.delete(result);
+        this.#totalBytes -= added.sizeBytes;
+      },
+    };
+  }
+}
+
+/** Stops counting at `maxBytes`. */
+function estimateBytes(value: unknown, maxBytes: number): number {
+  if (typeof value === "string" || value instanceof Uint8Array) return VALUE_BYTES + value.length;
+  let sizeBytes = VALUE_BYTES;
+  if (typeof value !== "object" || value === null) return sizeBytes;
+  for (const inner of Array.isArray(value) ? value : Object.entries(value)) {
+    if (sizeBytes >= maxBytes) break;
+    sizeBytes += estimateBytes(inner, maxBytes - sizeBytes);
+  }
+  return sizeBytes;
+}

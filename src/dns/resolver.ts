@@ -48,7 +48,7 @@ import {
   type ResolveName,
   type Zone,
 } from "./reply.ts";
-import { LEVELS_MAX, ResolvedNames } from "./resolved-names.ts";
+import { LEVELS_MAX, ResolvedNames, WaitingResults } from "./resolved-names.ts";
 import type { DnsSettings } from "./settings.ts";
 import { shuffleStep, type RandomInt } from "./shuffle.ts";
 import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
@@ -171,6 +171,7 @@ export class Resolver {
   readonly #recursors: Pick<Recursors, "addressesOf">;
   readonly #report: (error: unknown) => void;
   readonly #waitForStart: ResolverOptions["waitForStart"];
+  readonly #waiting = new WaitingResults();
   readonly #reverse: ReverseLookup;
   readonly #datacenters: KnownDatacenters;
   /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
@@ -311,11 +312,33 @@ export class Resolver {
     settings: DnsSettings,
     nesting: Nesting,
   ): Promise<BuiltReply> {
+    const { zone } = this.#currentZone(settings, parsed.domain);
+    const resolve = this.#nameResolver(settings, zone, nesting);
+    let waiting: Disposable | undefined;
+    const resolveName: ResolveName = (name) => {
+      waiting ??= this.#waiting.add(result.value ?? result);
+      return waiting === undefined ? Promise.resolve([]) : resolve(name);
+    };
+    try {
+      return await this.#buildReply(parsed, result, settings, { ...nesting, zone, resolveName });
+    } finally {
+      waiting?.[Symbol.dispose]();
+    }
+  }
+
+  async #buildReply(
+    parsed: ParsedQuestion,
+    result: CatalogResult,
+    settings: DnsSettings,
+    {
+      zone,
+      resolveName,
+      names,
+    }: Nesting & { readonly zone: Zone; readonly resolveName: ResolveName },
+  ): Promise<BuiltReply> {
     const { name, type, lookup } = parsed;
     const { config } = settings;
-    const { zone } = this.#currentZone(settings, parsed.domain);
     const uncached = (built: Reply): BuiltReply => ({ reply: built, reusable: false });
-    const resolveName = this.#nameResolver(settings, zone, nesting);
     const resolvedRecordsMax = parsed.hasEdns
       ? Number.POSITIVE_INFINITY
       : RESOLVED_RECORDS_PLAIN_MAX;
@@ -326,7 +349,7 @@ export class Resolver {
         const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
-        const { answerMax } = nesting.names;
+        const { answerMax } = names;
         const question = { ...asked, zone, config, resolvedRecordsMax, answerMax };
         return serviceReply(nodes, question, resolveName, this.#randomInt);
       }
@@ -345,7 +368,7 @@ export class Resolver {
         if (found === undefined) return uncached(negativeReply("NXDOMAIN", zone));
         // A prepared query runs for each question, because its result can differ.
         const { port } = lookup;
-        const { answerMax } = nesting.names;
+        const { answerMax } = names;
         const question = { zone, config, name, type, port, resolvedRecordsMax, answerMax };
         return uncached(await queryReply(found, question, resolveName, this.#randomInt));
       }

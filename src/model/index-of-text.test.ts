@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";
-import { searchKeys } from "./kv.ts";
+import { keyCutter, searchKeys } from "./kv.ts";
 import { struct, text } from "./schema.ts";
 
 test("finds the same index as String.indexOf", () => {
@@ -37,4 +37,6 @@ test("refuses a search in more than 64 Mi characters of keys", () => {
   const keys = Array.from({ length: 34 }, () => LONG);
   expect(searchKeys(keys.slice(1), "b")).toEqual([]);
   expect(() => searchKeys(keys, "b")).toThrow("search below a longer prefix");
+  expect(keys.map(keyCutter("", "/"))).toHaveLength(34);
+  expect(() => keys.map(keyCutter("", "//"))).toThrow("search below a longer prefix");
 });

@@ -61,22 +61,43 @@ export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === 
 /** Maximum characters of all keys in one search. Converting some characters to lower case takes 20 ns each. */
 const SEARCHED_MAX_CHARS = 64 * 1024 * 1024;
 
+/** Returns a function that counts the keys of one search, and throws `request/refused` beyond `SEARCHED_MAX_CHARS`. */
+function keyCounter(): (key: string) => void {
+  let searchedChars = 0;
+  return (key) => {
+    searchedChars += key.length;
+    if (searchedChars <= SEARCHED_MAX_CHARS) return;
+    throw refused(
+      `the keys have more than ${SEARCHED_MAX_CHARS} characters; search below a longer prefix`,
+    );
+  };
+}
+
 /**
- * Returns a function for one search, which throws `request/refused` beyond `SEARCHED_MAX_CHARS`.
+ * Returns a function for one search, which throws as `keyCounter`.
  * @param search any part of the key; upper and lower case are equal
  */
 export function keyMatcher(search: string): (key: string) => boolean {
   if (search === "") return () => true;
   const wanted = search.toLowerCase();
-  let searchedChars = 0;
+  const count = keyCounter();
   return (key) => {
-    searchedChars += key.length;
-    if (searchedChars > SEARCHED_MAX_CHARS) {
-      throw refused(
-        `the keys have more than ${SEARCHED_MAX_CHARS} characters; search below a longer prefix`,
-      );
-    }
+    count(key);
     return indexOfText(key.toLowerCase(), wanted) !== -1;
+  };
+}
+
+/**
+ * Returns a function for one list. It returns a key up to the first separator that follows the prefix; the whole key without one.
+ * With a separator of several characters, which is slow to find, it throws as `keyCounter`.
+ */
+export function keyCutter(prefix: string, separator: string): (key: string) => string {
+  if (separator === "") return (key) => key;
+  const count = keyCounter();
+  return (key) => {
+    if (separator.length > 1) count(key);
+    const at = indexOfText(key, separator, prefix.length);
+    return at === -1 ? key : key.slice(0, at + separator.length);
   };
 }
 

@@ -4,6 +4,7 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   goQuote,
   isKvWrite,
+  keyCutter,
   searchKeys,
   validateUuidPrefix,
   type DirEntry,
@@ -14,7 +15,6 @@ import {
 import type { LockReply, Methods } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";
 import {
-  cutKey,
   indexOfDeletedKeys,
   indexRow,
   readKeyPage,
@@ -273,9 +273,10 @@ function prefixIndex(
 /** Truncates keys after the first separator that follows the prefix, and removes duplicates. */
 function truncateKeys(entries: readonly DirEntry[], prefix: string, separator: string): string[] {
   if (separator === "") return entries.map(({ Key }) => Key);
+  const cut = keyCutter(prefix, separator);
   const keys: string[] = [];
   for (const { Key } of entries) {
-    const truncated = cutKey(Key, prefix, separator);
+    const truncated = cut(Key);
     if (keys.at(-1) !== truncated) keys.push(truncated);
   }
   return keys;

@@ -27,5 +27,5 @@ export type { ApplyResult, StoreObserver } from "./store.ts";
 export { checksOfSession, indexRow } from "./tables.ts";
 export type { ServiceRecord, Tables } from "./tables.ts";
 export { missingRecordText } from "./txn-write.ts";
-export { cutKey, indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
+export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
 export type { ApplyEffects, LockDelay, RecordChange } from "./write-tx.ts";

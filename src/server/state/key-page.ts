@@ -1,5 +1,5 @@
 /** Pages of lists of keys: the part after a key, up to a number of names. */
-import { compareKeys, indexOfText, keyMatcher, type DirEntry } from "../../model/index.ts";
+import { compareKeys, keyCutter, keyMatcher, type DirEntry } from "../../model/index.ts";
 import type { ReadView } from "./read-view.ts";
 
 export interface KeyPageOptions {
@@ -31,13 +31,14 @@ export interface KeyPage {
 export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
   const { prefix, after, limit, separator = "", search = "", readable } = options;
   const isWanted = keyMatcher(search);
+  const cut = keyCutter(prefix, separator);
   const names: string[] = [];
   const entries: DirEntry[] = [];
   const usesTableIndex = prefix === "" && readable === undefined;
   let highestIndex = usesTableIndex ? 0 : indexOfDeletedKeys(view, prefix, readable);
   for (const entry of view.keysAfter(prefix, after)) {
     if (readable?.has(entry.Key) === false) continue;
-    const name = cutKey(entry.Key, prefix, separator);
+    const name = cut(entry.Key);
     // The rest of a folder.
     const isKnown = name === names.at(-1) || (after !== "" && compareKeys(name, after) <= 0);
     if (!isKnown) {
@@ -64,10 +65,4 @@ export function indexOfDeletedKeys(
     readable === undefined ? 0 : 1,
     view.tombstoneIndex(prefix, readable?.hasTombstone),
   );
-}
-
-/** Returns the key up to the first separator that follows the prefix; the whole key without one. */
-export function cutKey(key: string, prefix: string, separator: string): string {
-  const at = separator === "" ? -1 : indexOfText(key, separator, prefix.length);
-  return at === -1 ? key : key.slice(0, at + separator.length);
 }

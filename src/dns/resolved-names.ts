@@ -58,7 +58,7 @@ export class WaitingResults {
   readonly #sizes = new WeakMap<object, number>();
   #totalBytes = 0;
 
-  /** @returns removes the result; undefined if it does not fit */
+  /** @returns a handle that removes the result; undefined if it does not fit */
   add(result: object): Disposable | undefined {
     let entry = this.#results.get(result);
     if (entry === undefined) {

@@ -106,6 +106,13 @@ interface Nesting {
   readonly level: number;
 }
 
+interface ReplyContext {
+  readonly zone: Zone;
+  readonly resolveName: ResolveName;
+  /** Maximum number of SRV records in the reply. */
+  readonly answerMax: number;
+}
+
 const NO_RESULT: CatalogResult = { kind: "none", value: undefined };
 
 export function parseQuestion(
@@ -306,6 +313,7 @@ export class Resolver {
     }
   }
 
+  /** Builds a reply. Its catalog result counts in `WaitingResults` from the first other name that the reply needs. */
   async #build(
     parsed: ParsedQuestion,
     result: CatalogResult,
@@ -319,8 +327,9 @@ export class Resolver {
       waiting ??= this.#waiting.add(result.value ?? result);
       return waiting === undefined ? Promise.resolve([]) : resolve(name);
     };
+    const { answerMax } = nesting.names;
     try {
-      return await this.#buildReply(parsed, result, settings, { ...nesting, zone, resolveName });
+      return await this.#buildReply(parsed, result, settings, { zone, resolveName, answerMax });
     } finally {
       waiting?.[Symbol.dispose]();
     }
@@ -330,11 +339,7 @@ export class Resolver {
     parsed: ParsedQuestion,
     result: CatalogResult,
     settings: DnsSettings,
-    {
-      zone,
-      resolveName,
-      names,
-    }: Nesting & { readonly zone: Zone; readonly resolveName: ResolveName },
+    { zone, resolveName, answerMax }: ReplyContext,
   ): Promise<BuiltReply> {
     const { name, type, lookup } = parsed;
     const { config } = settings;
@@ -349,7 +354,6 @@ export class Resolver {
         const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
-        const { answerMax } = names;
         const question = { ...asked, zone, config, resolvedRecordsMax, answerMax };
         return serviceReply(nodes, question, resolveName, this.#randomInt);
       }
@@ -368,7 +372,6 @@ export class Resolver {
         if (found === undefined) return uncached(negativeReply("NXDOMAIN", zone));
         // A prepared query runs for each question, because its result can differ.
         const { port } = lookup;
-        const { answerMax } = names;
         const question = { zone, config, name, type, port, resolvedRecordsMax, answerMax };
         return uncached(await queryReply(found, question, resolveName, this.#randomInt));
       }

@@ -10,11 +10,6 @@ import { RollcallError } from "../errors/index.ts";
 const ALL_MAX_BYTES = 128 * 1024 * 1024;
 /** Smaller parts of a request do not count, and are never refused. */
 const COUNTED_MIN_BYTES = 8192;
-/** A decoded record, with the default values of its fields. */
-const RECORD_BYTES = 384;
-/** A body with more records is refused before it is decoded (request.ts). */
-const RECORDS_MAX = 262_144;
-const OPEN_OBJECT = 0x7b;
 
 export class HandlerMemory {
   /** By IP address. */
@@ -53,11 +48,4 @@ export function countHeadBytes(url: string, headers: IncomingHttpHeaders): numbe
   let sizeBytes = url.length;
   for (const name in headers) sizeBytes += name.length + String(headers[name]).length;
   return sizeBytes;
-}
-
-/** Estimates the memory of a JSON text after decoding. Braces in strings count as records too. */
-export function estimateDecodedBytes(json: Uint8Array): number {
-  let count = 0;
-  for (let at = 0; count < RECORDS_MAX && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;) count++;
-  return json.length + count * RECORD_BYTES;
 }

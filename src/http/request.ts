@@ -17,7 +17,7 @@ import {
 } from "../model/index.ts";
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
-import { estimateDecodedBytes, type HandlerMemory } from "./handler-memory.ts";
+import type { HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
 import type { ResponseCache } from "./response-cache.ts";
@@ -147,6 +147,17 @@ export class HttpRequest {
 const LIST_MAX = 16_384;
 /** Values in a JSON body. A registration with 10,000 checks has fewer. Decoding each takes a microsecond or more. */
 const VALUES_MAX = 262_144;
+/** Memory of a decoded object, with the default values of its fields. */
+const OBJECT_BYTES = 384;
+const OPEN_OBJECT = 0x7b;
+
+/** Estimates the memory of a JSON text after decoding. Braces in strings count as objects too. */
+export function estimateDecodedBytes(json: Uint8Array): number {
+  let count = 0;
+  // A body with more values is refused before it is decoded.
+  for (let at = 0; count < VALUES_MAX && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;) count++;
+  return json.length + count * OBJECT_BYTES;
+}
 
 /**
  * Returns the text of a JSON body.

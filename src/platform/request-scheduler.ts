@@ -19,7 +19,7 @@ const PAUSE_MS = 3;
 const SLICE_MS = 25;
 /** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
-/** Clients can send megabytes as a token. */
+/** Characters of a token that identify its client in a queue. Clients can send megabytes. */
 const TOKEN_MAX_CHARS = 64;
 
 /** An element of a `LinkedQueue`. */
@@ -107,7 +107,7 @@ export class RequestScheduler {
   #charge: (() => void) | undefined;
   #startedAt = -Infinity as Instant;
   #isMeasuring = false;
-  /** Resolves when the next request may continue after a shared wait. */
+  /** Resolves when the next request in `stagger` may continue. */
   #previousStart = Promise.resolve();
 
   constructor(clock: Pick<Clock, "now" | "after">) {
@@ -127,7 +127,7 @@ export class RequestScheduler {
    *
    * @param kind one of a fixed set of names, such as an RPC method
    * @param client its IP address
-   * @returns removes the request. Clients can abort requests faster than they start, and these must not stay in memory.
+   * @returns a handle that removes the request. Clients can abort requests faster than they start, and these must not stay in memory.
    */
   wait(start: () => void, kind = "", client = ""): Disposable {
     const clients = this.#kinds.queueOf(kind, () => new RoundRobin());

@@ -32,8 +32,13 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { discoveryHeaders, indexHeaders, read } from "../read.ts";
-import { estimateDecodedBytes } from "../handler-memory.ts";
-import { badRequest, jsonBodyReader, jsonText, type HttpRequest } from "../request.ts";
+import {
+  badRequest,
+  estimateDecodedBytes,
+  jsonBodyReader,
+  jsonText,
+  type HttpRequest,
+} from "../request.ts";
 import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
 

@@ -40,7 +40,7 @@ export class RecordLimit {
       onRecord();
       return push(bytes);
     };
-    // Key updates and session tickets contain no data. OpenSSL 3.0, which Node 20 has, does not report key updates.
+    // Key updates and session tickets contain no data. A key update emits "keylog".
     socket.on("keylog", onRecord).on("session", onRecord);
   }
 

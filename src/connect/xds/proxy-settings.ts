@@ -6,10 +6,14 @@ import { parseDuration } from "../../model/index.ts";
 
 type Config = Readonly<Record<string, unknown>> | null | undefined;
 
+/** Envoy's limits have 32 bits. */
+const UINT32_MAX = 0xffff_ffff;
+
 export function numberIn(config: Config, key: string): number | undefined {
   const value = config?.[key];
   const number = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
-  return typeof number === "number" && Number.isFinite(number) && number >= 0 ? number : undefined;
+  const isValid = typeof number === "number" && Number.isFinite(number) && number >= 0;
+  return isValid ? Math.min(number, UINT32_MAX) : undefined;
 }
 
 export function textIn(config: Config, key: string): string {

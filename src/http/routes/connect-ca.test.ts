@@ -56,6 +56,8 @@ test("returns the certificate of a service with its index and age", async () => 
     { service: "web", token: "", minIndex: 11 },
   ]);
   expect((await server.send({ path: "/v1/agent/connect/ca/leaf/" })).status).toBe(500);
+  const invalid = await server.send({ path: "/v1/agent/connect/ca/leaf/%ff" });
+  expect(invalid.body).toBe("The name of the service is not valid UTF-8");
 });
 
 test("returns status 429 if the servers sign too many certificates", async () => {

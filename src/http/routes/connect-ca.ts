@@ -84,6 +84,7 @@ async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
   const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
   const { context, pathParameter: service } = request;
   if (service === "") throw refused("URI must be either service or agent");
+  if (/\p{Cs}/u.test(service)) throw refused("The name of the service is not valid UTF-8");
   const { certificate, ageMs } = await context.agent.leafCertificate(
     {
       service,

@@ -26,9 +26,9 @@ export function parseClaims(payload: string): Claims {
     return value;
   };
   const timeClaim = (name: string): number => {
-    const seconds = Math.trunc(Number(all[name] ?? 0));
-    const isNumber = typeof (all[name] ?? 0) === "number";
-    if (!isNumber || !Number.isSafeInteger(seconds)) throw invalidClaim(name, "a time");
+    const value = all[name] ?? 0;
+    const seconds = typeof value === "number" ? Math.trunc(value) : Number.NaN;
+    if (!Number.isSafeInteger(seconds)) throw invalidClaim(name, "a time");
     return seconds;
   };
   const aud = "aud" in all ? all["aud"] : [];

@@ -99,26 +99,42 @@ const loaded = new Map();
 
 function load(name) {
   const cached = loaded.get(name);
-  if (cached !== undefined) return cached.exports;
+  if (cached?.isComplete) return cached.exports;
+  if (cached !== undefined) throw new Error(`${name} and another chunk need each other to load`);
   const path = join(DIR, name);
-  // A chunk is a function of (require, module, exports, __filename) in ASCII (scripts/bundle.mjs).
+  // A chunk is a function of (require, requireAtFirstUse, module, exports, __filename) in ASCII (scripts/bundle.mjs).
   const source = withFastCopies(bytesOf(path).latin1Slice());
   const cachedData = cacheOf(name);
   const script = withDefaultFlags(() => new Script(source, { filename: path, cachedData }));
-  const module = { script, exports: {} };
+  const module = { script, exports: {}, isComplete: false };
   loaded.set(name, module);
   try {
-    script.runInThisContext()(requireFrom, module, module.exports, path);
+    script.runInThisContext()(requireFrom, requireAtFirstUse, module, module.exports, path);
   } catch (error) {
     // The module is incomplete: the next load runs it again.
     loaded.delete(name);
     throw error;
   }
+  module.isComplete = true;
   return module.exports;
 }
 
 function requireFrom(id) {
   return id.startsWith("./") ? load(id.slice(2)) : withDefaultFlags(() => require(id));
+}
+
+/** The results of `requireAtFirstUse`, by module. */
+const deferred = new Map();
+
+/** Returns an object that inherits the exports of a module. The module is loaded when the first of them is read. */
+function requireAtFirstUse(id) {
+  const module = loaded.get(id.slice(2));
+  const known = module?.isComplete ? module.exports : deferred.get(id);
+  if (known !== undefined) return known;
+  const get = (_, name) => Object.setPrototypeOf(exports, requireFrom(id))[name];
+  const exports = Object.create(new Proxy({}, { get }));
+  deferred.set(id, exports);
+  return exports;
 }
 
 /**
@@ -128,6 +144,18 @@ function requireFrom(id) {
 const packed = isSea()
   ? { bytes: Buffer.from(getRawAsset("chunks")), places: JSON.parse(getAsset("places", "utf8")) }
   : undefined;
+
+/** An update can replace the files while an agent runs, so it does not defer them for long. */
+const DEFERRED_FILES_MS = 1000;
+if (packed === undefined) setTimeout(loadDeferred, DEFERRED_FILES_MS).unref();
+
+function loadDeferred() {
+  try {
+    for (const id of deferred.keys()) if (id.startsWith("./")) requireFrom(id);
+  } catch {
+    // The first use of the chunk reports the error.
+  }
+}
 
 function bytesOf(path) {
   if (packed === undefined) return readFileSync(path);

@@ -12,24 +12,28 @@ const REPORT = `
   const { readdirSync, readFileSync, writeSync } = require("node:fs");
   process.argv.splice(1, Infinity, "rollcall", "agent", "-help");
   process.on("exit", () => {
-    const code = [...loaded.keys()].map((name) => readFileSync(DIR + "/" + name, "utf8")).join("");
-    const classes = code.match(/\\w+(?= = class\\b)/g);
+    const listClasses = () =>
+      [...loaded.keys()].map((name) => readFileSync(DIR + "/" + name, "utf8")).join("").match(/\\w+(?= = class\\b)/g);
+    const classes = listClasses();
     for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);
     const rejected = [...loaded].map(([name, { script }]) => [name, script.cachedDataRejected]);
-    writeSync(1, JSON.stringify({ classes, rejected }));
+    writeSync(1, JSON.stringify({ classes, allClasses: listClasses(), rejected }));
   });
   load("rollcall.cjs");
 `;
 interface Report {
   /** Names of the classes in the chunks that the command loads. */
   readonly classes: readonly string[];
+  readonly allClasses: readonly string[];
   /** Whether V8 rejected the code cache, by chunk; undefined if there is none. */
   readonly rejected: readonly (readonly [string, boolean | undefined])[];
 }
 
 const launch = fileURLToPath(new URL("../bin/launch.cjs", import.meta.url));
 const printed = execFileSync(process.execPath, ["-e", REPORT, launch], { encoding: "utf8" });
-const { classes, rejected } = JSON.parse(printed.trimEnd().split("\n").at(-1) ?? "") as Report;
+const { classes, allClasses, rejected } = JSON.parse(
+  printed.trimEnd().split("\n").at(-1) ?? "",
+) as Report;
 
 test("V8 accepts the code cache of every chunk", () => {
   expect(rejected.length).toBeGreaterThan(50);
@@ -41,4 +45,9 @@ test("an agent loads no classes that only servers need", () => {
   for (const serverClass of ["RaftLog", "Store", "ExternalNodes"]) {
     expect(classes).not.toContain(serverClass);
   }
+});
+
+test.each(["RE2JS", "YamuxSession"])("an agent loads %s at its first use", (name) => {
+  expect(allClasses).toContain(name);
+  expect(classes).not.toContain(name);
 });

@@ -36,6 +36,34 @@ function withMarkedCopies(code) {
   return cuts.map((cut, at) => code.slice(cut, cuts[at + 1])).join("/*copy*/");
 }
 
+/** Changes the static imports of a chunk, so that a module is loaded only if one of its exports is used. */
+const withDeferredImports = (code) =>
+  code.replace(/^(?:(?:const|let) ([\w$]+) = )?require\(("[^"]+")\);$/gm, (_, name, id) =>
+    name === undefined ? "" : `const ${name} = requireAtFirstUse(${id});`,
+  );
+
+/** Replaces the getter of each export with its value, which is faster to define and to read. No module assigns an export after it has loaded. */
+const withPlainExports = (code) =>
+  code.replace(
+    /^Object\.defineProperty\(exports, "([\w$]+)", {\s+enumerable: true,\s+get: function\(\) {\s+return ([\w$]+);\s+}\s+}\);$/gm,
+    "exports.$1 = $2;",
+  );
+
+/** Chunks with code that an agent does not need until it answers its first request. The exceptions are needed earlier. */
+const DEFERRED_CHUNKS = {
+  re2js: /node_modules.re2js./,
+  hashes: /node_modules.@noble./,
+  raft: /src.raft.(?!transport|refusal-log|wire|serve-connection|pipelined-connection|snapshot-stream)/,
+  checks: /src.checks.(?!timetable|run-limit|reaper)/,
+  routes: /src.http.(openapi|routes.(?!(route-finder|catalog|health|kv|status|watch-stream)\.ts))/,
+  access: /src.server.access.(?!catalog)/,
+  "config-entries": /src.connect.config-entries.(?!parse-bootstrap)/,
+  "discovery-chain": /src.connect.discovery-chain./,
+  "proxy-config": /src.connect.proxy-config./,
+  "rpc-streams":
+    /src.rpc.(wire.)?(yamux|client-connection|server-stream|snapshot-stream|rpc-frames)/,
+};
+
 const bundle = await rolldown({
   input: { rollcall: path("src/main.ts") },
   platform: "node",
@@ -44,6 +72,7 @@ const bundle = await rolldown({
   treeshake: { moduleSideEffects: false },
   // Keeps the code that clients and servers share separate from code that only servers need.
   experimental: { chunkOptimization: { mergeCommonChunks: false } },
+  preserveEntrySignatures: "allow-extension",
   logLevel: "warn",
 });
 const { output } = await bundle.generate({
@@ -54,13 +83,18 @@ const { output } = await bundle.generate({
   dynamicImportInCjs: false,
   // V8 keeps the source in memory while functions in it can still be compiled.
   comments: false,
+  codeSplitting: {
+    includeDependenciesRecursively: false,
+    groups: Object.entries(DEFERRED_CHUNKS).map(([name, test]) => ({ name, test })),
+  },
 });
 await bundle.close();
 const dir = path("dist/bin");
 rmSync(dir, { recursive: true, force: true });
 mkdirSync(dir, { recursive: true });
 for (const { fileName, code } of output) {
-  const wrapped = `(function(require,module,exports,__filename){${withMarkedCopies(code)}\n})`;
+  const body = withPlainExports(withDeferredImports(withMarkedCopies(code)));
+  const wrapped = `(function(require,requireAtFirstUse,module,exports,__filename){${body}\n})`;
   writeFileSync(join(dir, fileName), toAscii(wrapped));
 }
 const ui = await buildUi();

@@ -161,10 +161,11 @@ export interface DebugConfigOptions {
 /** Secrets are replaced by "hidden", also empty ones. Names are sorted, as Go prints a map. */
 export function effectiveConfig({
   config,
-  debugConfig: values,
+  debugConfig,
   nodeId,
   version,
 }: DebugConfigOptions): Record<string, unknown> {
+  const values = debugConfig();
   const all = {
     ...FIXED,
     ...Object.fromEntries(FROM_KEYS.map(([name, key]) => [name, values[key]])),
@@ -272,7 +273,7 @@ function goDurations(seconds: Readonly<Record<string, number>>): Record<string, 
 
 function logging(
   { logJson, logLevel, logFile }: RuntimeConfig,
-  values: LoadedConfig["debugConfig"],
+  values: ReturnType<LoadedConfig["debugConfig"]>,
 ): object {
   return {
     EnableSyslog: values.enable_syslog,
@@ -305,7 +306,7 @@ const CIRCONUS = {
 
 function telemetry(
   config: RuntimeConfig,
-  values: LoadedConfig["debugConfig"],
+  values: ReturnType<LoadedConfig["debugConfig"]>,
 ): Record<string, unknown> {
   const { prefixFilter, prometheusRetentionMs, ...of } = config.telemetry;
   const prefixesWith = (sign: string): readonly string[] =>

@@ -61,8 +61,6 @@ interface Entry {
   readonly waiters: Set<() => void>;
 }
 
-const newKeyPair = promisify(generateKeyPair);
-
 export class LeafCertificates implements Disposable {
   readonly #options: LeafCertificatesOptions;
   readonly #subscription: Disposable;
@@ -153,7 +151,7 @@ export class LeafCertificates implements Disposable {
     const { TrustDomain: trustDomain, ActiveRootID: rootId } = (await roots.get()).value;
     if (rootId === "") throw refused("internal error: CA root is nil");
     const id: ServiceId = { kind: "service", trustDomain, datacenter, service };
-    const { privateKey } = await newKeyPair("ec", { namedCurve: "P-256" });
+    const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
     const content = { commonName: commonNameOf(id), uris: [spiffeUri(id)], dnsNames };
     const CSR = createCertificateRequest(content, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };

@@ -122,6 +122,9 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
   const group = GROUPS[line.name];
   const row = COMMANDS[line.name];
   const command = await row?.load();
+  if (command !== undefined && !line.hasLeadingFlags && !line.wantsHelp) {
+    return runCommand(command, line.rest, host);
+  }
   const usage = group === undefined ? "" : formatGroupUsage(line.name, group);
   const help = command === undefined ? usage : formatCommandUsage(command);
   if (line.hasLeadingFlags) {
@@ -135,11 +138,8 @@ async function dispatch(line: Line, host: CliHost): Promise<number> {
     host.stdout(help);
     return 0;
   }
-  if (command === undefined) {
-    host.stderr(help);
-    return 1;
-  }
-  return runCommand(command, line.rest, host);
+  host.stderr(help);
+  return 1;
 }
 
 async function runCommand(

@@ -80,7 +80,7 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   if (findings.errors.length > 0) throw combineErrors(findings.errors);
   return {
     config: { ...copied, ...derived } as RuntimeConfig,
-    debugConfig: formatSettings(settings),
+    debugConfig: () => formatSettings(settings),
     warnings: findings.warnings,
   };
 }

@@ -400,8 +400,8 @@ export function allowsConnectionsByDefault({
 /** A configuration with its warnings. */
 export interface LoadedConfig {
   readonly config: RuntimeConfig;
-  /** The value or default of every key, for "DebugConfig" in `/v1/agent/self`. Durations are Go durations. */
-  readonly debugConfig: Readonly<Record<string, unknown>>;
+  /** Returns the value or default of every key, for "DebugConfig" in `/v1/agent/self`. Durations are Go durations. */
+  readonly debugConfig: () => Readonly<Record<string, unknown>>;
   /** To be logged as WARN. */
   readonly warnings: readonly string[];
 }

@@ -2,7 +2,7 @@
  * Merges the settings of all sources to a flat map from dotted key to value. Later sources override scalars, append to
  * lists, and merge maps by key. `service` and `check` are added to `services` and `checks` of the same source.
  */
-import assert from "node:assert";
+import { strict as assert } from "node:assert";
 import { formatDuration, parseDuration } from "../model/index.ts";
 import type { KeyRow } from "./key-row.ts";
 import { KEYS, keyRow } from "./keys.ts";
@@ -68,7 +68,7 @@ export class Settings {
   }
   get(key: string): Plain | undefined {
     const row = keyRow(key);
-    assert(row !== undefined, `no such configuration key: ${key}`);
+    if (row === undefined) assert.fail(`no such configuration key: ${key}`);
     return this.#values.get(key) ?? row.default;
   }
   text(key: string): string {

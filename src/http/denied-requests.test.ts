@@ -55,7 +55,7 @@ test("keeps a small part of long requests in memory: their permissions, names an
   const collectGarbage = runInNewContext("gc") as () => void;
   const denied = new DeniedRequests(simPlatform({ seed: 1 }).clock, noLogger);
   const stored = new Set<string>();
-  const rules = { redirectedPaths: new Set<string>(), allowUnprintable: false };
+  const rules = { isRedirected: () => false, allowUnprintable: false };
   collectGarbage();
   const before = process.memoryUsage().heapUsed;
   for (let i = 0; i < 100; i += 1) {

@@ -90,7 +90,6 @@ export function streamPiece(text: string): StreamPiece {
 const TEXT_MAX_BYTES = 4096;
 /** Bodies of this size and more are compressed in another thread. */
 const GZIP_ASYNC_MIN_BYTES = 32_768;
-const gzipInThread = promisify(gzip);
 
 const JSON_TYPE = "application/json";
 /** The type that Go's http.DetectContentType returns for error texts. */
@@ -148,7 +147,7 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
-  return gzipInThread(bytes).then(encodedBytes);
+  return promisify(gzip)(bytes).then(encodedBytes);
 }
 
 function encodedBytes(data: Uint8Array): Encoded {

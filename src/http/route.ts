@@ -115,18 +115,19 @@ export function defineRoute(
 export class Router {
   readonly #exact = new Map<string, Route>();
   readonly #byPrefix = new Map<string, Route>();
+  readonly #withoutSlash = new Set<string>();
 
   constructor(routes: readonly Route[]) {
     for (const route of routes) {
       const table = route.parameter === undefined ? this.#exact : this.#byPrefix;
       table.set(route.prefix, route);
+      if (route.parameter !== undefined) this.#withoutSlash.add(route.prefix.slice(0, -1));
     }
   }
 
-  /** Returns the paths that have a route only with a final slash. Go redirects them. */
-  listRedirectedPaths(): ReadonlySet<string> {
-    const paths = [...this.#byPrefix.keys()].map((prefix) => prefix.slice(0, -1));
-    return new Set(paths.filter((path) => !this.#exact.has(path)));
+  /** Returns whether a path has a route only with a final slash. Go redirects such paths. */
+  isRedirected(path: string): boolean {
+    return this.#withoutSlash.has(path) && !this.#exact.has(path);
   }
 
   /** @param path decoded and clean */

@@ -17,8 +17,7 @@ import { Http2Server } from "./connection/http2-server.ts";
 import { NodeHttpServer } from "./connection/node-http-server.ts";
 import { Dispatcher } from "./dispatch.ts";
 import type { HttpContext } from "./local-agent.ts";
-import { Router } from "./route.ts";
-import { ROUTES } from "./routes/routes.ts";
+import { RouteFinder } from "./routes/route-finder.ts";
 import { resolveTarget, respondWithoutRoute, type TargetRules } from "./target.ts";
 import { webUiRoutes } from "./web-ui.ts";
 
@@ -74,10 +73,10 @@ export async function startHttpServer(context: HttpContext): Promise<HttpServer>
 }
 
 function requestHandler(context: HttpContext): (exchange: Exchange) => void {
-  const router = new Router([...ROUTES, ...webUiRoutes(context)]);
+  const router = new RouteFinder(webUiRoutes(context));
   const dispatcher = new Dispatcher(context);
   const rules: TargetRules = {
-    redirectedPaths: router.listRedirectedPaths(),
+    isRedirected: (path) => router.isRedirected(path),
     get allowUnprintable() {
       return context.config().http.disableUnprintableCharFilter;
     },
@@ -98,11 +97,14 @@ function createFastPath(
   handle: (exchange: Exchange) => void,
 ): FastPath {
   const { maxHeaderBytes } = context.config().http;
-  const nodeServer = new NodeHttpServer({ connections, maxHeaderBytes, handle });
+  let nodeServer: NodeHttpServer | undefined;
   return new FastPath({
     connections,
     wallMs: () => context.platform.clock.wallMs(),
     handle,
-    handOver: (stream) => nodeServer.accept(stream),
+    handOver: (stream) => {
+      nodeServer ??= new NodeHttpServer({ connections, maxHeaderBytes, handle });
+      nodeServer.accept(stream);
+    },
   });
 }

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cleanPath, parseTarget, type TargetRules } from "./target.ts";
 
-const RULES: TargetRules = { redirectedPaths: new Set(["/v1/kv"]), allowUnprintable: false };
+const RULES: TargetRules = { isRedirected: (path) => path === "/v1/kv", allowUnprintable: false };
 
 // Expected values are from Consul 1.8.7.
 test.each([

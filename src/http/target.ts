@@ -30,8 +30,8 @@ export type ParsedTarget =
   | Readonly<{ kind: "malformed" }>;
 
 export interface TargetRules {
-  /** Path prefixes of the routes with a parameter, each without the slash at its end. */
-  readonly redirectedPaths: ReadonlySet<string>;
+  /** Returns whether a path has a route only with a final slash. */
+  readonly isRedirected: (path: string) => boolean;
   readonly allowUnprintable: boolean;
 }
 
@@ -151,7 +151,7 @@ export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
   const rawQuery = mark === -1 ? "" : local.slice(mark + 1);
   const suffix = mark === -1 ? "" : `?${rawQuery}`;
   if (CLEAN.test(rawPath)) {
-    if (rules.redirectedPaths.has(rawPath)) return redirect(`${rawPath}/`, suffix);
+    if (rules.isRedirected(rawPath)) return redirect(`${rawPath}/`, suffix);
     return { kind: "target", path: rawPath, rawQuery };
   }
   if (!rawPath.startsWith("/") && origin === "") return { kind: "malformed" };
@@ -159,7 +159,7 @@ export function parseTarget(url: string, rules: TargetRules): ParsedTarget {
   if (path === undefined) return { kind: "malformed" };
   if (!rules.allowUnprintable && isUnprintable(path)) return { kind: "unprintable" };
   const clean = cleanPath(path);
-  if (rules.redirectedPaths.has(clean)) return redirect(`${clean}/`, suffix);
+  if (rules.isRedirected(clean)) return redirect(`${clean}/`, suffix);
   if (clean !== path) return redirect(clean, suffix);
   return { kind: "target", path, rawQuery };
 }

@@ -316,7 +316,11 @@ function requireValid(value: string): string {
   return value;
 }
 
-const STATUS_LINES = new Map([200, 404].map((status) => [status, statusLine(status)]));
+/** The most frequent ones, which then do not load Node's HTTP module. */
+const STATUS_LINES = new Map([
+  [200, "HTTP/1.1 200 OK\r\n"],
+  [404, "HTTP/1.1 404 Not Found\r\n"],
+]);
 
 function statusLine(status: number): string {
   return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "Unknown"}\r\n`;

@@ -30,7 +30,13 @@ import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
 import { LargeResponses } from "./large-responses.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
-import { EMPTY_QUERY, parseQuery, SECRET_PARAMETER, type Query } from "./query-string.ts";
+import {
+  describeInvalidQuery,
+  EMPTY_QUERY,
+  parseQuery,
+  SECRET_PARAMETER,
+  type Query,
+} from "./query-string.ts";
 import { HttpRequest } from "./request.ts";
 import { ResponseCache } from "./response-cache.ts";
 import { respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
@@ -92,7 +98,9 @@ export class Dispatcher {
     let response: HttpResponse;
     let request: HttpRequest | undefined;
     if (parsed === undefined) {
-      response = this.#reject(respondEmpty(500), logged, "Failed to decode query");
+      const text = describeInvalidQuery(target.rawQuery);
+      const refusal = text === "" ? respondEmpty(500) : respond(textBody(text), [], 400);
+      response = this.#reject(refusal, logged, text || "Failed to decode query");
     } else {
       request = new HttpRequest(exchange, this.#memory, {
         context: this.#context,

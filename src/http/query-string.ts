@@ -56,7 +56,13 @@ export function partOf(url: string, part: string): string {
   return url.length <= LONG_CHARS ? part : (JSON.parse(JSON.stringify(part)) as string);
 }
 
-/** @returns undefined if a `%` is not followed by two hex digits */
+/** Returns why `parseQuery` has refused a query; "" for an invalid escape, for which Consul has no text. */
+export const describeInvalidQuery = (raw: string): string =>
+  raw.split(/[&;]+/, MAX_PAIRS + 1).length > MAX_PAIRS
+    ? `The URL has more than ${MAX_PAIRS} parameters`
+    : "";
+
+/** @returns undefined if a `%` is not followed by two hex digits, or if there are too many pairs */
 export function parseQuery(raw: string): Query | undefined {
   if (raw === "") return EMPTY_QUERY;
   const pairs: Array<readonly [string, string]> = [];

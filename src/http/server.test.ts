@@ -336,7 +336,8 @@ describe("with restrictions in the configuration", () => {
 
   test("logs only the start of a long query string", async () => {
     strict.lines.length = 0;
-    await strict.send({ path: `/v1/status/peers?${"a&".repeat(20_000)}` });
+    const response = await strict.send({ path: `/v1/status/peers?${"a&".repeat(20_000)}` });
+    expect(response).toMatchObject({ status: 400, body: "The URL has more than 10000 parameters" });
     expect(strict.lines[0]?.fields["url"]).toBe(`/v1/status/peers?${"a&".repeat(1024)}`);
   });
 

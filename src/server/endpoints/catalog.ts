@@ -44,6 +44,8 @@ const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
 
+const TAGS_PER_KB = 32;
+
 export const catalogHandlers: Handlers<"Catalog"> = {
   "Catalog.Register": async (context, request) => {
     if (request.Node === "") throw refused("Must provide node");
@@ -140,7 +142,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
           indexRow.services,
           ...(hasMetaFilter || Filter !== "" ? [indexRow.nodes] : []),
         ),
-      weight: ({ Services }) => Object.keys(Services).length,
+      weight: ({ Services }) =>
+        Object.values(Services).reduce((sum, { length }) => sum + 1 + length / TAGS_PER_KB, 0),
     };
   }),
   "Catalog.ServiceNodes": queryHandler((args, caller) => {

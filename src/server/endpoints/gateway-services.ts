@@ -72,7 +72,7 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const keyOf = (name: string, port: number): string => `${port} ${foldCase(name)}`;
   const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
   const coveredBy = oncePerProtocol((wildcard) =>
-    Object.keys(view.tagsByService()).filter((name) => isCovered(view, wildcard, name)),
+    view.serviceNames().filter((name) => isCovered(view, wildcard, name)),
   );
   const expand = (one: GatewayService): readonly GatewayService[] =>
     one.Service.Name !== ALL

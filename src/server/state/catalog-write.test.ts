@@ -1,9 +1,16 @@
 /** Registration in the catalog, one test per rule (Consul: agent/consul/state/catalog.go). */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { kvs, registration, session } from "../endpoints/testkit.ts";
-import { ZERO_CHECK_DEFINITION, type Command, type RegisterRequest } from "../../model/index.ts";
+import {
+  ZERO_CHECK_DEFINITION,
+  type Command,
+  type RegisterRequest,
+  type TxnOp,
+} from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { Store } from "./store.ts";
+import { Table } from "./table.ts";
+import { counted } from "./tables.ts";
 
 const ID_1 = "11111111-1111-4111-8111-111111111111";
 const ID_2 = "22222222-2222-4222-8222-222222222222";
@@ -280,6 +287,55 @@ test("refuses a transaction that rewrites all checks of a node with each operati
   });
   expect(JSON.stringify(result)).toContain("the request changes the same records too often");
   expect(dump(store)).toEqual(before);
+});
+
+const NO_OP = { KV: null, Node: null, Service: null, Check: null };
+const nodeOp = (Verb: string, name: string): TxnOp => ({
+  ...NO_OP,
+  Node: { Verb, Node: nodeOf(registration(name)) },
+});
+const transact = (store: Store, ...Ops: readonly TxnOp[]): string =>
+  JSON.stringify(apply(store, { type: "Txn", body: { Datacenter: "dc1", Ops } }));
+
+test("a write that fails does not delete and restore hundreds of thousands of records", () => {
+  const checks = Array.from({ length: 60_000 }, (_, at) => ({ CheckID: `c${at}` }));
+  const store = storeWith(registration("n", { id: ID_1, checks }), registration("other"));
+  const [deletion, missing] = [nodeOp("delete", "n"), nodeOp("get", "missing")];
+  const tooMany = "the request makes more than 100000 changes before a step that can fail";
+  using removals = vi.spyOn(Table.prototype, "remove").mockClear();
+
+  expect(transact(store, deletion, missing)).toContain(tooMany);
+  expect(removals.mock.calls.length).toBeLessThan(checks.length);
+  removals.mockClear();
+  expect(JSON.parse(transact(store, missing, deletion))).toEqual({
+    Results: null,
+    Errors: [{ OpIndex: 0, What: `node "missing" doesn't exist` }],
+  });
+  expect(removals.mock.calls.length).toBeLessThan(checks.length);
+  const renamed = registration("m", { id: ID_1, checks: [{ CheckID: "c", ServiceID: "missing" }] });
+  expect(register(store, renamed)).toContain(tooMany);
+  expect(store.view().checksOfNode("n")).toHaveLength(checks.length);
+
+  transact(store, nodeOp("get", "n"), deletion, nodeOp("delete", "other"));
+  expect(store.view().nodes()).toEqual([]);
+});
+
+test("counts a long list of tags as a whole, and lists each tag once", () => {
+  const Tags = Array.from({ length: 1000 }, (_, at) => `t${at}`);
+  const instance = (ID: string, tags: readonly string[]): RegisterRequest =>
+    registration("n", { service: { ID, Service: "web", Tags: tags } });
+  const store = storeWith(
+    instance("a", Tags),
+    instance("b", [...Tags, "b"]),
+    instance("c", ["c", "t1"]),
+  );
+  expect(store.snapshot().services.propertiesOf(counted.tag)).toHaveLength(2);
+  expect(store.view().tagsByService()).toEqual({ web: ["b", "c", ...Tags.toSorted()] });
+  apply(store, {
+    type: "Deregister",
+    body: { Datacenter: "dc1", Node: "n", ServiceID: "b", CheckID: "" },
+  });
+  expect(store.view().tagsByService()).toEqual({ web: ["c", ...Tags.toSorted()] });
 });
 
 test("later writes do not change a snapshot", () => {

@@ -27,17 +27,38 @@ export function register(tx: WriteTx, request: RegisterRequest): void {
   const name = request.Node;
   const known = tx.tables.nodes.get(foldCase(name));
   const node = nodeOf(request);
+  const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
+  tx.mayFail = willFail(tx.tables, request, checks);
   if (known === undefined || (!request.SkipNodeUpdate && !sameRecord(known, node))) {
     insert("node", () => putNode(tx, node));
   }
   if (Service !== null) insert("service", () => putService(tx, name, Service));
-  for (const check of Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])]) {
+  for (const check of checks) {
     if (foldCase(check.Node) !== foldCase(name)) {
       throw refused(`check node "${check.Node}" does not match node "${name}"`);
     }
     insert("check", () => putCheck(tx, check), ` on node "${check.Node}"`);
   }
 }
+
+/** Returns whether the service or a check fails. Earlier steps can delete much: a renamed node, or the sessions of a critical check. */
+function willFail(
+  tables: Tables,
+  request: RegisterRequest,
+  checks: readonly HealthCheck[],
+): boolean {
+  const { Service } = request;
+  const node = foldCase(request.Node);
+  const isMissing = (id: string): boolean =>
+    id !== "" && id !== foldCase(Service?.ID ?? "") && !tables.services.get(joinKey(node, id));
+  return (
+    (Service !== null && metadataFault(Service) !== undefined) ||
+    checks.some((check) => foldCase(check.Node) !== node || isMissing(foldCase(check.ServiceID)))
+  );
+}
+
+const metadataFault = ({ Meta }: NodeService): string | undefined =>
+  validateMetadata(Meta, { allowConsulPrefix: false });
 
 /** Adds Consul's context to the error of a write. */
 function insert(noun: string, write: () => void, suffix = ""): void {
@@ -136,7 +157,7 @@ export function nodeById(tables: Tables, id: string): Node | undefined {
 export function putService(tx: WriteTx, node: string, service: NodeService): void {
   const owner = tx.tables.nodes.get(foldCase(node));
   if (owner === undefined) throw refused("Missing node registration");
-  const error = validateMetadata(service.Meta, { allowConsulPrefix: false });
+  const error = metadataFault(service);
   if (error !== undefined) {
     throw refused(`Invalid Service Meta for node ${node} and serviceID ${service.ID}: ${error}`);
   }

@@ -118,15 +118,28 @@ export class ReadView extends IndexView {
     return this.#tables.nodes.size;
   }
 
-  /** Returns the tags of all services by their names, both sorted. */
-  tagsByService(): Readonly<Record<string, readonly string[]>> {
+  /** Returns the names of all services, sorted. */
+  serviceNames(): string[] {
     this.#dependencies.add(dependency.serviceNames());
+    const groups = this.#tables.services.propertiesOf(counted.kind);
+    return [...new Set(groups.map(({ property: [, name] }) => name))];
+  }
+  /** Returns the tags of all services by their names, both sorted, unless a service has more than `SORTED_TAGS_MAX`. */
+  tagsByService(): Readonly<Record<string, readonly string[]>> {
     const tags = Object.create(null) as Record<string, string[]>;
     const { services } = this.#tables;
-    for (const { property } of services.propertiesOf(counted.kind)) tags[property[1]] ??= [];
+    for (const name of this.serviceNames()) tags[name] = [];
     for (const { property } of services.propertiesOf(counted.tag)) {
       tags[property[1]]?.push(property[2]);
     }
+    const merged = new Map<string, Set<string>>();
+    for (const { property } of services.propertiesOf(counted.tagList)) {
+      const [, name, list] = property;
+      const all = merged.get(name) ?? new Set(tags[name]);
+      merged.set(name, all);
+      for (const tag of JSON.parse(list) as string[]) all.add(tag);
+    }
+    for (const [name, all] of merged) tags[name] = sortTags(all);
     return tags;
   }
   /** Sorted by name and kind. */
@@ -379,3 +392,9 @@ export class ReadView extends IndexView {
 
 const rendered = (template: PreparedQuery, name: string): PreparedQuery =>
   compileQuery(template).render(name);
+
+/** Sorting millions of tags would block the server. Consul sorts none. */
+const SORTED_TAGS_MAX = 10_000;
+
+const sortTags = (tags: ReadonlySet<string>): string[] =>
+  tags.size > SORTED_TAGS_MAX ? [...tags] : [...tags].toSorted();

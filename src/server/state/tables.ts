@@ -53,11 +53,17 @@ const serviceTable = (): Table<ServiceRecord, "byName" | "byMesh" | "byAddress">
     },
     counted: ({ Service: { Service, Kind, Connect, Tags } }) => [
       [counted.kind, Service, Connect.Native ? CONNECT_NATIVE : Kind],
-      ...(Tags ?? []).map((tag): Property => [counted.tag, Service, tag]),
+      ...tagProperties(Service, Tags ?? []),
     ],
   });
-/** Kinds of the properties of instances: how many have a name and a kind, and how many a name and a tag. */
-export const counted = { kind: "kind", tag: "tag" };
+/** Kinds of the properties of instances: how many have a name and a kind, a name and a tag, or a name and a long list of tags, as JSON. */
+export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
+/** Counting a tag takes a microsecond. One write can delete instances with millions of them. */
+const COUNTED_TAGS_MAX = 16;
+function tagProperties(service: string, tags: readonly string[]): readonly Property[] {
+  if (tags.length > COUNTED_TAGS_MAX) return [[counted.tagList, service, JSON.stringify(tags)]];
+  return tags.map((tag) => [counted.tag, service, tag]);
+}
 /** Returns the distinct addresses of the instance itself, not of its node. */
 function addressesOf({ Address, TaggedAddresses }: NodeService): readonly string[] {
   if (TaggedAddresses === null) return Address === "" ? [] : [Address];

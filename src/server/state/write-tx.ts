@@ -2,7 +2,7 @@
  * The write transaction of one command: all of its changes or none. Every change of a table goes through it and is
  * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
  */
-import { refused } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
@@ -40,6 +40,8 @@ export interface RecordChange {
 const UNLIMITED_CHANGES = 50_000;
 /** Each operation of a transaction can write the same record. */
 const OPS_MAX = 1000;
+/** Changes of a command that may still fail. A failed command deletes nothing, so a client could block all servers with it again and again. */
+const ROLLBACK_CHANGES_MAX = 100_000;
 
 export class WriteTx {
   readonly tables: Tables;
@@ -49,6 +51,8 @@ export class WriteTx {
   readonly createdSessions: string[] = [];
   readonly destroyedSessions: string[] = [];
   hasTombstone = false;
+  /** Whether a later step of the command may fail. Writes then throw `request/too-large` beyond `ROLLBACK_CHANGES_MAX`. */
+  mayFail = false;
 
   readonly #watches: WatchRegistry;
   readonly #changed = new Set<string>();
@@ -72,6 +76,7 @@ export class WriteTx {
 
   /** @throws {RollcallError} `request/refused` if the command writes the same records again and again */
   put<R, I extends string>(table: Table<R, I>, record: R): void {
+    this.#limitRollback(1);
     if (this.#undo.length > UNLIMITED_CHANGES) {
       this.#putCounts ??= new Map();
       const count = (this.#putCounts.get(table) ?? 0) + 1;
@@ -84,6 +89,7 @@ export class WriteTx {
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
+    this.#limitRollback(1);
     const previous = table.remove(key);
     if (previous !== undefined) this.#undo.push({ table, key, previous, next: undefined });
     return previous;
@@ -91,6 +97,7 @@ export class WriteTx {
 
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
   removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
+    this.#limitRollback(records.length);
     table.removeAll(records);
     this.#noteRemoved(table, records);
   }
@@ -104,6 +111,14 @@ export class WriteTx {
     const records = table.removeRange(First, Last, isSelected);
     this.#noteRemoved(table, records);
     return records;
+  }
+
+  #limitRollback(addedCount: number): void {
+    if (!this.mayFail || this.#undo.length + addedCount <= ROLLBACK_CHANGES_MAX) return;
+    throw new RollcallError(
+      "request/too-large",
+      `the request makes more than ${ROLLBACK_CHANGES_MAX} changes before a step that can fail`,
+    );
   }
 
   #noteRemoved<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {

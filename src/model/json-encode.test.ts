@@ -257,3 +257,7 @@ test("encodes bytes and numbers of any length like Node", () => {
     { numRuns: 2000 },
   );
 });
+
+test("writes null for numbers that JSON does not have", () => {
+  expect(jsonEncoder(any())([Number.NaN, -Infinity, 1.5])).toBe("[null,null,1.5]");
+});

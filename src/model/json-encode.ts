@@ -287,7 +287,7 @@ function mapEncoder(encode: Encode, layout: Layout): Encode {
   };
 }
 
-/** Returns an encoder for values without a schema. `undefined` becomes null. */
+/** Returns an encoder for values without a schema. `undefined` becomes null, as do NaN and infinities, which msgpack has. */
 function anyEncoder(layout: Layout): Encode {
   let inner: Encode | undefined;
   const encodeInner: Encode = (into, value) => (inner ??= anyEncoder(layout.inner()))(into, value);
@@ -295,7 +295,7 @@ function anyEncoder(layout: Layout): Encode {
   const encodeMap = mapEncoder(encodeInner, layout);
   return (into, value) => {
     if (typeof value === "string") into.text(value);
-    else if (typeof value === "number") into.number(value);
+    else if (Number.isFinite(value)) into.number(value as number);
     else if (typeof value === "boolean" || typeof value === "bigint") into.raw(String(value));
     else if (typeof value !== "object" || value === null) into.literal(NULL);
     else if (Array.isArray(value)) encodeList(into, value);

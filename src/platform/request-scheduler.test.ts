@@ -71,6 +71,32 @@ test.each(["a", "b", "c", "ab", "abc"])(
   },
 );
 
+test.each([
+  [300, [4, 5, 6]],
+  [0, [100, 100, 100]],
+])("requests of one chunk whose promises take %i ms start in portions", async (costMs, counts) => {
+  const { clock } = simPlatform({ seed: 1 });
+  let count = 0;
+  const scheduler = new RequestScheduler({
+    after: clock.after.bind(clock),
+    now: () => (clock.now() + costMs * count) as Instant,
+  });
+  const handle = (): void => void Promise.resolve().then(() => (count += 1));
+  for (let left = 100; left > 0; left -= 1) {
+    if (scheduler.mayStart()) handle();
+    else scheduler.wait(handle);
+  }
+  const seen = new Set<number>();
+  const iterate = (): void => {
+    seen.add(count);
+    if (count < 100) clock.after(1, iterate);
+  };
+  clock.after(0, iterate);
+  await clock.run(1000);
+  expect([...seen].slice(0, 3)).toEqual([...new Set(counts)]);
+  expect(count).toBe(100);
+});
+
 test("long requests that waited for the same event continue in different iterations", async () => {
   const { clock } = simPlatform({ seed: 1 });
   const started: number[] = [];

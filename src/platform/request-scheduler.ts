@@ -6,7 +6,8 @@
  * of expensive reads does not delay the renewal of a session, whatever the number of its senders.
  *
  * The time is measured by the clock, so it contains the promises of a request. To save timers, only one iteration in `ITERATION_MS` is
- * measured; after a long request, this time has always passed.
+ * measured; after a long request, this time has always passed. One received chunk can contain hundreds of requests that do their work in
+ * promises, after all have started. So only `TOGETHER_MAX` requests start before these promises have run.
  */
 import type { Clock, Instant } from "./platform.ts";
 
@@ -19,6 +20,7 @@ const PAUSE_MS = 3;
 const SLICE_MS = 25;
 /** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
+const TOGETHER_MAX = 4;
 /** Characters of a token that identify its client in a queue. Clients can send megabytes. */
 const TOKEN_MAX_CHARS = 64;
 
@@ -107,6 +109,8 @@ export class RequestScheduler {
   #charge: (() => void) | undefined;
   #startedAt = -Infinity as Instant;
   #isMeasuring = false;
+  /** Requests that have started since their promises have certainly run. */
+  #togetherCount = 0;
   /** Resolves when the next request in `stagger` may continue. */
   #previousStart = Promise.resolve();
 
@@ -116,13 +120,37 @@ export class RequestScheduler {
 
   /** Reports whether a request may start now. Otherwise the caller must `wait`. */
   mayStart(): boolean {
+    if (this.#togetherCount === TOGETHER_MAX || !this.#hasTime()) return false;
+    this.#countTogether();
+    return true;
+  }
+
+  #countTogether(): void {
+    this.#togetherCount += 1;
+    if (this.#togetherCount === TOGETHER_MAX) void this.#continueAfterPromises();
+  }
+
+  async #continueAfterPromises(): Promise<void> {
+    await skipMicrotasks();
+    this.#togetherCount = 0;
+    if (this.#waitingCount > 0 && !this.#isMeasuring && this.#isOver) this.#startMeasuring();
+    while (this.#waitingCount > 0 && this.#togetherCount < TOGETHER_MAX) {
+      this.#endRequest();
+      if (this.#isOver) break;
+      this.#countTogether();
+      this.#startNext();
+    }
+    if (this.#waitingCount > 0 && !this.#isMeasuring && this.#isOver) this.#startMeasuring();
+  }
+
+  #hasTime(): boolean {
     if (this.#isMeasuring) return this.#waitingCount === 0 && !this.#isOver;
     if (this.#isOver) this.#startMeasuring();
     return true;
   }
 
   /**
-   * Calls `start` in a later iteration. Requests of the same kind and client start in the order of the calls. The caller limits the
+   * Calls `start` later, in this or another iteration. Requests of the same kind and client start in the order of the calls. The caller limits the
    * memory of waiting requests.
    *
    * @param kind one of a fixed set of names, such as an RPC method
@@ -180,7 +208,7 @@ export class RequestScheduler {
     const previous = this.#previousStart;
     this.#previousStart = previous.then(skipMicrotasks);
     await previous;
-    if (!this.mayStart()) await this.waitForStart(kind, token.slice(0, TOKEN_MAX_CHARS), signal);
+    if (!this.#hasTime()) await this.waitForStart(kind, token.slice(0, TOKEN_MAX_CHARS), signal);
   }
 
   get #isOver(): boolean {

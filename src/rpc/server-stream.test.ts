@@ -338,14 +338,17 @@ test("refuses a list of a billion elements at its first bytes", () => {
   expect(peer.isDestroyed).toBe(true);
 });
 
-test("refuses a message of more than 64 MiB in total, and buffers at most twice as much", () => {
-  const { peer, stream, limit } = startStream();
+test("refuses a message of more than 64 MiB in total, and buffers at most twice as much", async () => {
+  const { peer, stream, limit, clock } = startStream();
   const head = request("");
   const at = Buffer.from(head).lastIndexOf("Key") + 3;
   const sixtyMebibytes = Buffer.from("db03c00000", "hex");
   const mebibyte = new Uint8Array(1024 * 1024);
   stream.data(Buffer.concat([head.subarray(0, at), sixtyMebibytes]));
-  for (let sent = 0; sent < 60; sent += 1) stream.data(mebibyte);
+  for (let sent = 0; sent < 60; sent += 1) {
+    stream.data(mebibyte);
+    await clock.settle();
+  }
   expect(peer.isDestroyed).toBe(false);
   expect(limit.totalBytes).toBeLessThan(128 * 1024 * 1024);
   stream.data(Buffer.concat([Buffer.from("a5546f6b656e", "hex"), sixtyMebibytes]));

@@ -47,7 +47,7 @@ function callAs<M extends MethodName>(
 ): Reply<M> {
   const filter = rule(caller, call.args, call.context);
   const { MinQueryIndex = 0 } = call.args as { readonly MinQueryIndex?: number };
-  if (MinQueryIndex > 0) return waitAuthorized(call, rule, signal);
+  if (MinQueryIndex > 0) return waitAuthorized(caller, call, rule, signal);
   const reply = call.handle(call.args, signal, caller);
   if (filter === undefined) return reply;
   const filterReply = selectsByContent(call.args) ? hidingMatches(caller, filter) : filter;
@@ -108,6 +108,7 @@ export const accessContextOf = (
  * changed meanwhile. If they have, the query is evaluated again: some handlers select the readable records themselves.
  */
 async function waitAuthorized<M extends MethodName>(
+  first: ResolvedToken,
   call: AuthorizedCall<M>,
   rule: RuleFunction<M>,
   signal: AbortSignal | undefined,
@@ -116,7 +117,6 @@ async function waitAuthorized<M extends MethodName>(
   const revocation = new AbortController();
   using _listener = call.acl.tokens.onRevoked(Token, (reason) => revocation.abort(reason));
   const signals = signal === undefined ? [revocation.signal] : [signal, revocation.signal];
-  const first = await resolveCaller(call);
   const reply = await call.handle(call.args, AbortSignal.any(signals), first);
   const caller = await resolveCaller(call);
   if (caller.authorizer !== first.authorizer) {

@@ -89,7 +89,13 @@ function run<T extends object>(
     return toAnswer(context, first);
   }
   return new Promise((resolve, reject) => {
-    new BlockingQuery(context, { options, query, first, signal }, resolve, reject).start();
+    new BlockingQuery(
+      context,
+      { options, query, firstIndex: first.index, signal },
+      first,
+      resolve,
+      reject,
+    ).start();
   });
 }
 
@@ -112,7 +118,7 @@ const toAnswer = <T extends object>(
 interface BlockingRequest<T extends object> {
   readonly options: QueryOptions;
   readonly query: Query<T>;
-  readonly first: Evaluated<T>;
+  readonly firstIndex: number;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -134,6 +140,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   constructor(
     context: HandlerContext,
     request: BlockingRequest<T>,
+    first: Evaluated<T>,
     resolve: (answer: Answer<T>) => void,
     reject: (reason: unknown) => void,
   ) {
@@ -142,7 +149,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#resolve = resolve;
     this.#reject = reject;
     this.#restoreCount = context.store.restoreCount;
-    this.#current = request.first;
+    this.#current = first;
   }
 
   start(): void {
@@ -169,6 +176,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   run(): void {
+    this.#current.result.removeWaiter(this);
     try {
       this.#current = evaluate(this.#context, this.#request.query);
     } catch (error) {
@@ -193,7 +201,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   /** A lower index, for example after a node was deleted, tells the caller to start over. */
   #hasNewIndex(): boolean {
     const { index } = this.#current;
-    return index > this.#request.options.MinQueryIndex || index < this.#request.first.index;
+    return index > this.#request.options.MinQueryIndex || index < this.#request.firstIndex;
   }
 
   #stop(): void {

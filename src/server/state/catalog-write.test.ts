@@ -8,6 +8,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
+import { nodeInfos } from "./node-info.ts";
 import { Store } from "./store.ts";
 import { Table } from "./table.ts";
 import { counted } from "./tables.ts";
@@ -336,6 +337,21 @@ test("counts a long list of tags as a whole, and lists each tag once", () => {
     body: { Datacenter: "dc1", Node: "n", ServiceID: "b", CheckID: "" },
   });
   expect(store.view().tagsByService()).toEqual({ web: ["c", ...Tags.toSorted()] });
+});
+
+test("a result with all nodes has few dependencies, and becomes stale with each of them", () => {
+  const store = storeWith(...Array.from({ length: 100 }, (_, at) => registration(`n${at}`)));
+  const changes = [
+    { address: "10.9.9.9" },
+    { service: { ID: "w", Service: "web" } },
+    { checks: [{ CheckID: "c" }] },
+  ];
+  for (const [at, change] of changes.entries()) {
+    const result = store.read("all", nodeInfos, () => 1);
+    expect(result.dependencies).toHaveLength(3);
+    register(store, registration(`n${at}`, change));
+    expect(result.isStale).toBe(true);
+  }
 });
 
 test("later writes do not change a snapshot", () => {

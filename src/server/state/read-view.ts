@@ -24,7 +24,7 @@ import { foldCase, joinKey } from "./keys.ts";
 import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
 import { AUTOPILOT_KEY, counted, indexRow, type ServiceRecord, type Tables } from "./tables.ts";
-import { dependency } from "./watch-registry.ts";
+import { dependency, isOfNode } from "./watch-registry.ts";
 
 /** Characters of a requested name, which regular expressions of templates examine. */
 const QUERY_NAME_MAX_CHARS = 8192;
@@ -56,6 +56,9 @@ export class IndexView {
   }
 }
 
+/** A result with more depends on the whole catalog, instead of single nodes. Each dependency of a blocking query needs memory. */
+const SEPARATE_DEPENDENCIES_MAX = 64;
+
 export class ReadView extends IndexView {
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
@@ -65,7 +68,9 @@ export class ReadView extends IndexView {
     this.#tables = tables;
   }
   get dependencies(): readonly string[] {
-    return [...this.#dependencies];
+    if (this.#dependencies.size <= SEPARATE_DEPENDENCIES_MAX) return [...this.#dependencies];
+    if ([...this.#dependencies].some(isOfNode)) this.dependOnCatalog();
+    return [...this.#dependencies].filter((name) => !isOfNode(name));
   }
 
   /** For results that contain what a `StoreObserver` has recorded. */

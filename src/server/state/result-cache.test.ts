@@ -56,9 +56,9 @@ test("keeps results that are read in turn, if they fit into both generations", (
   expect(missed).toEqual([]);
 });
 
-test("results with waiters are never dropped, and a change wakes the waiters", () => {
+test("results with waiters are kept, and a change wakes the waiters", () => {
   const { watches, cache, add } = underTest();
-  const waiters = Array.from({ length: 10 * MAX_WEIGHT }, (_, i) => {
+  const waiters = Array.from({ length: 4 * MAX_WEIGHT }, (_, i) => {
     const result = add(`watched ${i}`);
     const one = waiter();
     result.addWaiter(one);
@@ -71,6 +71,27 @@ test("results with waiters are never dropped, and a change wakes the waiters", (
     expect(one.count).toBe(1);
     expect(cache.get(`watched ${i}`)).toBeUndefined();
   }
+});
+
+test("thousands of results with waiters keep only their dependencies", () => {
+  const { watches, cache, add } = underTest();
+  const waiters = Array.from({ length: 30 * MAX_WEIGHT }, (_, i) => {
+    const one = waiter();
+    const result = add(`watched ${i}`);
+    result.addWaiter(one);
+    return { result, one };
+  });
+  const released = waiters[10 * MAX_WEIGHT];
+  expect(() => released?.result.value).toThrow("released");
+  expect(cache.get(`watched ${10 * MAX_WEIGHT}`)).toBeUndefined();
+  const { size } = watches;
+  released?.result.removeWaiter(released.one);
+  expect(watches.size).toBe(size - 1);
+  watches.invalidate([`dependency watched ${11 * MAX_WEIGHT}`]);
+  expect(waiters[11 * MAX_WEIGHT]?.one.count).toBe(1);
+  cache.invalidateAll();
+  expect(waiters.filter(({ one }) => one.count !== 1)).toEqual([released]);
+  expect(watches.size).toBe(0);
 });
 
 test("the cost of adding a result does not depend on the number of results with waiters", () => {

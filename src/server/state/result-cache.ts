@@ -5,7 +5,7 @@
  *
  * The cache is bounded by weight and has two generations. When the young one is full, the old one is dropped and the
  * young one takes its place: results that are read again survive, without a counter per hit. Results with waiters are
- * never dropped, but moved to a map of their own, which the number of waiters bounds. Dropping and sweeping are
+ * never dropped, but moved to a map of their own, up to a weight. Beyond it, they keep only their dependencies. Dropping and sweeping are
  * incremental: adding a result costs work in proportion to its weight, never to the size of the cache.
  */
 import type { Watch, WatchRegistry } from "./watch-registry.ts";
@@ -17,15 +17,21 @@ export interface ResultWaiter {
 }
 
 export class CachedResult<T extends object> implements Watch {
-  readonly value: T;
   readonly dependencies: readonly string[];
   /** Created for the first waiter: most results never have one. */
   #waiters: Set<ResultWaiter> | undefined;
   #isStale = false;
+  #value: T | undefined;
+  #onUnused: (() => void) | undefined;
 
   constructor(value: T, dependencies: readonly string[]) {
-    this.value = value;
+    this.#value = value;
     this.dependencies = dependencies;
+  }
+  /** Waiters must not read it, but get the result from the cache again. */
+  get value(): T {
+    if (this.#value === undefined) throw new Error("the value of the result was released");
+    return this.#value;
   }
   get isStale(): boolean {
     return this.#isStale;
@@ -40,6 +46,12 @@ export class CachedResult<T extends object> implements Watch {
   }
   removeWaiter(waiter: ResultWaiter): void {
     this.#waiters?.delete(waiter);
+    if (this.#waiters?.size === 0) this.#onUnused?.();
+  }
+  /** Frees the value. @param onUnused called when the result has no more waiters */
+  release(onUnused: () => void): void {
+    this.#value = undefined;
+    this.#onUnused = onUnused;
   }
   expire(): void {
     this.#isStale = true;
@@ -47,6 +59,7 @@ export class CachedResult<T extends object> implements Watch {
   wake(): void {
     const waiters = this.#waiters;
     this.#waiters = undefined;
+    this.#onUnused?.();
     if (waiters !== undefined) for (const waiter of waiters) waiter.wake();
   }
 }
@@ -59,6 +72,8 @@ type Generation = Map<string, Entry>;
 
 /** Entries to sweep for each unit of weight that is added. */
 const STEPS_PER_WEIGHT = 2;
+/** Weight of the dropped results that keep their values for waiters, in generations. */
+const WATCHED_GENERATIONS = 4;
 
 export class ResultCache {
   readonly #watches: WatchRegistry;
@@ -73,6 +88,9 @@ export class ResultCache {
   #dropper: Iterator<readonly [string, Entry]> = this.#dropping.entries();
   /** Dropped results that had waiters: a change must still wake them, and other callers can share the result. */
   readonly #watched: Generation = new Map();
+  #watchedWeight = 0;
+  /** Dropped results with waiters that did not fit into `#watched`. */
+  readonly #released = new Set<CachedResult<object>>();
   /** The position of the current sweep through `#watched`. */
   #sweep: Iterator<readonly [string, Entry]> | undefined;
 
@@ -98,7 +116,7 @@ export class ResultCache {
     }
     const watched = this.#watched.get(cacheKey);
     if (watched?.result.isStale !== true) return watched?.result;
-    this.#watched.delete(cacheKey);
+    this.#removeWatched(cacheKey, watched);
     return undefined;
   }
 
@@ -111,14 +129,15 @@ export class ResultCache {
   /** Invalidates every result, after a restore. */
   invalidateAll(): void {
     const generations = [this.#young, this.#old, this.#dropping, this.#watched];
-    const all = generations.flatMap((generation) => [...generation.values()]);
+    const entries = generations.flatMap((generation) => [...generation.values()]);
+    const all = [...entries.map(({ result }) => result), ...this.#released];
     for (const generation of generations) generation.clear();
-    this.#youngWeight = this.#oldWeight = this.#droppingWeight = 0;
-    for (const { result } of all) {
+    this.#youngWeight = this.#oldWeight = this.#droppingWeight = this.#watchedWeight = 0;
+    for (const result of all) {
       this.#watches.remove(result);
       result.expire();
     }
-    for (const { result } of all) result.wake();
+    for (const result of all) result.wake();
   }
 
   #takeOlder(cacheKey: string): Entry | undefined {
@@ -163,9 +182,27 @@ export class ResultCache {
     this.#dropping.delete(cacheKey);
     this.#droppingWeight -= entry.weight;
     if (entry.result.isStale) return true;
-    if (entry.result.hasWaiters) this.#watched.set(cacheKey, entry);
+    if (entry.result.hasWaiters) this.#addWatched(cacheKey, entry);
     else this.#watches.remove(entry.result);
     return true;
+  }
+
+  #addWatched(cacheKey: string, entry: Entry): void {
+    const { result, weight } = entry;
+    if (this.#watchedWeight + weight <= WATCHED_GENERATIONS * this.#maxWeight) {
+      this.#watched.set(cacheKey, entry);
+      this.#watchedWeight += weight;
+      return;
+    }
+    this.#released.add(result);
+    result.release(() => {
+      if (this.#released.delete(result)) this.#watches.remove(result);
+    });
+  }
+
+  #removeWatched(cacheKey: string, { weight }: Entry): void {
+    this.#watched.delete(cacheKey);
+    this.#watchedWeight -= weight;
   }
 
   /** Checks the next watched result for waiters. @returns false at the end of a sweep */
@@ -178,7 +215,7 @@ export class ResultCache {
     }
     const [cacheKey, entry] = value;
     if (!entry.result.isStale && entry.result.hasWaiters) return true;
-    this.#watched.delete(cacheKey);
+    this.#removeWatched(cacheKey, entry);
     if (!entry.result.isStale) this.#putYoung(cacheKey, entry);
     return true;
   }

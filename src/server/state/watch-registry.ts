@@ -23,6 +23,10 @@ export const dependency = {
   nodeSessions: (node: string): string => `sessions of node\0${node}`,
 };
 const KEY_PREFIX_HEAD = dependency.keyPrefix("");
+const NODE_HEADS = [dependency.node(""), dependency.nodeServices(""), dependency.nodeChecks("")];
+
+/** Returns whether a dependency is one node, its services or its checks. */
+export const isOfNode = (name: string): boolean => NODE_HEADS.some((head) => name.startsWith(head));
 
 export interface Watch {
   readonly dependencies: readonly string[];

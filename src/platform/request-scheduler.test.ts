@@ -72,7 +72,7 @@ test.each(["a", "b", "c", "ab", "abc"])(
 );
 
 test.each([
-  [300, [4, 5, 6]],
+  [300, [16, 17, 18]],
   [0, [100, 100, 100]],
 ])("requests of one chunk whose promises take %i ms start in portions", async (costMs, counts) => {
   const { clock } = simPlatform({ seed: 1 });

@@ -20,7 +20,8 @@ const PAUSE_MS = 3;
 const SLICE_MS = 25;
 /** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
-const TOGETHER_MAX = 4;
+/** With 4, a follower forwards 7 % fewer reads. */
+const TOGETHER_MAX = 16;
 /** Characters of a token that identify its client in a queue. Clients can send megabytes. */
 const TOKEN_MAX_CHARS = 64;
 

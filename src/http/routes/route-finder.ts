@@ -17,6 +17,8 @@ export class RouteFinder {
   readonly #pages: readonly Route[];
   /** Undefined until the first request for another route. */
   #all: Router | undefined;
+  /** Both methods get the path of each request. */
+  #last: { readonly path: string; readonly route?: Route | undefined } = { path: "" };
 
   /** @param pages the routes outside of the API */
   constructor(pages: readonly Route[]) {
@@ -25,15 +27,20 @@ export class RouteFinder {
 
   /** @param path decoded and clean */
   find(path: string): Route | undefined {
-    return this.#routerOf(path).find(path);
+    return this.#findFrequent(path) ?? this.#loadAll().find(path);
   }
 
   isRedirected(path: string): boolean {
-    return this.#routerOf(path).isRedirected(path);
+    return this.#findFrequent(path) === undefined && this.#loadAll().isRedirected(path);
   }
 
-  #routerOf(path: string): Router {
-    if (this.#all === undefined && this.#frequent.find(path) !== undefined) return this.#frequent;
+  #findFrequent(path: string): Route | undefined {
+    if (this.#all !== undefined) return undefined;
+    if (path !== this.#last.path) this.#last = { path, route: this.#frequent.find(path) };
+    return this.#last.route;
+  }
+
+  #loadAll(): Router {
     return (this.#all ??= new Router([...ROUTES, ...this.#pages]));
   }
 }

@@ -80,7 +80,9 @@ export const txnHandlers: Handlers<"Txn"> = {
   /** All operations are reads. */
   "Txn.Read": async (context, { Ops, Token }) => {
     requireFewOps(Ops);
-    const caller = await context.acl?.tokens.resolve(Token);
+    const resolved = context.acl?.tokens.resolve(Token);
+    // Without a pause if possible, so that the scheduler measures this request before it starts the next one.
+    const caller = resolved instanceof Promise ? await resolved : resolved;
     return { value: read(context, Ops, caller), meta: metaOf(context, 1) };
   },
 };

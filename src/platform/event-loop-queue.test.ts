@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { EventLoopQueue, type Job } from "./event-loop-queue.ts";
+import type { Instant } from "./platform.ts";
 import { simPlatform } from "./sim/index.ts";
 
 function underTest() {
@@ -47,4 +48,16 @@ test("runs a waiting job once, and not after it was deleted", () => {
   clock.advance(0);
   expect(done).toEqual(jobs.slice(0, -1).map((_, i) => i));
   expect(clock.timerCount).toBe(0);
+});
+
+test("the slow jobs of one client do not delay those of another", () => {
+  const { clock } = simPlatform({ seed: 1 });
+  let order = "";
+  const queue = new EventLoopQueue({
+    after: clock.after.bind(clock),
+    now: () => (30 * order.replaceAll("b", "").length) as Instant,
+  });
+  for (const client of "aaaaabbb") queue.add({ client, run: () => void (order += client) });
+  clock.advance(0);
+  expect(order).toBe("aabbbaaa");
 });

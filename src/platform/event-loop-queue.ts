@@ -1,13 +1,17 @@
 /**
  * Runs many small jobs without blocking the event loop. The first jobs run at once. Above a limit, the others run in portions,
- * one in each iteration of the event loop, in the order in which they were added.
+ * one in each iteration of the event loop, in the order in which they were added. Clients are served round robin, so that the slow
+ * jobs of one do not delay the others.
  *
  * A write can end ten thousand blocking queries. Each response takes 20 to 50 µs, most of it in promises that run after the job,
  * so the number of jobs is limited, and not only their duration.
  */
 import type { Clock } from "./platform.ts";
+import { RoundRobin } from "./round-robin.ts";
 
 export interface Job {
+  /** Default: "". */
+  readonly client?: string;
   run(): void;
 }
 
@@ -15,53 +19,65 @@ export interface Job {
 const JOBS_MAX = 32;
 const DURATION_MAX_MS = 5;
 
+class WaitingJobs {
+  readonly all = new Set<Job>();
+  /** A new iterator for each job would skip all deleted jobs again. */
+  readonly #iterator = this.all.values();
+
+  /** There must be one. The caller deletes it. */
+  next(): Job {
+    return this.#iterator.next().value as Job;
+  }
+}
+
 export class EventLoopQueue {
-  readonly #clock: Clock;
-  readonly #waiting = new Set<Job>();
-  /** The position in `#waiting`. A new iterator for each portion would skip all deleted jobs again. */
-  #iterator = this.#waiting.values();
+  readonly #clock: Pick<Clock, "now" | "after">;
+  /** By client; none is empty. */
+  readonly #waiting = new RoundRobin<WaitingJobs>();
   #count = 0;
   #usedMs = 0;
   /** Whether the limit is reached, until the next iteration of the event loop. */
   #isFull = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
   }
 
   /** Runs a job, at once or later. A job that waits already is not added again. */
   add(job: Job): void {
-    if (this.#isFull || this.#waiting.size > 0) this.#waiting.add(job);
-    else this.#run(job);
+    if (!this.#isFull && this.#waiting.first === undefined) this.#run(job);
+    else this.#waiting.queueOf(job.client ?? "", () => new WaitingJobs()).all.add(job);
   }
 
   /** Removes a job that has not run yet. */
   delete(job: Job): void {
-    this.#waiting.delete(job);
+    const { client = "" } = job;
+    const jobs = this.#waiting.get(client)?.all;
+    if (jobs?.delete(job) === true && jobs.size === 0) this.#waiting.remove(client);
   }
 
-  #run(job: Job): void {
+  /** @returns its duration in milliseconds */
+  #run(job: Job): number {
     const startedAt = this.#clock.now();
     job.run();
+    const durationMs = this.#clock.now() - startedAt;
     this.#count += 1;
-    this.#usedMs += this.#clock.now() - startedAt;
-    if (this.#isFull || (this.#count < JOBS_MAX && this.#usedMs < DURATION_MAX_MS)) return;
-    this.#isFull = true;
-    this.#clock.after(0, () => this.#runPortion());
+    this.#usedMs += durationMs;
+    if (!this.#isFull && (this.#count >= JOBS_MAX || this.#usedMs >= DURATION_MAX_MS)) {
+      this.#isFull = true;
+      this.#clock.after(0, () => this.#runPortion());
+    }
+    return durationMs;
   }
 
   #runPortion(): void {
     this.#count = 0;
     this.#usedMs = 0;
     this.#isFull = false;
-    while (!this.#isFull && this.#waiting.size > 0) {
-      const { done, value: job } = this.#iterator.next();
-      if (done === true) {
-        this.#iterator = this.#waiting.values();
-        continue;
-      }
-      this.#waiting.delete(job);
-      this.#run(job);
+    for (let jobs; !this.#isFull && (jobs = this.#waiting.first?.[1]) !== undefined;) {
+      const job = jobs.next();
+      this.delete(job);
+      this.#waiting.charge(jobs, this.#run(job));
     }
   }
 }

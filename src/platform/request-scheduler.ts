@@ -10,14 +10,13 @@
  * promises, after all have started. So only `TOGETHER_MAX` requests start before these promises have run.
  */
 import type { Clock, Instant } from "./platform.ts";
+import { RoundRobin } from "./round-robin.ts";
 
 const ITERATION_MS = 30;
 /** Waiting requests that one iteration can start. */
 const STARTED_MAX = 256;
 /** After a long iteration, short ones follow for this time, because Node accepts only one new connection in each. */
 const PAUSE_MS = 3;
-/** Time for the requests of one kind or client, before those of the next one. */
-const SLICE_MS = 25;
 /** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
 /** With 4, a follower forwards 7 % fewer reads. */
@@ -60,37 +59,6 @@ class LinkedQueue<T> {
     link.previous = undefined;
     link.next = undefined;
     return true;
-  }
-}
-
-/** Queues by name. The first one is served until it has used its time slice; then it becomes the last one. */
-class RoundRobin<Q> {
-  readonly #queues = new Map<string, Q>();
-  #usedMs = 0;
-
-  get first(): readonly [name: string, queue: Q] | undefined {
-    return this.#queues.entries().next().value;
-  }
-
-  queueOf(name: string, create: () => Q): Q {
-    const queue = this.#queues.get(name) ?? create();
-    this.#queues.set(name, queue);
-    return queue;
-  }
-
-  remove(name: string): void {
-    if (name === this.first?.[0]) this.#usedMs = 0;
-    this.#queues.delete(name);
-  }
-
-  /** Adds the time of a request. Does nothing if its queue was removed. */
-  charge(queue: Q, durationMs: number): void {
-    const [name = "", first] = this.first ?? [];
-    if (first !== queue) return;
-    this.#usedMs += durationMs;
-    if (this.#usedMs < SLICE_MS) return;
-    this.remove(name);
-    this.#queues.set(name, queue);
   }
 }
 

@@ -152,6 +152,10 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#current = first;
   }
 
+  get client(): string {
+    return this.#request.options.Token;
+  }
+
   start(): void {
     const { options, signal } = this.#request;
     if (signal?.aborted === true) {

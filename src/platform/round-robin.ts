@@ -1,0 +1,39 @@
+/** Shares processor time among queues, such as those of different clients. */
+
+/** Time for one queue, before the next one. */
+const SLICE_MS = 25;
+
+/** Queues by name. The first one is served until it has used its time slice; then it becomes the last one. */
+export class RoundRobin<Q> {
+  readonly #queues = new Map<string, Q>();
+  #usedMs = 0;
+
+  get first(): readonly [name: string, queue: Q] | undefined {
+    return this.#queues.entries().next().value;
+  }
+
+  get(name: string): Q | undefined {
+    return this.#queues.get(name);
+  }
+
+  queueOf(name: string, create: () => Q): Q {
+    const queue = this.#queues.get(name) ?? create();
+    this.#queues.set(name, queue);
+    return queue;
+  }
+
+  remove(name: string): void {
+    if (name === this.first?.[0]) this.#usedMs = 0;
+    this.#queues.delete(name);
+  }
+
+  /** Adds the time of a request. Does nothing if its queue was removed. */
+  charge(queue: Q, durationMs: number): void {
+    const [name = "", first] = this.first ?? [];
+    if (first !== queue) return;
+    this.#usedMs += durationMs;
+    if (this.#usedMs < SLICE_MS) return;
+    this.remove(name);
+    this.#queues.set(name, queue);
+  }
+}

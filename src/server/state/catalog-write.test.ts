@@ -321,6 +321,20 @@ test("a write that fails does not delete and restore hundreds of thousands of re
   expect(store.view().nodes()).toEqual([]);
 });
 
+test("the tagged addresses of instances count as changes of a write that fails or renames their node", () => {
+  const addresses = Array.from(
+    { length: 11_000 },
+    (_, at) => [`t${at}`, { Address: `a${at}`, Port: 0 }] as const,
+  );
+  const service = { Service: "web", TaggedAddresses: Object.fromEntries(addresses) };
+  const store = storeWith(
+    ...[..."abcdefghij"].map((ID) => registration("n", { service: { ...service, ID } })),
+  );
+  expect(transact(store, nodeOp("delete", "n"), nodeOp("get", "n"))).toContain("more than 100000");
+  expect(register(store, registration("N"))).toContain("too many services and checks to change");
+  expect(store.view().instancesAt("a1")).toHaveLength(10);
+});
+
 test("counts a long list of tags as a whole, and lists each tag once", () => {
   const Tags = Array.from({ length: 1000 }, (_, at) => `t${at}`);
   const instance = (ID: string, tags: readonly string[]): RegisterRequest =>

@@ -101,12 +101,26 @@ export function putNode(tx: WriteTx, node: Node): void {
   bumpServicesOfNode(tx, node.Node);
 }
 
+/** Records and their tagged addresses. A small request rewrites all of them, and can be repeated. */
+const RESPELLED_MAX = 50_000;
+
 /** Updates the node's services and checks after its name changed in case only. */
 function updateNodeSpelling(tx: WriteTx, name: string): void {
   const { services, checks } = tx.tables;
   const ofNode = joinKey(foldCase(name), "");
-  for (const record of services.rows.values(ofNode)) tx.put(services, { ...record, Node: name });
-  for (const check of checks.rows.values(ofNode)) {
+  const [instances, nodeChecks] = [services.rows.values(ofNode), checks.rows.values(ofNode)];
+  let count = nodeChecks.length;
+  if (
+    count > RESPELLED_MAX ||
+    instances.some((one) => (count += 1 + addressCountOf(one)) > RESPELLED_MAX)
+  ) {
+    throw refused(`node "${name}" has too many services and checks to change the case of its name`);
+  }
+  for (const record of instances) {
+    tx.countChanges(addressCountOf(record));
+    tx.put(services, { ...record, Node: name });
+  }
+  for (const check of nodeChecks) {
     tx.put(checks, { ...check, Node: name });
     invalidateCheck(tx, check);
   }
@@ -175,6 +189,7 @@ export function putService(tx: WriteTx, node: string, service: NodeService): voi
       ModifyIndex: tx.index,
     },
   };
+  if (known !== undefined) tx.countChanges(addressCountOf(known));
   invalidateNames(tx, () => tx.put(tx.tables.services, record));
   tx.bump(indexRow.services, indexRow.service(service.Service), indexRow.serviceKind(service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(node)));
@@ -252,6 +267,9 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   removeInstance(tx, record);
 }
 
+const addressCountOf = ({ Service }: ServiceRecord): number =>
+  Object.keys(Service.TaggedAddresses ?? {}).length;
+
 /** Invalidates the list of services if a write adds or removes a name, a kind or a tag. */
 function invalidateNames(tx: WriteTx, write: () => void): void {
   const { services } = tx.tables;
@@ -264,6 +282,7 @@ function invalidateNames(tx: WriteTx, write: () => void): void {
 function removeInstance(tx: WriteTx, record: ServiceRecord): void {
   const { tables } = tx;
   const { Service } = record;
+  tx.countChanges(addressCountOf(record));
   invalidateNames(tx, () => tx.remove(tables.services, tables.services.keyOf(record)));
   tx.bump(indexRow.services, indexRow.serviceKind(Service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(record.Node)));

@@ -61,6 +61,7 @@ export class WriteTx {
   /** In the order of the changes. */
   readonly #undo: RecordChange[] = [];
 
+  #extraChangeCount = 0;
   /** By table: the writes after `UNLIMITED_CHANGES`. */
   #putCounts: Map<object, number> | undefined;
 
@@ -113,8 +114,18 @@ export class WriteTx {
     return records;
   }
 
+  /** Counts the index entries of a record that can have thousands. @throws {RollcallError} `request/too-large`: see `mayFail` */
+  countChanges(count: number): void {
+    this.#limitRollback(count);
+    this.#extraChangeCount += count;
+  }
+
   #limitRollback(addedCount: number): void {
-    if (!this.mayFail || this.#undo.length + addedCount <= ROLLBACK_CHANGES_MAX) return;
+    if (
+      !this.mayFail ||
+      this.#undo.length + this.#extraChangeCount + addedCount <= ROLLBACK_CHANGES_MAX
+    )
+      return;
     throw new RollcallError(
       "request/too-large",
       `the request makes more than ${ROLLBACK_CHANGES_MAX} changes before a step that can fail`,

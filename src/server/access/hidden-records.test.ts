@@ -224,6 +224,22 @@ test("the settings of a readable service contain protocols and routes of hidden 
   expect(value.UpstreamIDConfigs).toMatchObject([{ Config: { protocol: "http" } }]);
   const conflicting = { ...write({ ...defaults, Protocol: "tcp" }), Token };
   await expect(delegate.call("ConfigEntry.Apply", conflicting)).rejects.toThrow('"payroll"');
+  const hidden = { Kind: "service-resolver", Name: "vault", ConnectTimeout: "77s" };
+  await call("ConfigEntry.Apply", write(hidden));
+  const Routes = [{ Destination: { Service: "vault" } }];
+  await call("ConfigEntry.Apply", write({ ...defaults, Name: "vault" }));
+  await call("ConfigEntry.Apply", write({ Kind: "service-router", Name: "web", Routes }));
+  const place = { EvaluateInDatacenter: "", EvaluateInNamespace: "" };
+  const overrides = {
+    OverrideProtocol: "",
+    OverrideConnectTimeout: 0,
+    OverrideMeshGateway: { Mode: "" },
+  };
+  const chain = await delegate.call(
+    "DiscoveryChain.Get",
+    query({ Name: "web", ...place, ...overrides, Token }),
+  );
+  expect(JSON.stringify(chain.value)).toContain('"ConnectTimeout":77000000000');
 });
 
 test.each([

@@ -328,7 +328,7 @@ test("the tagged addresses of instances count as changes of a write that fails o
   );
   const service = { Service: "web", TaggedAddresses: Object.fromEntries(addresses) };
   const store = storeWith(
-    ...[..."abcdefghij"].map((ID) => registration("n", { service: { ...service, ID } })),
+    ..."abcdefghij".split("").map((ID) => registration("n", { service: { ...service, ID } })),
   );
   expect(transact(store, nodeOp("delete", "n"), nodeOp("get", "n"))).toContain("more than 100000");
   expect(register(store, registration("N"))).toContain("too many services and checks to change");

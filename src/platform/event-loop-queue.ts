@@ -56,6 +56,16 @@ export class EventLoopQueue {
     if (jobs?.delete(job) === true && jobs.size === 0) this.#waiting.remove(client);
   }
 
+  /** Runs the next waiting job, even above the limit. @returns false if there is none */
+  runNext(): boolean {
+    const jobs = this.#waiting.first?.[1];
+    if (jobs === undefined) return false;
+    const job = jobs.next();
+    this.delete(job);
+    this.#waiting.charge(jobs, this.#run(job));
+    return true;
+  }
+
   /** @returns its duration in milliseconds */
   #run(job: Job): number {
     const startedAt = this.#clock.now();
@@ -74,10 +84,6 @@ export class EventLoopQueue {
     this.#count = 0;
     this.#usedMs = 0;
     this.#isFull = false;
-    for (let jobs; !this.#isFull && (jobs = this.#waiting.first?.[1]) !== undefined;) {
-      const job = jobs.next();
-      this.delete(job);
-      this.#waiting.charge(jobs, this.#run(job));
-    }
+    while (!this.#isFull && this.runNext());
   }
 }

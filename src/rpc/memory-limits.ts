@@ -1,14 +1,14 @@
 /**
  * Limits the memory that clients use on a server: incomplete requests, the arguments of large calls, replies that they do not read, and streams.
  *
- * Beyond `maxBytes`, the connection that uses the most memory is closed. Streams have a separate limit, since healthy
+ * Beyond `maxBytes`, the address that uses the most memory loses its largest connection. Streams have a separate limit, since healthy
  * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, no connection is closed, but one
  * that has its equal share of `maxStreams` cannot open more. So there are at most twice as many.
  *
  * Replies are encoded only while little is unsent (`ReplyQueue`). Until then they are references to records of the
  * state store.
  */
-import type { Clock } from "../platform/index.ts";
+import { largestOf, type Clock } from "../platform/index.ts";
 
 export interface MemoryLimits {
   readonly maxBytes: number;
@@ -17,7 +17,8 @@ export interface MemoryLimits {
 
 export class MemoryLimiter {
   readonly #limits: MemoryLimits;
-  readonly #all = new Set<ConnectionMemory>();
+  /** With the addresses of their clients. */
+  readonly #all = new Map<ConnectionMemory, string>();
   #totalBytes = 0;
   #totalStreams = 0;
 
@@ -30,13 +31,13 @@ export class MemoryLimiter {
   }
 
   /** @param close closes the connection */
-  addConnection(close: () => void): ConnectionMemory {
+  addConnection(close: () => void, from = ""): ConnectionMemory {
     const connection = new ConnectionMemory(close, {
       bytes: (more) => this.#changed(more),
       streams: (more) => (this.#totalStreams += more),
       hasRoomFor: (streams) => this.#hasRoomFor(streams),
     });
-    this.#all.add(connection);
+    this.#all.set(connection, from);
     return connection;
   }
 
@@ -61,8 +62,12 @@ export class MemoryLimiter {
   }
 
   #closeLargest(): void {
+    const totals = new Map<string, number>();
+    for (const [{ bytes }, from] of this.#all) totals.set(from, (totals.get(from) ?? 0) + bytes);
+    const [address] = largestOf(totals, (bytes) => bytes);
     let largest: ConnectionMemory | undefined;
-    for (const connection of this.#all) {
+    for (const [connection, from] of this.#all) {
+      if (from !== address) continue;
       if (largest === undefined || connection.bytes > largest.bytes) largest = connection;
     }
     if (largest === undefined) return;

@@ -1,4 +1,4 @@
-import type { Duplex } from "node:stream";
+import { PassThrough, type Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -69,6 +69,22 @@ test("closes the connection that uses the most memory, and serves the others", a
   await clock.run(10);
   expect(server.bufferedBytes).toBe(0);
 });
+
+test.each([
+  ["one address", () => "attacker", false],
+  ["many addresses", (at: number) => `attacker-${at}`, true],
+])(
+  "small incomplete requests from %s do not close a large one of a server",
+  async (_, addressOf, isRaft) => {
+    const { server } = await startServer();
+    const flood = Array.from({ length: 100 }, () => new PassThrough());
+    for (const [at, one] of flood.entries()) server.limitMemory(one, addressOf(at)).add(100_000);
+    const leader = new PassThrough();
+    server.limitMemory(leader, "leader", isRaft).add(2 * MEBIBYTE);
+    expect(flood.some(({ destroyed }) => destroyed)).toBe(true);
+    expect(leader.destroyed).toBe(false);
+  },
+);
 
 test("counts the decoded arguments of calls that wait", async () => {
   const { server, dial, send } = await startServer();

@@ -1,7 +1,13 @@
 /** Accepts RPC connections, and limits their streams and memory. The calls are handled by `RpcHandlers`. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { FairReading, RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
+import {
+  EventLoopQueue,
+  FairReading,
+  RequestScheduler,
+  type Clock,
+  type Logger,
+} from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
 import {
   MemoryLimiter,
@@ -24,7 +30,7 @@ export interface RpcServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly handlers: RpcHandlers;
-  /** Limit for all connections together. Beyond it, the connection that uses the most memory is closed. */
+  /** Limit for all connections together. Beyond it, the address that uses the most memory loses a connection. */
   readonly bufferedMaxBytes?: number;
   /** Limit for all connections together. Beyond it, the connections with the most streams cannot open new ones. */
   readonly streamsMax?: number;
@@ -38,6 +44,9 @@ export type StreamKind = "plain" | "multiplexed" | "new-client";
 export class RpcServer implements Disposable {
   readonly #options: RpcServerOptions;
   readonly #limit: MemoryLimiter;
+  /** Other clients must not be able to interrupt the replication. */
+  readonly #limitOfRaft: MemoryLimiter;
+  readonly #aborts: EventLoopQueue;
   readonly #unsent: UnsentReplies;
   readonly #reading: FairReading;
   readonly #scheduler: RequestScheduler;
@@ -48,10 +57,13 @@ export class RpcServer implements Disposable {
 
   constructor(options: RpcServerOptions) {
     this.#options = options;
-    this.#limit = new MemoryLimiter({
+    const limits = {
       maxBytes: options.bufferedMaxBytes ?? BUFFERED_MAX_BYTES,
       maxStreams: options.streamsMax ?? STREAMS_MAX,
-    });
+    };
+    this.#limit = new MemoryLimiter(limits);
+    this.#limitOfRaft = new MemoryLimiter(limits);
+    this.#aborts = new EventLoopQueue(options.clock);
     this.#unsent = new UnsentReplies(options.clock);
     this.#reading = new FairReading(options.clock);
     this.#scheduler = new RequestScheduler(options.clock);
@@ -65,16 +77,20 @@ export class RpcServer implements Disposable {
   /**
    * Counts the memory of a connection in the limit for all connections, and closes it if it uses the most. Connections that
    * this server does not serve can have it too.
+   *
+   * @param isRaftOfServer whether it is a Raft connection from the address of a server; these have a limit of their own
    */
-  limitMemory(connection: Duplex): ConnectionMemory {
+  limitMemory(connection: Duplex, from: string, isRaftOfServer = false): ConnectionMemory {
     const { logger } = this.#options;
-    const memory = this.#limit.addConnection(() => {
+    const limit = isRaftOfServer ? this.#limitOfRaft : this.#limit;
+    const memory = limit.addConnection(() => {
       logger.warn("connection closed: too much unsent or incomplete data", {
+        from,
         buffered_bytes: memory.bytes,
       });
       connection.destroy();
-    });
-    connection.once("close", () => this.#limit.remove(memory));
+    }, from);
+    connection.once("close", () => limit.remove(memory));
     return memory;
   }
 
@@ -94,7 +110,7 @@ export class RpcServer implements Disposable {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#drained?.();
     });
-    const memory = this.limitMemory(connection);
+    const memory = this.limitMemory(connection, from);
     const replies = new ReplyQueue(this.#unsent);
     this.#reading.add(connection);
     if (kind !== "multiplexed") {
@@ -154,6 +170,7 @@ export class RpcServer implements Disposable {
       logger,
       handlers,
       scheduler: this.#scheduler,
+      aborts: this.#aborts,
       ...ofConnection,
     });
   }

@@ -3,7 +3,13 @@ import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import { noLogger, RequestScheduler, type Instant, type Logger } from "../platform/index.ts";
+import {
+  EventLoopQueue,
+  noLogger,
+  RequestScheduler,
+  type Instant,
+  type Logger,
+} from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
@@ -56,6 +62,7 @@ function startStream(
   handle: Handler = async () => nothing,
   logger: Logger = noLogger,
   scope: MethodScope = "all",
+  sharedAborts?: EventLoopQueue,
 ) {
   const peer = new Peer();
   const limit = new MemoryLimiter({ maxBytes: 1e9, maxStreams: 10 });
@@ -70,6 +77,7 @@ function startStream(
     after: clock.after.bind(clock),
     now: () => (clock.now() + busyMs) as Instant,
   });
+  const aborts = sharedAborts ?? new EventLoopQueue(clock);
   const memory = limit.addConnection(() => {});
   const stream = new ServerStream(peer, {
     logger,
@@ -77,12 +85,13 @@ function startStream(
     memory,
     replies,
     scheduler,
+    aborts,
     from: "10.0.0.2",
     onRequest: () => {},
     scope,
   });
   const block = (durationMs: number): void => void (busyMs += durationMs);
-  return { peer, stream, limit, clock, block, scheduler, replies };
+  return { peer, stream, limit, clock, block, scheduler, replies, aborts };
 }
 
 let seq = 0n;
@@ -429,4 +438,22 @@ test.each([
   replies.update(10_000_000, 0);
   await clock.run(1);
   expect(peer.replies()).toEqual(["1"]);
+});
+
+test("aborts the calls of thousands of closed streams in portions", async () => {
+  const signals: AbortSignal[] = [];
+  const wait: Handler = (_, signal) => new Promise(() => signals.push(signal));
+  const { clock, aborts } = startStream();
+  const streams = Array.from(
+    { length: 1000 },
+    () => startStream(wait, noLogger, "all", aborts).stream,
+  );
+  for (const stream of streams) stream.data(request("a"));
+  for (const stream of streams) stream.closed();
+  const countAborted = (): number => signals.filter(({ aborted }) => aborted).length;
+  expect(countAborted()).toBe(32);
+  startStream(wait, noLogger, "all", aborts).stream.data(request("a"));
+  expect(countAborted()).toBe(33);
+  await clock.run(1);
+  expect(countAborted()).toBe(1000);
 });

@@ -4,7 +4,12 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
-import { clientMessageOf, type Logger, type RequestScheduler } from "../platform/index.ts";
+import {
+  clientMessageOf,
+  type EventLoopQueue,
+  type Logger,
+  type RequestScheduler,
+} from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { SMALL_REPLY_BYTES, type ConnectionMemory, type ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
@@ -59,6 +64,8 @@ export interface ServerStreamOptions {
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
   readonly scheduler: RequestScheduler;
+  /** Aborts the calls of closed streams. Clients can close a hundred thousand of them at once. */
+  readonly aborts: EventLoopQueue;
   /** The IP address of the client. */
   readonly from: string;
   /** Those of the stream's connection. */
@@ -202,7 +209,9 @@ export class ServerStream implements StreamEvents {
   }
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
-    const { handlers, scope } = this.#options;
+    const { handlers, scope, aborts } = this.#options;
+    // Otherwise, clients could start calls faster than they are aborted.
+    aborts.runNext();
     const { elementsLeft } = body;
     let decoded: DecodedCall;
     try {
@@ -309,7 +318,13 @@ export class ServerStream implements StreamEvents {
   }
 
   #abort(): void {
-    this.#aborting?.abort(new RollcallError("request/aborted"));
+    const aborting = this.#aborting;
+    if (aborting === undefined) return;
+    // A call that has ended meanwhile has passed its controller on.
+    const run = (): void => {
+      if (this.#aborting === aborting) aborting.abort(new RollcallError("request/aborted"));
+    };
+    this.#options.aborts.add({ run });
   }
 
   #reportMemory(): void {

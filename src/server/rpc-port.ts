@@ -20,6 +20,7 @@ interface RpcPortOptions {
   readonly handlers: RpcHandlers;
   readonly snapshots: Snapshots;
   readonly acceptRaft: (stream: Duplex, connection: IncomingConnection) => void;
+  readonly isServerAddress: (host: string) => boolean;
   /** Until it returns true, new connections are closed, and clients try another server. */
   readonly isOpen: () => boolean;
 }
@@ -43,7 +44,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     connectionsPerClientMax: config.limits.rpcMaxConnsPerClient,
     rpc: (stream, kind, from, onRequest) => server.serve(stream, kind, from, onRequest),
     raft: (stream, from, onRequest) => {
-      const memory = server.limitMemory(stream);
+      const memory = server.limitMemory(stream, from, options.isServerAddress(from));
       acceptRaft(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });
     },
     snapshot: (stream) => void serveSnapshot(stream, { clock, logger, snapshots }),

@@ -220,6 +220,7 @@ export function openRpcPort(base: Base, transport: StreamTransport): Promise<Rpc
       restore: (archive, options) => later.snapshots.restore(archive, options),
     },
     acceptRaft: (stream, connection) => transport.accept(stream, connection),
+    isServerAddress: (host) => base.lookup.hasAddress(undefined, host),
     isOpen: () => status.isOpen,
   });
 }

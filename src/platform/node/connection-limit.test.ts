@@ -44,3 +44,10 @@ test("closed connections do not count", async () => {
 test("closes nothing if the limit of the process is unknown", () => {
   expect(openCount(start(Infinity)(HTTP, () => "a", 1000))).toBe(1000);
 });
+
+test("thousands of addresses with one connection do not disconnect a server first", () => {
+  const connect = start(5000);
+  const server = connect(RPC, () => "server", 4);
+  connect(RPC, (at) => `attacker-${at}`, 6000);
+  expect(openCount(server)).toBe(3);
+});

@@ -1,6 +1,7 @@
 /**
  * Keeps accepted connections from using all file descriptors, which the Raft log needs for its next segment. Above the limit, each new
- * connection closes another one: the oldest one of the address with the most connections, on the listener with the most.
+ * connection closes another one: the oldest one of the address with the most connections, on the listener with the most. Addresses
+ * with few connections lose one in turn: otherwise, thousands of addresses with one connection each would disconnect the other servers.
  */
 import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
@@ -12,6 +13,8 @@ const ALWAYS_ALLOWED = 128;
 /** Descriptors that remain for files and outgoing connections: this share, and at least this number. */
 const RESERVED_SHARE = 0.1;
 const RESERVED_MIN = 256;
+/** A server has fewer connections to another one. */
+const FEW_CONNECTIONS = 16;
 
 interface Listener {
   count: number;
@@ -54,8 +57,13 @@ export class ConnectionLimit {
 
   #closeOne(): void {
     const [server, listener] = largestOf(this.#listeners, ({ count }) => count);
-    const [host, [oldest]] = largestOf(listener.byHost, ({ size }) => size);
+    const [host, connections] = largestOf(listener.byHost, ({ size }) =>
+      Math.max(size, FEW_CONNECTIONS),
+    );
+    const [oldest] = connections;
     if (oldest === undefined) return;
+    listener.byHost.delete(host);
+    listener.byHost.set(host, connections);
     // Its "close" event follows later, and the next connection can arrive before it.
     this.#remove(server, host, oldest);
     oldest.destroy();

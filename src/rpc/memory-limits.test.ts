@@ -181,3 +181,15 @@ test("continues with a delayed reply as soon as other clients read", async () =>
   await clock.run(1);
   expect(isEncoded).toBe(true);
 });
+
+test("connections that are opened one after the other do not multiply the streams", () => {
+  const limit = new MemoryLimiter({ maxBytes: 1, maxStreams: 10_000 });
+  const open = new Set<ConnectionMemory>();
+  for (let count = 0; count < 1000; count += 1) {
+    const connection = limit.addConnection(() => open.delete(connection));
+    open.add(connection);
+    while (open.has(connection) && connection.hasRoomForStream) connection.addStream(1);
+    expect(connection.streams).toBeGreaterThanOrEqual(10);
+  }
+  expect([...open].reduce((sum, { streams }) => sum + streams, 0)).toBeLessThanOrEqual(15_000);
+});

@@ -2,8 +2,8 @@
  * Limits the memory that clients use on a server: incomplete requests, the arguments of large calls, replies that they do not read, and streams.
  *
  * Beyond `maxBytes`, the address that uses the most memory loses its largest connection. Streams have a separate limit, since healthy
- * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, no connection is closed, but one
- * that has its equal share of `maxStreams` cannot open more. So there are at most twice as many.
+ * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, a connection that has its
+ * equal share of `maxStreams` cannot open more. Only at `STREAMS_EXCESS` times as many is one closed.
  *
  * Replies are encoded only while little is unsent (`ReplyQueue`). Until then they are references to records of the
  * state store.
@@ -14,6 +14,9 @@ export interface MemoryLimits {
   readonly maxBytes: number;
   readonly maxStreams: number;
 }
+
+/** The shares of connections that were opened one after the other would add up to many times `maxStreams`. */
+const STREAMS_EXCESS = 1.5;
 
 export class MemoryLimiter {
   readonly #limits: MemoryLimits;
@@ -34,7 +37,7 @@ export class MemoryLimiter {
   addConnection(close: () => void, from = ""): ConnectionMemory {
     const connection = new ConnectionMemory(close, {
       bytes: (more) => this.#changed(more),
-      streams: (more) => (this.#totalStreams += more),
+      streams: (more) => this.#streamsChanged(more),
       hasRoomFor: (streams) => this.#hasRoomFor(streams),
     });
     this.#all.set(connection, from);
@@ -58,17 +61,26 @@ export class MemoryLimiter {
   #changed(bytes: number): void {
     this.#totalBytes += bytes;
     if (bytes <= 0) return;
-    while (this.#totalBytes > this.#limits.maxBytes && this.#all.size > 0) this.#closeLargest();
+    while (this.#totalBytes > this.#limits.maxBytes && this.#all.size > 0)
+      this.#closeLargest("bytes");
   }
 
-  #closeLargest(): void {
+  #streamsChanged(streams: number): void {
+    this.#totalStreams += streams;
+    if (this.#totalStreams > STREAMS_EXCESS * this.#limits.maxStreams)
+      this.#closeLargest("streams");
+  }
+
+  #closeLargest(measure: "bytes" | "streams"): void {
     const totals = new Map<string, number>();
-    for (const [{ bytes }, from] of this.#all) totals.set(from, (totals.get(from) ?? 0) + bytes);
-    const [address] = largestOf(totals, (bytes) => bytes);
+    for (const [connection, from] of this.#all) {
+      totals.set(from, (totals.get(from) ?? 0) + connection[measure]);
+    }
+    const [address] = largestOf(totals, (total) => total);
     let largest: ConnectionMemory | undefined;
     for (const [connection, from] of this.#all) {
       if (from !== address) continue;
-      if (largest === undefined || connection.bytes > largest.bytes) largest = connection;
+      if (largest === undefined || connection[measure] > largest[measure]) largest = connection;
     }
     if (largest === undefined) return;
     const { close } = largest;

@@ -21,8 +21,8 @@ import { YamuxSession } from "./yamux-session.ts";
 
 /** Four times the largest request. */
 const BUFFERED_MAX_BYTES = 256 * 1024 * 1024;
-/** An idle stream uses about 700 bytes, so all of them use up to 90 MiB more. */
-const STREAMS_MAX = 131_072;
+/** An idle stream uses about 700 bytes, and one with a blocking query up to 11 kB. */
+const STREAMS_MAX = 110_000;
 /** Time that calls in progress get before the server stops. */
 const DRAIN_MS = 1000;
 
@@ -87,6 +87,7 @@ export class RpcServer implements Disposable {
       logger.warn("connection closed: too much unsent or incomplete data", {
         from,
         buffered_bytes: memory.bytes,
+        streams: memory.streams,
       });
       connection.destroy();
     }, from);

@@ -38,7 +38,11 @@ const INCOMPLETE_BYTES_MIN = 8192;
 /** Memory of a decoded element at most: an empty map. */
 const ELEMENT_BYTES = 256;
 /** The size of a usual blocking query. It does not count, since the number of streams limits such calls. */
-const USUAL_CALL_BYTES = 64 * ELEMENT_BYTES;
+const USUAL_CALL_BYTES = 1024;
+const USUAL_CALL_ELEMENTS = 64;
+/** The keys of caches repeat the texts of a query. Larger calls are usually writes. */
+const TEXT_COPIES = 3;
+const COPIED_BYTES_MAX = 16_384;
 /** After this number of requests that were received together, other connections have their turn. */
 const REQUESTS_PER_TURN = 8;
 
@@ -221,8 +225,7 @@ export class ServerStream implements StreamEvents {
       return;
     }
     // A call can wait for a long time, for example for another datacenter.
-    const callBytes = body.offset + (elementsLeft - body.elementsLeft) * ELEMENT_BYTES;
-    this.#callBytes = Math.max(0, callBytes - USUAL_CALL_BYTES);
+    this.#callBytes = estimateCallBytes(body.offset, elementsLeft - body.elementsLeft);
     this.#aborting = controllers.pop() ?? new AbortController();
     decoded(handlers, this.#aborting.signal).then(
       (write) => this.#reply(header, "", write),
@@ -340,6 +343,13 @@ export class ServerStream implements StreamEvents {
     this.#options.memory.add(more);
     this.#options.replies.update(previousReplyBytes, replyBytes);
   }
+}
+
+/** Returns the memory of decoded arguments, beyond that of usual ones. */
+function estimateCallBytes(encodedBytes: number, elementCount: number): number {
+  const textBytes = Math.max(0, encodedBytes - USUAL_CALL_BYTES);
+  const elementBytes = Math.max(0, elementCount - USUAL_CALL_ELEMENTS) * ELEMENT_BYTES;
+  return textBytes + TEXT_COPIES * Math.min(textBytes, COPIED_BYTES_MAX) + elementBytes;
 }
 
 function isSmall(

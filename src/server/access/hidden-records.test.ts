@@ -44,6 +44,12 @@ test.each<readonly [method: MethodName, rules: string, matching: object, other: 
   [
     "Health.ChecksInState",
     KEYS,
+    { State: "critical", NodeMetaFilters: {} },
+    { State: "warning", NodeMetaFilters: {} },
+  ],
+  [
+    "Health.ChecksInState",
+    KEYS,
     { State: "any", NodeMetaFilters: {}, Filter: 'Output matches "^s"' },
     { State: "any", NodeMetaFilters: {}, Filter: 'Output matches "^x"' },
   ],

@@ -63,9 +63,11 @@ function selectsByContent(args: object): boolean {
     Status = "any",
     ServiceAddress = "",
     Search = "",
-  }: Partial<HealthServiceQuery & { readonly Search: string }> = args;
+    State = "any",
+  }: Partial<HealthServiceQuery & Record<"Search" | "State", string>> = args;
   const hasList = ServiceTags.length > 0 || Object.keys(NodeMetaFilters).length > 0;
-  return hasList || Status !== "any" || `${Filter}${ServiceAddress}${Search}` !== "";
+  const hasStatus = Status !== "any" || State !== "any";
+  return hasList || hasStatus || `${Filter}${ServiceAddress}${Search}` !== "";
 }
 
 /**
@@ -114,10 +116,18 @@ async function waitAuthorized<M extends MethodName>(
   signal: AbortSignal | undefined,
 ): Promise<Methods[M]["reply"]> {
   const { Token = "" } = call.args as { readonly Token?: string };
-  const revocation = new AbortController();
-  using _listener = call.acl.tokens.onRevoked(Token, (reason) => revocation.abort(reason));
-  const signals = signal === undefined ? [revocation.signal] : [signal, revocation.signal];
-  const reply = await call.handle(call.args, AbortSignal.any(signals), first);
+  // `AbortSignal.any` needs more memory, for each of thousands of queries.
+  const aborting = new AbortController();
+  using _listener = call.acl.tokens.onRevoked(Token, (reason) => aborting.abort(reason));
+  const abort = (): void => aborting.abort(signal?.reason);
+  if (signal?.aborted === true) abort();
+  signal?.addEventListener("abort", abort);
+  let reply: Methods[M]["reply"];
+  try {
+    reply = await call.handle(call.args, aborting.signal, first);
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
   const caller = await resolveCaller(call);
   if (caller.authorizer !== first.authorizer) {
     return callAs(caller, { ...call, args: { ...call.args, MinQueryIndex: 0 } }, rule, signal);

@@ -29,9 +29,17 @@ export class FilterCache {
   constructor(schema: TSchema) {
     this.#schema = schema;
   }
-  /** @throws {RollcallError} with Consul's text for an invalid expression */
+  /**
+   * The result does not keep the compiled expression in memory: thousands of blocking queries can each have their own.
+   * @throws {RollcallError} with Consul's text for an invalid expression
+   */
   get(expression: string): Predicate {
     if (expression === "") return matchAll;
+    this.#compile(expression);
+    return (record) => this.#compile(expression)(record);
+  }
+
+  #compile(expression: string): Predicate {
     const known = this.#compiled.get(expression);
     if (known !== undefined) return known;
     const compiled = compileFilter(expression, this.#schema);

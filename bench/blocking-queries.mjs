@@ -1,6 +1,6 @@
 /**
  * Measures very many blocking queries for one key: the memory of the servers, and the time from a write until the last response.
- * The queries come from simulated client agents, each with one RPC connection. They wait at the leader, then at both followers.
+ * The queries come from simulated client agents, each with its own RPC connections. They wait at the leader, then at both followers.
  *
  *     node bench/blocking-queries.mjs [--queries 100000] [--agents 1000] [--program PATH]      after `npm run build`
  *
@@ -40,7 +40,7 @@ async function untilIdle(agents) {
 }
 
 async function measure(name, selectServers, Consistency) {
-  const config = { limits: { rpc_max_conns_per_client: AGENTS + 100 }, log_level: "ERR" };
+  const config = { limits: { rpc_max_conns_per_client: 2 * AGENTS + 100 }, log_level: "ERR" };
   const { agents, leader, stop } = await startCluster({
     command: [values.program],
     subnet: 61,

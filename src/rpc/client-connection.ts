@@ -71,6 +71,11 @@ export class ClientConnection implements Disposable {
     return !this.#isRetired && !this.#closing.signal.aborted && (this.#session?.canOpen ?? true);
   }
 
+  /** Of the calls in progress. */
+  get callCount(): number {
+    return this.#calls;
+  }
+
   /** Resolves once the connection is established. Without calls, it is closed after a while. */
   async waitUntilOpen(): Promise<void> {
     await this.#opened;

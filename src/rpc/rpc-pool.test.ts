@@ -42,6 +42,7 @@ type Handler = (method: string, args: never, signal: AbortSignal) => Promise<unk
 async function startPool(
   handle: Handler = async () => nothing,
   serveConnection?: (clock: Clock, connection: Duplex) => void,
+  streamsMax = 100_000,
 ) {
   const { clock, network } = simPlatform({ seed: 1 });
   const handlers = {
@@ -50,7 +51,7 @@ async function startPool(
     hooks: {},
   } as unknown as RpcHandlers;
   const logger = noLogger;
-  const server = new RpcServer({ clock, logger, handlers });
+  const server = new RpcServer({ clock, logger, handlers, streamsMax });
   const dispatcher = new ConnectionDispatcher({
     clock,
     logger,
@@ -96,6 +97,19 @@ test("uses one connection for all calls to a server", async () => {
   expect(replies).toHaveLength(300);
   expect(replies[299]).toEqual(nothing);
   expect(arrived).toHaveLength(1);
+});
+
+test("thousands of blocking queries leave streams for other calls", async () => {
+  const { clock, pool, arrived } = await startPool(
+    async (_, { MinQueryIndex }: KeyQuery) => (MinQueryIndex > 0 ? new Promise(() => {}) : nothing),
+    undefined,
+    2000,
+  );
+  for (let at = 0; at < 3000; at += 1)
+    pool.call(SERVER, "KVS.Get", query(`k${at}`, 1)).catch(() => {});
+  await clock.run(1000);
+  expect(await clock.until(pool.call(SERVER, "KVS.Get", query("a")))).toEqual(nothing);
+  expect(arrived).toHaveLength(2);
 });
 
 test("transfers arguments and replies of several megabytes", async () => {

@@ -1,4 +1,4 @@
-/** Calls to servers, over one or two connections per server. Unused connections are closed after a while. */
+/** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
 import type { Clock, Logger } from "../platform/index.ts";
 import { notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
@@ -25,6 +25,8 @@ export interface RpcPoolOptions {
  * wait.
  */
 const BULK_METHODS: ReadonlySet<RemoteMethodName> = new Set(["KVS.List"]);
+/** Further blocking queries use another connection. Otherwise, they could take all streams that the server allows, and writes would fail. */
+const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
 const CONNECTIONS_MAX = 4096;
 
@@ -62,7 +64,7 @@ export class RpcPool implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<RemoteMethods[M]["reply"]> {
     options.signal?.throwIfAborted();
-    const connection = this.#connection(server, method);
+    const connection = this.#connection(server, method, args);
     const wasOpen = connection.isOpen;
     try {
       return await connection.call(method, args, options);
@@ -70,7 +72,7 @@ export class RpcPool implements AsyncDisposable {
       // The connection was already closed: the server may accept a new one.
       const canRetry = wasOpen && outcomeOf(error) === "not sent" && !this.#isClosed;
       if (!canRetry) throw error;
-      return this.#connection(server, method).call(method, args, options);
+      return this.#connection(server, method, args).call(method, args, options);
     }
   }
 
@@ -108,10 +110,15 @@ export class RpcPool implements AsyncDisposable {
     this.#connections.clear();
   }
 
-  #connection(server: RemoteServer, method: RemoteMethodName): ClientConnection {
+  #connection(server: RemoteServer, method: RemoteMethodName, args: unknown): ClientConnection {
     if (this.#isClosed) throw notSent("rpc: connection pool is closed");
-    const key = this.#keyOf(server, BULK_METHODS.has(method));
+    let key = this.#keyOf(server, BULK_METHODS.has(method));
     let pooled = this.#connections.get(key);
+    const { MinQueryIndex = 0 } = args as { readonly MinQueryIndex?: number };
+    if (MinQueryIndex > 0 && (pooled?.connection.callCount ?? 0) >= SHARED_CALLS_MAX) {
+      key += " blocking";
+      pooled = this.#connections.get(key);
+    }
     if (pooled === undefined || !pooled.connection.isUsable) {
       pooled = { connection: this.#newConnection(key, server), server };
     }

@@ -136,6 +136,22 @@ test("limits size and nesting", () => {
   expect(compileRegex(`^${"a?".repeat(500)}${"a".repeat(500)}$`)("a".repeat(500))).toBe(true);
 });
 
+test.each(["GROUP(?i){1000}", "GROUP\\Q\\E{1000}", "GROUP*(?s){1000}", "[!-[:a:]GROUP{1000}]"])(
+  "limits the size of the repetition in %s",
+  (form) => {
+    const patternOf = (length: number): string =>
+      form.replace("GROUP", `(?:${"a".repeat(length)})`);
+    expect(() => compileRegex(patternOf(500))).toThrow("expression too large");
+    expect(() => compileRegex(patternOf(2))).not.toThrow();
+  },
+);
+
+test("a long text does not use up the budget of later captures", () => {
+  const find = submatchFinder("^(a{100})");
+  expect(() => find("a".repeat(100_000))).toThrow("takes too long");
+  expect(find("a".repeat(100))).toHaveLength(2);
+});
+
 // Splitting the first pattern once took cubic time. Each "(?i)[a-\\x{ffff}]" compares 65,000 characters.
 test.each([
   "[:",

@@ -8,7 +8,7 @@
  *
  *     steps for n records  ≤  MAX_STEPS + n * STEPS_PER_RECORD
  */
-import { RE2JS, RE2JSException } from "re2js";
+import { RE2JS, RE2JSException, RE2Set } from "re2js";
 import { RollcallError, messageOf } from "../../errors/index.ts";
 
 /** A step takes 50 to 100 ns. */
@@ -32,7 +32,9 @@ export class RegexBudget {
    * @throws {RollcallError} `request/refused`, with Go's error text
    */
   takeInstructions(pattern: string): number {
-    const size = estimateInstructions(pattern);
+    const estimate = estimateInstructions(pattern);
+    const isParsed = estimate <= this.#instructionsLeft && REPETITION.test(pattern);
+    const size = isParsed ? Math.max(estimate, countInstructions(pattern)) : estimate;
     this.#instructionsLeft -= size;
     if (this.#instructionsLeft < 0) throw tooLarge(pattern);
     return size;
@@ -117,16 +119,15 @@ export function regexMatcher(pattern: string): (text: string) => boolean {
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function submatchFinder(pattern: string): (text: string) => readonly string[] | undefined {
-  const budget = new RegexBudget();
-  const size = budget.takeInstructions(pattern);
+  const size = new RegexBudget().takeInstructions(pattern);
   const compiled = weakly(() => parse(pattern, size));
   const groupCount = compiled().regex.groupCount();
   const { addedGroups } = compiled();
   if (groupCount - addedGroups > MAX_GROUPS) throw tooLarge(pattern);
   const stepsPerChar = compiled().regex.programSize() * (1 + groupCount / GROUPS_PER_STEP);
   return (text) => {
-    budget.nextRecord();
-    budget.takeSteps(stepsPerChar * text.length);
+    // Each text is a request, which must not use up the budget of others.
+    new RegexBudget().takeSteps(stepsPerChar * text.length);
     const groups = compiled().regex.exec(text) as readonly (string | undefined)[] | null;
     if (groups === null) return undefined;
     return Array.from(groups, (group) => group ?? "").toSpliced(1, addedGroups);
@@ -179,7 +180,7 @@ const CHARACTERS_PER_INSTRUCTION = 100;
 /** No character above has upper and lower case. */
 const CASED_CHARACTER_MAX = 0x1e943;
 
-/** Returns an upper bound, since repetitions multiply: `(a{30}){30}` has 900 copies of `a`. */
+/** Bounds the work of the parser. Repetitions multiply: `(a{30}){30}` has 900 copies of `a`. */
 function estimateInstructions(pattern: string): number {
   const groupStarts: number[] = [];
   let total = 0;
@@ -203,6 +204,38 @@ function estimateInstructions(pattern: string): number {
     }
   }
   return total + rangeCost;
+}
+
+const REPETITION = /\{\d/;
+
+/** A node of re2js's syntax tree. The copies of a repeated part are the same object. */
+interface SyntaxNode {
+  readonly op: number;
+  readonly subs: readonly SyntaxNode[] | null;
+  readonly runes: ArrayLike<number> | null;
+}
+
+/**
+ * Counts the instructions with re2js's own parser, up to the first above `MAX_INSTRUCTIONS`. Only it knows which part a repetition
+ * repeats: in `(abc)(?i){1000}`, it is the first group.
+ *
+ * @returns 0 for an invalid pattern
+ */
+function countInstructions(pattern: string): number {
+  const parsed = new RE2Set();
+  try {
+    parsed.add("literal");
+    parsed.add(pattern);
+  } catch {
+    return 0;
+  }
+  const [literal, ...waiting] = parsed.regexps as SyntaxNode[];
+  let count = 0;
+  for (let node; count <= MAX_INSTRUCTIONS && (node = waiting.pop()) !== undefined;) {
+    count += node.op === literal?.op ? (node.runes?.length ?? 1) : 1;
+    for (const part of node.subs ?? []) waiting.push(part);
+  }
+  return count;
 }
 
 function estimateRanges(token: string): number {

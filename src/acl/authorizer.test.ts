@@ -93,6 +93,14 @@ test.each<AclResource>(["agent", "intention", "node", "query", "service", "sessi
   },
 );
 
+test("a prefix that ends with Σ covers longer names", () => {
+  const authorizer = authorizerOf([
+    `node_prefix "" { policy = "read" } node_prefix "ΠΡΟΣ" { policy = "deny" }`,
+  ]);
+  const access = (name: string) => accessTo(authorizer, "node", name);
+  expect(["ΠΡΟΣ", "ΠΡΟΣΩ", "προσω", "ΠΡΟ"].map(access)).toEqual(["none", "none", "none", "read"]);
+});
+
 test("intentions for * are readable with one readable service, and writable with all", () => {
   const one = authorizerOf([`service "a" { policy = "read" intentions = "write" }`]);
   expect(accessTo(one, "intention", "*")).toBe("read");

@@ -1,6 +1,15 @@
 /** Tests the responses of a node to single packets. */
 import { expect, test } from "vitest";
-import { encodeGossipMessage, gossipKey, wrapPacket, type GossipMessage } from "./wire/index.ts";
+import { noLogger, noMeter, type Instant } from "../platform/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
+import { Packets } from "./packets.ts";
+import {
+  compound,
+  encodeGossipMessage,
+  gossipKey,
+  wrapPacket,
+  type GossipMessage,
+} from "./wire/index.ts";
 import { Keyring } from "./keyring.ts";
 import {
   aliveMessage,
@@ -131,4 +140,26 @@ test("accepts and sends unencrypted packets while encryption is being enabled", 
   verification = { verifyIncoming: true, verifyOutgoing: true };
   await peer.send(pingMessage(4));
   expect(peer.received).toEqual([]);
+});
+
+test("drops the messages that would block the event loop", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  let count = 0;
+  const packets = new Packets({
+    clock: { after: clock.after.bind(clock), now: () => (50 * count) as Instant },
+    wrapPolicy: { forIncoming: () => ({ keys: [], verifyIncoming: true }) } as never,
+    broadcasts: undefined as never,
+    packetBytesMax: 1400,
+    logger: noLogger,
+    meter: noMeter,
+    memberCount: () => 1,
+    onMessage: () => void (count += 1),
+  });
+  const packet = compound([1, 2, 3].map((number) => encodeGossipMessage(pingMessage(number))));
+  const receive = (): void => packets.receive(packet, { host: PEER_HOST, port: PORT });
+  for (let left = 10; left > 0; left -= 1) receive();
+  expect(count).toBe(4);
+  await clock.run(1);
+  receive();
+  expect(count).toBe(7);
 });

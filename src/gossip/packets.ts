@@ -1,6 +1,6 @@
 /** Sends and receives packets (memberlist: net.go). Broadcasts are piggybacked on the messages to a member. */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { DatagramSocket, IpAddress, Logger, Meter } from "../platform/index.ts";
+import type { Clock, DatagramSocket, IpAddress, Logger, Meter } from "../platform/index.ts";
 import {
   compound,
   COMPOUND_HEADER_BYTES,
@@ -17,7 +17,13 @@ import type { WrapPolicy } from "./wrap-policy.ts";
 /** Whether a packet has a CRC-32 checksum, which requires protocol 5. */
 type Checksum = "crc32" | "none";
 
+/** Time for received messages in one iteration of the event loop; further ones are dropped. Usual ones take microseconds. */
+const ITERATION_MS = 200;
+/** Shorter packets do not count, to save timers. */
+const MEASURED_MS = 2;
+
 interface PacketsOptions {
+  readonly clock: Pick<Clock, "now" | "after">;
   readonly wrapPolicy: WrapPolicy;
   readonly broadcasts: Broadcasts;
   readonly packetBytesMax: number;
@@ -31,6 +37,7 @@ export class Packets {
   readonly #options: PacketsOptions;
   readonly #writer = new MsgpackWriter();
   #socket: DatagramSocket | undefined;
+  #usedMs = 0;
 
   constructor(options: PacketsOptions) {
     this.#options = options;
@@ -68,11 +75,16 @@ export class Packets {
 
   /** Invalid packets are logged and dropped. */
   receive(bytes: Uint8Array, from: IpAddress): void {
-    const { wrapPolicy, logger, meter, onMessage } = this.#options;
+    const { clock, wrapPolicy, logger, meter, onMessage } = this.#options;
     meter.count("memberlist.udp.received", bytes.length);
+    const startedAt = clock.now();
+    const isLate = (): boolean => this.#usedMs + clock.now() - startedAt >= ITERATION_MS;
     try {
       const { messages, rejected } = unwrapPacket(bytes, wrapPolicy.forIncoming());
-      for (const message of messages) onMessage(message, from);
+      for (const message of messages) {
+        if (isLate()) throw new RollcallError("request/refused", "gossip takes too much time");
+        onMessage(message, from);
+      }
       for (const reason of rejected) {
         logger.debug(`memberlist: dropped a part of a packet: ${reason}`, { from: from.host });
       }
@@ -80,6 +92,10 @@ export class Packets {
       if (!(error instanceof RollcallError)) throw error;
       logger.debug(`memberlist: dropped a packet: ${messageOf(error)}`, { from: from.host });
     }
+    const durationMs = clock.now() - startedAt;
+    if (durationMs < MEASURED_MS) return;
+    if (this.#usedMs === 0) clock.after(0, () => (this.#usedMs = 0));
+    this.#usedMs += durationMs;
   }
 
   get #contentBytesMax(): number {

@@ -307,9 +307,10 @@ export type DeregisterRequest = Static<typeof DeregisterRequest>;
 
 /**
  * Returns the form in which the catalog compares names of nodes, services and prepared queries, and IDs of services and checks:
- * they ignore case.
+ * they ignore case. As in Go, a final Σ is not special: otherwise, the result for a prefix would not be a prefix of that for the name.
  */
-export const foldCase = (name: string): string => name.toLowerCase();
+export const foldCase = (name: string): string =>
+  (name.includes("Σ") ? name.replaceAll("Σ", "σ") : name).toLowerCase();
 
 /** The service of each server, and the check with the gossip state of each node. */
 export const CONSUL_SERVICE = "consul";

@@ -7,14 +7,14 @@
  * them equally.
  */
 import { RollcallError } from "../errors/index.ts";
-import type { Command, Session, TxnOp } from "../model/index.ts";
+import { foldCase, type Command, type Session, type TxnOp } from "../model/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { ReadView, Store } from "./state/index.ts";
 
 /** Identifies the sessions that a command may invalidate: one session, or all sessions of a node. */
 const sessionTarget = (id: string): string => `session ${id}`;
-const nodeTarget = (name: string): string => `node ${name.toLowerCase()}`;
-const nodeIdTarget = (id: string): string => `node ID ${id.toLowerCase()}`;
+const nodeTarget = (name: string): string => `node ${foldCase(name)}`;
+const nodeIdTarget = (id: string): string => `node ID ${foldCase(id)}`;
 
 interface Locker {
   readonly session: string;

@@ -3,13 +3,14 @@
  * still compile (Consul: agent/consul/state/config_entry.go).
  */
 import { refused } from "../../errors/index.ts";
-import type {
-  ConfigEntry,
-  ConfigEntryKind,
-  ConfigEntryOf,
-  DiscoveryChain,
-  IngressGateway,
-  ServiceIntentions,
+import {
+  foldCase,
+  type ConfigEntry,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
+  type DiscoveryChain,
+  type IngressGateway,
+  type ServiceIntentions,
 } from "../../model/index.ts";
 import {
   compileDiscoveryChain,
@@ -61,8 +62,8 @@ export function* validateConfigEntryChange(
     compileChain(changed.find, service);
     yield;
   }
-  const folded = new Set([...affected].map((service) => service.toLowerCase()));
-  const isAffected = (service: string): boolean => isGlobal || folded.has(service.toLowerCase());
+  const folded = new Set([...affected].map((service) => foldCase(service)));
+  const isAffected = (service: string): boolean => isGlobal || folded.has(foldCase(service));
   for (const gateway of changed.list("ingress-gateway")) {
     yield* requireListenerProtocols(changed.find, gateway, isAffected);
   }
@@ -106,7 +107,7 @@ function withChange(
   { kind: changedKind, name: changedName, next }: ConfigEntryChange,
 ): ConfigEntries {
   const isChanged = (kind: string, name: string): boolean =>
-    kind === changedKind && name.toLowerCase() === changedName.toLowerCase();
+    kind === changedKind && foldCase(name) === foldCase(changedName);
   return {
     find: <K extends ConfigEntryKind>(kind: K, name: string) =>
       isChanged(kind, name) ? (next as ConfigEntryOf<K> | undefined) : entries.find(kind, name),

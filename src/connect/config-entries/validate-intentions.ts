@@ -1,5 +1,5 @@
 /** Normalizes and validates `service-intentions`: the sources of a destination, and what each may request. */
-import type { ServiceIntentions } from "../../model/index.ts";
+import { foldCase, type ServiceIntentions } from "../../model/index.ts";
 import {
   isAction,
   normalizePermissions,
@@ -42,7 +42,7 @@ export function validateIntentions(entry: ServiceIntentions): string | undefined
   for (const [i, source] of Sources.entries()) {
     const error = validateSource(source, Name);
     if (error !== undefined) return `Sources[${i}].${error}`;
-    const name = source.Name.toLowerCase();
+    const name = foldCase(source.Name);
     if (names.has(name)) return `Sources[${i}] defines "${source.Name}" more than once`;
     names.add(name);
   }

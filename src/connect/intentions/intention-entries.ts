@@ -3,6 +3,7 @@
  * `service-intentions` with all sources of a destination.
  */
 import {
+  foldCase,
   compareKeys,
   sameRecord,
   ZERO_INTENTION,
@@ -15,7 +16,7 @@ import { byPrecedence } from "./match-intentions.ts";
 export function entriesOf(intentions: readonly Intention[]): readonly ServiceIntentions[] {
   const groups = new Map<string, Intention[]>();
   for (const intention of intentions) {
-    const name = intention.DestinationName.toLowerCase();
+    const name = foldCase(intention.DestinationName);
     const group = groups.get(name);
     if (group === undefined) groups.set(name, [intention]);
     else group.push(intention);
@@ -60,7 +61,7 @@ function toEntry(intentions: readonly Intention[]): ServiceIntentions | undefine
 }
 
 const forDestination = (intentions: readonly Intention[], name: string): readonly Intention[] =>
-  intentions.filter(({ DestinationName }) => DestinationName.toLowerCase() === name.toLowerCase());
+  intentions.filter(({ DestinationName }) => foldCase(DestinationName) === foldCase(name));
 
 /**
  * Returns the intentions that replace those of the entry's destination. Intentions for the same sources keep their IDs.
@@ -72,10 +73,10 @@ export function intentionsOf(
   { now, newId }: { readonly now: Intention["CreatedAt"]; readonly newId: () => string },
 ): { readonly current: readonly Intention[]; readonly removed: readonly Intention[] } {
   const old = new Map(
-    forDestination(known, entry.Name).map((one) => [one.SourceName.toLowerCase(), one] as const),
+    forDestination(known, entry.Name).map((one) => [foldCase(one.SourceName), one] as const),
   );
   const current = (entry.Sources ?? []).map((source): Intention => {
-    const { ID = newId(), CreatedAt = now } = old.get(source.Name.toLowerCase()) ?? {};
+    const { ID = newId(), CreatedAt = now } = old.get(foldCase(source.Name)) ?? {};
     return {
       ...ZERO_INTENTION,
       ID,

@@ -1,5 +1,5 @@
 /** Selects the intentions that apply to connections. */
-import { compareKeys, type Intention } from "../../model/index.ts";
+import { foldCase, compareKeys, type Intention } from "../../model/index.ts";
 
 /** Matches every service. */
 export const WILDCARD = "*";
@@ -15,7 +15,7 @@ const nameOf = (intention: Intention, side: IntentionSide): string =>
   side === "source" ? intention.SourceName : intention.DestinationName;
 
 const isMatch = (pattern: string, name: string): boolean =>
-  pattern === WILDCARD || pattern.toLowerCase() === name.toLowerCase();
+  pattern === WILDCARD || foldCase(pattern) === foldCase(name);
 
 /** Returns the intentions that can apply to connections from or to a service; the one that decides comes first. */
 export const matchIntentions = (

@@ -1,6 +1,7 @@
 /** Collects the settings of a service's proxies from config entries (Consul: agent/configentry/resolve.go). */
 import { refused } from "../../errors/index.ts";
 import {
+  foldCase,
   formatDuration,
   type IngressLimits,
   type NodeService,
@@ -45,7 +46,7 @@ export function resolveServiceConfig(
   const overrides = Overrides === null ? undefined : overridesByName(Overrides);
   let length = 0;
   const upstreamConfigs = upstreams.map((name) => {
-    const override = overrides?.get(name.toLowerCase());
+    const override = overrides?.get(foldCase(name));
     const settings = {
       ...withoutZeros({ protocol: find("service-defaults", name)?.Protocol || globalProtocol }),
       ...(Defaults === null ? {} : upstreamSettings(Defaults)),
@@ -110,9 +111,7 @@ function overridesByName<C extends { readonly Name: string }>(
 ): ReadonlyMap<string, C> {
   const known = knownOverrides.get(overrides) as ReadonlyMap<string, C> | undefined;
   if (known !== undefined) return known;
-  const byName = new Map(
-    overrides.toReversed().map((config) => [config.Name.toLowerCase(), config]),
-  );
+  const byName = new Map(overrides.toReversed().map((config) => [foldCase(config.Name), config]));
   knownOverrides.set(overrides, byName);
   return byName;
 }

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { spiffeUri } from "../csr/index.ts";
-import { PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
+import { foldCase, PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
@@ -65,7 +65,7 @@ export const hasPermissions = ({ intentions }: Pick<ProxySnapshot, "intentions">
 function decidingIntentions(access: Access): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();
   for (const intention of access.intentions) {
-    const source = intention.SourceName.toLowerCase();
+    const source = foldCase(intention.SourceName);
     if (!bySource.has(source)) bySource.set(source, intention);
     // It applies to everything that is left.
     if (source === WILDCARD) return [...bySource.values()];
@@ -151,8 +151,8 @@ export function nextGeneration(previous: Generation | undefined, access: Access)
 function losesAccess(before: Access, after: Access): boolean {
   const [old, current] = [decidingIntentions(before), decidingIntentions(after)];
   const find = (all: readonly SourceIntention[], name: string): SourceIntention | undefined =>
-    all.find(({ SourceName }) => SourceName.toLowerCase() === name) ?? all.at(-1);
-  const sources = new Set([...old, ...current].map(({ SourceName }) => SourceName.toLowerCase()));
+    all.find(({ SourceName }) => foldCase(SourceName) === name) ?? all.at(-1);
+  const sources = new Set([...old, ...current].map(({ SourceName }) => foldCase(SourceName)));
   return [...sources].some((source) => {
     const next = find(current, source);
     const last = find(old, source);

@@ -118,6 +118,8 @@ describe("a received query", () => {
     ["all must match", [tag("role", "web"), nodes("a")], 0],
     ["an invalid expression", [tag("role", "(")], 0],
     ["more bytes than a query can have", [tag("role", "web|".repeat(256))], 0],
+    ["eight expressions", Array.from({ length: 8 }, () => tag("a", "")), 1],
+    ["nine expressions", Array.from({ length: 9 }, () => tag("a", "")), 0],
     ["an unknown filter type", [Uint8Array.of(9, 0x90)], 0],
     ["too many", Array.from({ length: 65 }, () => tag("role", "")), 0],
   ])("filters: %s", (_, Filters, count) => {

@@ -218,6 +218,9 @@ function encodeFilters({ filterNodes = [], filterTags = {} }: FilterOptions): Ui
     : [encodeFilter({ kind: "nodes", names: filterNodes }), ...tags];
 }
 
+/** Compiling an expression can take a tenth of a second. */
+const FILTERS_MAX = 8;
+
 /**
  * Whether this node matches all filters. A missing tag is treated as empty.
  * @throws for an invalid filter: then this node does not respond
@@ -229,6 +232,7 @@ function passesFilters(
 ): boolean {
   const sizeBytes = filters.reduce((size, { length }) => size + length, 0);
   if (sizeBytes > QUERY_BYTES_MAX) throw new Error(`filters exceed ${QUERY_BYTES_MAX} bytes`);
+  if (filters.length > FILTERS_MAX) throw new Error(`more than ${FILTERS_MAX} filters`);
   return filters.every((encoded) => {
     const filter = decodeFilter(encoded);
     return filter.kind === "nodes"

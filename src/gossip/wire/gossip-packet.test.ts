@@ -173,6 +173,13 @@ describe("a decompression bomb", () => {
     });
   });
 
+  test("of thousands of messages is cut", () => {
+    const times = (part: Uint8Array) => compound(Array.from({ length: 100 }, () => part));
+    const { messages, rejected } = unwrapPacket(times(times(encodeGossipMessage(NACK))), PLAIN);
+    expect(messages).toHaveLength(400);
+    expect(new Set(rejected)).toEqual(new Set(["too many parts"]));
+  });
+
   test("of nested layers is rejected", () => {
     let packet = encodeGossipMessage(NACK);
     for (let i = 0; i < 10; i += 1) packet = bomb(compress(packet));

@@ -3,7 +3,7 @@
  *
  *     label │ encrypted │ 12 CRC-32 │ 9 compressed │ 7 compound │ messages
  *
- * Received compound and compressed messages can be nested, so depth and decompressed size are limited per packet. As
+ * Received compound and compressed messages can be nested, so depth, parts and decompressed size are limited per packet. As
  * in memberlist, an invalid part is reported in `rejected`, and the other parts are used. A packet with wrong
  * authentication or checksum is rejected as a whole.
  */
@@ -31,6 +31,8 @@ export const COMPOUND_PART_BYTES = 2;
 /** For all compressed parts of a packet. Members send at most 1400 bytes, and no receive buffer exceeds 65,536. */
 const DECOMPRESSED_BYTES_MAX = 65_536;
 const NESTING_MAX = 4;
+/** Of all compound messages in a packet. Members send one, which has at most 255. */
+const PARTS_MAX = 512;
 const CRC_BYTES = 5;
 const NO_LABEL = new Uint8Array(0);
 
@@ -117,6 +119,7 @@ function decodePacket(packet: Uint8Array): UnwrappedPacket {
   const into: PacketContents = {
     messages: [],
     rejected: [],
+    partCount: 0,
     decompressibleBytes: DECOMPRESSED_BYTES_MAX,
   };
   readMessage(plain, into, 0);
@@ -126,6 +129,7 @@ function decodePacket(packet: Uint8Array): UnwrappedPacket {
 interface PacketContents {
   readonly messages: GossipMessage[];
   readonly rejected: string[];
+  partCount: number;
   /** Number of bytes that compressed parts can still expand to. */
   decompressibleBytes: number;
 }
@@ -150,6 +154,8 @@ function readMessage(message: Uint8Array, into: PacketContents, depth: number): 
 function readCompound(message: Uint8Array, into: PacketContents, depth: number): void {
   const count = message[1];
   if (count === undefined) throw malformed("missing part count");
+  into.partCount += count;
+  if (into.partCount > PARTS_MAX) throw malformed("too many parts");
   let at = COMPOUND_HEADER_BYTES + COMPOUND_PART_BYTES * count;
   if (message.length < at) throw malformed("truncated part lengths");
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);

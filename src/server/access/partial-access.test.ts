@@ -1,6 +1,12 @@
 /** The records that tokens with some permissions see and change, where it is not obvious. The expectations are those of Consul 1.8.7. */
 import { expect, test } from "vitest";
-import { HealthCheck, ZERO_POLICY, ZERO_QUERY, ZERO_TOKEN } from "../../model/index.ts";
+import {
+  HealthCheck,
+  ZERO_POLICY,
+  ZERO_QUERY,
+  ZERO_SESSION,
+  ZERO_TOKEN,
+} from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { kvs, query, registration } from "../endpoints/testkit.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
@@ -87,6 +93,26 @@ test("only callers with acl:write explain a query without a name", async () => {
     acl.delegate.call("PreparedQuery.Explain", query({ ...args, QueryIDOrName: ID, Token: token }));
   await expect(explain(Token)).rejects.toThrow("Permission denied");
   expect(await explain(MANAGEMENT_SECRET)).toMatchObject({ value: { Query: { ID } } });
+});
+
+test("anyone with the ID of a session stores a query without a name", async () => {
+  const acl = await aclUnderTest();
+  acl.apply({ type: "Register", body: registration("n1") });
+  const Session = await acl.call("Session.Apply", {
+    Op: "create",
+    Session: { ...ZERO_SESSION, Node: "n1" },
+  });
+  const store = (Op: "create" | "update", ID: string) => {
+    const Query = {
+      ...ZERO_QUERY,
+      ID,
+      Session,
+      Service: { ...ZERO_QUERY.Service, Service: "web" },
+    };
+    return acl.delegate.call("PreparedQuery.Apply", { Datacenter: "dc1", Op, Query, Token: "" });
+  };
+  const id = await store("create", "");
+  expect(await store("update", id)).toBe(id);
 });
 
 test("a caller with node:write changes all checks of the node in a transaction", async () => {

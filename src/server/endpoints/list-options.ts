@@ -3,6 +3,7 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { canReadCatalog } from "../access/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
+  foldCase,
   entriesOf,
   distanceNs,
   type HealthCheck,
@@ -130,7 +131,7 @@ export const withNonNullServiceTags = (check: HealthCheck): HealthCheck =>
   check.ServiceTags === null ? { ...check, ServiceTags: NO_TAGS } : check;
 
 /** Returns the node to sort by distance from; empty if there is none. Node names ignore case. */
-export const nearNodeOf = ({ Near = "" }: QueryOptions): string => Near.toLowerCase();
+export const nearNodeOf = ({ Near = "" }: QueryOptions): string => foldCase(Near);
 
 /**
  * Returns the items sorted by the estimated round-trip time from the node `near`. The sort is stable; items without a

@@ -4,6 +4,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
+  foldCase,
   createUuid,
   durationError,
   parseDuration,
@@ -280,7 +281,7 @@ function nearFirst(sorted: readonly CheckServiceNode[], near: string): readonly 
   if (near === "") return sorted;
   const at = sorted
     .slice(0, NEAR_SEARCH_DEPTH)
-    .findIndex(({ Node }) => Node.Node.toLowerCase() === near.toLowerCase());
+    .findIndex(({ Node }) => foldCase(Node.Node) === foldCase(near));
   if (at <= 0) return sorted;
   const swapped = [...sorted];
   swap(swapped, 0, at);

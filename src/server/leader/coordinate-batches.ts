@@ -4,7 +4,7 @@
  * are dropped: agents send them again, and slightly old ones do no harm.
  */
 import { messageOf } from "../../errors/index.ts";
-import type { NodeCoordinate } from "../../model/index.ts";
+import { foldCase, type NodeCoordinate } from "../../model/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 
 export const COORDINATE_PERIOD_MS = 5000;
@@ -32,7 +32,7 @@ export class CoordinateBatches implements Disposable {
   }
 
   update(coordinate: NodeCoordinate): void {
-    const key = `${coordinate.Segment}\0${coordinate.Node.toLowerCase()}`;
+    const key = `${coordinate.Segment}\0${foldCase(coordinate.Node)}`;
     if (this.#pending.size >= MAX_PENDING && !this.#pending.has(key)) {
       this.#droppedCount += 1;
       return;

@@ -4,6 +4,7 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import {
+  foldCase,
   CONFIG_ENTRIES,
   sameRecord,
   type Command,
@@ -64,7 +65,7 @@ function commandsFor<T extends object>(
   return [...removed.map(remove), ...changed.map(put)];
 }
 
-const keyOfEntry = ({ Kind, Name }: ConfigEntry): string => `${Kind}/${Name.toLowerCase()}`;
+const keyOfEntry = ({ Kind, Name }: ConfigEntry): string => `${Kind}/${foldCase(Name)}`;
 const CONFIG_ENTRY = {
   keyOf: keyOfEntry,
   subjectOf: keyOfEntry,
@@ -74,7 +75,7 @@ const CONFIG_ENTRY = {
 const INTENTION = {
   keyOf: ({ ID }: Intention): string => ID,
   subjectOf: ({ SourceName, DestinationName }: Intention): string =>
-    JSON.stringify([SourceName, DestinationName]).toLowerCase(),
+    foldCase(JSON.stringify([SourceName, DestinationName])),
   put: (intention: Intention): Command => intentionCommand("update", intention),
   remove: (intention: Intention): Command => intentionCommand("delete", intention),
 };

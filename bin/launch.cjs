@@ -134,6 +134,7 @@ function requireAtFirstUse(id) {
   const get = (_, name) => Object.setPrototypeOf(exports, requireFrom(id))[name];
   const exports = Object.create(new Proxy({}, { get }));
   deferred.set(id, exports);
+  if (packed === undefined && id.startsWith("./")) loadSoon(id);
   return exports;
 }
 
@@ -147,14 +148,16 @@ const packed = isSea()
 
 /** An update can replace the files while an agent runs, so it does not defer them for long. */
 const DEFERRED_FILES_MS = 1000;
-if (packed === undefined) setTimeout(loadDeferred, DEFERRED_FILES_MS).unref();
 
-function loadDeferred() {
-  try {
-    for (const id of deferred.keys()) if (id.startsWith("./")) requireFrom(id);
-  } catch {
-    // The first use of the chunk reports the error.
-  }
+function loadSoon(id) {
+  const tryLoad = () => {
+    try {
+      requireFrom(id);
+    } catch {
+      // The first use of the chunk reports the error.
+    }
+  };
+  setTimeout(tryLoad, DEFERRED_FILES_MS).unref();
 }
 
 function bytesOf(path) {

@@ -158,8 +158,8 @@ test("drops the messages that would block the event loop", async () => {
   const packet = compound([1, 2, 3].map((number) => encodeGossipMessage(pingMessage(number))));
   const receive = (): void => packets.receive(packet, { host: PEER_HOST, port: PORT });
   for (let left = 10; left > 0; left -= 1) receive();
-  expect(count).toBe(4);
+  expect(count).toBe(3 + 3 + 2 + 1);
   await clock.run(1);
   receive();
-  expect(count).toBe(7);
+  expect(count).toBe(12);
 });

@@ -1,5 +1,5 @@
 /** Sends and receives packets (memberlist: net.go). Broadcasts are piggybacked on the messages to a member. */
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import type { Clock, DatagramSocket, IpAddress, Logger, Meter } from "../platform/index.ts";
 import {
   compound,
@@ -21,6 +21,8 @@ type Checksum = "crc32" | "none";
 const ITERATION_MS = 200;
 /** Shorter packets do not count, to save timers. */
 const MEASURED_MS = 2;
+/** A packet counts at most this much, so that one pause of the process drops no other packets. */
+const COUNTED_MAX_MS = 50;
 
 interface PacketsOptions {
   readonly clock: Pick<Clock, "now" | "after">;
@@ -78,11 +80,15 @@ export class Packets {
     const { clock, wrapPolicy, logger, meter, onMessage } = this.#options;
     meter.count("memberlist.udp.received", bytes.length);
     const startedAt = clock.now();
-    const isLate = (): boolean => this.#usedMs + clock.now() - startedAt >= ITERATION_MS;
+    const requireTime = (): void => {
+      if (this.#usedMs + clock.now() - startedAt < ITERATION_MS) return;
+      throw refused(`gossip took more than ${ITERATION_MS} ms without a pause; check the senders`);
+    };
     try {
+      requireTime();
       const { messages, rejected } = unwrapPacket(bytes, wrapPolicy.forIncoming());
       for (const message of messages) {
-        if (isLate()) throw new RollcallError("request/refused", "gossip takes too much time");
+        requireTime();
         onMessage(message, from);
       }
       for (const reason of rejected) {
@@ -95,7 +101,7 @@ export class Packets {
     const durationMs = clock.now() - startedAt;
     if (durationMs < MEASURED_MS) return;
     if (this.#usedMs === 0) clock.after(0, () => (this.#usedMs = 0));
-    this.#usedMs += durationMs;
+    this.#usedMs += Math.min(durationMs, COUNTED_MAX_MS);
   }
 
   get #contentBytesMax(): number {

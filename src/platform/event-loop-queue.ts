@@ -10,7 +10,7 @@ import type { Clock } from "./platform.ts";
 import { RoundRobin } from "./round-robin.ts";
 
 export interface Job {
-  /** Default: "". */
+  /** The name of the client that the job serves; default: "". */
   readonly client?: string;
   run(): void;
 }
@@ -24,7 +24,7 @@ class WaitingJobs {
   /** A new iterator for each job would skip all deleted jobs again. */
   readonly #iterator = this.all.values();
 
-  /** There must be one. The caller deletes it. */
+  /** Returns the oldest job, which the caller must delete. The queue must not be empty. */
   next(): Job {
     return this.#iterator.next().value as Job;
   }

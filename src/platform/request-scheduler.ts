@@ -19,7 +19,7 @@ const STARTED_MAX = 256;
 const PAUSE_MS = 3;
 /** Approximate number of microtasks before a request starts its work. With twice as many, one more request starts too early. */
 const SKIPPED_MICROTASKS = 4;
-/** With 4, a follower forwards 7 % fewer reads. */
+/** The number of requests that start before their promises have run. With 4, a follower forwards 7 % fewer reads. */
 const TOGETHER_MAX = 16;
 /** Characters of a token that identify its client in a queue. Clients can send megabytes. */
 const TOKEN_MAX_CHARS = 64;

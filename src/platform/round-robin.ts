@@ -6,10 +6,14 @@ const SLICE_MS = 25;
 /** Queues by name. The first one is served until it has used its time slice; then it becomes the last one. */
 export class RoundRobin<Q> {
   readonly #queues = new Map<string, Q>();
+  /** Positioned after `#first`. A new iterator would skip all deleted queues again. */
+  readonly #iterator = this.#queues.entries();
+  #first: readonly [name: string, queue: Q] | undefined;
   #usedMs = 0;
 
   get first(): readonly [name: string, queue: Q] | undefined {
-    return this.#queues.entries().next().value;
+    if (this.#queues.size > 0) this.#first ??= this.#iterator.next().value;
+    return this.#first;
   }
 
   get(name: string): Q | undefined {
@@ -23,7 +27,10 @@ export class RoundRobin<Q> {
   }
 
   remove(name: string): void {
-    if (name === this.first?.[0]) this.#usedMs = 0;
+    if (name === this.first?.[0]) {
+      this.#first = undefined;
+      this.#usedMs = 0;
+    }
     this.#queues.delete(name);
   }
 

@@ -71,7 +71,7 @@ export class ClientConnection implements Disposable {
     return !this.#isRetired && !this.#closing.signal.aborted && (this.#session?.canOpen ?? true);
   }
 
-  /** Of the calls in progress. */
+  /** The number of calls in progress. */
   get callCount(): number {
     return this.#calls;
   }

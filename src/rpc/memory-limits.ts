@@ -3,7 +3,7 @@
  *
  * Beyond `maxBytes`, the address that uses the most memory loses its largest connection. Streams have a separate limit, since healthy
  * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, a connection that has its
- * equal share of `maxStreams` cannot open more. Only at `STREAMS_EXCESS` times as many is one closed.
+ * equal share of `maxStreams` cannot open more. At `STREAMS_EXCESS` times `maxStreams`, a connection is closed.
  *
  * Replies are encoded only while little is unsent (`ReplyQueue`). Until then they are references to records of the
  * state store.
@@ -15,7 +15,7 @@ export interface MemoryLimits {
   readonly maxStreams: number;
 }
 
-/** The shares of connections that were opened one after the other would add up to many times `maxStreams`. */
+/** A factor of `maxStreams`. Without it, the shares of connections that were opened one after the other would add up to many times `maxStreams`. */
 const STREAMS_EXCESS = 1.5;
 
 export class MemoryLimiter {

@@ -7,6 +7,7 @@ import { malformed, MsgpackWriter } from "../msgpack/index.ts";
 import {
   clientMessageOf,
   type EventLoopQueue,
+  type Job,
   type Logger,
   type RequestScheduler,
 } from "../platform/index.ts";
@@ -94,6 +95,7 @@ export class ServerStream implements StreamEvents {
   #turnCount = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
+  #abortJob: Job | undefined;
   /** Continues the stream, while `ReplyQueue` delays it. */
   #delayed: (() => void) | undefined;
   /** The next request, while `RequestScheduler` delays it. */
@@ -262,6 +264,9 @@ export class ServerStream implements StreamEvents {
     this.#delayed = undefined;
     const finished = this.#aborting;
     this.#aborting = undefined;
+    // The next call may get the same controller.
+    if (this.#abortJob !== undefined) this.#options.aborts.delete(this.#abortJob);
+    this.#abortJob = undefined;
     this.#callBytes = 0;
     if (this.#isClosed) return;
     if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
@@ -322,12 +327,9 @@ export class ServerStream implements StreamEvents {
 
   #abort(): void {
     const aborting = this.#aborting;
-    if (aborting === undefined) return;
-    // A call that has ended meanwhile has passed its controller on.
-    const run = (): void => {
-      if (this.#aborting === aborting) aborting.abort(new RollcallError("request/aborted"));
-    };
-    this.#options.aborts.add({ run });
+    if (aborting === undefined || this.#abortJob !== undefined) return;
+    this.#abortJob = { run: () => aborting.abort(new RollcallError("request/aborted")) };
+    this.#options.aborts.add(this.#abortJob);
   }
 
   #reportMemory(): void {

@@ -31,7 +31,7 @@ export const COMPOUND_PART_BYTES = 2;
 /** For all compressed parts of a packet. Members send at most 1400 bytes, and no receive buffer exceeds 65,536. */
 const DECOMPRESSED_BYTES_MAX = 65_536;
 const NESTING_MAX = 4;
-/** Of all compound messages in a packet. Members send one, which has at most 255. */
+/** The number of parts in a packet. Members send one compound message, which has at most 255. */
 const PARTS_MAX = 512;
 const CRC_BYTES = 5;
 const NO_LABEL = new Uint8Array(0);

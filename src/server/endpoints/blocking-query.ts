@@ -62,6 +62,9 @@ export function queryHandler<A extends QueryOptions, T extends object>(
 /** Each cached result contains the arguments several times. */
 const ARGUMENTS_MAX_CHARS = 256 * 1024;
 
+/** The characters of a token that identify a client. V8 hashes long texts only by their length. */
+const TOKEN_MAX_CHARS = 64;
+
 const permissionKeys = new WeakMap<Authorizer, string>();
 let permissionCount = 0;
 
@@ -153,7 +156,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   get client(): string {
-    return this.#request.options.Token;
+    return this.#request.options.Token.slice(0, TOKEN_MAX_CHARS);
   }
 
   start(): void {

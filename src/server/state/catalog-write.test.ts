@@ -315,6 +315,8 @@ test("a write that fails does not delete and restore hundreds of thousands of re
   expect(removals.mock.calls.length).toBeLessThan(checks.length);
   const renamed = registration("m", { id: ID_1, checks: [{ CheckID: "c", ServiceID: "missing" }] });
   expect(register(store, renamed)).toContain(tooMany);
+  const repeated = registration("m", { id: ID_1, checks: [{ CheckID: "c" }, { CheckID: "C" }] });
+  expect(register(store, repeated)).toContain(tooMany);
   expect(store.view().checksOfNode("n")).toHaveLength(checks.length);
 
   transact(store, nodeOp("get", "n"), deletion, nodeOp("delete", "other"));

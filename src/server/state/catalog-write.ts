@@ -28,7 +28,7 @@ export function register(tx: WriteTx, request: RegisterRequest): void {
   const known = tx.tables.nodes.get(foldCase(name));
   const node = nodeOf(request);
   const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
-  tx.mayFail = willFail(tx.tables, request, checks);
+  tx.mayFail = canFail(tx.tables, request, checks);
   if (known === undefined || (!request.SkipNodeUpdate && !sameRecord(known, node))) {
     insert("node", () => putNode(tx, node));
   }
@@ -41,8 +41,8 @@ export function register(tx: WriteTx, request: RegisterRequest): void {
   }
 }
 
-/** Returns whether the service or a check fails. Earlier steps can delete much: a renamed node, or the sessions of a critical check. */
-function willFail(
+/** Returns whether the service or a check can fail. Earlier steps can delete much: a renamed node, or the sessions of a critical check. */
+function canFail(
   tables: Tables,
   request: RegisterRequest,
   checks: readonly HealthCheck[],
@@ -52,12 +52,15 @@ function willFail(
   const isMissing = (id: string): boolean =>
     id !== "" && id !== foldCase(Service?.ID ?? "") && !tables.services.get(joinKey(node, id));
   return (
-    (Service !== null && metadataFault(Service) !== undefined) ||
+    (Service !== null && validateServiceMeta(Service) !== undefined) ||
+    // `WriteTx.put` refuses a command that repeats a record too often.
+    (checks.length > 1 &&
+      new Set(checks.map(({ CheckID }) => foldCase(CheckID))).size < checks.length) ||
     checks.some((check) => foldCase(check.Node) !== node || isMissing(foldCase(check.ServiceID)))
   );
 }
 
-const metadataFault = ({ Meta }: NodeService): string | undefined =>
+const validateServiceMeta = ({ Meta }: NodeService): string | undefined =>
   validateMetadata(Meta, { allowConsulPrefix: false });
 
 /** Adds Consul's context to the error of a write. */
@@ -101,7 +104,7 @@ export function putNode(tx: WriteTx, node: Node): void {
   bumpServicesOfNode(tx, node.Node);
 }
 
-/** Records and their tagged addresses. A small request rewrites all of them, and can be repeated. */
+/** The number of records and tagged addresses of a node whose name changes in case. A small request rewrites all of them, and can be repeated. */
 const RESPELLED_MAX = 50_000;
 
 /** Updates the node's services and checks after its name changed in case only. */
@@ -171,7 +174,7 @@ export function nodeById(tables: Tables, id: string): Node | undefined {
 export function putService(tx: WriteTx, node: string, service: NodeService): void {
   const owner = tx.tables.nodes.get(foldCase(node));
   if (owner === undefined) throw refused("Missing node registration");
-  const error = metadataFault(service);
+  const error = validateServiceMeta(service);
   if (error !== undefined) {
     throw refused(`Invalid Service Meta for node ${node} and serviceID ${service.ID}: ${error}`);
   }

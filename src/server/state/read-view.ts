@@ -56,7 +56,7 @@ export class IndexView {
   }
 }
 
-/** A result with more depends on the whole catalog, instead of single nodes. Each dependency of a blocking query needs memory. */
+/** A result with more dependencies depends on the whole catalog, instead of single nodes. Each dependency of a blocking query needs memory. */
 const SEPARATE_DEPENDENCIES_MAX = 64;
 
 export class ReadView extends IndexView {

@@ -28,7 +28,7 @@ export class CachedResult<T extends object> implements Watch {
     this.#value = value;
     this.dependencies = dependencies;
   }
-  /** Waiters must not read it, but get the result from the cache again. */
+  /** Throws after `release`: a waiter gets the result from the cache again. */
   get value(): T {
     if (this.#value === undefined) throw new Error("the value of the result was released");
     return this.#value;

@@ -40,7 +40,7 @@ export interface RecordChange {
 const UNLIMITED_CHANGES = 50_000;
 /** Each operation of a transaction can write the same record. */
 const OPS_MAX = 1000;
-/** Changes of a command that may still fail. A failed command deletes nothing, so a client could block all servers with it again and again. */
+/** Changes of a command that may still fail. A rollback restores the records, so a client could repeat the command, and block all servers. */
 const ROLLBACK_CHANGES_MAX = 100_000;
 
 export class WriteTx {

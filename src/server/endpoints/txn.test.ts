@@ -128,3 +128,10 @@ test("limits the size of a service that a transaction reads many times", async (
   const { value } = await delegate.call("Txn.Read", query({ Ops }));
   expect(value.Errors).toMatchObject([{ What: expect.stringContaining("are larger than") }]);
 });
+
+test("a read-only transaction refuses writes", async () => {
+  const { delegate } = endpointsUnderTest(1);
+  const Ops = [kv("get-tree", "a"), kv("delete-tree", "a")];
+  const { value } = await delegate.call("Txn.Read", query({ Ops }));
+  expect(value.Errors).toEqual([{ OpIndex: 1, What: "cannot write in a read-only transaction" }]);
+});

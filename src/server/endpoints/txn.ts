@@ -77,9 +77,14 @@ export const txnHandlers: Handlers<"Txn"> = {
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
     }
   },
-  /** All operations are reads. */
   "Txn.Read": async (context, { Ops, Token }) => {
     requireFewOps(Ops);
+    // The store would apply a write and roll it back, which takes seconds for a large tree.
+    const OpIndex = Ops.findIndex(isTxnWrite);
+    if (OpIndex !== -1) {
+      const Errors = [{ OpIndex, What: "cannot write in a read-only transaction" }];
+      return { value: { Results: null, Errors }, meta: metaOf(context, 1) };
+    }
     const resolved = context.acl?.tokens.resolve(Token);
     // Without a pause if possible, so that the scheduler measures this request before it starts the next one.
     const caller = resolved instanceof Promise ? await resolved : resolved;

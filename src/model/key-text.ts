@@ -68,6 +68,10 @@ export function compareKeys(a: string, b: string): number {
 export class KeyComparator {
   #isPlain = true;
 
+  get isPlain(): boolean {
+    return this.#isPlain;
+  }
+
   admit(key: string): void {
     if (this.#isPlain && SURROGATE.test(key)) this.#isPlain = false;
   }

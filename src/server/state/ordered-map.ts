@@ -15,12 +15,14 @@ export interface KeyOrder {
   compare(a: string, b: string): number;
   /** Called with each key before a map inserts it. The order of existing keys must not change. */
   admit(key: string): void;
+  /** Whether `compare` currently orders by UTF-16 code units. */
+  readonly isPlain: boolean;
 }
 
 /** Compares by UTF-16 code units. */
 export const compareTexts: Compare<string> = (a, b) => (a < b ? -1 : a === b ? 0 : 1);
 
-const BY_CODE_UNITS: KeyOrder = { compare: compareTexts, admit: () => {} };
+const BY_CODE_UNITS: KeyOrder = { compare: compareTexts, admit: () => {}, isPlain: true };
 
 export class OrderedMap<V> {
   readonly #order: KeyOrder;
@@ -38,7 +40,9 @@ export class OrderedMap<V> {
     return this.#tree.size;
   }
   get(key: string): V | undefined {
-    if (key !== this.#lastKey) this.#cacheLast(key, this.#tree.get(key));
+    if (key !== this.#lastKey) {
+      this.#cacheLast(key, this.#order.isPlain ? findPlain(this.#tree, key) : this.#tree.get(key));
+    }
     return this.#lastValue;
   }
   set(key: string, value: V): void {
@@ -174,6 +178,30 @@ export class OrderedSet<R> {
   [Symbol.iterator](): Iterator<R> {
     return this.#tree.keys();
   }
+}
+
+/** A node of sorted-btree. The key of a child is its largest one. */
+interface TreeNode<V> {
+  readonly keys: readonly string[];
+  readonly values: readonly V[];
+  readonly children?: readonly TreeNode<V>[];
+}
+
+/** Returns the same as `tree.get`, with one comparison for each step instead of two calls and two comparisons. */
+function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
+  for (let node = tree["_root"] as TreeNode<V> | undefined; node !== undefined;) {
+    const { keys, children }: TreeNode<V> = node;
+    let low = 0;
+    for (let high = keys.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if ((keys[middle] as string) < key) low = middle + 1;
+      else high = middle;
+    }
+    if (low === keys.length) break;
+    if (children === undefined) return keys[low] === key ? node.values[low] : undefined;
+    node = children[low];
+  }
+  return undefined;
 }
 
 /** Finds the end of each run of neighbors first: `deleteRange` visits all nodes between its bounds. */

@@ -19,6 +19,8 @@ import { pick } from "./seeds.ts";
 const REQUEST_TIMEOUT_MS = 5000;
 /** Maximum delay between a member event and its command. */
 const EVENT_DELAY_MS = 10_000;
+/** Commands that waited for the same majority are applied within this time. */
+const BATCH_MS = 1000;
 const LEADER_SETTLED_MS = 1000;
 const APPLIED_MAX = 200;
 
@@ -63,8 +65,10 @@ export class CatalogChecker {
     if (!isCritical) return;
     const leader = this.#settledLeader();
     const nowMs = this.#datacenter.clock.now();
-    if (leader === undefined || (leader.failedUntilMs.get(Node) ?? 0) > nowMs - EVENT_DELAY_MS)
-      return;
+    // While nothing is committed, the command waits in the log.
+    const progressMs = this.#appliedMs.findLast((ms) => ms < nowMs - BATCH_MS) ?? nowMs;
+    const failedUntilMs = leader?.failedUntilMs.get(Node) ?? 0;
+    if (leader === undefined || failedUntilMs > progressMs - EVENT_DELAY_MS) return;
     this.#violation ??= `${Node} is marked critical, but the leader ${leader.name} does not consider it failed`;
   }
 

@@ -51,6 +51,11 @@ test(
   },
 );
 
+// The leader proposes it while the member is failed, and it is committed 23 s later.
+test("a critical status may be committed late", { timeout: TIMEOUT_MS }, async () => {
+  expect((await runDatacenter({ seed: 26_703_740 })).violation).toBeUndefined();
+});
+
 test("the same seed causes the same network traffic", { timeout: TIMEOUT_MS }, async () => {
   const [once, again] = [await runDatacenter({ seed: "a" }), await runDatacenter({ seed: "a" })];
   expect(again).toEqual(once);

@@ -68,6 +68,7 @@ export class Settings {
   }
   get(key: string): Plain | undefined {
     const row = keyRow(key);
+    // `assert(…)` would load the module at each start.
     if (row === undefined) assert.fail(`no such configuration key: ${key}`);
     return this.#values.get(key) ?? row.default;
   }

@@ -147,6 +147,7 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
+  // A constant of this module would load zlib at each start.
   return promisify(gzip)(bytes).then(encodedBytes);
 }
 

@@ -34,3 +34,4 @@ export { KeyedQueue } from "./keyed-queue.ts";
 export { every, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./repeat-limit.ts";
+export { clientOfToken } from "./round-robin.ts";

@@ -10,7 +10,7 @@
  * promises, after all have started. So only `TOGETHER_MAX` requests start before these promises have run.
  */
 import type { Clock, Instant } from "./platform.ts";
-import { RoundRobin } from "./round-robin.ts";
+import { clientOfToken, RoundRobin } from "./round-robin.ts";
 
 const ITERATION_MS = 30;
 /** Waiting requests that one iteration can start. */
@@ -21,8 +21,6 @@ const PAUSE_MS = 3;
 const SKIPPED_MICROTASKS = 4;
 /** The number of requests that start before their promises have run. With 4, a follower forwards 7 % fewer reads. */
 const TOGETHER_MAX = 16;
-/** Characters of a token that identify its client in a queue. Clients can send megabytes. */
-const TOKEN_MAX_CHARS = 64;
 
 /** An element of a `LinkedQueue`. */
 interface Link<T> {
@@ -177,7 +175,7 @@ export class RequestScheduler {
     const previous = this.#previousStart;
     this.#previousStart = previous.then(skipMicrotasks);
     await previous;
-    if (!this.#hasTime()) await this.waitForStart(kind, token.slice(0, TOKEN_MAX_CHARS), signal);
+    if (!this.#hasTime()) await this.waitForStart(kind, clientOfToken(token), signal);
   }
 
   get #isOver(): boolean {

@@ -25,7 +25,7 @@ export interface RpcPoolOptions {
  * wait.
  */
 const BULK_METHODS: ReadonlySet<RemoteMethodName> = new Set(["KVS.List"]);
-/** Further blocking queries use another connection. Otherwise, they could take all streams that the server allows, and writes would fail. */
+/** With this number of calls on a connection, further blocking queries use another one. Otherwise, they could take all streams that the server allows, and writes would fail. */
 const SHARED_CALLS_MAX = 32;
 /** If there are more, the least recently used connection is closed. */
 const CONNECTIONS_MAX = 4096;

@@ -17,7 +17,7 @@ export class RouteFinder {
   readonly #pages: readonly Route[];
   /** Undefined until the first request for another route. */
   #all: Router | undefined;
-  /** Both methods get the path of each request. */
+  /** The last search in `#frequent`. Each request calls `isRedirected` and `find` with the same path. */
   #last: { readonly path: string; readonly route?: Route | undefined } = { path: "" };
 
   /** @param pages the routes outside of the API */

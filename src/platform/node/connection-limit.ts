@@ -13,7 +13,7 @@ const ALWAYS_ALLOWED = 128;
 /** Descriptors that remain for files and outgoing connections: this share, and at least this number. */
 const RESERVED_SHARE = 0.1;
 const RESERVED_MIN = 256;
-/** A server has fewer connections to another one. */
+/** Addresses with up to this number of connections count as equal. A server has fewer connections to another server. */
 const FEW_CONNECTIONS = 16;
 
 interface Listener {

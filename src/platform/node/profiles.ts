@@ -11,7 +11,7 @@ const CPU_INTERVAL_US = 10_000;
 const CPU_PROFILES_MAX = 2;
 /** As in Go: one sample for so many allocated bytes. */
 const HEAP_INTERVAL_BYTES = 512 * 1024;
-/** Each causes a full garbage collection. Those that wait for the first samples run without a pause. */
+/** Concurrent heap profiles. Each causes a full garbage collection, and those that wait for the first samples run without a pause. */
 const HEAP_PROFILES_MAX = 2;
 const FIRST_HEAP_PROFILE_MS = 1000;
 

@@ -2,7 +2,7 @@
  * Queries: evaluated once for all equal requests, and cached until a dependency changes. A blocking query is evaluated
  * again until its index passes the caller's (Consul HTTP API, "Blocking Queries").
  */
-import type { Job } from "../../platform/index.ts";
+import { clientOfToken, type Job } from "../../platform/index.ts";
 import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
 import type { Answer, QueryOptions } from "../../rpc/index.ts";
 import {
@@ -61,9 +61,6 @@ export function queryHandler<A extends QueryOptions, T extends object>(
 
 /** Each cached result contains the arguments several times. */
 const ARGUMENTS_MAX_CHARS = 256 * 1024;
-
-/** The characters of a token that identify a client. V8 hashes long texts only by their length. */
-const TOKEN_MAX_CHARS = 64;
 
 const permissionKeys = new WeakMap<Authorizer, string>();
 let permissionCount = 0;
@@ -156,7 +153,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   get client(): string {
-    return this.#request.options.Token.slice(0, TOKEN_MAX_CHARS);
+    return clientOfToken(this.#request.options.Token);
   }
 
   start(): void {

@@ -44,6 +44,7 @@ const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
 
+/** For the weight of a cached list of services. */
 const TAGS_PER_KB = 32;
 
 export const catalogHandlers: Handlers<"Catalog"> = {

@@ -22,7 +22,7 @@ import {
   type KeyRow,
 } from "./key-row.ts";
 
-const HTTPS_TLS = "the gRPC port uses the settings of tls.https";
+const HTTPS_TLS = "the gRPC port uses the certificate and ciphers of tls.https";
 
 export const KEYS: readonly KeyRow[] = [
   // Identity
@@ -326,7 +326,11 @@ export const KEYS: readonly KeyRow[] = [
     "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites",
     (key) => unsupported(key, "text", "", HTTPS_TLS),
   ),
-  ...group("tls.grpc.", "verify_incoming verify_outgoing verify_server_hostname", (key) =>
+  refused(
+    "the gRPC port does not verify the certificates of clients",
+    unsupported("tls.grpc.verify_incoming", "flag", false),
+  ),
+  ...group("tls.grpc.", "verify_outgoing verify_server_hostname", (key) =>
     unsupported(key, "flag", false, HTTPS_TLS),
   ),
   // Only gRPC listeners need it: all others use certificates of auto_encrypt.

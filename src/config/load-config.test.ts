@@ -257,7 +257,7 @@ test.each<[hcl: string, warnings: readonly string[]]>([
   [
     'tls { grpc { ca_file = "/ca.pem" } }',
     [
-      'config key "tls.grpc.ca_file" is known but has no effect in this version: the gRPC port uses the settings of tls.https',
+      'config key "tls.grpc.ca_file" is known but has no effect in this version: the gRPC port uses the certificate and ciphers of tls.https',
     ],
   ],
   ["ports { grpc = 8502, grpc_tls = 8503 }", []],
@@ -279,6 +279,12 @@ test.each<[key: string, because: string, on: string, off: string]>([
     NO_GATEWAYS,
     "connect { enable_mesh_gateway_wan_federation = true }",
     "connect { enable_mesh_gateway_wan_federation = false }",
+  ],
+  [
+    "tls.grpc.verify_incoming",
+    "the gRPC port does not verify the certificates of clients",
+    "tls { grpc { verify_incoming = true } }",
+    "tls { grpc { verify_incoming = false } }",
   ],
 ])("refuses %s: %s", async (key, because, on, off) => {
   const expected = `1 error occurred:\n\t* ${key} is not supported yet: ${because}\n\n`;

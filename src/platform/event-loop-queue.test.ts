@@ -61,3 +61,18 @@ test("the slow jobs of one client do not delay those of another", () => {
   clock.advance(0);
   expect(order).toBe("aabbbaaa");
 });
+
+test("with pauses, other work gets as much time as a slow job", () => {
+  let now = 0;
+  const delays: number[] = [];
+  const after = (delayMs: number): Disposable => {
+    delays.push(delayMs);
+    return { [Symbol.dispose]: () => {} };
+  };
+  const queue = new EventLoopQueue(
+    { now: () => now as Instant, after },
+    "pause as long as the portion",
+  );
+  for (let i = 0; i < 2; i += 1) queue.add({ run: () => void (now += 200) });
+  expect([now, delays]).toEqual([200, [200]]);
+});

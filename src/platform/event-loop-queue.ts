@@ -32,6 +32,7 @@ class WaitingJobs {
 
 export class EventLoopQueue {
   readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #hasPauses: boolean;
   /** By client; none is empty. */
   readonly #waiting = new RoundRobin<WaitingJobs>();
   #count = 0;
@@ -39,8 +40,13 @@ export class EventLoopQueue {
   /** Whether the limit is reached, until the next iteration of the event loop. */
   #isFull = false;
 
-  constructor(clock: Pick<Clock, "now" | "after">) {
+  /** @param between the portions. With a pause, other work gets as much time as the jobs. */
+  constructor(
+    clock: Pick<Clock, "now" | "after">,
+    between: "no pause" | "pause as long as the portion" = "no pause",
+  ) {
     this.#clock = clock;
+    this.#hasPauses = between !== "no pause";
   }
 
   /** Runs a job, at once or later. A job that waits already is not added again. */
@@ -75,7 +81,7 @@ export class EventLoopQueue {
     this.#usedMs += durationMs;
     if (!this.#isFull && (this.#count >= JOBS_MAX || this.#usedMs >= DURATION_MAX_MS)) {
       this.#isFull = true;
-      this.#clock.after(0, () => this.#runPortion());
+      this.#clock.after(this.#hasPauses ? this.#usedMs : 0, () => this.#runPortion());
     }
     return durationMs;
   }

@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
+import { withCertificateLimit } from "./certificate-limit.ts";
 import { nodeClock } from "./clock.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
@@ -55,8 +56,7 @@ export async function secure(
   try {
     const secureContext = await contextOf(options.context ?? SYSTEM_CONTEXT);
     signal.throwIfAborted();
-    const secured = process.getBuiltinModule("node:tls").connect({
-      socket: stream,
+    const settings: ConnectionOptions = {
       host: name,
       ...(process.getBuiltinModule("node:net").isIP(name) === 0 && name !== ""
         ? { servername: name }
@@ -65,7 +65,10 @@ export async function secure(
       ...nameCheck(options),
       secureContext,
       ...(options.alpn === undefined ? {} : { ALPNProtocols: [...options.alpn] }),
-    });
+    };
+    const secured = withCertificateLimit(stream, "SERVER", (socket) =>
+      process.getBuiltinModule("node:tls").connect({ ...settings, socket }),
+    );
     await handshake(secured, name, signal);
     recordLimit.add(secured);
     return secured;
@@ -238,13 +241,17 @@ export async function secureAccepted(
     signal.throwIfAborted();
     if (stream.destroyed) throw new RollcallError("net/dial", "EOF");
     const { TLSSocket } = process.getBuiltinModule("node:tls");
-    const secured = new TLSSocket(stream, {
-      isServer: true,
-      requestCert: requiresCertificate,
-      rejectUnauthorized: requiresCertificate,
-      secureContext,
-      ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
-    });
+    const create = (socket: Duplex): TLSSocket =>
+      new TLSSocket(socket, {
+        isServer: true,
+        requestCert: requiresCertificate,
+        rejectUnauthorized: requiresCertificate,
+        secureContext,
+        ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
+      });
+    const secured = requiresCertificate
+      ? withCertificateLimit(stream, "CLIENT", create)
+      : create(stream);
     await serverHandshake(secured, requiresCertificate, signal);
     recordLimit.add(secured);
     const certificate = secured.getPeerX509Certificate();

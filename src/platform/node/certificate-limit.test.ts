@@ -1,0 +1,146 @@
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import type { Duplex } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { connect, TLSSocket, type SecureContextOptions } from "node:tls";
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import { Certificate, Extension } from "@peculiar/asn1-x509";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { listen, pem } from "../../tls/testkit.ts";
+import { HandshakeReader } from "./handshake-reader.ts";
+import { nodePlatform } from "./index.ts";
+
+const { network } = nodePlatform();
+const { signal } = new AbortController();
+const context = { ca: pem("ca.pem"), cert: pem("server.pem"), key: pem("server.key") };
+const NAME_CONSTRAINTS = "2.5.29.30";
+const DISTRIBUTION_POINTS = "2.5.29.31";
+const UNKNOWN_EXTENSION = "1.2.3.4";
+
+/** Returns the authority's certificate with one more extension, and so with a wrong signature. */
+function withExtension(extnID: string, sizeBytes: number): string {
+  const certificate = AsnConvert.parse(new X509Certificate(context.ca).raw, Certificate);
+  const extension = new Extension({ extnID, extnValue: new OctetString(sizeBytes) });
+  certificate.tbsCertificate.extensions?.push(extension);
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();
+}
+
+/** Returns both ends of a TCP connection. */
+async function connectedPair(): Promise<readonly [client: Duplex, server: Duplex]> {
+  let accept = (_stream: Duplex): void => {};
+  const accepted = new Promise<Duplex>((resolve) => (accept = resolve));
+  const listener = await listen(accept);
+  onTestFinished(() => Promise.resolve(listener[Symbol.asyncDispose]()));
+  return [await network.connect(listener.address, { signal }), await accepted];
+}
+
+const secureServer = async (stream: Duplex): Promise<Duplex> =>
+  (await network.secureAccepted(stream, { signal, tls: { context, requiresCertificate: true } }))
+    .stream;
+const secureClient = (stream: Duplex): Promise<Duplex> =>
+  network.secure(stream, { signal, tls: { context, serverName: "", skipVerify: true } });
+
+/** Both return the agent's side of a connection to a peer with these settings. */
+const SIDES = {
+  async server(peer: SecureContextOptions): Promise<Duplex> {
+    const [socket, server] = await connectedPair();
+    connect({ ...peer, socket, rejectUnauthorized: false }).on("error", () => {});
+    return secureServer(server);
+  },
+  async client(peer: SecureContextOptions): Promise<Duplex> {
+    const [client, socket] = await connectedPair();
+    new TLSSocket(socket, { ...peer, isServer: true }).on("error", () => {}).resume();
+    return secureClient(client);
+  },
+};
+
+const VERSIONS: ReadonlyArray<[name: string, settings: SecureContextOptions]> = [
+  ["TLS 1.2", { maxVersion: "TLSv1.2" }],
+  ["AES-128", { ciphers: "TLS_AES_128_GCM_SHA256" }],
+  ["AES-256", { ciphers: "TLS_AES_256_GCM_SHA384" }],
+  ["ChaCha20", { ciphers: "TLS_CHACHA20_POLY1305_SHA256" }],
+  ["a second ClientHello", { ecdhCurve: "X448:P-384" }],
+];
+
+describe.each(["server", "client"] as const)("as a %s", (side) => {
+  describe.each(VERSIONS)("with %s", (_name, settings) => {
+    const open = (issuers: string): Promise<Duplex> =>
+      SIDES[side]({ ...settings, key: context.key, cert: context.cert + issuers });
+
+    test("accepts ten certificates in several records", async () => {
+      const stream = await open(context.ca.repeat(8) + withExtension(UNKNOWN_EXTENSION, 20_000));
+      expect((stream as TLSSocket).getPeerCertificate().raw).toEqual(
+        new X509Certificate(context.cert).raw,
+      );
+      stream.destroy();
+    });
+
+    test.each([
+      ["more than 10 certificates", context.ca.repeat(10)],
+      ["exceeds maximum of 32768 bytes", withExtension(UNKNOWN_EXTENSION, 33_000)],
+      ["too many name constraints", withExtension(NAME_CONSTRAINTS, 4000)],
+      ["CRL distribution points", withExtension(DISTRIBUTION_POINTS, 4000)],
+    ])("refuses a chain before OpenSSL verifies it: %s", async (text, issuers) => {
+      await expect(open(issuers)).rejects.toThrow(text);
+    });
+  });
+});
+
+test("both sides receive all data that was sent before the other side closed, although they read it late", async () => {
+  const data = Buffer.alloc(4_000_000, "data");
+  const pair = await connectedPair();
+  const [client, server] = await Promise.all([secureClient(pair[0]), secureServer(pair[1])]);
+  server.allowHalfOpen = true;
+  const parts: Buffer[] = [];
+  client.end(data);
+  await once(
+    server.on("data", (part: Buffer) => parts.push(part)),
+    "end",
+  );
+  expect(Buffer.concat(parts).equals(data)).toBe(true);
+  await once(server.end("reply"), "close");
+  expect((await buffer(client)).toString()).toBe("reply");
+});
+
+describe("HandshakeReader", () => {
+  const record = (type: number, bytes: Iterable<number>): Buffer =>
+    Buffer.of(type, 3, 3, 0, 0, ...bytes);
+  const secret = { suite: "TLS_AES_128_GCM_SHA256", bytes: Buffer.alloc(32) };
+
+  test("finds certificates that are sent byte by byte", () => {
+    const reader = new HandshakeReader(() => undefined);
+    const results = [11, 0, 0, 7, 0, 0, 4, 0, 0, 1, 48].map((byte) =>
+      reader.read(record(22, [byte])),
+    );
+    expect(results.indexOf(true)).toBe(10);
+  });
+
+  test("counts an extension whose size is not in DER up to the end of its certificate", () => {
+    const message = Buffer.alloc(5010);
+    message.set([11, 0, 0x13, 0x8e, 0, 0x13, 0x8b, 0, 0x13, 0x88, 0x55, 0x1d, 0x1e, 0x24, 0x80]);
+    expect(() => new HandshakeReader(() => undefined).read(record(22, message))).toThrow(
+      "name constraints",
+    );
+  });
+
+  test.each([
+    ["compressed certificates", [record(22, [25, 0, 0, 0])], undefined, "unexpected message"],
+    [
+      "an encrypted record without a key",
+      [record(23, Buffer.alloc(20))],
+      undefined,
+      "unexpected message",
+    ],
+    ["a record of another key", [record(23, Buffer.alloc(20))], secret, "bad record MAC"],
+    ["a short list", [record(22, [11, 0, 0, 1, 0])], undefined, "failed to parse"],
+    [
+      "hundreds of records",
+      Array.from({ length: 257 }, () => record(20, [1])),
+      undefined,
+      "256 records",
+    ],
+  ])("refuses %s", (_name, records, known, text) => {
+    const reader = new HandshakeReader(() => known);
+    expect(() => records.map((bytes) => reader.read(bytes))).toThrow(text);
+  });
+});

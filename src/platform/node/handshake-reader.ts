@@ -1,0 +1,200 @@
+/**
+ * Finds the certificates in the TLS handshake of a peer before OpenSSL gets them, and refuses those that would take long to verify.
+ * Node makes OpenSSL continue after each error, so it compares all signatures and names of a chain that no authority has signed.
+ *
+ * Formats: RFC 8446 §4.4.2, §5 and §7.3; RFC 5246 §7.4.2.
+ */
+
+export const RECORD_HEADER_BYTES = 5;
+const RECORD_MAX_BYTES = RECORD_HEADER_BYTES + 16_384 + 2048;
+const RECORD_TYPES = { first: 20, handshake: 22, encrypted: 23 } as const;
+const MESSAGE_HEADER_BYTES = 4;
+const MESSAGE_TYPES = { certificate: 11, compressedCertificate: 25 } as const;
+const TAG_BYTES = 16;
+const NONCE_BYTES = 12;
+const OCTET_STRING = 4;
+
+const RECORDS_MAX = 256;
+/** This limit and the next are Java's defaults too. */
+const MESSAGE_MAX_BYTES = 32_768;
+const CERTIFICATES_MAX = 10;
+/**
+ * The object identifiers of name constraints and CRL distribution points. OpenSSL combines each of their elements with all names
+ * of a certificate, so the time grows with the product of their size and the size of the chain.
+ */
+const QUADRATIC_EXTENSIONS = [Buffer.of(0x55, 0x1d, 0x1e), Buffer.of(0x55, 0x1d, 0x1f)];
+const PRODUCT_MAX = 2 ** 24;
+
+const CIPHERS: Readonly<Record<string, Cipher>> = {
+  TLS_AES_128_GCM_SHA256: { name: "aes-128-gcm", keyBytes: 16, hash: "sha256" },
+  TLS_AES_256_GCM_SHA384: { name: "aes-256-gcm", keyBytes: 32, hash: "sha384" },
+  TLS_CHACHA20_POLY1305_SHA256: { name: "chacha20-poly1305", keyBytes: 32, hash: "sha256" },
+};
+
+interface Cipher {
+  readonly name: string;
+  readonly keyBytes: number;
+  readonly hash: string;
+}
+
+/** The secret with which the peer encrypts its handshake in TLS 1.3. */
+export interface HandshakeSecret {
+  /** The name of the cipher suite in RFC 8446. */
+  readonly suite: string;
+  readonly bytes: Buffer;
+}
+
+/**
+ * Returns the size of the record that starts with `header`.
+ * @throws {Error} if it is not a header of TLS
+ */
+export function recordBytesOf(header: Buffer): number {
+  const type = header.readUInt8();
+  const sizeBytes = RECORD_HEADER_BYTES + header.readUInt16BE(3);
+  if (type < RECORD_TYPES.first || type > RECORD_TYPES.encrypted || sizeBytes > RECORD_MAX_BYTES) {
+    throw new Error("tls: first record does not look like a TLS handshake");
+  }
+  return sizeBytes;
+}
+
+export class HandshakeReader {
+  readonly #secretOf: () => HandshakeSecret | undefined;
+  readonly #plain = new Messages("TLSv1.2");
+  readonly #encrypted = new Messages("TLSv1.3");
+  #decrypt: ((record: Buffer) => Buffer) | undefined;
+  #recordCount = 0;
+
+  /** @param secretOf is called at the first encrypted record, when OpenSSL has handled those before it */
+  constructor(secretOf: () => HandshakeSecret | undefined) {
+    this.#secretOf = secretOf;
+  }
+
+  /**
+   * Reads the next record of the handshake.
+   * @returns whether it completes the certificates of the peer
+   * @throws {Error} if OpenSSL must not get the record
+   */
+  read(record: Buffer): boolean {
+    this.#recordCount += 1;
+    if (this.#recordCount > RECORDS_MAX) {
+      throw new Error(`tls: handshake has more than ${RECORDS_MAX} records`);
+    }
+    const type = record.readUInt8();
+    if (type === RECORD_TYPES.handshake)
+      return this.#plain.add(record.subarray(RECORD_HEADER_BYTES));
+    if (type !== RECORD_TYPES.encrypted) return false;
+    const padded = (this.#decrypt ??= decrypterOf(this.#secretOf()))(record);
+    const typeAt = padded.findLastIndex((byte) => byte !== 0);
+    if (padded[typeAt] !== RECORD_TYPES.handshake) return false;
+    return this.#encrypted.add(padded.subarray(0, typeAt));
+  }
+}
+
+/** Returns a function that decrypts the records of the peer, one after the other. */
+function decrypterOf(secret: HandshakeSecret | undefined): (record: Buffer) => Buffer {
+  const cipher = CIPHERS[secret?.suite ?? ""];
+  if (secret === undefined || cipher === undefined) throw new Error("tls: unexpected message");
+  const { createDecipheriv, createHmac } = process.getBuiltinModule("node:crypto");
+  // HKDF-Expand-Label without a context, for at most one block.
+  const expand = (label: string, sizeBytes: number): Buffer =>
+    createHmac(cipher.hash, secret.bytes)
+      .update(Buffer.of(0, sizeBytes, label.length, ...Buffer.from(label), 0, 1))
+      .digest()
+      .subarray(0, sizeBytes);
+  const key = expand("tls13 key", cipher.keyBytes);
+  const firstNonce = expand("tls13 iv", NONCE_BYTES);
+  let sequence = 0;
+  return (record) => {
+    const nonce = Buffer.from(firstNonce);
+    nonce.writeUInt16BE(nonce.readUInt16BE(NONCE_BYTES - 2) ^ sequence++, NONCE_BYTES - 2);
+    try {
+      const options = { authTagLength: TAG_BYTES };
+      const decipher = createDecipheriv(cipher.name as "aes-128-gcm", key, nonce, options)
+        .setAAD(record.subarray(0, RECORD_HEADER_BYTES))
+        .setAuthTag(record.subarray(-TAG_BYTES));
+      const padded = decipher.update(record.subarray(RECORD_HEADER_BYTES, -TAG_BYTES));
+      decipher.final();
+      return padded;
+    } catch (error) {
+      throw new Error("tls: bad record MAC", { cause: error });
+    }
+  };
+}
+
+type Version = "TLSv1.2" | "TLSv1.3";
+
+/** Joins the fragments of handshake messages. */
+class Messages {
+  readonly #version: Version;
+  #unread: Buffer = Buffer.alloc(0);
+
+  constructor(version: Version) {
+    this.#version = version;
+  }
+
+  /** @returns whether the fragment completes a list of certificates */
+  add(fragment: Buffer): boolean {
+    let unread = Buffer.concat([this.#unread, fragment]);
+    let hasCertificates = false;
+    while (unread.length >= MESSAGE_HEADER_BYTES) {
+      const end = MESSAGE_HEADER_BYTES + unread.readUIntBE(1, 3);
+      // The announced size alone does not count: the last message of TLS 1.2 is encrypted, and has any size here.
+      if (Math.min(end, unread.length) > MESSAGE_MAX_BYTES) {
+        throw new Error(`tls: handshake message exceeds maximum of ${MESSAGE_MAX_BYTES} bytes`);
+      }
+      if (unread.length < end) break;
+      if (unread[0] === MESSAGE_TYPES.compressedCertificate)
+        throw new Error("tls: unexpected message");
+      if (unread[0] === MESSAGE_TYPES.certificate) {
+        checkChain(unread.subarray(MESSAGE_HEADER_BYTES, end), this.#version);
+        hasCertificates = true;
+      }
+      unread = unread.subarray(end);
+    }
+    this.#unread = unread;
+    return hasCertificates;
+  }
+}
+
+/** Checks the body of a Certificate message. Each field starts with its size. */
+function checkChain(body: Buffer, version: Version): void {
+  let at = 0;
+  const readSize = (sizeBytes: number): number => {
+    at += sizeBytes;
+    if (at > body.length) throw new Error("tls: failed to parse certificate");
+    return body.readUIntBE(at - sizeBytes, sizeBytes);
+  };
+  const readField = (sizeBytes: number): Buffer => {
+    const fieldBytes = readSize(sizeBytes);
+    return body.subarray(at, (at += fieldBytes));
+  };
+  if (version === "TLSv1.3") readField(1);
+  readSize(3);
+  let quadraticBytes = 0;
+  for (let count = 1; at < body.length; count += 1) {
+    if (count > CERTIFICATES_MAX) {
+      throw new Error(`tls: peer sent more than ${CERTIFICATES_MAX} certificates`);
+    }
+    const certificate = readField(3);
+    for (const id of QUADRATIC_EXTENSIONS) quadraticBytes += extensionBytesOf(certificate, id);
+    if (version === "TLSv1.3") readField(2);
+  }
+  if (quadraticBytes * body.length > PRODUCT_MAX) {
+    throw new Error("tls: certificates have too many name constraints or CRL distribution points");
+  }
+}
+
+/** Returns at least the size of an extension. It searches bytes, because OpenSSL also accepts encodings that are not DER. */
+function extensionBytesOf(certificate: Buffer, id: Buffer): number {
+  let sizeBytes = 0;
+  for (let at = certificate.indexOf(id); at !== -1; at = certificate.indexOf(id, at + 1)) {
+    const rest = certificate.subarray(at + id.length);
+    // The value can follow the boolean `critical`.
+    const [tag, size = 0, high = 0, low = 0] =
+      rest[0] === 1 && rest[1] === 1 ? rest.subarray(3) : rest;
+    const valueBytes =
+      size < 0x80 ? size : size === 0x81 ? high : size === 0x82 ? high * 256 + low : Infinity;
+    sizeBytes += Math.min(tag === OCTET_STRING ? valueBytes : Infinity, rest.length);
+  }
+  return sizeBytes;
+}

@@ -25,6 +25,7 @@ import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
+import { DeferredQueries } from "./deferred-queries.ts";
 import { DeniedRequests } from "./denied-requests.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
@@ -64,6 +65,7 @@ export class Dispatcher {
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
   readonly #scheduler: RequestScheduler;
+  readonly #deferred: DeferredQueries;
   readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
@@ -72,12 +74,16 @@ export class Dispatcher {
     this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
     this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
     this.#scheduler = new RequestScheduler(context.platform.clock);
+    this.#deferred = new DeferredQueries(context.platform.clock);
     this.#logger = context.logger.named("http");
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
   }
 
   /** Never rejects: errors become responses and log lines. */
   async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
+    // A false match only delays a request.
+    const isBlocking = target.rawQuery.includes("index=");
+    if (isBlocking && this.#deferred.isDeferring && !(await this.#deferred.wait(exchange))) return;
     if (!this.#scheduler.mayStart()) {
       const { host } = exchange.peer;
       const isStarted = await new Promise<boolean>((resolve) => {
@@ -140,6 +146,7 @@ export class Dispatcher {
     } catch (error) {
       await this.#handleWriteError(error, logged, options);
     }
+    if (isBlocking) this.#deferred.countResponse();
     const timer = route.timers.get(exchange.method);
     if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
     if (settings.logsRequests) {

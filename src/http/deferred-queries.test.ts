@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import type { Instant } from "../platform/index.ts";
+import { DeferredQueries } from "./deferred-queries.ts";
+
+function underTest() {
+  const timers: Array<() => void> = [];
+  let now = 0;
+  const queries = new DeferredQueries({
+    now: () => now as Instant,
+    after(_delayMs, fire) {
+      timers.push(fire);
+      return { [Symbol.dispose]: () => {} };
+    },
+  });
+  const results: boolean[] = [];
+  return {
+    queries,
+    results,
+    /** Returns a function that disconnects the client. */
+    wait(): () => void {
+      let abort = (): void => {};
+      const waiting = queries.wait({ onAborted: (listener) => void (abort = listener) });
+      void waiting.then((isStarted) => results.push(isStarted));
+      return abort;
+    },
+    /** One iteration of the event loop, which takes 10 ms. */
+    async iterate(responseCount: number): Promise<void> {
+      now += 10;
+      const due = timers.splice(0);
+      for (let i = 0; i < responseCount; i += 1) queries.countResponse();
+      for (const fire of due) fire();
+      await Promise.resolve();
+    },
+  };
+}
+
+test("defers blocking queries during a burst of responses, and then starts them in portions", async () => {
+  const { queries, results, wait, iterate } = underTest();
+  await iterate(15);
+  expect(queries.isDeferring).toBe(false);
+  await iterate(32);
+  expect(queries.isDeferring).toBe(true);
+  for (let i = 0; i < 40; i += 1) wait();
+  await iterate(32);
+  expect(results).toHaveLength(0);
+  await iterate(1);
+  expect([queries.isDeferring, results.length]).toEqual([false, 32]);
+  await iterate(0);
+  expect(results).toEqual(Array.from({ length: 40 }, () => true));
+});
+
+test("an endless burst defers a query for half a second", async () => {
+  const { results, wait, iterate } = underTest();
+  await iterate(32);
+  wait();
+  for (let i = 0; i < 49; i += 1) await iterate(32);
+  expect(results).toEqual([]);
+  await iterate(32);
+  expect(results).toEqual([true]);
+});
+
+test("does not start the query of a client that has disconnected", async () => {
+  const { results, wait, iterate } = underTest();
+  await iterate(16);
+  wait()();
+  await iterate(0);
+  expect(results).toEqual([false]);
+});

@@ -1,0 +1,62 @@
+/**
+ * Defers new blocking queries while one write ends thousands of others. Each client sends its next query at once, and starting
+ * it takes longer than a response. Without this, the last client would wait for the next queries of all others.
+ */
+import { EventLoopQueue, type Clock, type Instant, type Job } from "../platform/index.ts";
+import type { Exchange } from "./connection/exchange.ts";
+
+/** Responses to blocking queries in one iteration of the event loop, from which on more are expected. */
+const BURST_MIN = 16;
+const DEFERRED_MAX_MS = 500;
+
+export class DeferredQueries {
+  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #deferred = new Set<Job>();
+  readonly #starts: EventLoopQueue;
+  /** Since the last iteration of a burst. */
+  #responseCount = 0;
+  #isDeferring = false;
+
+  constructor(clock: Pick<Clock, "now" | "after">) {
+    this.#clock = clock;
+    this.#starts = new EventLoopQueue(clock);
+  }
+
+  /** Whether a new blocking query must `wait`. */
+  get isDeferring(): boolean {
+    return this.#isDeferring;
+  }
+
+  /** Call this after each response to a blocking query. */
+  countResponse(): void {
+    this.#responseCount += 1;
+    if (this.#responseCount >= BURST_MIN && !this.#isDeferring) this.#defer(this.#clock.now());
+  }
+
+  /** Resolves to true when the query may start, and to false if its client has disconnected. */
+  wait(exchange: Pick<Exchange, "onAborted">): Promise<boolean> {
+    return new Promise((resolve) => {
+      const job: Job = { run: () => resolve(true) };
+      this.#deferred.add(job);
+      exchange.onAborted(() => {
+        this.#deferred.delete(job);
+        this.#starts.delete(job);
+        resolve(false);
+      });
+    });
+  }
+
+  #defer(since: Instant): void {
+    this.#isDeferring = true;
+    this.#responseCount = 0;
+    this.#clock.after(0, () => {
+      if (this.#responseCount >= BURST_MIN && this.#clock.now() - since < DEFERRED_MAX_MS) {
+        this.#defer(since);
+        return;
+      }
+      this.#isDeferring = false;
+      for (const job of this.#deferred) this.#starts.add(job);
+      this.#deferred.clear();
+    });
+  }
+}

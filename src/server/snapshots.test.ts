@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { messageOf } from "../errors/index.ts";
 import { kvs, query } from "./endpoints/testkit.ts";
 import { ZERO_SESSION, type Session } from "../model/index.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
@@ -9,6 +10,7 @@ import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { readArchive, writeArchive } from "./snapshot/index.ts";
 import { startServer, type Server } from "./server.ts";
+import { ServerSnapshots, type ServerSnapshotsOptions } from "./snapshots.ts";
 import { NODE_ID, singleServerPool } from "./testkit.ts";
 
 const BACKUP = readFileSync(new URL("./snapshot/testdata/backup.snap", import.meta.url));
@@ -260,4 +262,29 @@ describe("a small archive of a large state", () => {
       writtenBytes: 0,
     });
   });
+});
+
+test("a follower opens few connections for snapshot requests whose tokens it refuses", async () => {
+  const refuseDials: Array<(error: Error) => void> = [];
+  const follower: Partial<ServerSnapshotsOptions> = {
+    datacenter: "dc1",
+    consensus: { isLeader: false } as ServerSnapshotsOptions["consensus"],
+    authorize: async (token) => {
+      if (token !== "root") throw new Error("Permission denied");
+    },
+    leader: () => ({ name: "leader", address: "10.0.0.1:8300" }),
+    dial: () => new Promise((_resolve, reject) => refuseDials.push(reject)),
+  };
+  const snapshots = new ServerSnapshots(follower as ServerSnapshotsOptions);
+  const save = (token: string): Promise<unknown> =>
+    snapshots.save({ ...HERE, token }).catch(messageOf);
+  const replies = [...Array.from({ length: 100 }, () => save("")), save("root")];
+  expect(await replies[99]).toBe("Permission denied");
+  await yieldToEventLoop();
+  expect(refuseDials).toHaveLength(8 + 1);
+  for (const refuse of refuseDials.splice(0)) refuse(new Error("refused"));
+  await Promise.all(replies);
+  void save("");
+  await yieldToEventLoop();
+  expect(refuseDials).toHaveLength(1);
 });

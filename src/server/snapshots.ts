@@ -52,25 +52,27 @@ export interface ServerSnapshotsOptions {
 
 const STALE_RESTORE = "stale not allowed for restore";
 const META_VERSION = 1;
+/**
+ * Forwarded requests at the same time whose tokens this server refuses. The other server may know such a token, but it accepts only
+ * 100 connections from this one.
+ */
+const UNAUTHORIZED_MAX = 8;
 
 export class ServerSnapshots implements Snapshots {
   readonly #options: ServerSnapshotsOptions;
   #isRestoring = false;
+  #unauthorizedCount = 0;
 
   constructor(options: ServerSnapshotsOptions) {
     this.#options = options;
   }
 
   async save(options: SnapshotOptions): Promise<SavedSnapshot> {
-    const { consensus, clock, waitUntilReady, datacenter } = this.#options;
-    if (this.#isRemote(options)) {
-      const stream = await this.#dialDatacenter(options.datacenter);
-      return requestSnapshot(stream, this.#forOtherDatacenter(options), clock);
+    const { consensus, clock, waitUntilReady } = this.#options;
+    if (!this.#isLocal(options)) {
+      return this.#forward(options, (stream, sent) => requestSnapshot(stream, sent, clock));
     }
     const isStale = options.consistency === "stale";
-    if (!isStale && !consensus.isLeader) {
-      return requestSnapshot(await this.#dialLeader(), { ...options, datacenter }, clock);
-    }
     await this.#options.authorize(options.token);
     if (!isStale) {
       await waitUntilReady();
@@ -90,16 +92,11 @@ export class ServerSnapshots implements Snapshots {
   }
 
   async restore(archive: AsyncIterable<Uint8Array>, options: SnapshotOptions): Promise<void> {
-    const { consensus, logger, datacenter } = this.#options;
-    if (this.#isRemote(options)) {
-      const stream = await this.#dialDatacenter(options.datacenter);
-      return requestRestore(stream, this.#forOtherDatacenter(options), archive);
+    const { logger } = this.#options;
+    if (!this.#isLocal(options)) {
+      return this.#forward(options, (stream, sent) => requestRestore(stream, sent, archive));
     }
     const isStale = options.consistency === "stale";
-    if (!isStale && !consensus.isLeader) {
-      await requestRestore(await this.#dialLeader(), { ...options, datacenter }, archive);
-      return;
-    }
     await this.#options.authorize(options.token);
     if (isStale) throw new RollcallError("request/refused", STALE_RESTORE);
     if (this.#isRestoring) {
@@ -145,8 +142,31 @@ export class ServerSnapshots implements Snapshots {
     return datacenter !== "" && datacenter !== this.#options.datacenter;
   }
 
-  #forOtherDatacenter(options: SnapshotOptions): SnapshotOptions {
-    return { ...options, token: this.#options.tokenForOtherDatacenter(options.token) };
+  #isLocal(options: SnapshotOptions): boolean {
+    if (this.#isRemote(options)) return false;
+    return options.consistency === "stale" || this.#options.consensus.isLeader;
+  }
+
+  /** Sends a request to the leader or another datacenter, on a connection of its own. */
+  async #forward<R>(
+    options: SnapshotOptions,
+    request: (stream: Duplex, sent: SnapshotOptions) => Promise<R>,
+  ): Promise<R> {
+    const { authorize, datacenter, tokenForOtherDatacenter } = this.#options;
+    const send = async (): Promise<R> => {
+      if (!this.#isRemote(options))
+        return request(await this.#dialLeader(), { ...options, datacenter });
+      const stream = await this.#dialDatacenter(options.datacenter);
+      return request(stream, { ...options, token: tokenForOtherDatacenter(options.token) });
+    };
+    try {
+      await authorize(options.token);
+    } catch (error) {
+      if (this.#unauthorizedCount >= UNAUTHORIZED_MAX) throw error;
+      this.#unauthorizedCount += 1;
+      return send().finally(() => (this.#unauthorizedCount -= 1));
+    }
+    return send();
   }
 
   /** Connects to any server of the datacenter. */

@@ -1,5 +1,5 @@
 /**
- * Finds the certificates in the TLS handshake of a peer before OpenSSL gets them, and refuses those that would take long to verify.
+ * Reads the TLS handshake of a peer before OpenSSL does, and refuses long messages, and certificates that would take long to verify.
  * Node makes OpenSSL continue after each error, so it compares all signatures and names of a chain that no authority has signed.
  *
  * Formats: RFC 8446 §4.4.2, §5 and §7.3; RFC 5246 §7.4.2.
@@ -9,12 +9,14 @@ export const RECORD_HEADER_BYTES = 5;
 const RECORD_MAX_BYTES = RECORD_HEADER_BYTES + 16_384 + 2048;
 const RECORD_TYPES = { first: 20, handshake: 22, encrypted: 23 } as const;
 const MESSAGE_HEADER_BYTES = 4;
-const MESSAGE_TYPES = { certificate: 11, compressedCertificate: 25 } as const;
+const MESSAGE_TYPES = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
 const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
+/** OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket. */
+const CLIENT_HELLO_MAX_BYTES = 8192;
 /** This limit and the next are Java's defaults too. */
 const MESSAGE_MAX_BYTES = 32_768;
 const CERTIFICATES_MAX = 10;
@@ -138,9 +140,11 @@ class Messages {
     let hasCertificates = false;
     while (unread.length >= MESSAGE_HEADER_BYTES) {
       const end = MESSAGE_HEADER_BYTES + unread.readUIntBE(1, 3);
+      const maxBytes =
+        unread[0] === MESSAGE_TYPES.clientHello ? CLIENT_HELLO_MAX_BYTES : MESSAGE_MAX_BYTES;
       // The announced size alone does not count: the last message of TLS 1.2 is encrypted, and has any size here.
-      if (Math.min(end, unread.length) > MESSAGE_MAX_BYTES) {
-        throw new Error(`tls: handshake message exceeds maximum of ${MESSAGE_MAX_BYTES} bytes`);
+      if (Math.min(end, unread.length) > maxBytes) {
+        throw new Error(`tls: handshake message exceeds maximum of ${maxBytes} bytes`);
       }
       if (unread.length < end) break;
       if (unread[0] === MESSAGE_TYPES.compressedCertificate)

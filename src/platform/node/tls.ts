@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
-import { withCertificateLimit } from "./certificate-limit.ts";
+import { withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
@@ -66,7 +66,7 @@ export async function secure(
       secureContext,
       ...(options.alpn === undefined ? {} : { ALPNProtocols: [...options.alpn] }),
     };
-    const secured = withCertificateLimit(stream, "SERVER", (socket) =>
+    const secured = withHandshakeLimits(stream, "SERVER", (socket) =>
       process.getBuiltinModule("node:tls").connect({ ...settings, socket }),
     );
     await handshake(secured, name, signal);
@@ -241,17 +241,18 @@ export async function secureAccepted(
     signal.throwIfAborted();
     if (stream.destroyed) throw new RollcallError("net/dial", "EOF");
     const { TLSSocket } = process.getBuiltinModule("node:tls");
-    const create = (socket: Duplex): TLSSocket =>
-      new TLSSocket(socket, {
-        isServer: true,
-        requestCert: requiresCertificate,
-        rejectUnauthorized: requiresCertificate,
-        secureContext,
-        ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
-      });
-    const secured = requiresCertificate
-      ? withCertificateLimit(stream, "CLIENT", create)
-      : create(stream);
+    const settings = {
+      isServer: true,
+      requestCert: requiresCertificate,
+      rejectUnauthorized: requiresCertificate,
+      secureContext,
+      ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
+    };
+    const secured = withHandshakeLimits(
+      stream,
+      "CLIENT",
+      (socket) => new TLSSocket(socket, settings),
+    );
     await serverHandshake(secured, requiresCertificate, signal);
     recordLimit.add(secured);
     const certificate = secured.getPeerX509Certificate();

@@ -102,6 +102,32 @@ test("both sides receive all data that was sent before the other side closed, al
   expect((await buffer(client)).toString()).toBe("reply");
 });
 
+test.each(["client", "server"] as const)(
+  "the %s closes the connection after a record that it cannot decrypt",
+  async (side) => {
+    const pair = await connectedPair();
+    const [client, server] = await Promise.all([secureClient(pair[0]), secureServer(pair[1])]);
+    const [secured, peer] = side === "client" ? [client, pair[1]] : [server, pair[0]];
+    const closed = new Promise((resolve) => secured.resume().on("close", resolve));
+    // The peer must not close the connection because of the alert.
+    peer.removeAllListeners("data");
+    peer.write(Buffer.of(23, 3, 3, 0, 32, ...Buffer.alloc(32)));
+    await closed;
+    expect(secured.errored?.message).toContain("bad record mac");
+  },
+);
+
+test("a server that requires no certificate refuses a long ClientHello", async () => {
+  const [socket, server] = await connectedPair();
+  const ALPNProtocols = Array.from({ length: 40 }, () => "p".repeat(250));
+  connect({ socket, ALPNProtocols }).on("error", () => {});
+  const accepted = network.secureAccepted(server, {
+    signal,
+    tls: { context, requiresCertificate: false },
+  });
+  await expect(accepted).rejects.toThrow("exceeds maximum of 8192 bytes");
+});
+
 describe("HandshakeReader", () => {
   const record = (type: number, bytes: Iterable<number>): Buffer =>
     Buffer.of(type, 3, 3, 0, 0, ...bytes);

@@ -1,5 +1,5 @@
 /**
- * Limits the time that OpenSSL needs for the certificates of peers. A stream between a connection and its `TLSSocket` passes on the
+ * Limits the time and memory that OpenSSL needs for a handshake. A stream between a connection and its `TLSSocket` passes on the
  * handshake record by record, after `HandshakeReader` has accepted each. Then it passes on all bytes. Without such a stream, OpenSSL
  * reads from the socket itself.
  */
@@ -20,10 +20,10 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 const verifications = new EventLoopQueue(nodeClock, "pause as long as the portion");
 
 /**
- * Returns the socket that `create` makes of a stream. If the certificates of the peer exceed a limit, it is destroyed with an error.
+ * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit or sends an invalid record.
  * @param peer the role of the other side
  */
-export function withCertificateLimit(
+export function withHandshakeLimits(
   stream: Duplex,
   peer: "CLIENT" | "SERVER",
   create: (limited: Duplex) => TLSSocket,
@@ -33,6 +33,8 @@ export function withCertificateLimit(
   // Only the `TLSSocket` may end one direction after the other.
   secured.allowHalfOpen = stream.allowHalfOpen;
   stream.allowHalfOpen = true;
+  // After the handshake, Node only reports an error, and buffers all further bytes. A server's socket emits no other event for it.
+  secured.on("_tlsError", (error: Error) => secured.destroy(error));
   let bytes: Buffer | undefined;
   const onKey = (line: Buffer): void => {
     const [label, , secret = ""] = line.toString("latin1").trimEnd().split(" ");

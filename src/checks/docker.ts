@@ -45,7 +45,7 @@ async function runExec(context: CheckContext, signal: AbortSignal): Promise<Chec
   const { DockerContainerID: container, ScriptArgs } = context.definition;
   const created = await callEngine(context, signal, {
     step: "create",
-    path: `/containers/${encodeURIComponent(container)}/exec`,
+    path: `/containers/${encodeURIComponent(container.toWellFormed())}/exec`,
     body: {
       AttachStdin: false,
       AttachStdout: true,

@@ -60,8 +60,8 @@ export function parseUrl(input: string): ParsedUrl {
       scheme: scheme.toLowerCase(),
       userInfo: at < 0 ? undefined : authorityText.slice(0, at),
       authority: authority.replace(/:$/, ""),
-      path: rawPath.replace(UNSAFE_IN_PATH, encodeURIComponent),
-      query: query.replace(UNSAFE_IN_QUERY, encodeURIComponent),
+      path: rawPath.toWellFormed().replace(UNSAFE_IN_PATH, encodeURIComponent),
+      query: query.toWellFormed().replace(UNSAFE_IN_QUERY, encodeURIComponent),
       fragment,
     },
   };

@@ -41,3 +41,7 @@ test.each<readonly [uri: string, error: string]>([
 ])("refuses %s", (uri, error) => {
   expect(() => parseSpiffeId(uri)).toThrow(error);
 });
+
+test("encodes a name that is not valid Unicode", () => {
+  expect(spiffeUri(service("a\udc80"))).toMatch(/svc\/a%EF%BF%BD$/);
+});

@@ -37,7 +37,7 @@ export function spiffeUri(id: SpiffeId): string {
 
 /** Encodes a part of a path. Leaves the same characters as Go's `URL.String`, so that both create equal names. */
 const encodePart = (part: string): string =>
-  encodeURIComponent(part)
+  encodeURIComponent(part.toWellFormed())
     .replace(/%(?:24|26|2B|2C|3A|3B|3D|40)/g, decodeURIComponent)
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 

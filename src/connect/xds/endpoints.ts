@@ -6,6 +6,7 @@ import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 /** Envoy's limits of weights. */
 const WEIGHT = { min: 1, max: 128 };
+const PORT_MAX = 65_535;
 
 export const upstreamEndpoints = (
   { datacenter }: ProxySnapshot,
@@ -32,9 +33,11 @@ export function endpointOf(
   const isHealthy = weight > 0 && !isCritical && !(Subset.OnlyPassing && hasWarning);
   const isRemote = Datacenter !== datacenter;
   const { Address, Port } = addressOf(Node, Service, isRemote);
+  // The catalog accepts any number. One invalid port would stop all updates of the proxy.
+  const hasPort = Port >= 0 && Port <= PORT_MAX;
   return {
-    endpoint: { address: socketAddress(Address, Port) },
-    health_status: isHealthy ? "HEALTHY" : "UNHEALTHY",
+    endpoint: { address: socketAddress(Address, hasPort ? Port : 0) },
+    health_status: isHealthy && hasPort ? "HEALTHY" : "UNHEALTHY",
     load_balancing_weight: Math.min(Math.max(weight, WEIGHT.min), WEIGHT.max),
   };
 }

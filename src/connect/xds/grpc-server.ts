@@ -254,7 +254,7 @@ function endCall(stream: ServerHttp2Stream, status: Status, message: string): vo
   stream.resume();
   if (!stream.headersSent) respond(stream);
   stream.once("wantTrailers", () => {
-    const text = message.replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
+    const text = message.toWellFormed().replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
     stream.sendTrailers({ "grpc-status": String(STATUS[status]), "grpc-message": text });
   });
   stream.end();

@@ -113,7 +113,7 @@ test.each(["client", "server"] as const)(
     peer.removeAllListeners("data");
     peer.write(Buffer.of(23, 3, 3, 0, 32, ...Buffer.alloc(32)));
     await closed;
-    expect(secured.errored?.message).toContain("bad record mac");
+    expect(secured.errored?.message).toBe("tls: bad record MAC");
   },
 );
 

@@ -20,7 +20,7 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 const verifications = new EventLoopQueue(nodeClock, "pause as long as the portion");
 
 /**
- * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit or sends an invalid record.
+ * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit.
  * @param peer the role of the other side
  */
 export function withHandshakeLimits(
@@ -33,8 +33,6 @@ export function withHandshakeLimits(
   // Only the `TLSSocket` may end one direction after the other.
   secured.allowHalfOpen = stream.allowHalfOpen;
   stream.allowHalfOpen = true;
-  // After the handshake, Node only reports an error, and buffers all further bytes. A server's socket emits no other event for it.
-  secured.on("_tlsError", (error: Error) => secured.destroy(error));
   let bytes: Buffer | undefined;
   const onKey = (line: Buffer): void => {
     const [label, , secret = ""] = line.toString("latin1").trimEnd().split(" ");

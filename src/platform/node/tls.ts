@@ -36,6 +36,7 @@ const TLS_TEXTS: Readonly<Record<string, string>> = {
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: "tls: client didn't provide a certificate",
   ERR_SSL_HTTP_REQUEST: "tls: first record does not look like a TLS handshake",
   ERR_SSL_UNSUPPORTED_PROTOCOL: "tls: client offered only unsupported versions",
+  ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC: "tls: bad record MAC",
   ERR_SSL_NO_SHARED_CIPHER: "tls: no cipher suite supported by both client and server",
   ERR_SSL_WRONG_VERSION_NUMBER: "tls: first record does not look like a TLS handshake",
   ERR_SSL_PACKET_LENGTH_TOO_LONG: "tls: first record does not look like a TLS handshake",
@@ -70,7 +71,7 @@ export async function secure(
       process.getBuiltinModule("node:tls").connect({ ...settings, socket }),
     );
     await handshake(secured, name, signal);
-    recordLimit.add(secured);
+    limitRecords(secured);
     return secured;
   } catch (error) {
     stream.destroy();
@@ -134,7 +135,8 @@ const ALERTS: Readonly<Record<string, string>> = {
 
 /** Returns Go's text for an alert of the peer, or undefined for another error. */
 function alertText(code: string): string | undefined {
-  const [, name] = /^ERR_SSL_(?:SSLV3|TLSV1|TLSV13)_(?:ALERT_)?([A-Z_]+)$/.exec(code) ?? [];
+  const [, name] =
+    /^ERR_SSL_(?:SSLV3|SSL\/TLS|TLSV1|TLSV13)_(?:ALERT_)?([A-Z_]+)$/.exec(code) ?? [];
   if (name === undefined) return undefined;
   const words = name.toLowerCase().replaceAll("_", " ");
   return `remote error: tls: ${ALERTS[words] ?? words}`;
@@ -227,6 +229,15 @@ async function systemAuthorities(): Promise<string | undefined> {
 /** Of all connections, because they share the event loop. */
 const recordLimit = new RecordLimit();
 
+/** Call this after the handshake. */
+function limitRecords(secured: TLSSocket): void {
+  recordLimit.add(secured);
+  // After an invalid record or an alert, Node buffers all further bytes. A server's socket emits no other event then.
+  secured.on("_tlsError", (error: Error) => {
+    if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", errorText(error, "")));
+  });
+}
+
 /**
  * Performs the handshake as the server on an accepted stream, and takes ownership of it.
  * @throws {RollcallError} `net/dial`, or the signal's reason; the stream is destroyed then
@@ -254,7 +265,7 @@ export async function secureAccepted(
       (socket) => new TLSSocket(socket, settings),
     );
     await serverHandshake(secured, requiresCertificate, signal);
-    recordLimit.add(secured);
+    limitRecords(secured);
     const certificate = secured.getPeerX509Certificate();
     return {
       stream: secured,

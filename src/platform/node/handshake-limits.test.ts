@@ -1,11 +1,12 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import type { Duplex } from "node:stream";
+import { Duplex, Transform } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { connect, TLSSocket, type SecureContextOptions } from "node:tls";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import { Certificate, Extension } from "@peculiar/asn1-x509";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { firstRecordType } from "../../tls/first-record.ts";
 import { listen, pem } from "../../tls/testkit.ts";
 import { HandshakeReader } from "./handshake-reader.ts";
 import { nodePlatform } from "./index.ts";
@@ -117,16 +118,53 @@ test.each(["client", "server"] as const)(
   },
 );
 
-test("a server that requires no certificate refuses a long ClientHello", async () => {
-  const [socket, server] = await connectedPair();
-  const ALPNProtocols = Array.from({ length: 40 }, () => "p".repeat(250));
-  connect({ socket, ALPNProtocols }).on("error", () => {});
-  const accepted = network.secureAccepted(server, {
-    signal,
-    tls: { context, requiresCertificate: false },
+describe("a server that requires no certificate", () => {
+  async function accept(server: Duplex) {
+    await firstRecordType(server, signal);
+    return network.secureAccepted(server, { signal, tls: { context, requiresCertificate: false } });
+  }
+
+  test("refuses a long ClientHello", async () => {
+    const [socket, server] = await connectedPair();
+    const ALPNProtocols = Array.from({ length: 40 }, () => "p".repeat(250));
+    connect({ socket, ALPNProtocols }).on("error", () => {});
+    await expect(accept(server)).rejects.toThrow("exceeds maximum of 8192 bytes");
   });
-  await expect(accepted).rejects.toThrow("exceeds maximum of 8192 bytes");
+
+  test("refuses a long second ClientHello", async () => {
+    const [socket, server] = await connectedPair();
+    let helloCount = 0;
+    const padding = new Transform({
+      transform(bytes: Buffer, _encoding, done) {
+        // The second one follows a ChangeCipherSpec of six bytes.
+        done(
+          null,
+          ++helloCount === 2
+            ? Buffer.concat([bytes.subarray(0, 6), ...lengthen(bytes.subarray(6))])
+            : bytes,
+        );
+      },
+    });
+    padding.pipe(socket);
+    const padded = Duplex.from({ readable: socket, writable: padding });
+    connect({ socket: padded, ecdhCurve: "X448:P-384" }).on("error", () => {});
+    await expect(accept(server)).rejects.toThrow("ClientHello is too long");
+  });
 });
+
+/** Returns the records of a ClientHello with an unknown extension of 30,000 bytes. */
+function lengthen(record: Buffer): readonly Buffer[] {
+  const extension = Buffer.alloc(30_004, Buffer.of(0x7a, 0x7a, 0x75, 0x30));
+  const hello = Buffer.concat([record.subarray(5), extension]);
+  hello.writeUIntBE(hello.length - 4, 1, 3);
+  // After the header, version and random bytes: session ID, cipher suites, compression methods.
+  const at = [1, 2, 1].reduce((from, size) => from + size + hello.readUIntBE(from, size), 38);
+  hello.writeUInt16BE(hello.length - at - 2, at);
+  return [hello.subarray(0, 16_000), hello.subarray(16_000)].flatMap((part) => [
+    Buffer.of(22, 3, 3, part.length >> 8, part.length & 255),
+    part,
+  ]);
+}
 
 describe("HandshakeReader", () => {
   const record = (type: number, bytes: Iterable<number>): Buffer =>

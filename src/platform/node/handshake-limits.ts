@@ -9,9 +9,11 @@ import type { TLSSocket } from "node:tls";
 import { EventLoopQueue, type Job } from "../event-loop-queue.ts";
 import { nodeClock } from "./clock.ts";
 import {
+  CLIENT_HELLO_MAX_BYTES,
   HandshakeReader,
   RECORD_HEADER_BYTES,
   recordBytesOf,
+  startsShortHello,
   type HandshakeSecret,
 } from "./handshake-reader.ts";
 
@@ -41,6 +43,23 @@ export function withHandshakeLimits(
   secured.on("keylog", onKey).once("secure", () => secured.off("keylog", onKey));
   limited.start(secured, () => bytes && { bytes, suite: secured.getCipher().standardName });
   return secured;
+}
+
+/**
+ * Like `withHandshakeLimits`, for a server that requests no certificate. If the ClientHello has been received, OpenSSL reads from the
+ * socket itself, which saves a third of the time of small requests. The socket is destroyed after a long second ClientHello.
+ */
+export function withHelloLimit(stream: Duplex, create: (limited: Duplex) => TLSSocket): TLSSocket {
+  const received = (stream.read() as Buffer | null) ?? NO_BYTES;
+  stream.unshift(received);
+  if (!startsShortHello(received)) return withHandshakeLimits(stream, "CLIENT", create);
+  const secured = create(stream);
+  // The first key follows the last ClientHello.
+  return secured.once("keylog", () => {
+    if ((stream as Socket).bytesRead <= 3 * CLIENT_HELLO_MAX_BYTES) return;
+    // OpenSSL is still handling the message.
+    queueMicrotask(() => secured.destroy(new Error("tls: ClientHello is too long")));
+  });
 }
 
 class LimitedStream extends Duplex {
@@ -143,8 +162,10 @@ class LimitedStream extends Duplex {
   }
 
   override _write(bytes: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
-    // The listener for errors reports a failure.
-    this.#stream.write(bytes, () => done());
+    this.#stream.write(bytes);
+    // Most writes complete at once. The listener for errors reports a failure.
+    if (this.#stream.writableLength === 0) done();
+    else this.#stream.write(NO_BYTES, () => done());
   }
 
   override _writev(chunks: ReadonlyArray<{ readonly chunk: Buffer }>, done: () => void): void {

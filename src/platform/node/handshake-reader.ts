@@ -16,7 +16,7 @@ const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
 /** OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket. */
-const CLIENT_HELLO_MAX_BYTES = 8192;
+export const CLIENT_HELLO_MAX_BYTES = 8192;
 /** This limit and the next are Java's defaults too. */
 const MESSAGE_MAX_BYTES = 32_768;
 const CERTIFICATES_MAX = 10;
@@ -58,6 +58,13 @@ export function recordBytesOf(header: Buffer): number {
   }
   return sizeBytes;
 }
+
+/** Whether the first bytes of a client show that its ClientHello is within the limit. */
+export const startsShortHello = (bytes: Buffer): boolean =>
+  bytes.length >= RECORD_HEADER_BYTES + MESSAGE_HEADER_BYTES &&
+  bytes[0] === RECORD_TYPES.handshake &&
+  bytes.readUInt16BE(3) >= MESSAGE_HEADER_BYTES &&
+  MESSAGE_HEADER_BYTES + bytes.readUIntBE(RECORD_HEADER_BYTES + 1, 3) <= CLIENT_HELLO_MAX_BYTES;
 
 export class HandshakeReader {
   readonly #secretOf: () => HandshakeSecret | undefined;

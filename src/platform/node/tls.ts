@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
-import { withHandshakeLimits } from "./handshake-limits.ts";
+import { withHandshakeLimits, withHelloLimit } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
@@ -259,11 +259,10 @@ export async function secureAccepted(
       secureContext,
       ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
     };
-    const secured = withHandshakeLimits(
-      stream,
-      "CLIENT",
-      (socket) => new TLSSocket(socket, settings),
-    );
+    const create = (socket: Duplex): TLSSocket => new TLSSocket(socket, settings);
+    const secured = requiresCertificate
+      ? withHandshakeLimits(stream, "CLIENT", create)
+      : withHelloLimit(stream, create);
     await serverHandshake(secured, requiresCertificate, signal);
     limitRecords(secured);
     const certificate = secured.getPeerX509Certificate();

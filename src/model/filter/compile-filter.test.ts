@@ -435,7 +435,7 @@ test("refuses thousands of operators for thousands of records, but not for a few
   const check = { ...ZERO_CHECK, Output: "fine ".repeat(64) };
   const filter = (count: number) => Array.from({ length: count }, () => check).filter(matches);
   for (let i = 0; i < 5; i++) {
-    expect(filter(80)).toEqual([]);
+    expect(filter(20)).toEqual([]);
     // The budget is that of one evaluation.
     await Promise.resolve();
   }
@@ -449,5 +449,5 @@ test("refuses many searches in long texts, but not a few", () => {
     return checks.filter(compileFilter(expression, HealthCheck));
   };
   expect(filter(4)).toEqual([]);
-  expect(() => filter(6)).toThrow("too many operators for these records");
+  expect(() => filter(5)).toThrow("too many operators for these records");
 });

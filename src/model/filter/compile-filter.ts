@@ -132,7 +132,7 @@ function invalidSelector(match: Match, depth: number): RollcallError {
 const WORK_MAX = 10_000_000;
 /** Characters that count as one operator, for usual texts and for the slowest searches. */
 const USUAL_CHARS = 64;
-const SLOWEST_CHARS = 8;
+const SLOWEST_CHARS = 2;
 /** Searches of a filter that count as usual ones. Their time is proportional to the size of the records in any case. */
 const USUAL_SEARCHES_MAX = 4;
 

@@ -1,7 +1,7 @@
 /** The HTTP/2 client of gRPC and H2 ping checks. */
 import type { ClientHttp2Session } from "node:http2";
 import type { Duplex } from "node:stream";
-import { readThrough, type FairReading } from "../platform/index.ts";
+import { catchLateWrites, readThrough, type FairReading } from "../platform/index.ts";
 
 /** More than the longest gRPC message that a check accepts, and the next chunk. */
 const RECEIVED_MAX_BYTES = 160 * 1024;
@@ -20,8 +20,10 @@ export function limitResponse(connection: Duplex, reading: FairReading): Duplex 
 export async function openSession(stream: Duplex): Promise<ClientHttp2Session> {
   // Loaded on first use, which makes agents without such checks start faster.
   const { connect } = await import("node:http2");
-  return connect("http://localhost", {
+  const session = connect("http://localhost", {
     createConnection: () => stream,
     settings: { enablePush: false },
   });
+  catchLateWrites(session.socket);
+  return session;
 }

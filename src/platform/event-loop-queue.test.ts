@@ -69,10 +69,7 @@ test("with pauses, other work gets as much time as a slow job", () => {
     delays.push(delayMs);
     return { [Symbol.dispose]: () => {} };
   };
-  const queue = new EventLoopQueue(
-    { now: () => now as Instant, after },
-    "pause as long as the portion",
-  );
+  const queue = new EventLoopQueue({ now: () => now as Instant, after }, "pause after slow jobs");
   for (let i = 0; i < 2; i += 1) queue.add({ run: () => void (now += 200) });
   expect([now, delays]).toEqual([200, [200]]);
 });

@@ -18,6 +18,7 @@ export interface Job {
 /** For each iteration of the event loop. */
 const JOBS_MAX = 32;
 const DURATION_MAX_MS = 5;
+const SLOW_MS = 20;
 
 class WaitingJobs {
   readonly all = new Set<Job>();
@@ -40,10 +41,10 @@ export class EventLoopQueue {
   /** Whether the limit is reached, until the next iteration of the event loop. */
   #isFull = false;
 
-  /** @param between the portions. With a pause, other work gets as much time as the jobs. */
+  /** @param between the portions. A pause is as long as the portion before it. */
   constructor(
     clock: Pick<Clock, "now" | "after">,
-    between: "no pause" | "pause as long as the portion" = "no pause",
+    between: "no pause" | "pause after slow jobs" = "no pause",
   ) {
     this.#clock = clock;
     this.#hasPauses = between !== "no pause";
@@ -81,7 +82,8 @@ export class EventLoopQueue {
     this.#usedMs += durationMs;
     if (!this.#isFull && (this.#count >= JOBS_MAX || this.#usedMs >= DURATION_MAX_MS)) {
       this.#isFull = true;
-      this.#clock.after(this.#hasPauses ? this.#usedMs : 0, () => this.#runPortion());
+      const isSlow = this.#hasPauses && this.#usedMs >= SLOW_MS;
+      this.#clock.after(isSlow ? this.#usedMs : 0, () => this.#runPortion());
     }
     return durationMs;
   }

@@ -1,4 +1,4 @@
-/** Pauses the reading of connections for several reasons at the same time. */
+/** Pauses the reading of connections for several reasons at the same time, also of those that Node's native code would read. */
 import { Duplex } from "node:stream";
 
 /** The objects that need a connection to be paused. */
@@ -58,4 +58,26 @@ export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => 
   connection.on("close", () => wrapper.destroy());
   if (connection.destroyed) wrapper.destroy();
   return wrapper;
+}
+
+/** The error number of libuv. */
+const EPIPE = -32;
+
+/**
+ * Makes a write fail that native code starts while the socket ends. A peer can cause it, for example a GOAWAY frame of HTTP/2. Otherwise,
+ * an assertion of Node would end the process.
+ * @param socket that Node has made of a stream such as that of `readThrough`
+ */
+export function catchLateWrites(socket: object): void {
+  for (const name of ["doWrite", "doShutdown"]) {
+    const method = Reflect.get(socket, name) as ((...args: unknown[]) => number) | undefined;
+    if (method === undefined) return;
+    Reflect.set(socket, name, (...args: unknown[]) => {
+      try {
+        return method.apply(socket, args);
+      } catch {
+        return EPIPE;
+      }
+    });
+  }
 }

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
+import { Duplex } from "node:stream";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
@@ -11,6 +12,8 @@ import {
   type TestServer,
   type WireRequest,
 } from "../testkit.ts";
+import { Connections } from "./connections.ts";
+import { Http2Server } from "./http2-server.ts";
 
 /** HTTP/2 has no text for a status, and no headers about the connection. */
 const VARYING = ["date", "connection"];
@@ -216,4 +219,26 @@ test("at shutdown, blocking queries end at once, and other requests get their re
   complete();
   expect((await slow).at(-1)).toBe("v");
   await closed;
+});
+
+test("a frame that is written while the connection ends does not end the process", async () => {
+  const { clock } = nodePlatform();
+  const connections = new Connections({ clock, maxPerClient: () => 0 });
+  const http2 = new Http2Server({ clock, connections, handle: () => {} });
+  let finish: (() => void) | undefined;
+  // Its end stays pending, as with a client that does not read.
+  const connection = new Duplex({
+    read() {},
+    write: (_bytes, _encoding, done) => done(),
+    final: (done) => void (finish = done),
+  });
+  await http2.accept(connection, { host: "127.0.0.1", port: 1 });
+  connection.push(null);
+  await expect.poll(() => finish).toBeDefined();
+  // Sends GOAWAY. An uncaught error fails the test run.
+  const closed = http2[Symbol.asyncDispose]();
+  await yieldToEventLoop();
+  await yieldToEventLoop();
+  connection.destroy();
+  await expect(closed).resolves.toBeUndefined();
 });

@@ -6,7 +6,7 @@
  */
 import type { Http2Server as NodeServer, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import type { Clock, IpAddress } from "../../platform/index.ts";
+import { catchLateWrites, type Clock, type IpAddress } from "../../platform/index.ts";
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
 import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
@@ -62,6 +62,7 @@ export class Http2Server implements AsyncDisposable {
       maxSessionMemory: SESSION_MEMORY_MAX,
     }));
     server.once("session", (session) => {
+      catchLateWrites(session.socket);
       this.#sessions.add(session);
       session.on("error", () => {});
       session.on("stream", (stream, headers) => this.#start(stream, headers, peer));

@@ -8,6 +8,7 @@ import { Certificate, Extension } from "@peculiar/asn1-x509";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { firstRecordType } from "../../tls/first-record.ts";
 import { listen, pem } from "../../tls/testkit.ts";
+import { hasFinalHello } from "./handshake-limits.ts";
 import { HandshakeReader } from "./handshake-reader.ts";
 import { nodePlatform } from "./index.ts";
 
@@ -118,11 +119,39 @@ test.each(["client", "server"] as const)(
   },
 );
 
+test("a client does not offer DHE", async () => {
+  const [client, socket] = await connectedPair();
+  const secured = secureClient(client).catch(() => {});
+  await firstRecordType(socket, signal);
+  const hello = socket.read() as Buffer;
+  const suites = hello
+    .subarray(46 + (hello[43] ?? 0))
+    .subarray(0, hello.readUInt16BE(44 + (hello[43] ?? 0)));
+  const offered = suites.toString("hex").match(/.{4}/g);
+  expect(offered).toContain("c02f");
+  for (const suite of ["009e", "009f", "0067", "006b", "ccaa"])
+    expect(offered).not.toContain(suite);
+  socket.destroy();
+  await secured;
+});
+
 describe("a server that requires no certificate", () => {
   async function accept(server: Duplex) {
     await firstRecordType(server, signal);
     return network.secureAccepted(server, { signal, tls: { context, requiresCertificate: false } });
   }
+
+  test.each<[settings: SecureContextOptions, isFinal: boolean]>([
+    [{ ecdhCurve: "X25519" }, true],
+    [{ ecdhCurve: "X448:X25519" }, false],
+    [{ maxVersion: "TLSv1.2" }, false],
+  ])("needs no limits for a client with %j: %s", async (settings, isFinal) => {
+    const [socket, server] = await connectedPair();
+    connect({ ...settings, socket, rejectUnauthorized: false }).on("error", () => {});
+    await firstRecordType(server, signal);
+    expect(hasFinalHello(server)).toBe(isFinal);
+    (await accept(server)).stream.destroy();
+  });
 
   test("refuses a long ClientHello", async () => {
     const [socket, server] = await connectedPair();
@@ -148,7 +177,7 @@ describe("a server that requires no certificate", () => {
     padding.pipe(socket);
     const padded = Duplex.from({ readable: socket, writable: padding });
     connect({ socket: padded, ecdhCurve: "X448:P-384" }).on("error", () => {});
-    await expect(accept(server)).rejects.toThrow("ClientHello is too long");
+    await expect(accept(server)).rejects.toThrow("exceeds maximum of 8192 bytes");
   });
 });
 
@@ -171,12 +200,11 @@ describe("HandshakeReader", () => {
     Buffer.of(type, 3, 3, 0, 0, ...bytes);
   const secret = { suite: "TLS_AES_128_GCM_SHA256", bytes: Buffer.alloc(32) };
 
-  test("finds certificates that are sent byte by byte", () => {
+  test("counts certificates that are sent byte by byte", () => {
     const reader = new HandshakeReader(() => undefined);
-    const results = [11, 0, 0, 7, 0, 0, 4, 0, 0, 1, 48].map((byte) =>
-      reader.read(record(22, [byte])),
-    );
-    expect(results.indexOf(true)).toBe(10);
+    const message = [11, 0, 0, 36, 0, 0, 33, ...Buffer.alloc(32)];
+    for (const byte of message) reader.read(record(22, [byte]));
+    expect(() => reader.read(record(22, [0]))).toThrow("more than 10 certificates");
   });
 
   test("counts an extension whose size is not in DER up to the end of its certificate", () => {
@@ -205,6 +233,8 @@ describe("HandshakeReader", () => {
     ],
   ])("refuses %s", (_name, records, known, text) => {
     const reader = new HandshakeReader(() => known);
-    expect(() => records.map((bytes) => reader.read(bytes))).toThrow(text);
+    expect(() => {
+      for (const bytes of records) reader.read(bytes);
+    }).toThrow(text);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * Limits the time and memory that OpenSSL needs for a handshake. A stream between a connection and its `TLSSocket` passes on the
+ * Limits the time and memory that OpenSSL needs for handshakes. A stream between a connection and its `TLSSocket` passes on the
  * handshake record by record, after `HandshakeReader` has accepted each. Then it passes on all bytes. Without such a stream, OpenSSL
  * reads from the socket itself.
  */
@@ -7,19 +7,19 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { EventLoopQueue, type Job } from "../event-loop-queue.ts";
+import { catchLateWrites } from "../pause-reading.ts";
 import { nodeClock } from "./clock.ts";
 import {
-  CLIENT_HELLO_MAX_BYTES,
   HandshakeReader,
+  isFinalHello,
   RECORD_HEADER_BYTES,
   recordBytesOf,
-  startsShortHello,
   type HandshakeSecret,
 } from "./handshake-reader.ts";
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 /** Of all connections, because they share the event loop. An accepted chain can still take tenths of a second. */
-const verifications = new EventLoopQueue(nodeClock, "pause as long as the portion");
+const handshakes = new EventLoopQueue(nodeClock, "pause after slow jobs");
 
 /**
  * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit.
@@ -32,6 +32,7 @@ export function withHandshakeLimits(
 ): TLSSocket {
   const limited = new LimitedStream(stream);
   const secured = create(limited);
+  catchLateWrites(Reflect.get(Reflect.get(secured, "_handle") as object, "_parentWrap") as object);
   // Only the `TLSSocket` may end one direction after the other.
   secured.allowHalfOpen = stream.allowHalfOpen;
   stream.allowHalfOpen = true;
@@ -46,36 +47,29 @@ export function withHandshakeLimits(
 }
 
 /**
- * Like `withHandshakeLimits`, for a server that requests no certificate. If the ClientHello has been received, OpenSSL reads from the
- * socket itself, which saves a third of the time of small requests. The socket is destroyed after a long second ClientHello.
+ * Whether the received bytes of a client show that nothing expensive can follow them, unless the server requests a certificate. Such
+ * a connection needs no limits, which saves a third of the time of small requests.
  */
-export function withHelloLimit(stream: Duplex, create: (limited: Duplex) => TLSSocket): TLSSocket {
+export function hasFinalHello(stream: Duplex): boolean {
   const received = (stream.read() as Buffer | null) ?? NO_BYTES;
   stream.unshift(received);
-  if (!startsShortHello(received)) return withHandshakeLimits(stream, "CLIENT", create);
-  const secured = create(stream);
-  // The first key follows the last ClientHello.
-  return secured.once("keylog", () => {
-    if ((stream as Socket).bytesRead <= 3 * CLIENT_HELLO_MAX_BYTES) return;
-    // OpenSSL is still handling the message.
-    queueMicrotask(() => secured.destroy(new Error("tls: ClientHello is too long")));
-  });
+  return isFinalHello(received);
 }
 
-class LimitedStream extends Duplex {
+class LimitedStream extends Duplex implements Job {
+  readonly client: string;
   readonly #stream: Duplex;
   #fail: (error: Error) => void = () => {};
   /** Undefined after the handshake. */
   #reader: HandshakeReader | undefined;
   #unread = NO_BYTES;
-  /** Verifies the certificates; set while it waits. */
-  #job: Job | undefined;
   #isEndUnread = false;
 
   constructor(stream: Duplex) {
     // The `TLSSocket` destroys this stream. It would lose its unread data if this stream closed first.
     super({ allowHalfOpen: true, autoDestroy: false });
     this.#stream = stream;
+    this.client = (stream as Socket).remoteAddress ?? "";
   }
 
   start(secured: TLSSocket, secretOf: () => HandshakeSecret | undefined): void {
@@ -87,11 +81,11 @@ class LimitedStream extends Duplex {
     stream.pause();
     stream.on("data", (bytes: Buffer) => {
       this.#unread = this.#unread.length === 0 ? bytes : Buffer.concat([this.#unread, bytes]);
-      this.#passOn();
+      this.#onReceived();
     });
     stream.on("end", () => {
       this.#isEndUnread = true;
-      this.#passOn();
+      this.#onReceived();
     });
     stream.on("error", this.#fail);
     stream.on("close", () => {
@@ -99,66 +93,50 @@ class LimitedStream extends Duplex {
     });
   }
 
-  #passOn(): void {
+  #onReceived(): void {
+    if (this.destroyed) return;
+    if (this.#reader === undefined) {
+      this.#passOnAll();
+      return;
+    }
+    this.#stream.pause();
+    handshakes.add(this);
+  }
+
+  /** Passes on the received records of the handshake. */
+  run(): void {
     try {
-      while (this.#reader !== undefined && this.#passOnRecord(this.#reader));
+      while (this.#reader !== undefined && !this.destroyed && this.#passOnRecord(this.#reader));
     } catch (error) {
       this.#fail(error as Error);
       this.destroy();
     }
     if (this.destroyed) return;
-    if (this.#reader === undefined && this.#unread.length > 0) {
-      if (!this.push(this.#take(this.#unread.length))) this.#stream.pause();
-    } else if (this.#job !== undefined) {
-      this.#stream.pause();
-      return;
-    }
-    if (this.#isEndUnread) this.push(null);
-    this.#isEndUnread = false;
+    this.#stream.resume();
+    if (this.#reader === undefined || this.#isEndUnread) this.#passOnAll();
   }
 
-  /** @returns false if there is no complete record, or it must wait */
+  /** @returns false if there is no complete record */
   #passOnRecord(reader: HandshakeReader): boolean {
-    if (this.destroyed || this.#job !== undefined) return false;
-    if (this.#unread.length < RECORD_HEADER_BYTES) return false;
-    const sizeBytes = recordBytesOf(this.#unread);
-    if (this.#unread.length < sizeBytes) return false;
-    const record = this.#take(sizeBytes);
-    if (reader.read(record)) this.#verify(record);
-    else this.push(record);
+    const unread = this.#unread;
+    const sizeBytes = unread.length < RECORD_HEADER_BYTES ? Infinity : recordBytesOf(unread);
+    if (unread.length < sizeBytes) return false;
+    const record = unread.subarray(0, sizeBytes);
+    this.#unread = sizeBytes === unread.length ? NO_BYTES : unread.subarray(sizeBytes);
+    reader.read(record);
+    this.push(record);
     return true;
   }
 
-  #verify(record: Buffer): void {
-    const run = (): void => {
-      this.push(record);
-      this.#job = undefined;
-      this._read();
-    };
-    this.#job = { client: (this.#stream as Socket).remoteAddress ?? "", run };
-    verifications.add(this.#job);
-  }
-
-  #take(sizeBytes: number): Buffer {
-    const bytes = this.#unread;
-    if (sizeBytes === bytes.length) {
-      this.#unread = NO_BYTES;
-      return bytes;
-    }
-    this.#unread = bytes.subarray(sizeBytes);
-    return bytes.subarray(0, sizeBytes);
+  #passOnAll(): void {
+    const unread = this.#unread;
+    this.#unread = NO_BYTES;
+    if (unread.length > 0 && !this.push(unread)) this.#stream.pause();
+    if (this.#isEndUnread) this.push(null);
   }
 
   override _read(): void {
-    if (this.#reader === undefined && this.#unread.length === 0 && !this.#isEndUnread) {
-      this.#stream.resume();
-      return;
-    }
-    // Within this method, `push` would only buffer the bytes.
-    queueMicrotask(() => {
-      this.#stream.resume();
-      this.#passOn();
-    });
+    this.#stream.resume();
   }
 
   override _write(bytes: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
@@ -177,7 +155,7 @@ class LimitedStream extends Duplex {
   }
 
   override _destroy(_error: Error | null, done: () => void): void {
-    if (this.#job !== undefined) verifications.delete(this.#job);
+    handshakes.delete(this);
     this.#stream.destroy();
     done();
   }

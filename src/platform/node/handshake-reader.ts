@@ -2,7 +2,7 @@
  * Reads the TLS handshake of a peer before OpenSSL does, and refuses long messages, and certificates that would take long to verify.
  * Node makes OpenSSL continue after each error, so it compares all signatures and names of a chain that no authority has signed.
  *
- * Formats: RFC 8446 §4.4.2, §5 and §7.3; RFC 5246 §7.4.2.
+ * Formats: RFC 8446 §4.1.2, §4.4.2, §5 and §7.3; RFC 5246 §7.4.2.
  */
 
 export const RECORD_HEADER_BYTES = 5;
@@ -10,13 +10,16 @@ const RECORD_MAX_BYTES = RECORD_HEADER_BYTES + 16_384 + 2048;
 const RECORD_TYPES = { first: 20, handshake: 22, encrypted: 23 } as const;
 const MESSAGE_HEADER_BYTES = 4;
 const MESSAGE_TYPES = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
+const EXTENSIONS = { versions: 43, keyShares: 51 } as const;
+const TLS_1_3 = 0x0304;
+const X25519 = 29;
 const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const OCTET_STRING = 4;
 
 const RECORDS_MAX = 256;
 /** OpenSSL needs 30 times the size of a ClientHello for its list of authorities. Usual ones have up to 2 KB and a session ticket. */
-export const CLIENT_HELLO_MAX_BYTES = 8192;
+const CLIENT_HELLO_MAX_BYTES = 8192;
 /** This limit and the next are Java's defaults too. */
 const MESSAGE_MAX_BYTES = 32_768;
 const CERTIFICATES_MAX = 10;
@@ -59,12 +62,65 @@ export function recordBytesOf(header: Buffer): number {
   return sizeBytes;
 }
 
-/** Whether the first bytes of a client show that its ClientHello is within the limit. */
-export const startsShortHello = (bytes: Buffer): boolean =>
-  bytes.length >= RECORD_HEADER_BYTES + MESSAGE_HEADER_BYTES &&
-  bytes[0] === RECORD_TYPES.handshake &&
-  bytes.readUInt16BE(3) >= MESSAGE_HEADER_BYTES &&
-  MESSAGE_HEADER_BYTES + bytes.readUIntBE(RECORD_HEADER_BYTES + 1, 3) <= CLIENT_HELLO_MAX_BYTES;
+/** Reads fields that start with their size. */
+class Fields {
+  #rest: Buffer;
+
+  constructor(bytes: Buffer) {
+    this.#rest = bytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#rest.length === 0;
+  }
+
+  /** @throws {Error} if there are fewer bytes */
+  take(sizeBytes: number): Buffer {
+    if (sizeBytes > this.#rest.length) throw new Error("tls: failed to parse handshake message");
+    const bytes = this.#rest.subarray(0, sizeBytes);
+    this.#rest = this.#rest.subarray(sizeBytes);
+    return bytes;
+  }
+
+  /** @param sizeBytes of the number before the field */
+  next(sizeBytes: number): Buffer {
+    return this.take(this.take(sizeBytes).readUIntBE(0, sizeBytes));
+  }
+}
+
+/** Parses a list of pairs of a number and bytes, such as extensions or key shares. */
+function mapOf(list: Buffer): ReadonlyMap<number, Buffer> {
+  const map = new Map<number, Buffer>();
+  for (const fields = new Fields(list); !fields.isEmpty;)
+    map.set(fields.take(2).readUInt16BE(), fields.next(2));
+  return map;
+}
+
+/**
+ * Whether the bytes start with a short ClientHello that offers TLS 1.3 with a key of X25519. Then the server requests no second one,
+ * and the client's next message contains no key.
+ */
+export function isFinalHello(bytes: Buffer): boolean {
+  try {
+    const record = new Fields(bytes);
+    if (record.take(3)[0] !== RECORD_TYPES.handshake) return false;
+    const message = new Fields(record.next(2).subarray(0, CLIENT_HELLO_MAX_BYTES));
+    if (message.take(1)[0] !== MESSAGE_TYPES.clientHello) return false;
+    const hello = new Fields(message.next(3));
+    // Version and random bytes; session ID, cipher suites and compression methods.
+    hello.take(34);
+    for (const sizeBytes of [1, 2, 1]) hello.next(sizeBytes);
+    const extensions = mapOf(hello.next(2));
+    const versions = extensions.get(EXTENSIONS.versions)?.subarray(1);
+    const shares = extensions.get(EXTENSIONS.keyShares)?.subarray(2);
+    const hasVersion = versions?.some(
+      (_, at) => at % 2 === 0 && versions.readUInt16BE(at) === TLS_1_3,
+    );
+    return hasVersion === true && shares !== undefined && mapOf(shares).has(X25519);
+  } catch {
+    return false;
+  }
+}
 
 export class HandshakeReader {
   readonly #secretOf: () => HandshakeSecret | undefined;
@@ -80,22 +136,19 @@ export class HandshakeReader {
 
   /**
    * Reads the next record of the handshake.
-   * @returns whether it completes the certificates of the peer
    * @throws {Error} if OpenSSL must not get the record
    */
-  read(record: Buffer): boolean {
+  read(record: Buffer): void {
     this.#recordCount += 1;
     if (this.#recordCount > RECORDS_MAX) {
       throw new Error(`tls: handshake has more than ${RECORDS_MAX} records`);
     }
     const type = record.readUInt8();
-    if (type === RECORD_TYPES.handshake)
-      return this.#plain.add(record.subarray(RECORD_HEADER_BYTES));
-    if (type !== RECORD_TYPES.encrypted) return false;
+    if (type === RECORD_TYPES.handshake) this.#plain.add(record.subarray(RECORD_HEADER_BYTES));
+    if (type !== RECORD_TYPES.encrypted) return;
     const padded = (this.#decrypt ??= decrypterOf(this.#secretOf()))(record);
     const typeAt = padded.findLastIndex((byte) => byte !== 0);
-    if (padded[typeAt] !== RECORD_TYPES.handshake) return false;
-    return this.#encrypted.add(padded.subarray(0, typeAt));
+    if (padded[typeAt] === RECORD_TYPES.handshake) this.#encrypted.add(padded.subarray(0, typeAt));
   }
 }
 
@@ -141,10 +194,8 @@ class Messages {
     this.#version = version;
   }
 
-  /** @returns whether the fragment completes a list of certificates */
-  add(fragment: Buffer): boolean {
+  add(fragment: Buffer): void {
     let unread = Buffer.concat([this.#unread, fragment]);
-    let hasCertificates = false;
     while (unread.length >= MESSAGE_HEADER_BYTES) {
       const end = MESSAGE_HEADER_BYTES + unread.readUIntBE(1, 3);
       const maxBytes =
@@ -158,37 +209,26 @@ class Messages {
         throw new Error("tls: unexpected message");
       if (unread[0] === MESSAGE_TYPES.certificate) {
         checkChain(unread.subarray(MESSAGE_HEADER_BYTES, end), this.#version);
-        hasCertificates = true;
       }
       unread = unread.subarray(end);
     }
     this.#unread = unread;
-    return hasCertificates;
   }
 }
 
-/** Checks the body of a Certificate message. Each field starts with its size. */
+/** Checks the body of a Certificate message. */
 function checkChain(body: Buffer, version: Version): void {
-  let at = 0;
-  const readSize = (sizeBytes: number): number => {
-    at += sizeBytes;
-    if (at > body.length) throw new Error("tls: failed to parse certificate");
-    return body.readUIntBE(at - sizeBytes, sizeBytes);
-  };
-  const readField = (sizeBytes: number): Buffer => {
-    const fieldBytes = readSize(sizeBytes);
-    return body.subarray(at, (at += fieldBytes));
-  };
-  if (version === "TLSv1.3") readField(1);
-  readSize(3);
+  const fields = new Fields(body);
+  if (version === "TLSv1.3") fields.next(1);
+  const list = new Fields(fields.next(3));
   let quadraticBytes = 0;
-  for (let count = 1; at < body.length; count += 1) {
+  for (let count = 1; !list.isEmpty; count += 1) {
     if (count > CERTIFICATES_MAX) {
       throw new Error(`tls: peer sent more than ${CERTIFICATES_MAX} certificates`);
     }
-    const certificate = readField(3);
+    const certificate = list.next(3);
     for (const id of QUADRATIC_EXTENSIONS) quadraticBytes += extensionBytesOf(certificate, id);
-    if (version === "TLSv1.3") readField(2);
+    if (version === "TLSv1.3") list.next(2);
   }
   if (quadraticBytes * body.length > PRODUCT_MAX) {
     throw new Error("tls: certificates have too many name constraints or CRL distribution points");

@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
-import { withHandshakeLimits, withHelloLimit } from "./handshake-limits.ts";
+import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
@@ -185,7 +185,8 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
-      ...(ciphers === undefined ? {} : { ciphers }),
+      // As in Go. With DHE, a server can choose a group for which its client needs a second.
+      ciphers: ciphers ?? `${process.getBuiltinModule("node:tls").DEFAULT_CIPHERS}:!kDHE`,
       honorCipherOrder: prefersOwnCiphers,
       ...(process.getBuiltinModule("node:crypto").getFips() === 1 ? {} : { ecdhCurve: GROUPS }),
       // As in Go. Clients could use much CPU time with it.
@@ -260,9 +261,8 @@ export async function secureAccepted(
       ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
     };
     const create = (socket: Duplex): TLSSocket => new TLSSocket(socket, settings);
-    const secured = requiresCertificate
-      ? withHandshakeLimits(stream, "CLIENT", create)
-      : withHelloLimit(stream, create);
+    const isCheap = !requiresCertificate && hasFinalHello(stream);
+    const secured = isCheap ? create(stream) : withHandshakeLimits(stream, "CLIENT", create);
     await serverHandshake(secured, requiresCertificate, signal);
     limitRecords(secured);
     const certificate = secured.getPeerX509Certificate();

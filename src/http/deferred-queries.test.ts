@@ -14,7 +14,6 @@ function underTest() {
   });
   const results: boolean[] = [];
   return {
-    queries,
     results,
     /** Returns a function that disconnects the client. */
     wait(): () => void {
@@ -35,16 +34,13 @@ function underTest() {
 }
 
 test("defers blocking queries during a burst of responses, and then starts them in portions", async () => {
-  const { queries, results, wait, iterate } = underTest();
-  await iterate(15);
-  expect(queries.isDeferring).toBe(false);
+  const { results, wait, iterate } = underTest();
   await iterate(32);
-  expect(queries.isDeferring).toBe(true);
   for (let i = 0; i < 40; i += 1) wait();
   await iterate(32);
   expect(results).toHaveLength(0);
   await iterate(1);
-  expect([queries.isDeferring, results.length]).toEqual([false, 32]);
+  expect(results).toHaveLength(32);
   await iterate(0);
   expect(results).toEqual(Array.from({ length: 40 }, () => true));
 });
@@ -65,4 +61,12 @@ test("does not start the query of a client that has disconnected", async () => {
   wait()();
   await iterate(0);
   expect(results).toEqual([false]);
+});
+
+test("starts a query at once after a few responses", async () => {
+  const { results, wait, iterate } = underTest();
+  await iterate(15);
+  wait();
+  await Promise.resolve();
+  expect(results).toEqual([true]);
 });

@@ -1,6 +1,7 @@
 /**
  * Defers new blocking queries while one write ends thousands of others. Each client sends its next query at once, and starting
- * it takes longer than a response. Without this, the last client would wait for the next queries of all others.
+ * it takes longer than a response. Without this, the last client would wait for the next queries of all others. Blocking
+ * queries always start in portions, so that other requests do not wait behind thousands.
  */
 import { EventLoopQueue, type Clock, type Instant, type Job } from "../platform/index.ts";
 import type { Exchange } from "./connection/exchange.ts";
@@ -22,11 +23,6 @@ export class DeferredQueries {
     this.#starts = new EventLoopQueue(clock);
   }
 
-  /** Whether a new blocking query must `wait`. */
-  get isDeferring(): boolean {
-    return this.#isDeferring;
-  }
-
   /** Call this after each response to a blocking query. */
   countResponse(): void {
     this.#responseCount += 1;
@@ -37,7 +33,8 @@ export class DeferredQueries {
   wait(exchange: Pick<Exchange, "onAborted">): Promise<boolean> {
     return new Promise((resolve) => {
       const job: Job = { run: () => resolve(true) };
-      this.#deferred.add(job);
+      if (this.#isDeferring) this.#deferred.add(job);
+      else this.#starts.add(job);
       exchange.onAborted(() => {
         this.#deferred.delete(job);
         this.#starts.delete(job);

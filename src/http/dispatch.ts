@@ -83,7 +83,7 @@ export class Dispatcher {
   async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
     // A false match only delays a request.
     const isBlocking = target.rawQuery.includes("index=");
-    if (isBlocking && this.#deferred.isDeferring && !(await this.#deferred.wait(exchange))) return;
+    if (isBlocking && !(await this.#deferred.wait(exchange))) return;
     if (!this.#scheduler.mayStart()) {
       const { host } = exchange.peer;
       const isStarted = await new Promise<boolean>((resolve) => {

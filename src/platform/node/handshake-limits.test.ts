@@ -6,10 +6,11 @@ import { connect, TLSSocket, type SecureContextOptions } from "node:tls";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import { Certificate, Extension } from "@peculiar/asn1-x509";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { RandomBytes } from "../../msgpack/testkit.ts";
 import { firstRecordType } from "../../tls/first-record.ts";
 import { listen, pem } from "../../tls/testkit.ts";
 import { hasFinalHello } from "./handshake-limits.ts";
-import { HandshakeReader } from "./handshake-reader.ts";
+import { HandshakeReader, isFinalHello } from "./handshake-reader.ts";
 import { nodePlatform } from "./index.ts";
 
 const { network } = nodePlatform();
@@ -205,6 +206,29 @@ describe("HandshakeReader", () => {
     const message = [11, 0, 0, 36, 0, 0, 33, ...Buffer.alloc(32)];
     for (const byte of message) reader.read(record(22, [byte]));
     expect(() => reader.read(record(22, [0]))).toThrow("more than 10 certificates");
+  });
+
+  test("accepts or refuses damaged messages, with an error of TLS", async () => {
+    const [socket, server] = await connectedPair();
+    connect({ socket, ecdhCurve: "X25519" }).on("error", () => {});
+    await firstRecordType(server, signal);
+    const chain = record(22, [11, 0, 0, 14, 0, 0, 11, 0, 0, 8, 0x55, 0x1d, 0x1e, 4, 3, 48, 1, 0]);
+    const samples = [server.read() as Buffer, chain];
+    const random = new RandomBytes("handshakes", 1);
+    const outcomes = new Set<string>();
+    for (let i = 0; i < 20_000; i += 1) {
+      const bytes = Buffer.concat([
+        random.damaged(Uint8Array.from(random.from(samples))),
+        Buffer.alloc(5),
+      ]);
+      try {
+        new HandshakeReader(() => secret).read(bytes);
+        outcomes.add(String(isFinalHello(bytes)));
+      } catch (error) {
+        outcomes.add((error as Error).message.slice(0, 4));
+      }
+    }
+    expect([...outcomes].toSorted()).toEqual(["false", "tls:", "true"]);
   });
 
   test("counts an extension whose size is not in DER up to the end of its certificate", () => {

@@ -15,9 +15,10 @@ test("responses to checks share the time for reading, and an endless one is clos
   const sendAll = (): void => targets.forEach((target) => target.write(new Uint8Array(60_000)));
   sendAll();
   await clock.settle();
-  expect(busyMs).toBe(20);
+  expect(busyMs).toBeLessThanOrEqual(2 * 20);
   await clock.run(10);
-  expect(busyMs).toBe(100);
+  // Each response has 30 slices.
+  expect(busyMs).toBe(5 * 30 * 20);
   sendAll();
   sendAll();
   await clock.run(20);

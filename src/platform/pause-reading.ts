@@ -1,6 +1,9 @@
 /** Pauses the reading of connections for several reasons at the same time, also of those that Node's native code would read. */
 import { Duplex } from "node:stream";
 
+/** HTTP/2 needs up to 12 µs for a byte, if it repeats an invalid header of its table. */
+const SLICE_BYTES = 2048;
+
 /** The objects that need a connection to be paused. */
 const pauses = new WeakMap<Duplex, Set<object>>();
 
@@ -26,13 +29,13 @@ export function resumeReading(connection: Duplex, owner: object): void {
 
 /**
  * Returns a stream that owns `connection`, and receives nothing while that is paused. Node's HTTP/2 would read a socket natively, and
- * ignore pauses.
+ * ignore pauses. The stream passes on short slices and buffers none, so that a pause takes effect soon.
  *
  * @param accepts inspects each received chunk; false closes both streams
  */
 export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => boolean): Duplex {
   const wrapper: Duplex = new Duplex({
-    read: () => resumeReading(connection, wrapper),
+    read() {},
     writev(chunks, done) {
       connection.cork();
       for (const [at, { chunk }] of chunks.entries()) {
@@ -46,10 +49,22 @@ export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => 
       done(error);
     },
   });
+  pauseReading(connection, wrapper);
+  wrapper.on("pause", () => pauseReading(connection, wrapper));
+  wrapper.on("resume", () => {
+    if (!wrapper.isPaused()) resumeReading(connection, wrapper);
+  });
   connection.on("data", (bytes: Uint8Array) => {
     if (wrapper.destroyed) return;
-    if (!accepts(bytes)) wrapper.destroy();
-    else if (!wrapper.push(bytes)) pauseReading(connection, wrapper);
+    const slice = bytes.subarray(0, SLICE_BYTES);
+    if (slice.length < bytes.length) {
+      // Other owners can pause the connection before the rest.
+      pauseReading(connection, slice);
+      connection.unshift(bytes.subarray(SLICE_BYTES));
+      queueMicrotask(() => resumeReading(connection, slice));
+    }
+    if (accepts(slice)) wrapper.push(slice);
+    else wrapper.destroy();
   });
   connection.on("end", () => wrapper.push(null));
   // The user of the stream may add its listener later.

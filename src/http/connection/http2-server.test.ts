@@ -13,7 +13,7 @@ import {
   type WireRequest,
 } from "../testkit.ts";
 import { Connections } from "./connections.ts";
-import { Http2Server } from "./http2-server.ts";
+import { Http2Server, StreamCounts } from "./http2-server.ts";
 
 /** HTTP/2 has no text for a status, and no headers about the connection. */
 const VARYING = ["date", "connection"];
@@ -241,4 +241,17 @@ test("a frame that is written while the connection ends does not end the process
   await yieldToEventLoop();
   connection.destroy();
   await expect(closed).resolves.toBeUndefined();
+});
+
+test("the streams of all clients share a limit, beyond which each has a few", () => {
+  const counts = new StreamCounts();
+  const open = (host: string): number => {
+    let count = 0;
+    while (counts.add(host)) count += 1;
+    return count;
+  };
+  const opened = Array.from({ length: 35 }, (_, at) => open(`10.0.0.${at}`));
+  expect(opened.slice(31)).toEqual([2000, 1536, 4, 4]);
+  for (let i = 0; i < 100; i += 1) counts.remove("10.0.0.0");
+  expect(open("10.0.1.1")).toBe(100 - 2 * 4);
 });

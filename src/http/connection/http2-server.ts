@@ -13,6 +13,10 @@ import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
 
 /** Requests of a client address on all its connections. Clients repeat refused ones. */
 const STREAMS_PER_CLIENT_MAX = 2000;
+/** Of all clients. Each stream needs 6 KB, and closing them all takes a second. */
+const STREAMS_MAX = 65_536;
+/** Replaces `STREAMS_PER_CLIENT_MAX` beyond that, so that other clients still get responses. */
+const RESERVED_PER_CLIENT = 4;
 /** RFC 9113 §7. */
 const REFUSED_STREAM = 7;
 const SETTINGS = {
@@ -36,8 +40,7 @@ export class Http2Server implements AsyncDisposable {
   readonly #options: Http2ServerOptions;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #blocking = new Set<ServerHttp2Stream>();
-  /** Number of open streams by client address. */
-  readonly #streams = new Map<string, number>();
+  readonly #streams = new StreamCounts();
   /** Requests that have not started, the oldest first. Streams can be closed faster than they start, and must not stay in memory. */
   readonly #waiting = new Map<ServerHttp2Stream, Exchange>();
   /** Calls of `#handleNext` that are scheduled. */
@@ -92,18 +95,14 @@ export class Http2Server implements AsyncDisposable {
   #start(stream: ServerHttp2Stream, headers: Http2Headers, peer: IpAddress): void {
     const { connections } = this.#options;
     stream.on("error", () => {});
-    const count = (this.#streams.get(peer.host) ?? 0) + 1;
-    if (count > STREAMS_PER_CLIENT_MAX) {
+    if (!this.#streams.add(peer.host)) {
       stream.close(REFUSED_STREAM);
       return;
     }
-    this.#streams.set(peer.host, count);
     stream.once("close", () => {
       this.#blocking.delete(stream);
       this.#waiting.delete(stream);
-      const left = (this.#streams.get(peer.host) ?? 1) - 1;
-      if (left === 0) this.#streams.delete(peer.host);
-      else this.#streams.set(peer.host, left);
+      this.#streams.remove(peer.host);
     });
     const countBytes = (sizeBytes: number): void =>
       connections.requestMemory.add(stream, peer.host, sizeBytes);
@@ -136,4 +135,27 @@ export class Http2Server implements AsyncDisposable {
     this.#waiting.delete(stream);
     if (!stream.closed && !stream.destroyed) this.#options.handle(exchange);
   };
+}
+
+/** Counts open streams by the address of their client. */
+export class StreamCounts {
+  readonly #byHost = new Map<string, number>();
+  #total = 0;
+
+  /** @returns false if the stream must be refused */
+  add(host: string): boolean {
+    const count = this.#byHost.get(host) ?? 0;
+    if (count >= (this.#total < STREAMS_MAX ? STREAMS_PER_CLIENT_MAX : RESERVED_PER_CLIENT))
+      return false;
+    this.#byHost.set(host, count + 1);
+    this.#total += 1;
+    return true;
+  }
+
+  remove(host: string): void {
+    const left = (this.#byHost.get(host) ?? 1) - 1;
+    if (left === 0) this.#byHost.delete(host);
+    else this.#byHost.set(host, left);
+    this.#total -= 1;
+  }
 }

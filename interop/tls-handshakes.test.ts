@@ -105,10 +105,13 @@ test.each<[name: string, exitCode: number]>([
   }
 });
 
-test.each([8501, RELAY_PORT])("refuses renegotiation on port %i", async (port) => {
-  const { stderr } = await run(
-    ["openssl", "s_client", "-tls1_2", "-connect", `${DEFAULT}:${port}`],
-    "R\n",
-  );
-  expect(stderr).toMatch(/RENEGOTIATING[^]*no renegotiation/);
-});
+test.each([8501, RELAY_PORT])(
+  "closes the connection at a renegotiation on port %i",
+  async (port) => {
+    const { stderr } = await run(
+      ["openssl", "s_client", "-tls1_2", "-connect", `${DEFAULT}:${port}`],
+      "R\n",
+    );
+    expect(stderr).toMatch(/RENEGOTIATING[^]*(unexpected eof|errno=104)/);
+  },
+);

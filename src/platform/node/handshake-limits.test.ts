@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { RandomBytes } from "../../msgpack/testkit.ts";
 import { firstRecordType } from "../../tls/first-record.ts";
 import { listen, pem } from "../../tls/testkit.ts";
+import { yieldToEventLoop } from "./event-loop.ts";
 import { hasFinalHello } from "./handshake-limits.ts";
 import { HandshakeReader, isFinalHello } from "./handshake-reader.ts";
 import { nodePlatform } from "./index.ts";
@@ -117,6 +118,25 @@ test.each(["client", "server"] as const)(
     peer.write(Buffer.of(23, 3, 3, 0, 32, ...Buffer.alloc(32)));
     await closed;
     expect(secured.errored?.message).toBe("tls: bad record MAC");
+  },
+);
+
+test.each(["client", "server"] as const)(
+  "the %s closes the connection at the header of a second handshake",
+  async (side) => {
+    const pair = await connectedPair();
+    const [client, server] = await Promise.all([secureClient(pair[0]), secureServer(pair[1])]);
+    const [secured, sender, peer] =
+      side === "client" ? [client, server, pair[1]] : [server, client, pair[0]];
+    sender.write("data");
+    await once(secured, "data");
+    const closed = new Promise((resolve) => secured.on("close", resolve));
+    for (const byte of [22, 3, 3, 64, 0]) {
+      peer.write(Buffer.of(byte));
+      await yieldToEventLoop();
+    }
+    await closed;
+    expect(secured.errored?.message).toBe("tls: no renegotiation");
   },
 );
 

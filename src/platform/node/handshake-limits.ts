@@ -1,6 +1,6 @@
 /**
  * Limits the time and memory that OpenSSL needs for handshakes. A stream between a connection and its `TLSSocket` passes on the
- * handshake record by record, after `HandshakeReader` has accepted each. Then it passes on all bytes. Without such a stream, OpenSSL
+ * handshake record by record, after `HandshakeReader` has accepted each. Then it refuses only a second handshake. Without such a stream, OpenSSL
  * reads from the socket itself.
  */
 import type { Socket } from "node:net";
@@ -13,6 +13,7 @@ import {
   HandshakeReader,
   isFinalHello,
   RECORD_HEADER_BYTES,
+  RECORD_TYPES,
   recordBytesOf,
   type HandshakeSecret,
 } from "./handshake-reader.ts";
@@ -63,6 +64,8 @@ class LimitedStream extends Duplex implements Job {
   /** Undefined after the handshake. */
   #reader: HandshakeReader | undefined;
   #unread = NO_BYTES;
+  /** Of the record whose start was passed on last. */
+  #recordRestBytes = 0;
   #isEndUnread = false;
 
   constructor(stream: Duplex) {
@@ -96,7 +99,7 @@ class LimitedStream extends Duplex implements Job {
   #onReceived(): void {
     if (this.destroyed) return;
     if (this.#reader === undefined) {
-      this.#passOnAll();
+      this.#passOnData();
       return;
     }
     this.#stream.pause();
@@ -108,12 +111,12 @@ class LimitedStream extends Duplex implements Job {
     try {
       while (this.#reader !== undefined && !this.destroyed && this.#passOnRecord(this.#reader));
     } catch (error) {
-      this.#fail(error as Error);
-      this.destroy();
+      this.#refuse(error as Error);
     }
     if (this.destroyed) return;
     this.#stream.resume();
-    if (this.#reader === undefined || this.#isEndUnread) this.#passOnAll();
+    if (this.#reader === undefined) this.#passOnData();
+    else if (this.#isEndUnread) this.push(null);
   }
 
   /** @returns false if there is no complete record */
@@ -128,11 +131,28 @@ class LimitedStream extends Duplex implements Job {
     return true;
   }
 
-  #passOnAll(): void {
+  /** Passes on the received bytes after the handshake, except an incomplete header. */
+  #passOnData(): void {
     const unread = this.#unread;
-    this.#unread = NO_BYTES;
-    if (unread.length > 0 && !this.push(unread)) this.#stream.pause();
+    let at = this.#recordRestBytes;
+    while (at + RECORD_HEADER_BYTES <= unread.length) {
+      // OpenSSL would refuse each of the thousands of messages in such a record, and continue.
+      if (unread[at] === RECORD_TYPES.handshake) {
+        this.#refuse(new Error("tls: no renegotiation"));
+        return;
+      }
+      at += RECORD_HEADER_BYTES + unread.readUInt16BE(at + 3);
+    }
+    this.#recordRestBytes = Math.max(0, at - unread.length);
+    this.#unread = at < unread.length ? unread.subarray(at) : NO_BYTES;
+    const data = at < unread.length ? unread.subarray(0, at) : unread;
+    if (data.length > 0 && !this.push(data)) this.#stream.pause();
     if (this.#isEndUnread) this.push(null);
+  }
+
+  #refuse(error: Error): void {
+    this.#fail(error);
+    this.destroy();
   }
 
   override _read(): void {

@@ -7,7 +7,7 @@
 
 export const RECORD_HEADER_BYTES = 5;
 const RECORD_MAX_BYTES = RECORD_HEADER_BYTES + 16_384 + 2048;
-const RECORD_TYPES = { first: 20, handshake: 22, encrypted: 23 } as const;
+export const RECORD_TYPES = { first: 20, handshake: 22, encrypted: 23 } as const;
 const MESSAGE_HEADER_BYTES = 4;
 const MESSAGE_TYPES = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
 const EXTENSIONS = { versions: 43, keyShares: 51 } as const;

@@ -42,6 +42,7 @@ function forwardToRpc(host: string): Promise<AsyncDisposable> {
     near.pipe(far).pipe(near);
     near.on("error", () => far.destroy());
     far.on("error", () => near.destroy());
+    far.on("close", () => near.destroySoon());
   });
   return new Promise((resolve) => {
     server.listen(RELAY_PORT, host, () =>

@@ -237,7 +237,7 @@ async function applyFenced(
   DirEnt: DirEntry,
 ): Promise<HttpResponse> {
   const { query } = request;
-  const Fence = Number(parseUnsigned(query.get("fence")));
+  const Fence = toIndex(parseUnsigned(query.get("fence")));
   const Lock = query.get("lock") || DirEnt.Key;
   const args = { Datacenter, Token, Op, DirEnt, Fence, Lock };
   return respond(resultBody(await request.context.delegate.call("KVS.ApplyFenced", args)));

@@ -413,6 +413,8 @@ describe("passes arguments", () => {
     expect(lastArgs()).toMatchObject({ Op: "unlock", DirEnt: { Value: null, Session: "s" } });
     await server.send(put("/v1/kv/a?fence=7&lock=b&cas=3"));
     expect(lastArgs()).toMatchObject({ Op: "cas", DirEnt: { Key: "a" }, Fence: 7, Lock: "b" });
+    await server.send(put("/v1/kv/a?fence=18446744073709551615"));
+    expect(lastArgs()).toMatchObject({ Fence: Number.MAX_SAFE_INTEGER });
     await server.send({ method: "DELETE", path: "/v1/kv/?recurse" });
     expect(lastArgs()).toMatchObject({ Op: "delete-tree", DirEnt: { Key: "" } });
   });

@@ -31,7 +31,7 @@ export function withHandshakeLimits(
   peer: "CLIENT" | "SERVER",
   create: (limited: Duplex) => TLSSocket,
 ): TLSSocket {
-  const limited = new LimitedStream(stream);
+  const limited = new LimitedStream(stream, peer === "CLIENT");
   const secured = create(limited);
   catchLateWrites(Reflect.get(Reflect.get(secured, "_handle") as object, "_parentWrap") as object);
   // Only the `TLSSocket` may end one direction after the other.
@@ -63,15 +63,18 @@ class LimitedStream extends Duplex implements Job {
   #fail: (error: Error) => void = () => {};
   /** Undefined after the handshake. */
   #reader: HandshakeReader | undefined;
+  #hasTurn: boolean;
   #unread = NO_BYTES;
   /** Of the record whose start was passed on last. */
   #recordRestBytes = 0;
   #isEndUnread = false;
 
-  constructor(stream: Duplex) {
+  /** @param hasTurn whether the first record needs no queue. Servers have waited for their turn before the handshake. */
+  constructor(stream: Duplex, hasTurn: boolean) {
     // The `TLSSocket` destroys this stream. It would lose its unread data if this stream closed first.
     super({ allowHalfOpen: true, autoDestroy: false });
     this.#stream = stream;
+    this.#hasTurn = hasTurn;
     this.client = (stream as Socket).remoteAddress ?? "";
   }
 
@@ -103,7 +106,13 @@ class LimitedStream extends Duplex implements Job {
       return;
     }
     this.#stream.pause();
-    handshakes.add(this);
+    const isOneRecord =
+      this.#unread.length >= RECORD_HEADER_BYTES &&
+      this.#unread.length === RECORD_HEADER_BYTES + this.#unread.readUInt16BE(3);
+    const mayRun = this.#hasTurn && isOneRecord;
+    this.#hasTurn = false;
+    if (mayRun) this.run();
+    else handshakes.add(this);
   }
 
   /** Passes on the received records of the handshake. */

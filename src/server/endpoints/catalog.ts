@@ -23,7 +23,7 @@ import {
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
-import { canReadInstance, canReadNode, canReadService } from "../access/index.ts";
+import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
@@ -334,20 +334,24 @@ function serviceNode(node: Node, service: NodeService): ServiceNode {
 function servicesOfNode(
   view: ReadView,
   nameOrId: string,
-  matches: (service: NodeService) => boolean,
+  matches: (record: ServiceRecord) => boolean,
 ): { readonly node: Node; readonly services: readonly NodeService[] } | undefined {
   const node = view.nodeByNameOrId(nameOrId);
   if (node === undefined) return undefined;
   const services = view
     .servicesOfNode(node.Node)
     .map(({ Service }) => withNonNullTags(Service))
-    .filter(matches);
+    .filter((Service) => matches({ Node: node.Node, Service }));
   return { node, services };
 }
 
 const serviceFilter = (expression: string, caller: ResolvedToken | undefined) =>
-  readableFilter<NodeService>(serviceFilters, expression, caller, (reader, { Service }) =>
-    canReadService(reader, Service),
+  readableFilter<ServiceRecord>(
+    serviceFilters,
+    expression,
+    caller,
+    (reader, { Node, Service }) => canReadInstance(reader, Node, Service.Service),
+    ({ Service }) => Service,
   );
 
 const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>

@@ -63,6 +63,7 @@ export const partialReader = (caller: ResolvedToken | undefined): ResolvedToken 
  * Returns a filter that tests only the records that the caller may read. Others never match, and take no time: anyone can send long
  * expressions.
  *
+ * @param partOf returns the part of a record that the expression refers to; default: the whole record
  * @returns also the part of the cache key that identifies the filter
  */
 export function readableFilter<R extends object>(
@@ -70,8 +71,10 @@ export function readableFilter<R extends object>(
   expression: string,
   caller: ResolvedToken | undefined,
   canRead: (reader: ResolvedToken, record: R) => boolean,
+  partOf?: (record: R) => object,
 ): { readonly matches: (record: R) => boolean; readonly filterKey: string } {
-  const matches = filters.get(expression);
+  const filter = filters.get(expression);
+  const matches = partOf === undefined ? filter : (record: R) => filter(partOf(record));
   const reader = expression === "" ? undefined : partialReader(caller);
   if (reader === undefined) return { matches, filterKey: expression };
   return {

@@ -294,10 +294,10 @@ test.each(["Catalog.NodeServices", "Catalog.NodeServiceList"] as const)(
   "%s does not apply a filter to the readable services of a hidden node",
   async (method) => {
     const { apply, delegate, token: Token } = await setUp(WEB);
-    const service = { ID: "w2", Service: "web", Meta: { note: "a".repeat(400_000) } };
+    const service = { ID: "w2", Service: "web", Address: "a".repeat(7900) };
     apply({ type: "Register", body: registration("vault", { service }) });
     // It would exceed its budget, and the error would tell that its first operators match.
-    const Filter = Array.from({ length: 100 }, () => "x in Meta.note").join(" or ");
+    const Filter = Array.from({ length: 3000 }, () => "x in Address").join(" or ");
     await expect(
       delegate.call(method, query({ Node: "vault", Filter, Token })),
     ).resolves.toBeDefined();

@@ -23,7 +23,6 @@ export {
   canReadCheck,
   canReadInstance,
   canReadNode,
-  canReadService,
   readableInstances,
   readablePart,
 } from "./catalog.ts";

@@ -15,7 +15,7 @@ test("responses to checks share the time for reading, and an endless one is clos
   const sendAll = (): void => targets.forEach((target) => target.write(new Uint8Array(60_000)));
   sendAll();
   await clock.settle();
-  expect(busyMs).toBeLessThanOrEqual(2 * 20);
+  expect(busyMs).toBe(2 * 20);
   await clock.run(10);
   // Each response has 30 slices.
   expect(busyMs).toBe(5 * 30 * 20);

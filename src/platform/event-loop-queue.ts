@@ -18,6 +18,7 @@ export interface Job {
 /** For each iteration of the event loop. */
 const JOBS_MAX = 32;
 const DURATION_MAX_MS = 5;
+/** With pauses, one follows each portion that takes this long. */
 const SLOW_MS = 20;
 
 class WaitingJobs {
@@ -41,7 +42,7 @@ export class EventLoopQueue {
   /** Whether the limit is reached, until the next iteration of the event loop. */
   #isFull = false;
 
-  /** @param between the portions. A pause is as long as the portion before it. */
+  /** @param between selects whether the queue pauses between portions. A pause is as long as the portion before it. */
   constructor(
     clock: Pick<Clock, "now" | "after">,
     between: "no pause" | "pause after slow jobs" = "no pause",

@@ -13,7 +13,7 @@ import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
 
 /** Requests of a client address on all its connections. Clients repeat refused ones. */
 const STREAMS_PER_CLIENT_MAX = 2000;
-/** Of all clients. Each stream needs 6 KB, and closing them all takes a second. */
+/** Of all clients. Each stream needs 6 KB, and closing them all takes about two seconds. */
 const STREAMS_MAX = 65_536;
 /** Replaces `STREAMS_PER_CLIENT_MAX` beyond that, so that other clients still get responses. */
 const RESERVED_PER_CLIENT = 4;

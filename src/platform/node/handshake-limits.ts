@@ -1,7 +1,7 @@
 /**
  * Limits the time and memory that OpenSSL needs for handshakes. A stream between a connection and its `TLSSocket` passes on the
- * handshake record by record, after `HandshakeReader` has accepted each. Then it refuses only a second handshake. Without such a stream, OpenSSL
- * reads from the socket itself.
+ * handshake record by record, after `HandshakeReader` has accepted each. Afterward it refuses only a renegotiation.
+ * Without such a stream, OpenSSL reads from the socket itself.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";

@@ -200,7 +200,7 @@ class Messages {
       const end = MESSAGE_HEADER_BYTES + unread.readUIntBE(1, 3);
       const maxBytes =
         unread[0] === MESSAGE_TYPES.clientHello ? CLIENT_HELLO_MAX_BYTES : MESSAGE_MAX_BYTES;
-      // The announced size alone does not count: the last message of TLS 1.2 is encrypted, and has any size here.
+      // Counts only received bytes. TLS 1.2 encrypts its Finished message, so the size in that header looks random.
       if (Math.min(end, unread.length) > maxBytes) {
         throw new Error(`tls: handshake message exceeds maximum of ${maxBytes} bytes`);
       }

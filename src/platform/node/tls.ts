@@ -185,7 +185,7 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
-      // As in Go. With DHE, a server can choose a group for which its client needs a second.
+      // As in Go. With DHE, a server can choose a group that costs its client one second of processor time.
       ciphers: ciphers ?? `${process.getBuiltinModule("node:tls").DEFAULT_CIPHERS}:!kDHE`,
       honorCipherOrder: prefersOwnCiphers,
       ...(process.getBuiltinModule("node:crypto").getFips() === 1 ? {} : { ecdhCurve: GROUPS }),

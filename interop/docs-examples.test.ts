@@ -33,6 +33,7 @@ test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) =>
     if (block.kind !== "command") continue;
     const mismatch = await shell.runCommand(block);
     const { command, output } = block;
-    expect(`$ ${command}\n${mismatch ?? output}`).toBe(`$ ${command}\n${output}`);
+    // The summary of a run shows only the message, in which the compared texts are shortened.
+    expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
   }
 });

@@ -210,7 +210,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (!config.disableCoordinates) {
     scope.use(sendCoordinates({ ...core, delegate: core.agentDelegate }));
   }
-  const joiner = scope.use(new PoolJoiner({ ...shared, onExhausted: onFailure }));
+  const markAsJoining = () => (role.kind === "client" ? role.markAsJoining() : undefined);
+  const joiner = scope.use(new PoolJoiner({ ...shared, onExhausted: onFailure, markAsJoining }));
   let leaving: Promise<void> | undefined;
   const leave = (): Promise<void> =>
     (leaving ??= registrations.endSync().then(() => leavePools(role, pools)));

@@ -47,6 +47,8 @@ export interface Client extends AsyncDisposable {
   readonly knownServerCount: number;
   /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
+  /** See `ServerList.markAsJoining`. */
+  markAsJoining(): Disposable;
   /** See `RpcPool.pauseLargeReplies`. */
   pauseLargeReplies(): Disposable;
   transferLeadership(): Promise<void>;
@@ -120,6 +122,7 @@ export function startClient(options: ClientOptions): Client {
       restore: async (archive, request) =>
         requestRestore(await dialAny(), withDatacenter(request), archive),
     },
+    markAsJoining: () => servers.markAsJoining(),
     pauseLargeReplies: () => pool.pauseLargeReplies(),
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
     datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),

@@ -21,6 +21,8 @@ export interface PoolJoinerOptions {
   readonly pools: Pools;
   /** Called after the last attempt that `retry_max` allows. */
   readonly onExhausted: (message: string) => void;
+  /** Called at once if the LAN pool has addresses to join. Its result is disposed when the first attempt has ended. */
+  readonly markAsJoining: () => Disposable | undefined;
 }
 
 const POOLS: readonly PoolName[] = ["lan", "wan"];
@@ -29,10 +31,13 @@ export class PoolJoiner implements Disposable {
   readonly #options: PoolJoinerOptions;
   readonly #random: Random;
   readonly #abort = new AbortController();
+  readonly #firstJoin: Disposable | undefined;
 
   constructor(options: PoolJoinerOptions) {
     this.#options = options;
     this.#random = options.platform.random.fork("joining");
+    const { startJoin, retryJoin: addresses } = options.config.gossip.lan;
+    if (startJoin.length + addresses.length > 0) this.#firstJoin = options.markAsJoining();
   }
 
   /**
@@ -43,7 +48,8 @@ export class PoolJoiner implements Disposable {
     const { config, pools } = this.#options;
     const { startJoin } = config.gossip[pool];
     if (startJoin.length === 0) return undefined;
-    return pools.join(startJoin, pool, this.#abort.signal);
+    using _firstJoin = this.#firstJoinOf(pool);
+    return await pools.join(startJoin, pool, this.#abort.signal);
   }
 
   /** Joins the addresses of `retry_join` in the background. */
@@ -53,6 +59,11 @@ export class PoolJoiner implements Disposable {
 
   [Symbol.dispose](): void {
     this.#abort.abort();
+    this.#firstJoin?.[Symbol.dispose]();
+  }
+
+  #firstJoinOf(pool: PoolName): Disposable | undefined {
+    return pool === "lan" ? this.#firstJoin : undefined;
   }
 
   async #retry(pool: PoolName): Promise<void> {
@@ -72,7 +83,10 @@ export class PoolJoiner implements Disposable {
       cluster,
       intervalMs: retryIntervalMs,
       maxRetries: retryMax,
-      join: async (signal) => pools.join(await findTargets(signal), pool, signal),
+      join: async (signal) => {
+        using _firstJoin = this.#firstJoinOf(pool);
+        return await pools.join(await findTargets(signal), pool, signal);
+      },
     };
     const { signal } = this.#abort;
     const outcome = await retryJoin(options, signal);

@@ -25,8 +25,8 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
   const failures = new RepeatLimit(clock);
   const retries: LeaderRetryOptions = {
     ...options,
-    onChange: () => ({ [Symbol.dispose]: () => {} }),
-    noLeader: () => new RollcallError("raft/no-leader"),
+    onChange: (listener) => servers.onJoinProgress(listener),
+    noLeader: () => (servers.count === 0 ? noServers() : new RollcallError("raft/no-leader")),
   };
   const send = async <M extends MethodName>(
     server: RemoteServer,
@@ -54,9 +54,10 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
         method,
         args,
         signal,
-        attempt: async (current) => {
+        attempt: (current) => {
           const server = servers.current;
           if (server !== undefined) return send(server, method, current, signal);
+          if (servers.isJoining) return undefined;
           throw noServers();
         },
       }),
@@ -84,6 +85,8 @@ export class ServerList implements Disposable {
   readonly #options: ServerListOptions;
   #servers: readonly RemoteServer[] = [];
   #timer: Disposable | undefined;
+  /** Defined during the first join. */
+  #joinListeners: Set<() => void> | undefined;
   #isClosed = false;
 
   constructor(options: ServerListOptions) {
@@ -99,6 +102,28 @@ export class ServerList implements Disposable {
     return this.#servers.length;
   }
 
+  get isJoining(): boolean {
+    return this.#joinListeners !== undefined;
+  }
+
+  /** Makes calls wait for the first server until the result is disposed. Consul fails them at once. */
+  markAsJoining(): Disposable {
+    this.#joinListeners = new Set();
+    return { [Symbol.dispose]: () => this.#endJoin() };
+  }
+
+  /** Calls `listener` when the first join has found a server, or has ended. */
+  onJoinProgress(listener: () => void): Disposable {
+    this.#joinListeners?.add(listener);
+    return { [Symbol.dispose]: () => void this.#joinListeners?.delete(listener) };
+  }
+
+  #endJoin(): void {
+    const listeners = this.#joinListeners ?? [];
+    this.#joinListeners = undefined;
+    for (const listener of listeners) listener();
+  }
+
   /** Adds a server, or changes its address. */
   add(server: RemoteServer): void {
     const at = this.#servers.findIndex(({ name }) => name === server.name);
@@ -107,6 +132,7 @@ export class ServerList implements Disposable {
       const position = Math.floor(this.#options.random.float() * (this.#servers.length + 1));
       this.#servers = this.#servers.toSpliced(position, 0, server);
     } else this.#servers = this.#servers.with(at, server);
+    this.#endJoin();
   }
 
   remove(name: string): void {

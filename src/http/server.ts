@@ -15,6 +15,7 @@ import { closeListeners, openListeners } from "./connection/listeners.ts";
 import { limitFrames } from "./connection/frame-limit.ts";
 import { Http2Server } from "./connection/http2-server.ts";
 import { NodeHttpServer } from "./connection/node-http-server.ts";
+import { WriteSlicer } from "./connection/write-slicer.ts";
 import { Dispatcher } from "./dispatch.ts";
 import type { HttpContext } from "./local-agent.ts";
 import { RouteFinder } from "./routes/route-finder.ts";
@@ -50,6 +51,7 @@ export async function startHttpServer(context: HttpContext): Promise<HttpServer>
       reading.add(secured.stream);
       await http2.accept(limitFrames(secured.stream), peer);
     } else if (secured !== undefined && connections.admitSecured(secured.stream, peer)) {
+      new WriteSlicer().add(secured.stream);
       accept(secured.stream, peer);
     }
   };

@@ -185,6 +185,8 @@ export interface TestOptions {
   readonly snapshots?: Snapshots;
   readonly permissions?: PermissionSource | undefined;
   readonly readWebUi?: HttpContext["readWebUi"];
+  /** Default: HTTP/2 without encryption. */
+  readonly acceptTls?: HttpContext["acceptTls"];
 }
 const noSnapshots: Snapshots = {
   save: () => Promise.reject(new RollcallError("raft/no-leader")),
@@ -205,7 +207,7 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     config: () => config,
     delegate,
     snapshots: options.snapshots ?? noSnapshots,
-    acceptTls: async (stream) => ({ stream, protocol: "h2" }),
+    acceptTls: options.acceptTls ?? (async (stream) => ({ stream, protocol: "h2" })),
     agent,
     permissions: options.permissions,
     audit: undefined,

@@ -5,7 +5,6 @@
  */
 import type { Duplex } from "node:stream";
 import type { Clock, Instant, IpAddress } from "../../platform/index.ts";
-import type { Encoded } from "../response.ts";
 import { BodyBudget } from "./body-budget.ts";
 import { RequestMemory } from "./request-memory.ts";
 import { UnreadResponses } from "./unread-responses.ts";
@@ -26,6 +25,8 @@ const FULL_CLIENT_SWEEP_EVERY_MS = 1000;
 const DRAIN_MS = 1000;
 /** Tasks of `runLater` that run in one iteration of the event loop. */
 const TASKS_PER_ITERATION = 8;
+/** Unread bytes of a connection that do not count against the limit of unread-responses.ts. */
+const UNCOUNTED_MAX_BYTES = 64 * 1024;
 
 const BODY_TIMEOUT_RESPONSE = [
   "HTTP/1.1 408 Request Timeout",
@@ -74,7 +75,7 @@ export class Connections implements AsyncDisposable {
   readonly #maxPerClient: () => number;
   readonly #connections = new Map<Duplex, Connection>();
   readonly #perClient = new Map<string, number>();
-  readonly #unread = new UnreadResponses();
+  readonly unreadResponses = new UnreadResponses();
   /** Of the requests that Node's HTTP servers parse. */
   readonly bodyBudget: BodyBudget;
   readonly requestMemory = new RequestMemory();
@@ -209,13 +210,11 @@ export class Connections implements AsyncDisposable {
     if (connection.hasEnded) stream.destroy();
   }
 
-  /** Call this after a response that may be large. Can close connections of clients that do not read their responses. */
-  bodyWritten(
-    stream: Duplex,
-    body: Encoded,
-    client = this.#connections.get(stream)?.peer.host,
-  ): void {
-    if (client !== undefined) this.#unread.add(stream, client, body);
+  /** As `UnreadResponses.add`, for a connection of HTTP/1.1. */
+  countUnread(stream: Duplex, body: Uint8Array): (() => void) | undefined {
+    if (stream.writableLength + body.length < UNCOUNTED_MAX_BYTES) return undefined;
+    const peer = this.peerOf(stream);
+    return peer && this.unreadResponses.add(stream, peer.host, body);
   }
 
   requestFinished(stream: Duplex): void {

@@ -70,7 +70,7 @@ class FastPathConnection {
       date,
       onBlocking: () => options.connections.markAsBlocking(stream),
       onAbortable: () => options.connections.abortWhenClientEnds(stream),
-      onLargeBody: (body) => options.connections.bodyWritten(stream, body),
+      countUnread: (body) => options.connections.countUnread(stream, body),
       onDone: this.#onDone,
     };
   }
@@ -181,7 +181,8 @@ interface ExchangeOptions {
   readonly date: () => string;
   readonly onBlocking: () => void;
   readonly onAbortable: () => void;
-  readonly onLargeBody: (body: Encoded) => void;
+  /** Returns the callback for the write of `body`. */
+  readonly countUnread: (body: Uint8Array) => (() => void) | undefined;
   /** Called when the response was written to the stream. */
   readonly onDone: () => void;
 }
@@ -242,19 +243,18 @@ class FastPathExchange implements Exchange {
     } else {
       stream.cork();
       stream.write(head, "latin1");
-      stream.write(body.data);
+      stream.write(body.data, this.#options.countUnread(body.data));
       stream.uncork();
-      this.#options.onLargeBody(body);
     }
     this.#finish();
   }
   async stream(status: number, headers: readonly string[], source: StreamSource): Promise<void> {
-    const { stream, date } = this.#options;
+    const { stream, date, countUnread } = this.#options;
     if (this.#isDone || stream.destroyed) return;
     this.markAsBlocking();
     const all = [...headers, "Transfer-Encoding", "chunked"];
     stream.write(headText(status, all, date(), false), "latin1");
-    await runSource(stream, source, ({ chunk }) => void stream.write(chunk));
+    await runSource(stream, source, ({ chunk }) => void stream.write(chunk, countUnread(chunk)));
   }
   async sendChunks(
     status: number,

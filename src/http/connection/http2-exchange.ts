@@ -6,6 +6,8 @@ import type { Encoded, StreamSource } from "../response.ts";
 import type { BodyBudget } from "./body-budget.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
 import { readBody } from "./read-body.ts";
+import type { UnreadResponses } from "./unread-responses.ts";
+import type { WriteSlicer } from "./write-slicer.ts";
 
 export type { Http2Headers };
 
@@ -14,8 +16,14 @@ interface Http2ExchangeOptions {
   readonly budget: BodyBudget;
   readonly onRequestBody: (sizeBytes: number) => void;
   readonly onBlocking: () => void;
-  readonly onLargeBody: (body: Encoded) => void;
+  readonly unreadResponses: UnreadResponses;
+  /** Of the connection. */
+  readonly slicer: WriteSlicer;
 }
+
+/** Unread bytes of a stream that do not count against the limit of unread-responses.ts. */
+const UNCOUNTED_MAX_BYTES = 4096;
+const NO_BYTES = new Uint8Array();
 
 /** Headers about the connection, which HTTP/2 does not allow (RFC 9113 §8.2.2). */
 const CONNECTION_HEADERS = new Set([
@@ -45,6 +53,7 @@ export class Http2Exchange implements Exchange {
     this.peer = options.peer;
     this.#stream = stream;
     this.#options = options;
+    options.slicer.add(stream);
   }
   async readBody(limit: BodyLimit): Promise<Uint8Array> {
     if (this.#stream.endAfterHeaders) return new Uint8Array();
@@ -79,23 +88,36 @@ export class Http2Exchange implements Exchange {
   send(status: number, headers: readonly string[], body: Encoded | undefined): void {
     const stream = this.#stream;
     if (!this.#writeHead(status, headers)) return;
-    // Without the rest of the body, which this tells the client not to send.
-    const stop = (): void =>
-      void (stream.endAfterHeaders || stream.readableEnded || stream.close());
     if (body === undefined || this.method === "HEAD") {
-      stream.end(stop);
-    } else if (typeof body.data === "string") {
-      stream.end(body.data, "latin1", stop);
-    } else {
-      stream.end(body.data, stop);
-      this.#options.onLargeBody(body);
+      stream.end(this.#stopRequest);
+      return;
     }
+    const bytes = typeof body.data === "string" ? Buffer.from(body.data, "latin1") : body.data;
+    const isOneSlice = bytes.length <= this.#options.slicer.sliceBytes;
+    this.#write(bytes);
+    if (isOneSlice) stream.end(this.#stopRequest);
+    else this.#endAfterWrites();
+  }
+  /** Tells the client not to send the rest of its body. */
+  readonly #stopRequest = (): void => {
+    const stream = this.#stream;
+    if (!stream.endAfterHeaders && !stream.readableEnded) stream.close();
+  };
+  #write(bytes: Uint8Array): void {
+    const stream = this.#stream;
+    const { unreadResponses, peer } = this.#options;
+    const isCounted = stream.writableLength + bytes.length > UNCOUNTED_MAX_BYTES;
+    stream.write(bytes, isCounted ? unreadResponses.add(stream, peer.host, bytes) : undefined);
+  }
+  /** With an earlier `end`, Node would send the next slice as the last one. */
+  #endAfterWrites(): void {
+    this.#stream.write(NO_BYTES, (error) => error ?? this.#stream.end(this.#stopRequest));
   }
   async stream(status: number, headers: readonly string[], source: StreamSource): Promise<void> {
     const stream = this.#stream;
     this.markAsBlocking();
     if (!this.#writeHead(status, headers)) return;
-    await runSource(stream, source, ({ bytes }) => void stream.write(bytes));
+    await runSource(stream, source, ({ bytes }) => this.#write(bytes));
   }
   async sendChunks(
     status: number,
@@ -108,7 +130,7 @@ export class Http2Exchange implements Exchange {
       if (!stream.write(bytes)) await drained(stream);
       if (stream.destroyed) return;
     }
-    stream.end();
+    this.#endAfterWrites();
   }
   /** @returns false if the stream has closed */
   #writeHead(status: number, headers: readonly string[]): boolean {

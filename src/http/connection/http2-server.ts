@@ -10,6 +10,7 @@ import { catchLateWrites, type Clock, type IpAddress } from "../../platform/inde
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
 import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
+import { WriteSlicer } from "./write-slicer.ts";
 
 /** Requests of a client address on all its connections. Clients repeat refused ones. */
 const STREAMS_PER_CLIENT_MAX = 2000;
@@ -34,6 +35,11 @@ export interface Http2ServerOptions {
   readonly clock: Clock;
   readonly connections: Connections;
   readonly handle: (exchange: Exchange) => void;
+}
+
+interface Connection {
+  readonly peer: IpAddress;
+  readonly slicer: WriteSlicer;
 }
 
 export class Http2Server implements AsyncDisposable {
@@ -68,7 +74,8 @@ export class Http2Server implements AsyncDisposable {
       catchLateWrites(session.socket);
       this.#sessions.add(session);
       session.on("error", () => {});
-      session.on("stream", (stream, headers) => this.#start(stream, headers, peer));
+      const shared = { peer, slicer: new WriteSlicer() };
+      session.on("stream", (stream, headers) => this.#start(stream, headers, shared));
       session.once("close", () => {
         this.#sessions.delete(session);
         connection.destroy();
@@ -92,7 +99,7 @@ export class Http2Server implements AsyncDisposable {
     deadline[Symbol.dispose]();
   }
 
-  #start(stream: ServerHttp2Stream, headers: Http2Headers, peer: IpAddress): void {
+  #start(stream: ServerHttp2Stream, headers: Http2Headers, { peer, slicer }: Connection): void {
     const { connections } = this.#options;
     stream.on("error", () => {});
     if (!this.#streams.add(peer.host)) {
@@ -119,7 +126,8 @@ export class Http2Server implements AsyncDisposable {
         this.#blocking.add(stream);
         if (this.#isClosing) stream.destroy();
       },
-      onLargeBody: (body) => connections.bodyWritten(stream, body, peer.host),
+      unreadResponses: connections.unreadResponses,
+      slicer,
     });
     // Many requests can arrive at once, and must not delay other clients.
     this.#waiting.set(stream, exchange);

@@ -252,9 +252,11 @@ class NodeExchange implements Exchange {
     } else if (typeof body.data === "string") {
       response.end(body.data, "latin1");
     } else {
-      response.end(body.data);
-      this.#connections.bodyWritten(this.#request.socket, body);
+      response.end(body.data, this.#countUnread(body.data));
     }
+  }
+  #countUnread(body: Uint8Array): (() => void) | undefined {
+    return this.#connections.countUnread(this.#request.socket, body);
   }
   async stream(status: number, headers: readonly string[], source: StreamSource): Promise<void> {
     const response = this.#response;
@@ -262,7 +264,11 @@ class NodeExchange implements Exchange {
     this.markAsBlocking();
     response.writeHead(status, [...headers]);
     response.flushHeaders();
-    await runSource(response, source, ({ bytes }) => void response.write(bytes));
+    await runSource(
+      response,
+      source,
+      ({ bytes }) => void response.write(bytes, this.#countUnread(bytes)),
+    );
   }
   async sendChunks(
     status: number,

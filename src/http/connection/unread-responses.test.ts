@@ -2,22 +2,18 @@ import { PassThrough, type Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { UnreadResponses } from "./unread-responses.ts";
 
-const bodyOf = (megabytes: number) => {
-  const data = new Uint8Array(megabytes * 1024 * 1024);
-  return { data, sizeBytes: data.length };
-};
+const bodyOf = (megabytes: number) => new Uint8Array(megabytes * 1024 * 1024);
 
 /** Writes responses that nobody reads. */
 function setup() {
   const responses = new UnreadResponses();
-  const send = (client: string, body: ReturnType<typeof bodyOf>): Duplex => {
+  const send = (client: string, body: Uint8Array): Duplex => {
     const stream = new PassThrough({ highWaterMark: 1 });
     stream.write("x");
-    stream.write(body.data);
-    responses.add(stream, client, body);
+    stream.write(body, responses.add(stream, client, body));
     return stream;
   };
-  return { send };
+  return { send, responses };
 }
 
 test("the client with the most unread bytes loses its oldest response", () => {
@@ -58,4 +54,24 @@ test("a response that was read does not count any more", async () => {
     await drained;
     expect(stream.destroyed).toBe(false);
   }
+});
+
+test("a client can read a body above the limit while others get responses", () => {
+  const { send } = setup();
+  const streams = [send("first", bodyOf(300)), send("second", bodyOf(1))];
+  expect(streams.map(({ destroyed }) => destroyed)).toEqual([false, false]);
+  send("third", bodyOf(100));
+  expect(streams.map(({ destroyed }) => destroyed)).toEqual([true, false]);
+});
+
+test("each part of a streamed response counts until it was sent", () => {
+  const { responses } = setup();
+  const stream = new PassThrough();
+  const add = () => responses.add(stream, "client", bodyOf(100));
+  const [onFirstSent] = [add(), add()];
+  onFirstSent?.();
+  add();
+  expect(stream.destroyed).toBe(false);
+  add();
+  expect(stream.destroyed).toBe(true);
 });

@@ -1,70 +1,99 @@
 /**
- * Limits the memory for large responses that clients have not read yet, over all connections. Beyond
- * `UNREAD_MAX_BYTES`, the client address with the most unread bytes loses its oldest response: its connection is closed.
+ * Limits the memory for large responses that clients have not read yet, over all connections. Beyond `UNREAD_MAX_BYTES`, the client
+ * address with the most unread bytes loses its oldest response: its stream is closed. write-slicer.ts limits the copies of responses.
  */
 import type { Duplex } from "node:stream";
-import type { Encoded } from "../response.ts";
+import { largestOf } from "../../platform/index.ts";
 
 const UNREAD_MAX_BYTES = 256 * 1024 * 1024;
-/** Smaller responses are not counted: the number of connections of a client is limited. */
-const LARGE_BYTES = 64 * 1024;
+/** A larger body counts as this much, so that one client can read it while others get responses. */
+const COUNTED_MAX_BYTES = 192 * 1024 * 1024;
 
-interface UnreadResponse {
-  readonly stream: Duplex;
-  readonly client: string;
-  readonly body: Encoded;
-  readonly remove: () => void;
+/** The total size of bodies. A body that was added several times counts once: many watchers of a service share one. */
+class BodySizes {
+  readonly #counts = new Map<Uint8Array, number>();
+  totalBytes = 0;
+
+  add(body: Uint8Array): void {
+    const count = this.#counts.get(body) ?? 0;
+    this.#counts.set(body, count + 1);
+    if (count === 0) this.totalBytes += Math.min(body.length, COUNTED_MAX_BYTES);
+  }
+
+  remove(body: Uint8Array): void {
+    const count = (this.#counts.get(body) ?? 1) - 1;
+    if (count > 0) {
+      this.#counts.set(body, count);
+      return;
+    }
+    this.#counts.delete(body);
+    this.totalBytes -= Math.min(body.length, COUNTED_MAX_BYTES);
+  }
+}
+
+interface UnreadStream {
+  /** In the order in which they are sent. */
+  readonly bodies: Uint8Array[];
+  readonly removeAll: () => void;
+}
+
+interface Client {
+  readonly sizes: BodySizes;
+  /** The oldest is the first. */
+  readonly streams: Map<Duplex, UnreadStream>;
 }
 
 export class UnreadResponses {
-  /** The oldest is the first. */
-  readonly #responses = new Set<UnreadResponse>();
-  /** Number of responses by body: many watchers of a service share one. */
-  readonly #bodies = new Map<Encoded, number>();
-  #totalBytes = 0;
+  /** By IP address. */
+  readonly #clients = new Map<string, Client>();
+  readonly #sizes = new BodySizes();
 
-  /** Call this when `body` was written to `stream`. */
-  add(stream: Duplex, client: string, body: Encoded): void {
-    if (body.sizeBytes < LARGE_BYTES || stream.writableLength === 0) return;
-    const remove = (): void => {
-      stream.off("drain", remove).off("close", remove);
-      if (this.#responses.delete(response)) this.#release(body);
-    };
-    const response = { stream, client, body, remove };
-    stream.on("drain", remove).on("close", remove);
-    this.#responses.add(response);
-    const shareCount = this.#bodies.get(body) ?? 0;
-    this.#bodies.set(body, shareCount + 1);
-    if (shareCount > 0) return;
-    this.#totalBytes += body.sizeBytes;
-    while (this.#totalBytes > UNREAD_MAX_BYTES && this.#responses.size > 1) this.#closeOne();
+  /**
+   * Counts a body, or a part of a streamed one, that is about to be written to `stream`. Can close any stream.
+   * @returns the callback for the write
+   */
+  add(stream: Duplex, host: string, body: Uint8Array): (() => void) | undefined {
+    if (stream.destroyed) return undefined;
+    const client = this.#clients.get(host) ?? { sizes: new BodySizes(), streams: new Map() };
+    this.#clients.set(host, client);
+    const unread = client.streams.get(stream) ?? this.#addStream(stream, host, client);
+    unread.bodies.push(body);
+    client.sizes.add(body);
+    this.#sizes.add(body);
+    while (this.#sizes.totalBytes > UNREAD_MAX_BYTES) this.#closeOne();
+    return this.#createCallback(client, unread);
   }
 
-  #release(body: Encoded): void {
-    const shareCount = (this.#bodies.get(body) ?? 1) - 1;
-    if (shareCount > 0) {
-      this.#bodies.set(body, shareCount);
-      return;
+  /** The result must not refer to the body: Node can keep the callback after the stream has closed. */
+  #createCallback(client: Client, { bodies, removeAll }: UnreadStream): () => void {
+    return () => (bodies.length === 1 ? removeAll() : this.#remove(client, bodies.splice(0, 1)));
+  }
+
+  #addStream(stream: Duplex, host: string, client: Client): UnreadStream {
+    const bodies: Uint8Array[] = [];
+    const removeAll = (): void => {
+      stream.off("close", removeAll);
+      this.#remove(client, bodies.splice(0));
+      client.streams.delete(stream);
+      if (client.streams.size === 0) this.#clients.delete(host);
+    };
+    const unread = { bodies, removeAll };
+    stream.on("close", removeAll);
+    client.streams.set(stream, unread);
+    return unread;
+  }
+
+  #remove(client: Client, bodies: readonly Uint8Array[]): void {
+    for (const body of bodies) {
+      client.sizes.remove(body);
+      this.#sizes.remove(body);
     }
-    this.#bodies.delete(body);
-    this.#totalBytes -= body.sizeBytes;
   }
 
   #closeOne(): void {
-    const bodiesOf = new Map<string, Set<Encoded>>();
-    for (const { client, body } of this.#responses) {
-      const bodies = bodiesOf.get(client);
-      if (bodies === undefined) bodiesOf.set(client, new Set([body]));
-      else bodies.add(body);
-    }
-    const sizeOf = (bodies: ReadonlySet<Encoded>): number =>
-      [...bodies].reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0);
-    const [largest] = [...bodiesOf].toSorted(([, a], [, b]) => sizeOf(b) - sizeOf(a));
-    for (const { client, stream, remove } of this.#responses) {
-      if (client !== largest?.[0]) continue;
-      remove();
-      stream.destroy();
-      return;
-    }
+    const [, { streams }] = largestOf(this.#clients, ({ sizes }) => sizes.totalBytes);
+    const [[stream, unread] = []] = streams;
+    unread?.removeAll();
+    stream?.destroy();
   }
 }

@@ -303,3 +303,19 @@ test.each(["Catalog.NodeServices", "Catalog.NodeServiceList"] as const)(
     ).resolves.toBeDefined();
   },
 );
+
+test("a filter does not fail because it took too long for the records of another token", async () => {
+  const { apply, call, delegate, token: Token } = await setUp('node "a" { policy = "read" }');
+  const register = (node: string, length: number): void => {
+    // The pattern needs a new state for nearly each of these digits.
+    const Output = (3n ** BigInt(length)).toString(2).slice(0, length);
+    const checks = [{ CheckID: "c", Status: "passing", Output }];
+    apply({ type: "Register", body: registration(node, { checks }) });
+  };
+  register("a", 3000);
+  register("vault", 200_000);
+  const Filter = 'Output matches "1[01]{20}[^01]"';
+  const args = query({ State: "passing" as const, NodeMetaFilters: {}, Filter });
+  await expect(call("Health.ChecksInState", args)).rejects.toThrow("Filter takes too long");
+  await expect(delegate.call("Health.ChecksInState", { ...args, Token })).resolves.toBeDefined();
+});

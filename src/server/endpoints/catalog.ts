@@ -114,7 +114,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   }),
   "Catalog.ListServices": queryHandler(({ NodeMetaFilters, Filter }, caller) => {
     const hasMetaFilter = Object.keys(NodeMetaFilters).length > 0;
-    const matches = instanceFilters.get(Filter);
+    const matches = instanceFilters.get(Filter, caller);
     const reader = hasMetaFilter || Filter !== "" ? partialReader(caller) : undefined;
     const isReadable = ({ Node, Service }: ServiceRecord): boolean =>
       reader === undefined || canReadInstance(reader, Node, Service.Service);

@@ -16,7 +16,7 @@ const index = (indexes: IndexView): number =>
 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.NodeDump": queryHandler(({ Filter }, caller) => {
-    const matches = nodeFilters.get(Filter);
+    const matches = nodeFilters.get(Filter, caller);
     const reader = Filter === "" ? undefined : partialReader(caller);
     const readableOf = (node: NodeInfo): NodeInfo | undefined =>
       reader === undefined ? node : readablePart(reader, node);

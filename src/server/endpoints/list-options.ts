@@ -32,16 +32,19 @@ export class FilterCache {
   }
   /**
    * The result does not keep the compiled expression in memory: thousands of blocking queries can each have their own.
+   * Callers with different permissions do not share it: its remaining budget would tell one what the records of the other contain.
    * @throws {RollcallError} with Consul's text for an invalid expression
    */
-  get(expression: string): Predicate {
+  get(expression: string, caller: ResolvedToken | undefined): Predicate {
     if (expression === "") return matchAll;
-    this.#compile(expression);
-    return (record) => this.#compile(expression)(record);
+    const reader = partialReader(caller);
+    const key = `${reader === undefined ? "" : permissionKeyOf(reader)} ${expression}`;
+    this.#compile(key, expression);
+    return (record) => this.#compile(key, expression)(record);
   }
 
-  #compile(expression: string): Predicate {
-    const known = this.#compiled.get(expression);
+  #compile(key: string, expression: string): Predicate {
+    const known = this.#compiled.get(key);
     if (known !== undefined) return known;
     const compiled = compileFilter(expression, this.#schema);
     this.#compiledChars += expression.length;
@@ -49,7 +52,7 @@ export class FilterCache {
       this.#compiled.clear();
       this.#compiledChars = expression.length;
     }
-    this.#compiled.set(expression, compiled);
+    this.#compiled.set(key, compiled);
     return compiled;
   }
 }
@@ -73,7 +76,7 @@ export function readableFilter<R extends object>(
   canRead: (reader: ResolvedToken, record: R) => boolean,
   partOf?: (record: R) => object,
 ): { readonly matches: (record: R) => boolean; readonly filterKey: string } {
-  const filter = filters.get(expression);
+  const filter = filters.get(expression, caller);
   const matches = partOf === undefined ? filter : (record: R) => filter(partOf(record));
   const reader = expression === "" ? undefined : partialReader(caller);
   if (reader === undefined) return { matches, filterKey: expression };

@@ -1,5 +1,5 @@
 /** The merged rules of one resource, and the search for the one that decides about a name. */
-import { foldCase } from "../model/index.ts";
+import { commonLengthOf, foldCase } from "../model/index.ts";
 import type { AclAccess, Rule, RuleLevel } from "./policy-rules.ts";
 
 /** A higher rank includes the lower ones. */
@@ -117,7 +117,7 @@ export class ResourceRules {
     const prefixes = this.#prefixes;
     let at = countUpTo(prefixes, name) - 1;
     if (at < 0) return undefined;
-    const common = commonLength(prefixes[at] as string, name);
+    const common = commonLengthOf(prefixes[at] as string, name);
     while (at >= 0 && (prefixes[at] as string).length > common) at = this.#parents[at] as number;
     return this.#prefixRules[at];
   }
@@ -143,13 +143,6 @@ function findParents(sorted: readonly string[]): Int32Array {
     parents[i] = at;
   }
   return parents;
-}
-
-function commonLength(a: string, b: string): number {
-  const shorter = Math.min(a.length, b.length);
-  let at = 0;
-  while (at < shorter && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return at;
 }
 
 /** Only keys have the level `list`. For other resources it means `read`. */

@@ -1,6 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { compareKeys, decodeKeyText, encodeKeyText, percentDecodeKey } from "./key-text.ts";
+import {
+  commonLengthOf,
+  compareKeys,
+  decodeKeyText,
+  encodeKeyText,
+  percentDecodeKey,
+} from "./key-text.ts";
 
 /** Random bytes, often almost valid UTF-8. */
 const bytes = fc.oneof(
@@ -103,4 +109,24 @@ test("sorts keys by their bytes", () => {
     }),
     { numRuns: 1000 },
   );
+});
+
+test("finds the end of a common prefix of any length", () => {
+  const text = fc.string({ unit: fc.constantFrom("a", "€", "😀"), maxLength: 300, size: "max" });
+  fc.assert(
+    fc.property(text, text, text, (prefix, left, right) => {
+      expect(commonLengthOf(`${prefix}x${left}`, `${prefix}y${right}`)).toBe(prefix.length);
+      expect(commonLengthOf(prefix, prefix + right)).toBe(prefix.length);
+    }),
+  );
+});
+
+test("compares long keys with a common prefix without a loop over it", () => {
+  const [a = "", b = ""] = ["1", "2"].map((end) => `${"a".repeat(8000)}${end}`);
+  const start = process.cpuUsage();
+  let sum = 0;
+  for (let i = 0; i < 200_000; i += 1) sum += compareKeys(a, b);
+  expect(sum).toBe(-200_000);
+  // A loop takes more than 3 s.
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(1.5);
 });

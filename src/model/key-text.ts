@@ -43,6 +43,22 @@ export function percentDecodeKey(path: string): string | undefined {
   return decodeKeyText(bytes.subarray(0, at));
 }
 
+/** A loop needs 3 ns for each unit. V8 compares longer parts much faster. */
+const LOOP_MAX_UNITS = 64;
+
+/** Returns the length of the longest common prefix, in UTF-16 code units. */
+export function commonLengthOf(a: string, b: string): number {
+  let start = 0;
+  let end = Math.min(a.length, b.length);
+  while (end - start > LOOP_MAX_UNITS) {
+    const middle = (start + end) >> 1;
+    if (a.slice(start, middle) === b.slice(start, middle)) start = middle;
+    else end = middle;
+  }
+  while (start < end && a.charCodeAt(start) === b.charCodeAt(start)) start++;
+  return start;
+}
+
 /**
  * Compares keys by their bytes. Returns a negative number, 0 or a positive number.
  *
@@ -50,10 +66,8 @@ export function percentDecodeKey(path: string): string | undefined {
  */
 export function compareKeys(a: string, b: string): number {
   if (a === b) return 0;
-  const shorter = Math.min(a.length, b.length);
-  let at = 0;
-  while (at < shorter && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  if (at === shorter) return a.length - b.length;
+  const at = commonLengthOf(a, b);
+  if (at === a.length || at === b.length) return a.length - b.length;
   const left = a.charCodeAt(at);
   const right = b.charCodeAt(at);
   if (!isSurrogate(left) && !isSurrogate(right)) return left - right;

@@ -13,11 +13,4 @@ export function joinKey(first: string, second: string, third?: string): string {
   const two = `${escapeKeyPart(first)}\0${escapeKeyPart(second)}`;
   return third === undefined ? two : `${two}\0${escapeKeyPart(third)}`;
 }
-export { foldCase } from "../../model/index.ts";
-
-/** Returns the length of the longest common prefix, in UTF-16 code units. */
-export function commonLengthOf(a: string, b: string): number {
-  let at = 0;
-  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return at;
-}
+export { commonLengthOf, foldCase } from "../../model/index.ts";

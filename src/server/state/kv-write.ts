@@ -107,10 +107,8 @@ export function deleteKey(tx: WriteTx, key: string): void {
 function deleteTree(tx: WriteTx, prefix: string): void {
   const entries = tx.tables.kv.rows.values(prefix);
   if (entries.length === 0) return;
-  for (const { Key } of entries) {
-    tx.remove(tx.tables.kv, Key);
-    tx.invalidateKey(Key);
-  }
+  tx.removeAll(tx.tables.kv, entries);
+  for (const { Key } of entries) tx.invalidateKey(Key);
   tx.bump(indexRow.kvs);
   if (prefix !== "") putTombstone(tx, prefix);
 }

@@ -131,3 +131,23 @@ test("a cached result is not returned after the token was deleted, or has other 
   await send("DELETE", `/v1/acl/token/${AccessorID}`, ROOT);
   expect(await execute()).toMatch(/^403 /);
 });
+
+test.each(["monitor", "metrics/stream"])(
+  "the stream of %s ends within two seconds after its token was deleted",
+  async (path) => {
+    const { clock, network } = agent.platform;
+    const policy = { Name: path.replace("/", "-"), Rules: 'agent "n1" { policy = "read" }' };
+    await send("PUT", "/v1/acl/policy", ROOT, policy);
+    const created = await send("PUT", "/v1/acl/token", ROOT, { Policies: [{ Name: policy.Name }] });
+    const { AccessorID, SecretID } = JSON.parse(created.body) as Record<string, string>;
+    const address = { host: "127.0.0.1", port: 8500 };
+    const stream = await network.connect(address, { signal: new AbortController().signal });
+    stream.write(`GET /v1/agent/${path}?token=${SecretID} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    stream.on("error", () => {}).resume();
+    await clock.run(4100);
+    expect(stream.readable).toBe(true);
+    await send("DELETE", `/v1/acl/token/${AccessorID}`, ROOT);
+    await clock.run(2000);
+    expect(stream.readable).toBe(false);
+  },
+);

@@ -38,8 +38,7 @@ export async function requirePermission(
   requireAccess(await callerOf(request), resource, name, access);
 }
 
-/** Like the heartbeats of watches. */
-const STREAM_CHECK_MS = 15_000;
+const STREAM_CHECK_MS = 2000;
 
 /** Extends a response so that its stream ends when the caller loses the permission. */
 export function withPermissionChecks(

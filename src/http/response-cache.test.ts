@@ -4,6 +4,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { MsgpackReader } from "../msgpack/index.ts";
+import { readWithSize } from "../rpc/decoded-size.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { parseCacheControl, ResponseCache } from "./response-cache.ts";
 import { headerOf, META, startTestServer, TEST_CONFIG } from "./testkit.ts";
@@ -188,4 +190,16 @@ describe("over HTTP", () => {
     expect(await agent.get(path)).toBe("result 2");
     expect(await agent.get("/v1/catalog/datacenters?cached")).toBe("dc3");
   });
+});
+
+test("keeps fewer results if they are large", async () => {
+  const cache = new ResponseCache(simPlatform({ seed: 1 }).clock);
+  const fetch = async (): Promise<object> => {
+    const from = new MsgpackReader(new Uint8Array());
+    for (let i = 0; i < 250_000; i += 1) from.createMap();
+    return readWithSize(from, () => ({}));
+  };
+  const get = async (key: number) => (await cache.fetch(`${key}`, NO_LIMITS, fetch)).headers[1];
+  for (let key = 0; key < 6; key += 1) await get(key);
+  expect([await get(1), await get(0)]).toEqual(["HIT", "MISS"]);
 });

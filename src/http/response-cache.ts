@@ -10,11 +10,13 @@ import type { Authorizer } from "../acl/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { atoi } from "../model/index.ts";
 import type { Clock, Instant } from "../platform/index.ts";
-import type { QueryOptions } from "../rpc/index.ts";
+import { decodedSizeOf, type QueryOptions } from "../rpc/index.ts";
 
 /** The least recently used entries are evicted above this total weight. */
 const MAX_WEIGHT = 8192;
 const RESULT_WEIGHT = 8;
+/** A large result has a higher weight. */
+const BYTES_PER_WEIGHT = 32 * 1024;
 /** An entry that was not requested for this long has expired, as in Consul. */
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
 
@@ -81,7 +83,8 @@ export class ResponseCache {
     if (entry !== undefined && maxAgeMs > 0 && ageMs <= maxAgeMs) return hit();
     try {
       const result = await fetch();
-      this.#store(hash, { result, authorizer, weight: RESULT_WEIGHT });
+      const weight = RESULT_WEIGHT + Math.floor(decodedSizeOf(result) / BYTES_PER_WEIGHT);
+      this.#store(hash, { result, authorizer, weight });
       return { result, headers: MISS };
     } catch (error) {
       // The token may have been revoked.

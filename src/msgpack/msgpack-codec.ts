@@ -187,7 +187,7 @@ function mapCodec(element: ValueCodec<unknown>): ValueCodec<never> {
   return valueCodec<Readonly<Record<string, unknown>>>(
     Object.freeze(Object.create(null) as Record<string, unknown>),
     (from) => {
-      const values = Object.create(null) as Record<string, unknown>;
+      const values = from.createMap<unknown>();
       for (let left = from.mapHeader(); left > 0; left -= 1) {
         const key = from.mapKey();
         values[key] = element.read(from);
@@ -265,7 +265,7 @@ function readAnyList(from: MsgpackReader): AnyValue {
 }
 
 function readAnyMap(from: MsgpackReader): AnyValue {
-  const values = Object.create(null) as Record<string, AnyValue>;
+  const values = from.createMap<AnyValue>();
   for (let left = from.mapHeader(); left > 0; left -= 1) {
     if (!isRaw(from.peek())) throw malformed("map key is not text");
     const key = from.mapKey();

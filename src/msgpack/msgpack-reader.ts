@@ -63,6 +63,7 @@ export class MsgpackReader {
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;
   #depth = 0;
+  #mapCount = 0;
 
   /** @param arena allocates the copies that `rawCopy` returns, for values with a long lifetime */
   constructor(bytes: Uint8Array, offset = 0, elementsMax = ELEMENTS_MAX, arena?: ByteArena) {
@@ -80,6 +81,17 @@ export class MsgpackReader {
   /** The part of `elementsMax` that is not used yet. */
   get elementsLeft(): number {
     return this.#elementsLeft;
+  }
+
+  /** The number of calls of `createMap`. */
+  get mapCount(): number {
+    return this.#mapCount;
+  }
+
+  /** Returns an object for the entries of a map. It has no prototype, and so needs much more memory than a record. */
+  createMap<V>(): Record<string, V> {
+    this.#mapCount += 1;
+    return Object.create(null) as Record<string, V>;
   }
 
   peek(): number {

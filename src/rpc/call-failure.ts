@@ -7,6 +7,9 @@ import { RollcallError, type ErrorCode } from "../errors/index.ts";
 /** Each forwarding server adds this prefix, so texts are searched for and not compared. */
 const PREFIX = "rpc error making call: ";
 
+const TOO_MANY_LARGE_REPLIES =
+  "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
+
 /** The first match applies. */
 const CODES: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["No cluster leader", "raft/no-leader"],
@@ -22,6 +25,7 @@ const CODES: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["Rate limit reached, try again later", "request/rate-limited"],
   ["rate limit exceeded, try again later or against a different server", "request/rate-limited"],
   ["rate limit exceeded for operation that can only be performed by", "request/overloaded"],
+  [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
   ["The request needs a log entry of", "request/too-large"],
 ];
 
@@ -42,6 +46,11 @@ function codeOf(text: string): ErrorCode {
 /** Whether the server did not know a leader: nothing was done. */
 export function isNoLeader(error: unknown): boolean {
   return error instanceof RollcallError && error.code === "raft/no-leader";
+}
+
+/** Returns the error that replaces a reply for which an agent has no memory. */
+export function tooManyLargeReplies(): RollcallError {
+  return new RollcallError("request/overloaded", TOO_MANY_LARGE_REPLIES);
 }
 
 export function noServers(): RollcallError {

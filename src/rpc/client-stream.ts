@@ -2,8 +2,10 @@
 import { RollcallError } from "../errors/index.ts";
 import type { MsgpackReader } from "../msgpack/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import { CallFailure, errorOfText, unknownOutcome } from "./call-failure.ts";
+import { CallFailure, errorOfText, tooManyLargeReplies, unknownOutcome } from "./call-failure.ts";
+import { readWithSize } from "./decoded-size.ts";
 import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts";
+import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
 import { rpcResponseReader, type RpcMessage, type RpcResponseHeader } from "./wire/index.ts";
 
 interface PendingCall {
@@ -19,6 +21,8 @@ export class ClientStream implements StreamEvents {
   readonly #incomplete: IncompleteReplies;
   #reply: IncompleteReply | undefined;
   #pending: PendingCall | undefined;
+  /** Whether `#reply` waits to be decoded. */
+  #isReplyComplete = false;
   #isClosed = false;
 
   /**
@@ -66,7 +70,7 @@ export class ClientStream implements StreamEvents {
           return;
         }
         try {
-          resolve(read(body));
+          resolve(readWithSize(body, read));
           settle();
         } catch (error) {
           onError(unknownOutcome(error));
@@ -102,24 +106,42 @@ export class ClientStream implements StreamEvents {
 
   data(bytes: Uint8Array): void {
     try {
+      if (this.#isReplyComplete) throw unexpectedReply();
       this.#reader.add(bytes);
-      let message = this.#reader.take();
-      if (message === undefined) {
-        this.#reply ??= {
-          sizeBytes: 0,
-          unreleasedBytes: 0,
-          release: (count) => this.#stream.release(count),
-        };
-        this.#incomplete.add(this.#reply, bytes.length);
+      const message = this.#reader.take();
+      if (
+        message !== undefined &&
+        bytes.length + (this.#reply?.sizeBytes ?? 0) <= SMALL_REPLY_BYTES
+      ) {
+        this.#decode(message, bytes.length);
         return;
       }
-      this.#stream.release(bytes.length + this.#endReply());
-      for (; message !== undefined; message = this.#reader.take()) {
-        if (this.#pending === undefined || message.header.Seq !== this.#pending.seq) {
-          throw new RollcallError("wire/malformed", "unexpected reply");
-        }
-        this.#pending.onReply(message);
+      const reply = (this.#reply ??= {
+        sizeBytes: 0,
+        unreleasedBytes: 0,
+        release: (count) => this.#stream.release(count),
+      });
+      if (!this.#incomplete.add(reply, bytes.length)) {
+        this.#pending?.onError(tooManyLargeReplies());
+        if (!this.#isClosed) this.destroy();
+      } else if (message !== undefined) {
+        this.#isReplyComplete = true;
+        this.#incomplete.complete(reply, () => this.#decode(message, 0));
       }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** @param uncountedBytes received bytes that are not part of `#reply` */
+  #decode(message: RpcMessage<RpcResponseHeader>, uncountedBytes: number): void {
+    this.#isReplyComplete = false;
+    this.#stream.release(uncountedBytes + this.#endReply());
+    try {
+      if (message.header.Seq !== this.#pending?.seq) throw unexpectedReply();
+      this.#pending.onReply(message);
+      // Also frees the buffer.
+      if (this.#reader.take() !== undefined) throw unexpectedReply();
     } catch (error) {
       this.#fail(error);
     }
@@ -154,6 +176,9 @@ export class ClientStream implements StreamEvents {
     else this.#pending.onError(unknownOutcome(error));
   }
 }
+
+const unexpectedReply = (): RollcallError =>
+  new RollcallError("wire/malformed", "unexpected reply");
 
 function abortError(reason: unknown): unknown {
   return reason instanceof CallFailure ? unknownOutcome(reason) : reason;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { IncompleteReplies, type IncompleteReply } from "./incomplete-replies.ts";
 
@@ -51,4 +52,43 @@ test("no reply is received further during a pause", async () => {
   paused[Symbol.dispose]();
   await clock.run(1);
   expect(released).toEqual({ first: MIB });
+});
+
+test("a complete reply is not decoded during a pause, or after its call was aborted", async () => {
+  const { clock, replies, reply } = setup();
+  const decoded: IncompleteReply[] = [];
+  const [needed, aborted] = [reply("needed"), reply("aborted")];
+  const paused = replies.pause();
+  for (const one of [aborted, needed]) {
+    replies.add(one, MIB);
+    replies.complete(one, () => decoded.push(one));
+  }
+  await clock.run(1);
+  expect(decoded).toEqual([]);
+  replies.remove(aborted);
+  paused[Symbol.dispose]();
+  await clock.run(1);
+  expect(decoded).toHaveLength(1);
+  expect(decoded[0]).toBe(needed);
+});
+
+test("decodes one slow reply at a time, with a pause after each", async () => {
+  const { clock, reply } = setup();
+  let busyMs = 0;
+  const now = () => (clock.now() + busyMs) as Instant;
+  const replies = new IncompleteReplies({ now, after: clock.after.bind(clock) });
+  for (const one of ["a", "b", "c"].map(reply)) {
+    replies.add(one, MIB);
+    replies.complete(one, () => (busyMs += 50));
+  }
+  expect(busyMs).toBe(50);
+  await clock.run(50);
+  expect(busyMs).toBe(100);
+});
+
+test("beyond 1 GiB, the calls of all replies but the oldest fail", () => {
+  const { replies, reply } = setup();
+  const [first, second] = [reply("first"), reply("second")];
+  expect([replies.add(first, 500 * MIB), replies.add(second, 524 * MIB)]).toEqual([true, true]);
+  expect([replies.add(first, 1), replies.add(second, 1)]).toEqual([true, false]);
 });

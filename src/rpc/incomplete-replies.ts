@@ -1,10 +1,14 @@
 /**
  * Limits the memory for replies that are not complete yet. Beyond `INCOMPLETE_MAX_BYTES`, only the oldest one is received
  * further, so that a client that requests many large results at once does not exhaust the memory of its agent.
+ *
+ * A large reply counts until it is decoded. Decoding can multiply its size by a hundred, and blocks the event loop, so it happens in portions.
  */
-import type { Clock } from "../platform/index.ts";
+import { EventLoopQueue, type Clock, type Job } from "../platform/index.ts";
 
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
+/** A server sends the first window of each reply in any case. Beyond this size of all replies, calls fail. */
+const ALL_MAX_BYTES = 1024 * 1024 * 1024;
 
 export interface IncompleteReply {
   sizeBytes: number;
@@ -15,28 +19,44 @@ export interface IncompleteReply {
 }
 
 export class IncompleteReplies {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "now" | "after">;
   /** The oldest is the first. */
   readonly #replies = new Set<IncompleteReply>();
+  readonly #decodings: EventLoopQueue;
+  /** Of complete replies. */
+  readonly #jobs = new Map<IncompleteReply, Job>();
+  /** The jobs that were due during a pause. */
+  readonly #pausedJobs = new Set<Job>();
   #totalBytes = 0;
   #pauseCount = 0;
   #isTimerSet = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, "now" | "after">) {
     this.#clock = clock;
+    this.#decodings = new EventLoopQueue(clock, "pause after slow jobs");
   }
 
-  /** Adds bytes that `reply` has received. */
-  add(reply: IncompleteReply, sizeBytes: number): void {
+  /** Adds bytes that `reply` has received. @returns false if its call must fail */
+  add(reply: IncompleteReply, sizeBytes: number): boolean {
     this.#replies.add(reply);
     reply.sizeBytes += sizeBytes;
     reply.unreleasedBytes += sizeBytes;
     this.#totalBytes += sizeBytes;
     const [oldest] = this.#replies;
     if (this.#pauseCount === 0 && (this.#hasRoom || reply === oldest)) release(reply);
+    return this.#totalBytes <= ALL_MAX_BYTES || reply === oldest;
   }
 
-  /** Lets the servers send no more than one window of each reply, until the result is disposed. Dispose it once. */
+  /** Calls `decode` for a reply that is now complete, at once or later, unless the reply is removed before. */
+  complete(reply: IncompleteReply, decode: () => void): void {
+    const job: Job = {
+      run: () => (this.#pauseCount > 0 ? void this.#pausedJobs.add(job) : decode()),
+    };
+    this.#jobs.set(reply, job);
+    this.#decodings.add(job);
+  }
+
+  /** Decodes no large reply, and lets the servers send no more than one window of each, until the result is disposed. Dispose it once. */
   pause(): Disposable {
     this.#pauseCount += 1;
     return {
@@ -47,10 +67,16 @@ export class IncompleteReplies {
     };
   }
 
-  /** Call this when a reply is complete or not needed any more. */
+  /** Call this when a reply is decoded or not needed any more. */
   remove(reply: IncompleteReply): void {
     if (!this.#replies.delete(reply)) return;
     this.#totalBytes -= reply.sizeBytes;
+    const job = this.#jobs.get(reply);
+    if (job !== undefined) {
+      this.#jobs.delete(reply);
+      this.#pausedJobs.delete(job);
+      this.#decodings.delete(job);
+    }
     this.#continueSoon();
   }
 
@@ -64,6 +90,11 @@ export class IncompleteReplies {
     this.#isTimerSet = true;
     this.#clock.after(0, () => {
       this.#isTimerSet = false;
+      for (const job of this.#pausedJobs) {
+        if (this.#pauseCount > 0) break;
+        this.#pausedJobs.delete(job);
+        this.#decodings.add(job);
+      }
       if (this.#pauseCount > 0) return;
       const [oldest] = this.#replies;
       for (const reply of this.#replies) {

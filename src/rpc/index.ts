@@ -42,6 +42,7 @@ export { dialServer, plaintextRpc, type RpcTls, type SecuredConnection } from ".
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
 export { callWithLeaderRetry } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";
+export { decodedSizeOf } from "./decoded-size.ts";
 export { RpcPool } from "./rpc-pool.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { sharingDelegate } from "./shared-queries.ts";

@@ -6,7 +6,7 @@
  * equal share of `maxStreams` cannot open more. At `STREAMS_EXCESS` times `maxStreams`, a connection is closed.
  *
  * Replies are encoded only while little is unsent (`ReplyQueue`). Until then they are references to records of the
- * state store.
+ * state store, or copies that were received from another server; these have a limit of their own.
  */
 import { largestOf, type Clock } from "../platform/index.ts";
 
@@ -146,6 +146,8 @@ const ALL_BYTES_MAX = 64 * 1024 * 1024;
 export const SMALL_REPLY_BYTES = 32_768;
 /** For each connection. */
 const SMALL_REPLIES_BYTES_MAX = 512 * 1024;
+/** Replies of other servers that wait to be encoded, for all connections together. */
+const FORWARDED_BYTES_MAX = 512 * 1024 * 1024;
 
 const smallPartOf = (replyBytes: number): number =>
   replyBytes <= SMALL_REPLY_BYTES ? replyBytes : 0;
@@ -155,6 +157,8 @@ export class UnsentReplies {
   readonly clock: Clock;
   /** Connections with replies to encode. */
   readonly waiting = new Set<ReplyQueue>();
+  /** The size of the waiting replies that other servers have sent. */
+  forwardedBytes = 0;
   #totalBytes = 0;
 
   constructor(clock: Clock) {
@@ -180,7 +184,9 @@ export class UnsentReplies {
  */
 export class ReplyQueue {
   readonly #all: UnsentReplies;
-  readonly #waiting = new Set<() => void>();
+  /** With the size of each reply that another server has sent. */
+  readonly #waiting = new Map<() => void, number>();
+  #forwardedBytes = 0;
   #bytes = 0;
   #timer: Disposable | undefined;
   /** The part of `#bytes` in small replies. */
@@ -211,15 +217,25 @@ export class ReplyQueue {
     this.encodeSoon();
   }
 
-  /** Calls `reply` once it may be encoded, in the order of the calls. */
-  wait(reply: () => void): void {
-    this.#waiting.add(reply);
+  /** Whether one more reply of another server may wait. Beyond the limit, a connection cannot exceed its equal share. */
+  get hasRoomForForwarded(): boolean {
+    const { forwardedBytes, waiting } = this.#all;
+    const shareBytes = FORWARDED_BYTES_MAX / (waiting.size + 1);
+    if (forwardedBytes >= 2 * FORWARDED_BYTES_MAX) return false;
+    return forwardedBytes < FORWARDED_BYTES_MAX || this.#forwardedBytes < shareBytes;
+  }
+
+  /** Calls `reply` once it may be encoded, in the order of the calls. @param forwardedBytes see `decodedSizeOf` */
+  wait(reply: () => void, forwardedBytes = 0): void {
+    this.#waiting.set(reply, forwardedBytes);
+    this.#addForwarded(forwardedBytes);
     this.#all.waiting.add(this);
     this.encodeSoon();
   }
 
   /** Removes a reply that is not needed any more. */
   remove(reply: () => void): void {
+    this.#addForwarded(-(this.#waiting.get(reply) ?? 0));
     this.#waiting.delete(reply);
     if (this.#waiting.size > 0) return;
     this.#all.waiting.delete(this);
@@ -227,12 +243,17 @@ export class ReplyQueue {
     this.#timer = undefined;
   }
 
+  #addForwarded(bytes: number): void {
+    this.#forwardedBytes += bytes;
+    this.#all.forwardedBytes += bytes;
+  }
+
   /** Encodes one reply per iteration of the event loop, so that other connections make progress. */
   encodeSoon(): void {
     if (this.#timer !== undefined || this.#waiting.size === 0 || !this.hasRoom) return;
     this.#timer = this.#all.clock.after(0, () => {
       this.#timer = undefined;
-      const [reply] = this.#waiting;
+      const [reply] = this.#waiting.keys();
       if (reply !== undefined && this.hasRoom) {
         this.remove(reply);
         reply();

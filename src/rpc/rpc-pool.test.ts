@@ -2,7 +2,7 @@
 import type { Duplex } from "node:stream";
 import { afterEach, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
-import type { DirEntry, KvsRequest } from "../model/index.ts";
+import { ZERO_KV_ENTRY, type DirEntry, type KvsRequest } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { DisposableScope, noLogger, type Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -10,6 +10,7 @@ import type { StreamEvents } from "./byte-stream.ts";
 import { outcomeOf } from "./call-failure.ts";
 import {
   ConnectionDispatcher,
+  decodedSizeOf,
   DEFAULT_QUERY,
   RpcPool,
   RpcServer,
@@ -530,3 +531,27 @@ function serveManually(
     },
   });
 }
+
+test("a follower keeps a limited size of replies that its client does not read", async () => {
+  const Value = new Uint8Array(8 * 2 ** 20);
+  const Entries = [{ ...ZERO_KV_ENTRY, Key: "k", Value }];
+  const leader = await startPool(async () => ({ value: { Entries }, meta: META }));
+  const decoded = await leader.clock.until(leader.call());
+  expect(decodedSizeOf(decoded)).toBeGreaterThan(Value.length);
+  // It counts as a copy for each call.
+  const { clock, pool, call } = await startPool(async () => decoded);
+  const paused = pool.pauseLargeReplies();
+  const outcomes = Array.from({ length: 100 }, () =>
+    call().then(
+      () => "received",
+      (error: RollcallError) => error.code,
+    ),
+  );
+  await clock.run(100);
+  paused[Symbol.dispose]();
+  expect(await clock.until(Promise.all(outcomes))).toEqual([
+    ...Array.from({ length: 65 }, () => "received"),
+    ...Array.from({ length: 35 }, () => "request/overloaded"),
+  ]);
+  await expect(clock.until(call())).resolves.toBeDefined();
+});

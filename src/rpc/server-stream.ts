@@ -12,6 +12,8 @@ import {
   type RequestScheduler,
 } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
+import { tooManyLargeReplies } from "./call-failure.ts";
+import { decodedSizeOf } from "./decoded-size.ts";
 import { SMALL_REPLY_BYTES, type ConnectionMemory, type ReplyQueue } from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
@@ -256,8 +258,13 @@ export class ServerStream implements StreamEvents {
       this.#sendReply(header, error, write);
       return;
     }
+    const forwardedBytes = decodedSizeOf(write);
+    if (forwardedBytes > 0 && !replies.hasRoomForForwarded) {
+      this.#reply(header, tooManyLargeReplies().message, nothing);
+      return;
+    }
     this.#delayed = () => this.#sendReply(header, error, write);
-    replies.wait(this.#delayed);
+    replies.wait(this.#delayed, forwardedBytes);
   }
 
   #sendReply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {

@@ -2,6 +2,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import { HASHED_CHARS_MAX, refuseLongNames } from "../../model/index.ts";
 import type { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
+import { withDecodedSizeOf } from "../decoded-size.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
 import { OPERATOR_ALIASES } from "./operator.ts";
@@ -26,7 +27,9 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
   };
   function convert(result: unknown, wire: unknown): unknown {
     if (reply.toWire === undefined) return result;
-    return Promise.resolve(result).then((value) => reply.toWire?.(value, wire));
+    return Promise.resolve(result).then((value) =>
+      withDecodedSizeOf(value, reply.toWire?.(value, wire)),
+    );
   }
 }
 
@@ -66,7 +69,7 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
   return async (server, signal) => {
     if (mayHaveLongText) refuseLongNames(args);
     const reply = await codec.respond(server, args, signal);
-    return (into) => codec.reply.write(into, reply);
+    return withDecodedSizeOf<WriteReply>(reply, (into) => codec.reply.write(into, reply));
   };
 }
 

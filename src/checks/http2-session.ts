@@ -1,7 +1,7 @@
 /** The HTTP/2 client of gRPC and H2 ping checks. */
 import type { ClientHttp2Session } from "node:http2";
 import type { Duplex } from "node:stream";
-import { catchLateWrites, readThrough, type FairReading } from "../platform/index.ts";
+import { protectSession, readThrough, type FairReading } from "../platform/index.ts";
 
 /** More than the longest gRPC message that a check accepts, and the next chunk. */
 const RECEIVED_MAX_BYTES = 160 * 1024;
@@ -24,6 +24,6 @@ export async function openSession(stream: Duplex): Promise<ClientHttp2Session> {
     createConnection: () => stream,
     settings: { enablePush: false },
   });
-  catchLateWrites(session.socket);
+  protectSession(session);
   return session;
 }

@@ -28,7 +28,7 @@ export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
 export { FairReading } from "./fair-reading.ts";
-export { catchLateWrites, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
+export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { every, pause, yieldToEvents } from "./timers.ts";

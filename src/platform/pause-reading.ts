@@ -1,4 +1,5 @@
 /** Pauses the reading of connections for several reasons at the same time, also of those that Node's native code would read. */
+import type { Http2Session } from "node:http2";
 import { Duplex } from "node:stream";
 
 /** HTTP/2 needs up to 12 µs for a byte, if it repeats an invalid header of its table. */
@@ -95,4 +96,14 @@ export function catchLateWrites(socket: object): void {
       }
     });
   }
+}
+
+const ignoreError = (): void => {};
+
+/** Works around two defects of Node that the peer of a session can trigger. Call it before adding listeners. */
+export function protectSession(session: Http2Session): void {
+  catchLateWrites(session.socket);
+  // Native code refers to a session whose settings were not acknowledged. A listener can refer to the native session in turn, through the
+  // connection and the stack trace of its error. The garbage collector would never free this cycle.
+  session.once("close", () => session.removeAllListeners().on("error", ignoreError));
 }

@@ -8,6 +8,12 @@ import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts
 import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
 import { rpcResponseReader, type RpcMessage, type RpcResponseHeader } from "./wire/index.ts";
 
+/** A usual reply of `SMALL_REPLY_BYTES` has fewer. With only empty maps it has 32,000, which need 6 MB. */
+const SMALL_REPLY_ELEMENTS = 4096;
+
+const isSmall = ({ elementCount }: RpcMessage<unknown>, sizeBytes: number): boolean =>
+  sizeBytes <= SMALL_REPLY_BYTES && elementCount <= SMALL_REPLY_ELEMENTS;
+
 interface PendingCall {
   readonly seq: bigint;
   readonly onReply: (message: RpcMessage<RpcResponseHeader>) => void;
@@ -109,10 +115,8 @@ export class ClientStream implements StreamEvents {
       if (this.#isReplyComplete) throw unexpectedReply();
       this.#reader.add(bytes);
       const message = this.#reader.take();
-      if (
-        message !== undefined &&
-        bytes.length + (this.#reply?.sizeBytes ?? 0) <= SMALL_REPLY_BYTES
-      ) {
+      const sizeBytes = bytes.length + (this.#reply?.sizeBytes ?? 0);
+      if (message !== undefined && isSmall(message, sizeBytes)) {
         this.#decode(message, bytes.length);
         return;
       }

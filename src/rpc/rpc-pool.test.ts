@@ -555,3 +555,16 @@ test("a follower keeps a limited size of replies that its client does not read",
   ]);
   await expect(clock.until(call())).resolves.toBeDefined();
 });
+
+test("a short reply with thousands of values waits during a pause, like a long one", async () => {
+  const Keys = Array.from({ length: 5000 }, () => "");
+  const { clock, pool } = await startPool(async () => ({ value: { Keys }, meta: META }));
+  const paused = pool.pauseLargeReplies();
+  let isReceived = false;
+  const args = { ...DEFAULT_QUERY, Prefix: "", Seperator: "" };
+  const reply = pool.call(SERVER, "KVS.ListKeys", args).finally(() => (isReceived = true));
+  await clock.run(100);
+  expect(isReceived).toBe(false);
+  paused[Symbol.dispose]();
+  expect((await clock.until(reply)).value.Keys).toHaveLength(5000);
+});

@@ -3,7 +3,10 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:h
 import type { AddressInfo } from "node:net";
 import { connect as connectTcp, createServer, type Server } from "node:net";
 import type { Duplex } from "node:stream";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { readThrough } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { GrpcServer } from "./grpc-server.ts";
 
@@ -157,4 +160,26 @@ test("closes connections whose caller is not accepted in time", async () => {
   await Promise.all([closed(idle), closed(incomplete)]);
   accepted.write(frame("again"));
   await once(accepted, "data");
+});
+
+test("keeps no connection in memory that sent another protocol", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const references: WeakRef<Duplex>[] = [];
+  listener.removeAllListeners("connection").on("connection", (socket) => {
+    const stream = readThrough(socket, () => true);
+    references.push(new WeakRef(stream));
+    void grpc.accept(stream);
+  });
+  for (let i = 0; i < 20; i += 1) {
+    const socket = connectTcp((listener.address() as AddressInfo).port, "127.0.0.1");
+    socket.on("error", () => {}).write("x".repeat(1500));
+    await once(socket, "data");
+    await once(socket.end(), "close");
+  }
+  const countReferenced = (): number => {
+    collectGarbage();
+    return references.filter((reference) => reference.deref() !== undefined).length;
+  };
+  await expect.poll(countReferenced, { timeout: 10_000 }).toBeLessThan(3);
 });

@@ -6,7 +6,7 @@
  */
 import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import { catchLateWrites, yieldToEvents, type Clock } from "../../platform/index.ts";
+import { protectSession, yieldToEvents, type Clock } from "../../platform/index.ts";
 
 const HEADER_BYTES = 5;
 /** The first message of an Envoy lists its extensions and resources. */
@@ -87,7 +87,7 @@ export class GrpcServer implements Disposable {
     }
     const server = (this.#server ??= createServer({ settings: SETTINGS }));
     server.once("session", (session) => {
-      catchLateWrites(session.socket);
+      protectSession(session);
       this.#sessions.add(session);
       session.on("error", () => {});
       session.once("close", () => {

@@ -6,7 +6,7 @@
  */
 import type { Http2Server as NodeServer, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import { catchLateWrites, type Clock, type IpAddress } from "../../platform/index.ts";
+import { protectSession, type Clock, type IpAddress } from "../../platform/index.ts";
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
 import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
@@ -71,7 +71,7 @@ export class Http2Server implements AsyncDisposable {
       maxSessionMemory: SESSION_MEMORY_MAX,
     }));
     server.once("session", (session) => {
-      catchLateWrites(session.socket);
+      protectSession(session);
       this.#sessions.add(session);
       session.on("error", () => {});
       const shared = { peer, slicer: new WriteSlicer() };

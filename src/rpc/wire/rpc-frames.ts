@@ -43,6 +43,8 @@ export interface RpcMessage<Header> {
   readonly header: Header;
   /** A reader of the arguments or the reply. Its bytes are valid until the next `add` or `take`. */
   readonly body: MsgpackReader;
+  /** Of all its lists and maps. */
+  readonly elementCount: number;
 }
 
 /** Limits of a message; larger ones are `wire/malformed`. */
@@ -115,13 +117,14 @@ export class RpcMessageReader<Header> {
     }
     if (this.isWaiting || !this.#isComplete()) return undefined;
     const bytes = viewOf(this.#buffer, this.#start, this.#start + this.#scan.offset);
+    const elementCount = this.#scan.elements;
     this.#start += bytes.length;
     this.#scan.offset = 0;
     this.#scan.valuesLeft = VALUES_PER_MESSAGE;
     this.#scan.elements = 0;
     this.#neededBytes = 1;
     const body = new MsgpackReader(bytes, 0, this.#bounds.elements, decodedBytes);
-    return { header: this.#header.read(body), body };
+    return { header: this.#header.read(body), body, elementCount };
   }
 
   /** Returns the header of the next message, if it was received and ends within `maxBytes`. The rest may be incomplete. */

@@ -100,6 +100,7 @@ export const WEAKNESSES: readonly Weakness[] = [
     file: "src/agent/auto-config/auto-encrypt.ts",
     line: "isRefused: () => tls.isIssuedRefused,",
     replacement: "isRefused: () => false,",
-    seed: 3,
+    // About one seed in a hundred finds it. A change of the product can require a new search.
+    seed: 81,
   },
 ];

@@ -43,7 +43,7 @@ export function percentDecodeKey(path: string): string | undefined {
   return decodeKeyText(bytes.subarray(0, at));
 }
 
-/** A loop needs 3 ns for each unit. V8 compares longer parts much faster. */
+/** Longer ranges are halved first: V8 compares two slices much faster than a loop compares their code units. */
 const LOOP_MAX_UNITS = 64;
 
 /** Returns the length of the longest common prefix, in UTF-16 code units. */

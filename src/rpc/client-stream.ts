@@ -8,7 +8,7 @@ import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts
 import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
 import { rpcResponseReader, type RpcMessage, type RpcResponseHeader } from "./wire/index.ts";
 
-/** A usual reply of `SMALL_REPLY_BYTES` has fewer. With only empty maps it has 32,000, which need 6 MB. */
+/** A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps, which need 6 MB when decoded. */
 const SMALL_REPLY_ELEMENTS = 4096;
 
 const isSmall = ({ elementCount }: RpcMessage<unknown>, sizeBytes: number): boolean =>

@@ -5,7 +5,7 @@
 import type { MsgpackReader } from "../msgpack/index.ts";
 import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
 
-/** In addition to their bytes in the message, which can be as few as one. */
+/** The memory of a decoded element and of a decoded map, in addition to their bytes in the message. */
 const ELEMENT_BYTES = 32;
 const MAP_BYTES = 200;
 

@@ -7,7 +7,7 @@
 import { EventLoopQueue, type Clock, type Job } from "../platform/index.ts";
 
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
-/** A server sends the first window of each reply in any case. Beyond this size of all replies, calls fail. */
+/** A server sends the first yamux window of each reply without waiting. Calls fail beyond this total size of the replies. */
 const ALL_MAX_BYTES = 1024 * 1024 * 1024;
 
 export interface IncompleteReply {
@@ -23,7 +23,7 @@ export class IncompleteReplies {
   /** The oldest is the first. */
   readonly #replies = new Set<IncompleteReply>();
   readonly #decodings: EventLoopQueue;
-  /** Of complete replies. */
+  /** The job that decodes each complete reply. */
   readonly #jobs = new Map<IncompleteReply, Job>();
   /** The jobs that were due during a pause. */
   readonly #pausedJobs = new Set<Job>();

@@ -217,7 +217,7 @@ export class ReplyQueue {
     this.encodeSoon();
   }
 
-  /** Whether one more reply of another server may wait. Beyond the limit, a connection cannot exceed its equal share. */
+  /** Whether one more reply of another server may wait. Beyond the limit, a connection gets only its equal share; beyond twice the limit, nothing. */
   get hasRoomForForwarded(): boolean {
     const { forwardedBytes, waiting } = this.#all;
     const shareBytes = FORWARDED_BYTES_MAX / (waiting.size + 1);

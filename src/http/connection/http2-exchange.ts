@@ -17,7 +17,7 @@ interface Http2ExchangeOptions {
   readonly onRequestBody: (sizeBytes: number) => void;
   readonly onBlocking: () => void;
   readonly unreadResponses: UnreadResponses;
-  /** Of the connection. */
+  /** Shared by all streams of the connection. */
   readonly slicer: WriteSlicer;
 }
 

@@ -43,7 +43,7 @@ export interface RpcMessage<Header> {
   readonly header: Header;
   /** A reader of the arguments or the reply. Its bytes are valid until the next `add` or `take`. */
   readonly body: MsgpackReader;
-  /** Of all its lists and maps. */
+  /** The number of elements in all lists and maps of the message. */
   readonly elementCount: number;
 }
 

@@ -1,5 +1,5 @@
 /** Binding rules: their selectors filter identities, and their names are computed from the variables of an identity. */
-import { templatedPolicy } from "../../acl/index.ts";
+import { templatedPolicy, TEMPLATES } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, IDENTITY_NAME, type AclBindingRule } from "../../model/index.ts";
 import { compileFilter, FILTER_ERROR_PREFIX } from "../../model/filter/index.ts";
@@ -92,14 +92,19 @@ export function bindingsOf(
     text
       .replace(VARIABLE, (_, variable: string) => variables.get(variable.trim()) ?? "")
       .toLowerCase();
-  return rules.flatMap(({ Selector, BindType, BindName, BindVars }) => {
+  return rules.flatMap(({ Selector, BindType, BindName, BindVars }): readonly Binding[] => {
     // Later versions of Consul have more types.
     if (!isBindType(BindType) || !compileFilter(Selector, type.selectable)(selectable)) return [];
     const name = render(BindName);
-    if (VALID_NAMES[BindType].test(name)) {
-      return [{ type: BindType, name, variable: render(BindVars?.Name ?? "") }];
-    }
-    const shown = `${goQuote(BindType)} bind name for bind target is invalid: ${goQuote(name)}`;
-    throw refused(`computed ${shown}`);
+    const invalid = (text: string): Error =>
+      refused(
+        `computed ${goQuote(BindType)} bind name for bind target is invalid: ${goQuote(text)}`,
+      );
+    if (!VALID_NAMES[BindType].test(name)) throw invalid(name);
+    if (BindType !== "templated-policy") return [{ type: BindType, name, variable: "" }];
+    const variable = render(BindVars?.Name ?? "");
+    if (TEMPLATES.get(name)?.needsName === true && !IDENTITY_NAME.test(variable))
+      throw invalid(variable);
+    return [{ type: BindType, name, variable }];
   });
 }

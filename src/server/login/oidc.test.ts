@@ -121,6 +121,29 @@ test("gives policies and templated policies to logins", async () => {
   );
 });
 
+test.each(["", "*", 'a" {}'])("refuses the name '%s' for a templated policy", async (email) => {
+  const oidc = await oidcUnderTest();
+  const method = {
+    Name: "people",
+    Type: "oidc",
+    Config: { ...Config, ClaimMappings: { sub: "name", email: "email" } },
+  };
+  await oidc.platform.clock.until(
+    oidc.call("ACL.AuthMethodSet", { AuthMethod: { ...zeroValue(AclAuthMethod), ...method } }),
+  );
+  const rule = {
+    BindType: "templated-policy",
+    BindName: "builtin/service",
+    BindVars: { Name: "${value.email}" },
+  };
+  await oidc.call("ACL.BindingRuleSet", {
+    BindingRule: { ...zeroValue(AclBindingRule), AuthMethod: "people", ...rule },
+  });
+  await expect(complete(oidc, await start(oidc), {}, { email })).rejects.toThrow(
+    "bind name for bind target is invalid",
+  );
+});
+
 test("sends the client secret in the body if the provider requires it", async () => {
   const oidc = await oidcUnderTest({
     token_endpoint_auth_methods_supported: ["client_secret_post"],

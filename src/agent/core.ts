@@ -1,0 +1,128 @@
+/** The options of an agent, and the components that the later phases of its start share. */
+import type { PermissionSource } from "../acl/index.ts";
+import type { LoadedConfig, ReceivedSettings, RuntimeConfig, TokenSlots } from "../config/index.ts";
+import type { HttpContext } from "../http/index.ts";
+import { RollcallError } from "../errors/index.ts";
+import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../platform/index.ts";
+import type { Delegate } from "../rpc/index.ts";
+import type { ServerRules } from "../server/index.ts";
+import { withMetrics, withToken } from "./delegate-decorators.ts";
+import { CaRootsCache } from "./ca-roots.ts";
+import { LeafCertificates } from "./leaf-certificates.ts";
+import { toNodeInfo, type NodeInfo } from "./node-info.ts";
+import type { Pools } from "./pools.ts";
+import type { Role, ServerModule } from "./role.ts";
+import type { TlsConfigurator } from "../tls/index.ts";
+import { withRecoveryToken } from "./tokens.ts";
+
+export interface StartAgentOptions {
+  readonly platform: Platform;
+  /** If the logger supports it, a reload sets its level, and `/v1/agent/monitor` returns its lines. */
+  readonly logger: Logger & Partial<Pick<LineLogger, "setLevel" | "subscribe">>;
+  readonly loaded: LoadedConfig;
+  /**
+   * Reads the configuration again for a reload.
+   * @param received settings from the servers, to be passed to `loadConfig`
+   */
+  readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
+  /** Called after the agent has left because of a request to its HTTP API. */
+  readonly onLeave: () => void;
+  /** Called when the agent cannot continue. The caller should dispose of it. */
+  readonly onFailure: (message: string) => void;
+  /** Called if the start has to wait until a server responds, possibly for long. */
+  readonly onWaiting?: () => void;
+  /** Default: there is no web UI. */
+  readonly readWebUi?: HttpContext["readWebUi"];
+  /** Overrides rules of the server. Only for tests. */
+  readonly serverRules?: Partial<ServerRules> | undefined;
+}
+
+/** The components that the later phases use. */
+export interface Core {
+  readonly options: StartAgentOptions;
+  readonly scope: DisposableScope;
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly nodeId: string;
+  readonly node: () => NodeInfo;
+  /** Returns the current configuration. A reload replaces it. */
+  readonly config: () => RuntimeConfig;
+  readonly replaceConfig: (config: RuntimeConfig) => void;
+  readonly metrics: Metrics;
+  readonly pools: Pools;
+  readonly role: Role;
+  readonly tls: TlsConfigurator;
+  readonly serverModule: ServerModule | undefined;
+  /** Calls the servers. Adds `acl.tokens.default` to calls without a token. */
+  readonly delegate: Delegate;
+  /** Calls the servers with the caller's token only. */
+  readonly tokenlessDelegate: Delegate;
+  /** Calls the servers for the agent itself, with `acl.tokens.agent`. */
+  readonly agentDelegate: Delegate;
+  /** Calls the servers for DNS queries, with `acl.tokens.dns`. */
+  readonly dnsDelegate: Delegate;
+  /** Resolves the tokens of requests that this agent answers; undefined if access control is disabled. */
+  readonly permissions: PermissionSource | undefined;
+  /** Returns the public ID of a token, for the log; "" if it cannot be resolved. */
+  readonly accessorOf: (token: string) => Promise<string>;
+}
+
+export function replaceableConfig(initial: RuntimeConfig): Pick<Core, "config" | "replaceConfig"> {
+  let config = initial;
+  return { config: () => config, replaceConfig: (next) => void (config = next) };
+}
+
+/** The properties that `createCore` derives from the others. */
+type DerivedKeys =
+  | "node"
+  | "dnsDelegate"
+  | "delegate"
+  | "tokenlessDelegate"
+  | "agentDelegate"
+  | "permissions"
+  | "accessorOf";
+
+export function createCore(parts: Omit<Core, DerivedKeys>): Core {
+  const { role, platform, metrics, config } = parts;
+  const tokenlessDelegate = withMetrics(role.delegate, platform.clock, metrics);
+  const { server, acl } = config();
+  // This agent's own server requires no token without access control.
+  const withOwnToken = (slot: keyof TokenSlots): Delegate =>
+    server && !acl.enabled
+      ? tokenlessDelegate
+      : withToken(tokenlessDelegate, () => config().tokens[slot]);
+  return {
+    ...parts,
+    node: () => toNodeInfo(config(), parts.nodeId),
+    delegate: withOwnToken("default"),
+    tokenlessDelegate,
+    agentDelegate: withOwnToken("agent"),
+    dnsDelegate: withOwnToken("dns"),
+    permissions: role.permissions && withRecoveryToken(role.permissions, config),
+    accessorOf: async (token) => {
+      try {
+        return (await role.permissions?.resolve(token))?.accessor ?? "";
+      } catch (error) {
+        if (error instanceof RollcallError) return "";
+        throw error;
+      }
+    },
+  };
+}
+
+/** Neither does anything before its first use. */
+export function createMeshCertificates({
+  scope,
+  platform,
+  config,
+  delegate,
+  tokenlessDelegate,
+}: Core) {
+  const { clock } = platform;
+  const { datacenter } = config();
+  const roots = scope.use(new CaRootsCache({ clock, delegate }));
+  const leaves = new LeafCertificates({ platform, delegate: tokenlessDelegate, datacenter, roots });
+  return { roots, leaves: scope.use(leaves) };
+}
+
+export type MeshCertificates = ReturnType<typeof createMeshCertificates>;

@@ -1,0 +1,83 @@
+/** Connects the HTTP API to the components of an agent. */
+import type { LocalAgent } from "../http/index.ts";
+import { DEFAULT_QUERY } from "../rpc/index.ts";
+import { waitForServiceChange } from "./local/local-state.ts";
+import type { Registrations } from "./local/registrations.ts";
+import { describeSelf } from "./self.ts";
+import { certificatesOf } from "../tls/index.ts";
+import type { UserEvents } from "./user-events.ts";
+import type { Core, MeshCertificates } from "./core.ts";
+
+/** Creates the interface through which the HTTP API uses the agent. */
+export function createLocalAgent(
+  core: Core,
+  { state, services, runners }: Registrations,
+  userEvents: UserEvents,
+  {
+    roots,
+    leaves,
+    reload,
+    setToken,
+    leave,
+  }: Pick<LocalAgent, "reload" | "setToken" | "leave"> & MeshCertificates,
+): LocalAgent {
+  const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
+  return {
+    services: () => state.services,
+    checks: () => new Map([...state.checks].map(([id, { check }]) => [id, check])),
+    checksOfService: (id) => state.checksOfService(id).map(({ check }) => check),
+    servicesWithSameId: (id) => state.servicesWithSameId(id),
+    checksWithSameId: (id) => state.checksWithSameId(id).map(({ check }) => check),
+    registerService: (definition, { replaceExistingChecks, source }) =>
+      services.registerService(definition, { replaceExistingChecks, origin: originOf(source) }),
+    deregisterService: (id) => services.deregisterService(id),
+    registerCheck: (definition, { source }) => services.registerCheck(definition, originOf(source)),
+    deregisterCheck: (id) => services.deregisterCheck(id),
+    updateTtl: (id, status, output) => services.updateTtl(id, status, output),
+    setNodeMaintenance: (options) => services.setNodeMaintenance(options),
+    setServiceMaintenance: (id, options) => services.setServiceMaintenance(id, options),
+    waitForServiceChange: (id, hash, waitMs, signal) =>
+      waitForServiceChange(state, platform.clock, { id, hash, waitMs, signal }),
+    fireEvent: (event, target) => userEvents.fire(event, target),
+    events: () => userEvents.events,
+    waitForEventChange: (seen, waitMs, signal) => userEvents.waitForChange(seen, waitMs, signal),
+    caRoots: (blocking, signal) => roots.wait(blocking, signal),
+    leafCertificate: (request, signal) => leaves.get(request, signal),
+    metrics: () => metrics.measured(),
+    totalMetrics: () => metrics.total(),
+    join: async (address, pool, signal) => void (await pools.join([address], pool, signal)),
+    forceLeave: (member, leaveOptions) => pools.forceLeave(member, leaveOptions),
+    members: (pool) => pools.members(pool),
+    datacenterMaps: () => role.datacenterMaps(),
+    keyring: ({ operation, key, relayFactor, localOnly, token }) =>
+      role.keyring({
+        ...DEFAULT_QUERY,
+        Operation: operation,
+        Key: key,
+        RelayFactor: relayFactor,
+        LocalOnly: localOnly,
+        Forwarded: false,
+        Token: token,
+      }),
+    self: () =>
+      describeSelf({
+        platform,
+        config: config(),
+        debugConfig: options.loaded.debugConfig,
+        nodeId,
+        certificates: certificatesOf(tls.current),
+        counts: { services: state.services.size, ...runners.counts },
+        role,
+        pools,
+      }),
+    reload,
+    setToken,
+    leave: async () => {
+      await leave();
+      options.onLeave();
+    },
+  };
+}
+
+const originOf = (source: "local" | "remote"): "config" | "api" =>
+  source === "local" ? "config" : "api";

@@ -1,0 +1,58 @@
+/** Reloads the configuration of a running agent. */
+import type { RuntimeConfig } from "../config/index.ts";
+import { withReloadableKeys } from "../config/index.ts";
+import { RollcallError } from "../errors/index.ts";
+import { parseLogLevel, type Platform } from "../platform/index.ts";
+import { registerConfigured } from "./local/load-registrations.ts";
+import type { Registrations } from "./local/registrations.ts";
+import { loadTls, type LoadedTls } from "../tls/index.ts";
+import { metricsNaming } from "./telemetry/index.ts";
+import { withPersistedTokens } from "./tokens.ts";
+import { validateReload } from "./validate-start.ts";
+import type { Watches } from "./watches/index.ts";
+import type { Core } from "./core.ts";
+
+/** @throws if the new configuration is invalid; the old one stays in use */
+export async function reloadConfig(
+  core: Core,
+  registrations: Registrations,
+  watches: Watches,
+): Promise<void> {
+  const { options, platform, logger, metrics } = core;
+  const { services, state, antiEntropy, sync } = registrations;
+  const next = await options.readConfig();
+  const config = await withPersistedTokens(
+    { disk: platform.disk, logger },
+    withReloadableKeys(core.config(), next.config),
+  );
+  await validateReload(platform, config, async () =>
+    [...state.services.values()].filter(({ origin }) => origin === "api"),
+  );
+  const loadedTls = await reloadTls(platform, config);
+  for (const warning of next.warnings) logger.warn(warning);
+  core.replaceConfig(config);
+  core.tls.replace(loadedTls);
+  options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");
+  metrics.rename(metricsNaming(config.telemetry, platform.host.hostname));
+  antiEntropy.nodeChanged();
+  try {
+    using _paused = antiEntropy.pause();
+    await registerConfigured(services, state, config);
+    watches.update(config);
+  } finally {
+    await sync();
+  }
+  if (core.role.kind === "server") await core.role.bootstrapConfigEntries();
+}
+
+async function reloadTls({ disk }: Platform, { tls }: RuntimeConfig): Promise<LoadedTls> {
+  try {
+    return await loadTls(disk, tls);
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    throw new RollcallError(
+      "config/invalid",
+      `Failed reloading tls configuration: ${error.message}`,
+    );
+  }
+}

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import type { KeyVersion } from "../model/index.ts";
 import { endpointsUnderTest, kvs, query, registration, session } from "./endpoints/testkit.ts";
@@ -70,4 +72,28 @@ test("limits the memory of all keys: those that changed longest ago lose their v
   expect(count).toBeLessThan(68);
   expect(kept.at(-1)).toBe(1);
   expect(versions.of("often")).toHaveLength(20);
+});
+
+test("counts the names of keys", () => {
+  const { set, versions } = recorded(20);
+  const nameOf = (i: number): string => `${i}${"x".repeat(8000)}`;
+  for (let i = 0; i < 5000; i += 1) set(nameOf(i), "");
+  expect(versions.of(nameOf(0))).toEqual([]);
+  expect(versions.of(nameOf(4999))).toHaveLength(1);
+});
+
+test("writing the same keys again and again uses no more memory", () => {
+  const { set, versions } = recorded(20);
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const usedBytes = (): number => {
+    collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  // The name is a new text each time, as it is in a decoded command.
+  const nameOf = (i: number): string => Buffer.alloc(8000, `${i % 60} `).toString();
+  const before = usedBytes();
+  for (let i = 0; i < 10_000; i += 1) set(nameOf(i), String(i));
+  expect(usedBytes() - before).toBeLessThan(20_000_000);
+  expect(versions.of(nameOf(0))).toHaveLength(20);
 });

@@ -7,6 +7,11 @@ import type { RecordChange, StoreObserver, Tables } from "./state/index.ts";
 
 /** Keys that changed longest ago lose their versions first. */
 const MEMORY_MAX_BYTES = 32 * 1024 * 1024;
+/**
+ * Many keys are removed at once, because a new iterator skips all deleted entries. A stored iterator would keep each earlier hash table
+ * of the map in memory.
+ */
+const AFTER_REMOVAL_BYTES = 31 * 1024 * 1024;
 /** Approximate memory of a version besides its value. */
 const OVERHEAD_BYTES = 250;
 
@@ -22,8 +27,6 @@ export class KeyVersions implements StoreObserver {
   /** Oldest version first; the key that changed last is the last one. */
   readonly #versions = new Map<string, KeyVersion[]>();
   #sizeBytes = 0;
-  /** One iterator for all removals: a new one would have to skip all deleted entries. */
-  #oldest = this.#versions.entries();
 
   constructor(options: KeyVersionsOptions) {
     this.#options = options;
@@ -62,6 +65,7 @@ export class KeyVersions implements StoreObserver {
     let versions = this.#versions.get(key);
     if (versions === undefined) {
       versions = [];
+      this.#sizeBytes += sizeOfKey(key);
       if (before !== undefined) this.#add(versions, versionOf(before, before.ModifyIndex, null));
     } else this.#versions.delete(key);
     // A transaction can write a key twice.
@@ -82,14 +86,11 @@ export class KeyVersions implements StoreObserver {
   }
 
   #removeOldest(): void {
-    while (this.#sizeBytes > MEMORY_MAX_BYTES) {
-      const { done, value } = this.#oldest.next();
-      if (done === true) {
-        this.#oldest = this.#versions.entries();
-        continue;
-      }
-      const [key, versions] = value;
+    if (this.#sizeBytes <= MEMORY_MAX_BYTES) return;
+    for (const [key, versions] of this.#versions) {
+      if (this.#sizeBytes <= AFTER_REMOVAL_BYTES) return;
       this.#versions.delete(key);
+      this.#sizeBytes -= sizeOfKey(key);
       for (const version of versions) this.#subtract(version);
     }
   }
@@ -116,3 +117,5 @@ const versionOf = (
 });
 
 const sizeOf = ({ Value }: KeyVersion): number => OVERHEAD_BYTES + (Value?.length ?? 0);
+/** A character can take two bytes. */
+const sizeOfKey = (key: string): number => 2 * key.length;

@@ -19,30 +19,31 @@ const CODE_ESCAPE = /^(?:([0-7]{3})|x([0-9A-Fa-f]{2})|u([0-9A-Fa-f]{4})|U([0-9A-
 export function unquote(quoted: string): string | undefined {
   if (quoted.length < 2 || !quoted.startsWith('"') || !quoted.endsWith('"')) return undefined;
   const body = quoted.slice(1, -1);
-  let text = "";
+  // A text that grows by `+=` keeps 32 bytes for each part.
+  const parts: string[] = [];
   let braces = 0;
   for (let i = 0; i < body.length; i++) {
     const char = body[i] ?? "";
     if (braces === 0 && char === "$" && body[i + 1] === "{") {
       braces = 1;
-      text += "${";
+      parts.push("${");
       i++;
     } else if (braces > 0) {
       if (char === "{") braces++;
       if (char === "}") braces--;
-      text += char;
+      parts.push(char);
     } else if (char === "\n" || char === '"') {
       return undefined;
     } else if (char === "\\") {
       const escape = readEscape(body, i + 1);
       if (escape === undefined) return undefined;
-      text += escape.text;
+      parts.push(escape.text);
       i += escape.length;
     } else {
-      text += char;
+      parts.push(char);
     }
   }
-  return braces === 0 ? text : undefined;
+  return braces === 0 ? parts.join("") : undefined;
 }
 
 function readEscape(body: string, from: number): { text: string; length: number } | undefined {

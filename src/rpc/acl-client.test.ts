@@ -184,3 +184,24 @@ test.each([
     enableKeyListPolicy: true,
   });
 });
+
+test("caches fewer tokens if their policies are large", async () => {
+  const { acl, client, servers } = await setUp();
+  const Rules = `key "${"x".repeat(400_000)}" { policy = "read" }`;
+  const policy = await acl.call("ACL.PolicySet", {
+    Policy: { ...ZERO_POLICY, Name: "large", Rules },
+  });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: policy.ID, Name: "" }] };
+  const secrets: string[] = [];
+  for (let i = 0; i < 90; i += 1) {
+    const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+    secrets.push(SecretID);
+    await acl.platform.clock.until(client.resolve(SecretID));
+  }
+  const isCached = async (secret = ""): Promise<boolean> => {
+    servers.callCount = 0;
+    await acl.platform.clock.until(client.resolve(secret));
+    return servers.callCount === 0;
+  };
+  expect([await isCached(secrets[10]), await isCached(secrets[0])]).toEqual([true, false]);
+});

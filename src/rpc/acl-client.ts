@@ -34,6 +34,8 @@ import type { Delegate } from "./methods/table.ts";
 
 /** The least recently resolved tokens are removed first. */
 const CACHED_TOKENS_MAX = 1024;
+/** Characters of the rules of all cached tokens. Each token has a copy of its policies, and logins can create many tokens. */
+const CACHED_RULES_MAX_CHARS = 32 * 1024 * 1024;
 /** Characters of a secret. Clients can send megabytes, and unknown tokens are cached too. */
 const CACHED_SECRET_MAX = 1024;
 
@@ -56,7 +58,11 @@ interface FoundToken {
   readonly policies: readonly NamedPolicy[];
   readonly defaultPolicy: AclConfig["defaultPolicy"];
   readonly resolved: ResolvedToken;
+  readonly ruleChars: number;
 }
+
+/** Approximate length of a rule besides its name. */
+const RULE_CHARS = 30;
 
 function resolveWith(
   defaultPolicy: AclConfig["defaultPolicy"],
@@ -64,7 +70,10 @@ function resolveWith(
 ): FoundToken {
   const authorizer = createAuthorizer(policies, defaultPolicy);
   const resolved = { accessor: token.AccessorID, authorizer };
-  return { token, policies, defaultPolicy, resolved };
+  const ruleChars = policies
+    .flatMap(({ rules }) => rules.rules)
+    .reduce((sum, rule) => sum + RULE_CHARS + ("name" in rule ? rule.name.length : 0), 0);
+  return { token, policies, defaultPolicy, resolved, ruleChars };
 }
 
 interface CachedToken {
@@ -77,6 +86,7 @@ export class AclClient implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: AclClientOptions;
   readonly #cached = new Map<string, CachedToken>();
+  #ruleChars = 0;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
   readonly #scheduler: RequestScheduler;
 
@@ -155,12 +165,21 @@ export class AclClient implements PermissionSource {
     // Tokens keep their authorizer while their permissions are the same: it identifies them.
     const current = isUnchanged ? known : found;
     const cached = { found: current, refreshAt: (clock.now() + ttlMs) as Instant };
-    this.#cached.delete(id);
+    this.#remove(id);
     if (id.length > CACHED_SECRET_MAX) return cached;
     this.#cached.set(id, cached);
-    const [oldest] = this.#cached.keys();
-    if (this.#cached.size > CACHED_TOKENS_MAX && oldest !== undefined) this.#cached.delete(oldest);
+    this.#ruleChars += current?.ruleChars ?? 0;
+    for (const oldest of this.#cached.keys()) {
+      if (this.#cached.size <= CACHED_TOKENS_MAX && this.#ruleChars <= CACHED_RULES_MAX_CHARS)
+        break;
+      this.#remove(oldest);
+    }
     return cached;
+  }
+
+  #remove(id: string): void {
+    this.#ruleChars -= this.#cached.get(id)?.found?.ruleChars ?? 0;
+    this.#cached.delete(id);
   }
 
   #withoutServers(id: string): ResolvedToken {

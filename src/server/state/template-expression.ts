@@ -144,7 +144,8 @@ class Parser {
   /** @param end the quote that ends a string, which is consumed; undefined for the whole text */
   #parseParts(end: '"' | undefined): TextTemplate {
     const parts: Part[] = [];
-    let plain = "";
+    // A text that grows by `+=` keeps 32 bytes for each character.
+    let plain: string[] = [];
     for (;;) {
       const character = this.#text[this.#at];
       const following = this.#text[this.#at + 1];
@@ -157,13 +158,13 @@ class Parser {
         break;
       }
       if (character === "$" && following === "{") {
-        if (plain !== "") parts.push(plain);
-        plain = "";
+        if (plain.length > 0) parts.push(plain.join(""));
+        plain = [];
         this.#at += 2;
         parts.push(this.#parseNested(() => this.#parseChain()));
         if (!this.#consume("}")) throw syntaxError();
       } else if (character === "$") {
-        plain += "$";
+        plain.push("$");
         this.#at += following === "$" ? 2 : 1;
       } else if (
         end !== undefined &&
@@ -171,14 +172,14 @@ class Parser {
         following !== undefined &&
         '"\\n'.includes(following)
       ) {
-        plain += following === "n" ? "\n" : following;
+        plain.push(following === "n" ? "\n" : following);
         this.#at += 2;
       } else {
-        plain += character;
+        plain.push(character);
         this.#at += 1;
       }
     }
-    if (plain !== "") parts.push(plain);
+    if (plain.length > 0) parts.push(plain.join(""));
     return parts;
   }
 

@@ -211,6 +211,14 @@ export class MsgpackReader {
     if (this.#elementsLeft < 0) throw malformed("too many elements");
   }
 
+  /** Reads values that are encoded inside of a raw of this message. Their elements count as those of the message. */
+  readEmbedded<T>(bytes: Uint8Array, read: (from: MsgpackReader) => T): T {
+    const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
+    const value = read(inner);
+    this.#elementsLeft = inner.#elementsLeft;
+    return value;
+  }
+
   /** Consumes these bytes if they are next. */
   takeBytes(expected: Uint8Array): boolean {
     const { bytes, offset } = this;

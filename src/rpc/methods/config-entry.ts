@@ -57,13 +57,7 @@ function rawCodec<T>(
 ): Codec<T> {
   const codec: Codec<T> = {
     zero,
-    read: (from) => {
-      const { elementsLeft } = from;
-      const inner = new MsgpackReader(from.raw(), 0, elementsLeft);
-      const value = values.read(inner);
-      from.countOmitted(elementsLeft - inner.elementsLeft);
-      return value;
-    },
+    read: (from) => from.readEmbedded(from.raw(), (inner) => values.read(inner)),
     write: (into, value) => {
       const inner = new MsgpackWriter();
       values.write(inner, value);

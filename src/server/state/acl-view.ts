@@ -17,6 +17,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
+import { MsgpackReader } from "../../msgpack/index.ts";
 import { getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import type { OpaqueTables } from "./opaque-tables.ts";
 
@@ -27,7 +28,8 @@ export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueReco
   return (record) => {
     const cached = known.get(record);
     if (cached !== undefined) return cached.decoded;
-    const decoded = codec.decode(OPAQUE_RECORD.encode(record));
+    // Limits apply to writes. A stored record must be readable, or all lists that contain it would fail.
+    const decoded = codec.read(new MsgpackReader(OPAQUE_RECORD.encode(record), 0, Infinity));
     known.set(record, { decoded });
     return decoded;
   };

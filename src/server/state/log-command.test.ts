@@ -5,6 +5,8 @@ import { RollcallError } from "../../errors/index.ts";
 import { randomCommand } from "../endpoints/random-commands.ts";
 import { any, jsonDecoder, struct, type Command } from "../../model/index.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
+import { decodeSnapshot } from "./snapshot-decode.ts";
+import { encodeSnapshot } from "./snapshot-encode.ts";
 import { Store } from "./store.ts";
 import { plain, recordedCommands } from "./testkit.ts";
 
@@ -108,7 +110,7 @@ test("fields that JSON omits are encoded unless they are empty", () => {
 
 const FUZZ_RUNS = Number(process.env["FUZZ_RUNS"] ?? 2_000);
 
-test("any bytes are either a command that can be applied, or malformed", () => {
+test("any bytes are either a command that can be applied, or malformed", async () => {
   const recorded = recordings.map(({ bytes }) => bytes);
   const mutated = fc
     .record({
@@ -135,6 +137,9 @@ test("any bytes are either a command that can be applied, or malformed", () => {
     }),
     { numRuns: FUZZ_RUNS },
   );
+  // No applied command may make a snapshot unreadable.
+  const content = { tables: store.snapshot(), lastIndex: store.lastIndex, chunks: new Map() };
+  expect((await decodeSnapshot(encodeSnapshot(content))).lastIndex).toBe(store.lastIndex);
 });
 
 test("rejects a config entry whose kind differs from the one of its request", () => {

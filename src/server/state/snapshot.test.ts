@@ -183,6 +183,28 @@ test("a restored store has the same state, and later commands have the same resu
   );
 });
 
+test.each(["service-defaults", "proxy-defaults"])(
+  "restores %s whose keys are long integers",
+  async (Kind) => {
+    const Meta = { 10_000: "", 10_001: "", 10_002: "", 10_003: "" };
+    // The record in a snapshot is a few bytes shorter than the command, so no limit may depend on its length.
+    for (let length = 600; length >= 0; length -= 1) {
+      const Entry = {
+        Kind,
+        Name: "web",
+        Meta: { ...Meta, pad: "x".repeat(length) },
+        CreateIndex: 0n,
+        ModifyIndex: 0n,
+      };
+      const body = { Datacenter: "", Entry, Op: "upsert-cas", Token: "" };
+      const store = new Store();
+      store.apply(1, decodeCommand(encodeCommand({ type: "ConfigEntry", body })) as Command);
+      const copy = await restored(encoded(store));
+      expect(copy.snapshot().opaque.configEntries.rows.values()).toHaveLength(1);
+    }
+  },
+);
+
 test("slices have a limited size, and do not contain later writes", () => {
   const store = new Store();
   const put = (index: number, Key: string, size: number): void => {

@@ -184,6 +184,41 @@ test.each(["service", "check"] as const)(
   },
 );
 
+test.each(["during", "after"])(
+  "keeps nothing of a refused service that is removed %s its sync",
+  async (when) => {
+    const platform = simPlatform({ seed: "anti-entropy" });
+    const { clock } = platform;
+    const state = new LocalState(clock);
+    const remove = (): void => {
+      state.removeCheck("c");
+      state.removeService("a");
+    };
+    const call = async (method: string, args: Partial<RegisterRequest>): Promise<unknown> => {
+      if (method !== "Catalog.Register" || args.Service === null) return SERVICE_AND_CHECK;
+      if (when === "during") remove();
+      throw new RollcallError("request/forbidden");
+    };
+    using antiEntropy = underTest(platform, { call } as unknown as Delegate, state, () => NODE);
+    await clock.until(antiEntropy.start());
+    const { timerCount } = clock;
+    const options = {
+      token: "",
+      origin: "api",
+      definition: undefined,
+      deregisterAfterMs: 0,
+    } as const;
+    state.putService({ ...DEFAULT_SERVICE, ID: "a", Service: "a" }, options);
+    state.putCheck({ ...ZERO_CHECK, CheckID: "c", ServiceID: "a" }, options);
+    antiEntropy.outputChanged("c");
+    await clock.until(antiEntropy.syncChanges());
+    remove();
+    await clock.until(antiEntropy.syncChanges());
+    expect([...state.refusedServices, ...state.refusedChecks]).toEqual([]);
+    expect(clock.timerCount).toBe(timerCount);
+  },
+);
+
 test("a node that changes during its registration is registered again", async () => {
   const platform = simPlatform({ seed: "anti-entropy" });
   const { clock } = platform;

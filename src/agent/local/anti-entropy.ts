@@ -207,6 +207,10 @@ export class AntiEntropy implements Disposable {
     const hasOwnToken = this.#options.config().tokens.agent !== "";
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;
+    for (const id of removedChecks.keys()) {
+      this.#outputTimers.get(id)?.[Symbol.dispose]();
+      this.#outputTimers.delete(id);
+    }
     const deregistered = new Set<string>();
     await this.#syncAll(removedServices, async (id) => {
       if (await this.#deregister(info, "service", id)) deregistered.add(id);
@@ -317,7 +321,7 @@ export class AntiEntropy implements Disposable {
       if (state.services.has(id)) state.unsyncedServices.add(id);
       throw error;
     }
-    mark(state.refusedServices, id, refusal !== undefined);
+    mark(state.refusedServices, id, refusal !== undefined && state.services.has(id));
     this.#report(refusal, "Synced service", "Service registration", { service: id }, token);
     // If the catalog has an earlier version of a refused service, its checks are still reported.
     const groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
@@ -359,8 +363,10 @@ export class AntiEntropy implements Disposable {
     }
     try {
       const refusal = await this.#register(info, registration);
-      for (const { check } of checks) {
-        mark(state.refusedChecks, check.CheckID, refusal !== undefined);
+      for (const {
+        check: { CheckID },
+      } of checks) {
+        mark(state.refusedChecks, CheckID, refusal !== undefined && state.checks.has(CheckID));
       }
       return refusal;
     } catch (error) {

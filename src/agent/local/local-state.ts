@@ -159,6 +159,7 @@ export class LocalState {
     this.unconfiguredProxies.delete(id);
     this.exposingProxies.delete(id);
     this.unsyncedServices.delete(id);
+    this.refusedServices.delete(id);
     this.#servicesByFoldedId.delete(foldCase(id), id);
     this.removedServices.set(id, { token: entry.token, serviceId: "" });
     this.#notify(id);
@@ -200,6 +201,7 @@ export class LocalState {
     this.#checksByFoldedId.delete(foldCase(id), id);
     this.checks.delete(id);
     this.unsyncedChecks.delete(id);
+    this.refusedChecks.delete(id);
     this.removedChecks.set(id, { token: entry.token, serviceId });
     this.#notify(serviceId);
   }

@@ -87,8 +87,12 @@ function blobIn(directory) {
     output: join(directory, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: !isForeign,
-    // As in Node 20. With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
-    execArgv: ["--max-semi-space-size=16"],
+    execArgv: [
+      // As in Node 20. With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
+      "--max-semi-space-size=16",
+      // One thread less than there are cores, instead of four. On two cores, the threads of V8 would displace the event loop.
+      "--v8-pool-size=0",
+    ],
     assets: {
       "licenses.txt": licenses,
       "web-ui.json": join(DIR, "web-ui.json"),

@@ -91,9 +91,9 @@ export class StreamTransport implements Transport, Disposable {
     this.#requireOpen();
     const { clock, dial, self } = this.#options;
     const parts = Math.max(1, Math.ceil(request.sizeBytes / SNAPSHOT_PART_BYTES));
-    using lane = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
+    using connection = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
     const wire = toWireRequest(request, self);
-    const response = await lane.sendWith(wire, body, parts * SNAPSHOT_PART_TIMEOUT_MS);
+    const response = await connection.sendWith(wire, body, parts * SNAPSHOT_PART_TIMEOUT_MS);
     return fromWireResponse(response) as InstallSnapshotResponse;
   }
 
@@ -168,7 +168,7 @@ export class StreamTransport implements Transport, Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     for (const stream of this.#incoming) stream.destroy();
-    for (const lane of this.#connections.values()) lane[Symbol.dispose]();
+    for (const connection of this.#connections.values()) connection[Symbol.dispose]();
   }
 
   #identify(host: string): void {
@@ -182,12 +182,12 @@ export class StreamTransport implements Transport, Disposable {
     const { clock, dial } = this.#options;
     // A server with a new address gets a new connection.
     const name = `${kind} ${to.id} ${to.address}`;
-    let lane = this.#connections.get(name);
-    if (lane === undefined) {
-      lane = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
-      this.#connections.set(name, lane);
+    let connection = this.#connections.get(name);
+    if (connection === undefined) {
+      connection = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
+      this.#connections.set(name, connection);
     }
-    return lane;
+    return connection;
   }
 
   #requireOpen(): void {

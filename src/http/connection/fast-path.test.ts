@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
-import { dateHeader, httpDate } from "./fast-path.ts";
+import { dateHeader, httpDate } from "./response-texts.ts";
 import { PlainRequestParser } from "./plain-request.ts";
 import { anEntry, META, requestText, startTestServer, type TestServer } from "../testkit.ts";
 

@@ -6,16 +6,17 @@
  * Pipelined requests are handled one after the other, each in its own iteration of the event loop, and only while the
  * client reads the responses. Until then the stream is paused, so its buffer bounds the memory of a connection.
  */
-import { STATUS_CODES, type IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders } from "node:http";
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
-import { secondsTimestamp, type IpAddress } from "../../platform/index.ts";
+import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { malformedRequestResponse } from "../target.ts";
 import { addConnectionClose, replaceBareNewlines } from "./bare-newlines.ts";
 import type { Connections, IncomingBody } from "./connections.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
 import { PlainRequestParser, type PlainRequest } from "./plain-request.ts";
+import { ResponseTexts } from "./response-texts.ts";
 
 export interface FastPathOptions {
   readonly connections: Connections;
@@ -29,15 +30,15 @@ export interface FastPathOptions {
 export class FastPath {
   readonly #options: FastPathOptions;
   readonly #requests = new PlainRequestParser();
-  readonly #date: () => string;
+  readonly #texts: ResponseTexts;
 
   constructor(options: FastPathOptions) {
     this.#options = options;
-    this.#date = dateHeader(options.wallMs);
+    this.#texts = new ResponseTexts(options.wallMs);
   }
 
   accept(stream: Duplex, peer: IpAddress): void {
-    new FastPathConnection(this.#options, this.#requests, this.#date, stream, peer).open();
+    new FastPathConnection(this.#options, this.#requests, this.#texts, stream, peer).open();
   }
 }
 
@@ -57,7 +58,7 @@ class FastPathConnection {
   constructor(
     options: FastPathOptions,
     requests: PlainRequestParser,
-    date: () => string,
+    texts: ResponseTexts,
     stream: Duplex,
     peer: IpAddress,
   ) {
@@ -67,7 +68,7 @@ class FastPathConnection {
     this.#exchangeOptions = {
       stream,
       peer,
-      date,
+      texts,
       onBlocking: () => options.connections.markAsBlocking(stream),
       onAbortable: () => options.connections.abortWhenClientEnds(stream),
       countUnread: (body) => options.connections.countUnread(stream, body),
@@ -177,8 +178,7 @@ const latin1 = (bytes: Uint8Array): string =>
 interface ExchangeOptions {
   readonly stream: Duplex;
   readonly peer: IpAddress;
-  /** Returns the value of the Date header. */
-  readonly date: () => string;
+  readonly texts: ResponseTexts;
   readonly onBlocking: () => void;
   readonly onAbortable: () => void;
   /** Returns the callback for the write of `body`. */
@@ -231,29 +231,26 @@ class FastPathExchange implements Exchange {
     this.#closesAfter = true;
   }
   send(status: number, headers: readonly string[], body: Encoded | undefined): void {
-    const { stream, date } = this.#options;
+    const { stream, texts } = this.#options;
     if (this.#isDone || stream.destroyed) return;
-    const head = headText(status, headers, date(), this.#closesAfter);
-    if (body === undefined) {
-      stream.write(head, "latin1");
-    } else if (typeof body.data === "string") {
-      stream.write(head + body.data, "latin1");
-    } else if (body.sizeBytes <= ONE_WRITE_MAX_BYTES) {
-      stream.write(head + latin1(body.data), "latin1");
+    const data = body?.data ?? "";
+    if (typeof data === "string" || data.length <= ONE_WRITE_MAX_BYTES) {
+      const text = typeof data === "string" ? data : latin1(data);
+      stream.write(texts.of(status, headers, this.#closesAfter, text), "latin1");
     } else {
       stream.cork();
-      stream.write(head, "latin1");
-      stream.write(body.data, this.#options.countUnread(body.data));
+      stream.write(texts.of(status, headers, this.#closesAfter), "latin1");
+      stream.write(data, this.#options.countUnread(data));
       stream.uncork();
     }
     this.#finish();
   }
   async stream(status: number, headers: readonly string[], source: StreamSource): Promise<void> {
-    const { stream, date, countUnread } = this.#options;
+    const { stream, texts, countUnread } = this.#options;
     if (this.#isDone || stream.destroyed) return;
     this.markAsBlocking();
     const all = [...headers, "Transfer-Encoding", "chunked"];
-    stream.write(headText(status, all, date(), false), "latin1");
+    stream.write(texts.of(status, all, false), "latin1");
     await runSource(stream, source, ({ chunk }) => void stream.write(chunk, countUnread(chunk)));
   }
   async sendChunks(
@@ -261,10 +258,10 @@ class FastPathExchange implements Exchange {
     headers: readonly string[],
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
-    const { stream, date } = this.#options;
+    const { stream, texts } = this.#options;
     if (this.#isDone || stream.destroyed) return;
     const all = [...headers, "Transfer-Encoding", "chunked"];
-    stream.write(headText(status, all, date(), this.#closesAfter), "latin1");
+    stream.write(texts.of(status, all, this.#closesAfter), "latin1");
     for await (const bytes of chunks) {
       stream.cork();
       stream.write(`${bytes.byteLength.toString(16)}\r\n`, "latin1");
@@ -289,68 +286,4 @@ class FastPathExchange implements Exchange {
   closed(): void {
     if (!this.#isDone) this.#onAborted?.();
   }
-}
-
-/** Characters that are invalid in headers. Prevents header injection. */
-const INVALID_IN_HEADER = /[^\t -~\x80-\xff]/;
-
-/**
- * @param headers name, value, name, value …
- * @throws {TypeError} for a value with an invalid character
- */
-function headText(
-  status: number,
-  headers: readonly string[],
-  date: string,
-  closes: boolean,
-): string {
-  let text = STATUS_LINES.get(status) ?? statusLine(status);
-  for (let i = 0; i + 1 < headers.length; i += 2) {
-    text += `${headers[i]}: ${requireValid(headers[i + 1] as string)}\r\n`;
-  }
-  return `${text}Date: ${date}\r\n${closes ? "Connection: close\r\n" : ""}\r\n`;
-}
-
-function requireValid(value: string): string {
-  if (INVALID_IN_HEADER.test(value)) throw new TypeError("Invalid character in header content");
-  return value;
-}
-
-/** The most frequent ones, which then do not load Node's HTTP module. */
-const STATUS_LINES = new Map([
-  [200, "HTTP/1.1 200 OK\r\n"],
-  [404, "HTTP/1.1 404 Not Found\r\n"],
-]);
-
-function statusLine(status: number): string {
-  return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "Unknown"}\r\n`;
-}
-
-const DAY_MS = 86_400_000;
-const WEEKDAYS = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"] as const; // 1970-01-01 was a Thursday.
-const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
-
-/**
- * Formats a time for the Date header (RFC 9110 §5.6.7).
- * @param wallMs milliseconds since 1970 UTC, not negative
- */
-export function httpDate(wallMs: number): string {
-  const [date = "", time = ""] = secondsTimestamp(wallMs).slice(0, -1).split("T");
-  const [year, month, day] = date.split("-");
-  const weekday = WEEKDAYS[Math.floor(wallMs / DAY_MS) % 7];
-  return `${weekday}, ${day} ${MONTHS[Number(month) - 1]} ${year} ${time} GMT`;
-}
-
-/** Returns a function that returns the current Date header. It formats the time once per second. */
-export function dateHeader(wallMs: () => number): () => string {
-  let second = -1;
-  let text = "";
-  return () => {
-    const now = Math.floor(wallMs() / 1000);
-    if (now !== second) {
-      second = now;
-      text = httpDate(now * 1000);
-    }
-    return text;
-  };
 }

@@ -128,6 +128,7 @@ interface BlockingRequest<T extends object> {
  * time after `wake` or `expire`, and later changes are included in its answer.
  */
 class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
+  readonly client: string;
   readonly #context: HandlerContext;
   readonly #request: BlockingRequest<T>;
   readonly #resolve: (answer: Answer<T>) => void;
@@ -144,16 +145,13 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     resolve: (answer: Answer<T>) => void,
     reject: (reason: unknown) => void,
   ) {
+    this.client = clientOfToken(request.options.Token);
     this.#context = context;
     this.#request = request;
     this.#resolve = resolve;
     this.#reject = reject;
     this.#restoreCount = context.store.restoreCount;
     this.#current = first;
-  }
-
-  get client(): string {
-    return clientOfToken(this.#request.options.Token);
   }
 
   start(): void {

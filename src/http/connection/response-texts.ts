@@ -1,0 +1,108 @@
+/** Formats HTTP/1.1 responses as texts with one character for each byte. */
+import { STATUS_CODES } from "node:http";
+import { secondsTimestamp } from "../../platform/index.ts";
+
+/** Reuses the text of the previous response if it is equal: one write can end thousands of equal blocking queries. */
+export class ResponseTexts {
+  readonly #date: () => string;
+  #previous = {
+    status: 0,
+    headers: [] as readonly string[],
+    closes: false,
+    date: "",
+    body: "",
+    text: "",
+  };
+
+  /** @param wallMs returns milliseconds since 1970 UTC */
+  constructor(wallMs: () => number) {
+    this.#date = dateHeader(wallMs);
+  }
+
+  /**
+   * Returns the head, followed by `body`.
+   * @param headers name, value, name, value …; must not be changed later
+   * @param closes whether the connection is closed after the response
+   * @throws {TypeError} for a header with an invalid character
+   */
+  of(status: number, headers: readonly string[], closes: boolean, body = ""): string {
+    const date = this.#date();
+    const previous = this.#previous;
+    const isSame =
+      previous.status === status &&
+      previous.closes === closes &&
+      previous.date === date &&
+      areEqual(previous.headers, headers) &&
+      previous.body === body;
+    if (isSame) return previous.text;
+    const text = headText(status, headers, date, closes) + body;
+    this.#previous = { status, headers, closes, date, body, text };
+    return text;
+  }
+}
+
+function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i += 1) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/** Characters that are invalid in headers. Prevents header injection. */
+const INVALID_IN_HEADER = /[^\t -~\x80-\xff]/;
+
+function headText(
+  status: number,
+  headers: readonly string[],
+  date: string,
+  closes: boolean,
+): string {
+  let text = STATUS_LINES.get(status) ?? statusLine(status);
+  for (let i = 0; i + 1 < headers.length; i += 2) {
+    text += `${headers[i]}: ${requireValid(headers[i + 1] as string)}\r\n`;
+  }
+  return `${text}Date: ${date}\r\n${closes ? "Connection: close\r\n" : ""}\r\n`;
+}
+
+function requireValid(value: string): string {
+  if (INVALID_IN_HEADER.test(value)) throw new TypeError("Invalid character in header content");
+  return value;
+}
+
+/** The most frequent ones, which then do not load Node's HTTP module. */
+const STATUS_LINES = new Map([
+  [200, "HTTP/1.1 200 OK\r\n"],
+  [404, "HTTP/1.1 404 Not Found\r\n"],
+]);
+
+function statusLine(status: number): string {
+  return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "Unknown"}\r\n`;
+}
+
+const DAY_MS = 86_400_000;
+const WEEKDAYS = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"] as const; // 1970-01-01 was a Thursday.
+const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
+
+/**
+ * Formats a time for the Date header (RFC 9110 §5.6.7).
+ * @param wallMs milliseconds since 1970 UTC, not negative
+ */
+export function httpDate(wallMs: number): string {
+  const [date = "", time = ""] = secondsTimestamp(wallMs).slice(0, -1).split("T");
+  const [year, month, day] = date.split("-");
+  const weekday = WEEKDAYS[Math.floor(wallMs / DAY_MS) % 7];
+  return `${weekday}, ${day} ${MONTHS[Number(month) - 1]} ${year} ${time} GMT`;
+}
+
+/** Returns a function that returns the current Date header. It formats the time once per second. */
+export function dateHeader(wallMs: () => number): () => string {
+  let second = -1;
+  let text = "";
+  return () => {
+    const now = Math.floor(wallMs() / 1000);
+    if (now !== second) {
+      second = now;
+      text = httpDate(now * 1000);
+    }
+    return text;
+  };
+}

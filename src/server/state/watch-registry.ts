@@ -5,6 +5,8 @@
  * Each row of the index table is a dependency, under Consul's name ("nodes", "service.web"). The functions below name
  * smaller parts, such as one key.
  */
+import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
+
 export const dependency = {
   row: (name: string): string => name,
   node: (name: string): string => `node\0${name}`,
@@ -38,8 +40,9 @@ export interface Watch {
 
 export class WatchRegistry {
   readonly #watches = new Map<string, Set<Watch>>();
-  /** Number of watched key prefixes by their length, so that a write looks up no other lengths. */
-  readonly #prefixLengths = new Map<number, number>();
+  /** The watched dependencies that are prefixes of keys. */
+  readonly #prefixes = new PrefixTree<string>();
+  readonly #prefixNodes = new Map<string, PrefixNode<string>>();
 
   add(watch: Watch): void {
     for (const name of watch.dependencies) {
@@ -49,7 +52,8 @@ export class WatchRegistry {
         continue;
       }
       this.#watches.set(name, new Set([watch]));
-      this.#countPrefix(name, 1);
+      if (!name.startsWith(KEY_PREFIX_HEAD)) continue;
+      this.#prefixNodes.set(name, this.#prefixes.set(name.slice(KEY_PREFIX_HEAD.length), name));
     }
   }
 
@@ -58,7 +62,10 @@ export class WatchRegistry {
       const known = this.#watches.get(name);
       if (known === undefined || !known.delete(watch) || known.size > 0) continue;
       this.#watches.delete(name);
-      this.#countPrefix(name, -1);
+      const node = this.#prefixNodes.get(name);
+      if (node === undefined) continue;
+      this.#prefixNodes.delete(name);
+      this.#prefixes.delete(node);
     }
   }
 
@@ -79,25 +86,17 @@ export class WatchRegistry {
     for (const watch of found) watch.wake();
   }
 
-  /** Adds what a change of this KV key invalidates, if it is watched: the key itself and prefixes of it. */
-  addDependenciesOfKey(key: string, to: Set<string>): void {
-    const name = dependency.key(key);
-    if (this.#watches.has(name)) to.add(name);
-    for (const length of this.#prefixLengths.keys()) {
-      if (length <= key.length) to.add(dependency.keyPrefix(key.slice(0, length)));
+  /** Adds what a change of these KV keys invalidates, if it is watched: the keys themselves and their prefixes. */
+  addDependenciesOfKeys(keys: readonly string[], to: Set<string>): void {
+    for (const key of keys) {
+      const name = dependency.key(key);
+      if (this.#watches.has(name)) to.add(name);
     }
+    this.#prefixes.collect(keys, to);
   }
 
   /** The number of watched dependencies, for leak tests and telemetry. */
   get size(): number {
     return this.#watches.size;
-  }
-
-  #countPrefix(name: string, step: 1 | -1): void {
-    if (!name.startsWith(KEY_PREFIX_HEAD)) return;
-    const length = name.length - KEY_PREFIX_HEAD.length;
-    const count = (this.#prefixLengths.get(length) ?? 0) + step;
-    if (count === 0) this.#prefixLengths.delete(length);
-    else this.#prefixLengths.set(length, count);
   }
 }

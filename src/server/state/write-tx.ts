@@ -56,6 +56,7 @@ export class WriteTx {
 
   readonly #watches: WatchRegistry;
   readonly #changed = new Set<string>();
+  readonly #changedKeys: string[] = [];
   /** Nodes whose services have this command's index already. */
   readonly nodesWithBumpedServices = new Set<string>();
   /** In the order of the changes. */
@@ -181,10 +182,11 @@ export class WriteTx {
     for (const name of dependencies) this.#changed.add(name);
   }
   invalidateKey(key: string): void {
-    this.#watches.addDependenciesOfKey(key, this.#changed);
+    this.#changedKeys.push(key);
   }
 
   commit(): ApplyEffects {
+    this.#watches.addDependenciesOfKeys(this.#changedKeys, this.#changed);
     this.#watches.invalidate(this.#changed);
     const { lockDelays, createdSessions, destroyedSessions, hasTombstone } = this;
     return { lockDelays, createdSessions, destroyedSessions, hasTombstone };
@@ -194,6 +196,7 @@ export class WriteTx {
     for (const { table, key, previous } of this.#undo.reverse()) table.restore(key, previous);
     this.#undo.length = 0;
     this.#changed.clear();
+    this.#changedKeys.length = 0;
     this.lockDelays.length = 0;
     this.createdSessions.length = 0;
     this.destroyedSessions.length = 0;

@@ -190,6 +190,21 @@ test("a transaction does not read the services and checks of a hidden node", asy
   expect(await readWith("")).toMatchObject({ Results: null, Errors: [{ What }, { What }] });
 });
 
+test.each(["Txn.Read", "Txn.Apply"] as const)(
+  "%s refuses an operation with several parts",
+  async (method) => {
+    const { delegate, token: Token } = await setUp(`service "payroll" { policy = "read" } ${WEB}`);
+    const Service = { Verb: "get", Node: "vault", Service: { ...DEFAULT_SERVICE, ID: "p1" } };
+    const get = { KV: null, Node: null, Service, Check: null };
+    const KV = { Verb: "get-tree", DirEnt: { ...ZERO_KV_ENTRY, Key: "x" }, HasEmptyResult: false };
+    const reply = await delegate.call(method, query({ Ops: [{ ...get, KV }, get], Token }));
+    expect("value" in reply ? reply.value : reply).toEqual({
+      Results: null,
+      Errors: [{ OpIndex: 0, What: "several operations specified as one" }],
+    });
+  },
+);
+
 test("the excluded instances of a service do not contain its hidden proxies", async () => {
   const excludedWith = async (rules: string) => {
     const { apply, delegate, token: Token } = await setUp(`${NODE} ${WEB} ${rules}`);

@@ -233,12 +233,17 @@ function catalogRecordReadBy(view: ReadView, { Node, Service, Check }: TxnOp): o
 }
 
 function faultOf(context: EndpointContext, op: TxnOp): string | undefined {
+  // Permissions could be checked for another part than the one that is applied.
+  if (countParts(op) > 1) return "several operations specified as one";
   if (op.KV !== null) return kvFault(context, op.KV);
   if (op.Node !== null) return nodeFault(op.Node);
   if (op.Service !== null) return serviceFault(op.Service);
   // Only logs contain other operations. They have no permissions.
   return op.Check === null ? "no operation specified" : undefined;
 }
+
+const countParts = ({ KV, Node, Service, Check }: TxnOp): number =>
+  Number(KV !== null) + Number(Node !== null) + Number(Service !== null) + Number(Check !== null);
 
 function kvFault(
   context: EndpointContext,

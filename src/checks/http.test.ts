@@ -535,3 +535,14 @@ describe("a redirect", () => {
     });
   });
 });
+
+test("is critical with thousands of headers, and sends no request", async () => {
+  const { platform, requests } = await withServer((_, response) => response.end());
+  const values = Array.from({ length: 600 }, () => "");
+  const { report } = await firstReport(platform, {
+    HTTP: "http://127.0.0.1/",
+    Header: { a: values, A: values },
+  });
+  expect(JSON.stringify(report)).toMatch(/critical.*the check has more than 1000 headers/);
+  expect(requests).toEqual([]);
+});

@@ -99,7 +99,9 @@ export class ExposedChecks {
     for (const id of previous.keys()) if (!this.#exposures.has(id)) state.setExposedPort(id, 0);
     for (const [id, { proxy, path }] of this.#exposures) {
       state.setExposedPort(id, path.ListenerPort);
-      paths.set(proxy.ID, [...(paths.get(proxy.ID) ?? []), path]);
+      const ofProxy = paths.get(proxy.ID) ?? [];
+      ofProxy.push(path);
+      paths.set(proxy.ID, ofProxy);
     }
     for (const [id, ofProxy] of paths) {
       if (!sameRecord(state.checkPathsOf(id), ofProxy)) state.setCheckPaths(id, ofProxy);

@@ -118,7 +118,9 @@ class MemberEventCoalescer implements EventCoalescer {
       if (this.#lastKinds.get(name) === kind && kind !== "update") continue;
       if (kind === "reap") this.#lastKinds.delete(name);
       else this.#lastKinds.set(name, kind);
-      byKind.set(kind, [...(byKind.get(kind) ?? []), member]);
+      const members = byKind.get(kind) ?? [];
+      members.push(member);
+      byKind.set(kind, members);
     }
     this.#latest.clear();
     return Array.from(byKind, ([kind, members]) => ({ kind, members }));

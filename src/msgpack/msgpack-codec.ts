@@ -100,7 +100,14 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
   },
   struct: (schema) => {
     const { zero, read, write } = structCodec(schema, compile);
-    return valueCodec(zero, read, write);
+    const fieldCount = Object.keys(zero).length;
+    const readOrZero = (from: MsgpackReader): typeof zero => {
+      if (!from.takeNil()) return read(from);
+      // It is encoded again with all fields, when a request is forwarded or appended to the log.
+      from.countOmitted(fieldCount);
+      return zero;
+    };
+    return { zero, read: readOrZero, write } as unknown as ValueCodec<never>;
   },
 };
 

@@ -216,6 +216,7 @@ export class MsgpackReader {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
     const value = read(inner);
     this.#elementsLeft = inner.#elementsLeft;
+    this.#mapCount += inner.#mapCount;
     return value;
   }
 

@@ -88,8 +88,10 @@ function structCodec(
 }
 const toField = (entry: ConfigEntry): unknown =>
   entry.Kind === "proxy-defaults" ? PROXY_DEFAULTS.encode(entry as ProxyDefaults) : entry;
-const fromField = (field: unknown): ConfigEntry =>
-  field instanceof Uint8Array ? PROXY_DEFAULTS.decode(field) : (field as ConfigEntry);
+const fromField = (from: MsgpackReader, field: unknown): ConfigEntry =>
+  field instanceof Uint8Array
+    ? from.readEmbedded(field, PROXY_DEFAULTS.read)
+    : (field as ConfigEntry);
 
 export interface ConfigEntryArgs {
   readonly Datacenter: string;
@@ -116,7 +118,7 @@ const WRITE = rawCodec<WireWrite>(
       // Without this, the fields of an unknown kind would be dropped.
       if (!isConfigEntryKind(kind)) throw invalidKind(kind);
       const { Entry, ...request } = structCodec(kind, writeFields).read(from);
-      const entry = Entry === null ? null : fromField(Entry);
+      const entry = Entry === null ? null : fromField(from, Entry);
       if (entry !== null && entry.Kind !== kind) {
         throw new RollcallError("wire/malformed", `a config entry whose kind is not ${kind}`);
       }
@@ -186,7 +188,7 @@ const ENTRY = rawCodec<OneEntry & WireMeta>(
 /** Outside of other structs, an entry of kind `proxy-defaults` is a raw too. */
 function readEntry(kind: string, from: MsgpackReader): ConfigEntry {
   if (!isConfigEntryKind(kind)) throw invalidKind(kind);
-  if (kind === "proxy-defaults") return PROXY_DEFAULTS.decode(from.raw());
+  if (kind === "proxy-defaults") return fromField(from, from.raw());
   return entryCodec(kind).read(from);
 }
 function writeEntry(into: MsgpackWriter, entry: ConfigEntry): void {
@@ -209,7 +211,9 @@ const ENTRIES = rawCodec<EntriesOfKind & WireMeta>(
       from.integer(0, Number.MAX_SAFE_INTEGER);
       const kind = from.text();
       const { Entries, ...wire } = structCodec(kind, listFields).read(from);
-      const entries = ((Entries ?? []) as readonly unknown[]).map(fromField);
+      const entries = ((Entries ?? []) as readonly unknown[]).map((field) =>
+        fromField(from, field),
+      );
       return { ...wire, Entries: entries } as unknown as EntriesOfKind & WireMeta;
     },
     write: (into, { Entries, ...wire }) => {

@@ -33,3 +33,16 @@ test("counts the elements of a config entry, which is encoded as bytes", async (
   const entry = { Kind: "service-router", Routes: [{ Match: { HTTP: { Methods } } }] };
   await expect(call("ConfigEntry.Apply", configEntry(entry))).rejects.toThrow("too many elements");
 });
+
+test("counts the elements of proxy-defaults, which are encoded as bytes twice", async () => {
+  const a = Array.from({ length: REQUEST_ELEMENTS }, () => ({}));
+  const Entry = encode({ Kind: "proxy-defaults", Config: { a } });
+  await expect(call("ConfigEntry.Apply", encode("proxy-defaults", { Entry }))).rejects.toThrow(
+    "too many elements",
+  );
+});
+
+test("counts a nil like the record that it stands for", async () => {
+  const Checks = Array.from({ length: 100_000 }, () => null);
+  await expect(call("Catalog.Register", { Checks })).rejects.toThrow("too many elements");
+});

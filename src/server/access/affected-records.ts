@@ -57,8 +57,9 @@ export function requireRegistration(
 ): void {
   const { Node: node, Service, Check, Checks } = request;
   const known = view.node(node);
-  const writesNode =
-    known === undefined || (!request.SkipNodeUpdate && changesNode(known, nodeOf(request)));
+  // Otherwise any caller could fill the log with fields that are skipped.
+  const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
+  const writesNode = known === undefined || (!isSkipped && changesNode(known, nodeOf(request)));
   if (writesNode) requireWrites(caller, affectedByNode(request, view));
   if (Service !== null) requireWrites(caller, affectedByService(node, Service, view));
   for (const check of [...(Checks ?? []), ...(Check === null ? [] : [Check])]) {

@@ -5,6 +5,7 @@ import {
   AclAuthMethod,
   DEFAULT_SERVICE,
   Node as NodeSchema,
+  PreparedQuery,
   ZERO_INTENTION,
   ZERO_KV_ENTRY,
   ZERO_POLICY,
@@ -97,7 +98,23 @@ test("writes that need no permission append only small commands", async () => {
   const DirEnt = { ...ZERO_KV_ENTRY, Key: "a", Session: large };
   const Ops = [{ ...NO_OP, KV: { Verb: "get-tree", DirEnt, HasEmptyResult: false } }];
   await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  const { Service, ...zero } = zeroValue(PreparedQuery);
+  const Query = {
+    ...zero,
+    Session: Session.ID,
+    Service: { ...Service, Service: "a", Tags: [large] },
+  };
+  await expect(
+    delegate.call("PreparedQuery.Apply", { Datacenter: "dc1", Op: "create", Query }),
+  ).rejects.toThrow("invalid session");
   expect(commands.map((command) => encodeCommand(command).length < 1000)).toEqual([true, true]);
+});
+
+test("a registration that only skips its node needs permission for it", async () => {
+  const { apply, delegate } = await aclUnderTest();
+  apply({ type: "Register", body: registration("n1") });
+  const request = { ...registration("n1"), SkipNodeUpdate: true, NodeMeta: { a: "x".repeat(500) } };
+  await expect(delegate.call("Catalog.Register", request)).rejects.toThrow("Permission denied");
 });
 
 test("the reasons of excluded instances repeat only the start of a long argument", async () => {

@@ -26,6 +26,7 @@ import {
   compileQuery,
   indexRow,
   isTemplate,
+  requireQuerySession,
   type IndexView,
   type ReadView,
 } from "../state/index.ts";
@@ -55,6 +56,8 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     if (Op !== "delete") {
       const fault = faultOf(given);
       if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
+      // A query without a name needs no permission, so it must not fill the log before it is refused.
+      requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
     }
     const ID = Op === "create" ? newId(context) : given.ID;
     const query = { ...given, ID };

@@ -13,6 +13,7 @@ export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
 export { describeChanges, NAME_MAX_LENGTH } from "./describe-changes.ts";
 export { escapeKeyPart, foldCase } from "./keys.ts";
 export { decodeCommand, encodeCommand, faultOfCommand } from "./log-command.ts";
+export { requireQuerySession } from "./prepared-query-write.ts";
 export { compileQuery, isTemplate } from "./query-template.ts";
 export { nodeInfo, nodeInfos } from "./node-info.ts";
 export { IndexView, ReadView } from "./read-view.ts";

@@ -33,18 +33,24 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   const existing = preparedQueries.get(foldCase(query.ID));
   if (isTemplate(query)) compileQuery(query);
   requireUniqueName(tx, query);
-  if (query.Session !== "") {
-    const uuidError = validateUuidPrefix(query.Session);
-    if (uuidError !== undefined) throw refused(`invalid session: ${uuidError}`);
-    if (sessions.get(query.Session) === undefined)
-      throw refused(`invalid session "${query.Session}"`);
-  }
+  requireQuerySession(query, (id) => sessions.get(id) !== undefined);
   tx.put(preparedQueries, {
     ...query,
     CreateIndex: existing?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });
   invalidateQuery(tx, query.ID);
+}
+
+/** @throws {RollcallError} `request/refused` if the query is bound to a session that does not exist */
+export function requireQuerySession(
+  { Session }: PreparedQuery,
+  exists: (id: string) => boolean,
+): void {
+  if (Session === "") return;
+  const uuidError = validateUuidPrefix(Session);
+  if (uuidError !== undefined) throw refused(`invalid session: ${uuidError}`);
+  if (!exists(Session)) throw refused(`invalid session "${Session}"`);
 }
 
 function requireUniqueName(tx: WriteTx, { ID, Name, Template }: PreparedQuery): void {

@@ -442,12 +442,18 @@ test("refuses thousands of operators for thousands of records, but not for a few
   expect(() => filter(5000)).toThrow("too many operators for these records");
 });
 
-test("refuses many searches in long texts, but not a few", () => {
-  const checks = Array.from({ length: 200 }, () => ({ ...ZERO_CHECK, Notes: "a".repeat(400_000) }));
-  const filter = (count: number) => {
-    const expression = Array.from({ length: count }, () => "x in Notes").join(" or ");
-    return checks.filter(compileFilter(expression, HealthCheck));
-  };
-  expect(filter(4)).toEqual([]);
-  expect(() => filter(5)).toThrow("too many operators for these records");
-});
+test.each(["x in Notes", "Notes matches x"])(
+  "refuses many searches in long texts, but not a few: %s",
+  (search) => {
+    const checks = Array.from({ length: 200 }, () => ({
+      ...ZERO_CHECK,
+      Notes: "a".repeat(400_000),
+    }));
+    const filter = (count: number) => {
+      const expression = Array.from({ length: count }, () => search).join(" or ");
+      return checks.filter(compileFilter(expression, HealthCheck));
+    };
+    expect(filter(4)).toEqual([]);
+    expect(() => filter(5)).toThrow("too many operators for these records");
+  },
+);

@@ -143,7 +143,7 @@ class WorkBudget {
 
   /** Returns the number of characters that count as one operator, for the next operator of the expression. */
   charsOf(operator: MatchOperator): number {
-    if (!MEMBERSHIP.includes(operator)) return USUAL_CHARS;
+    if (!MEMBERSHIP.includes(operator) && !PATTERN.includes(operator)) return USUAL_CHARS;
     this.#searchCount += 1;
     return this.#searchCount > USUAL_SEARCHES_MAX ? SLOWEST_CHARS : USUAL_CHARS;
   }

@@ -168,6 +168,28 @@ test.each([
   expect(() => compileRegex(pattern)).toThrow("expression too large");
 });
 
+test.each(["[!-[:a:][]a-aRANGES]", "[RANGES]"])(
+  "limits ranges that ignore the case in %s",
+  (form) => {
+    for (const range of ["B-\u{1E942}", "--\u{1E942}"]) {
+      const pattern = form.replace("RANGES", range.repeat(20));
+      expect(() => compileRegex(`(?s-m)(?Ui)${pattern}`)).toThrow("expression too large");
+      expect(() => compileRegex(pattern)).not.toThrow();
+    }
+  },
+);
+
+test("the time for each character does not grow with the groups of a pattern", () => {
+  const text = "a".repeat(5_000_000);
+  const durationOf = (groupCount: number): number => {
+    const matches = compileRegex(`^${"(".repeat(groupCount)}[^!]${")".repeat(groupCount)}*!?$`);
+    const start = process.cpuUsage();
+    expect(matches(text)).toBe(true);
+    return process.cpuUsage(start).user;
+  };
+  expect(durationOf(24) / durationOf(0)).toBeLessThan(4);
+});
+
 // A backtracking engine needs exponential time for each.
 test.each(["^(a+)+$", "^(a|a)*$", "^(a|aa)+$", "^(.*)*x$", "(x+x+)+y"])(
   "matches %s in linear time",

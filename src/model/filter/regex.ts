@@ -65,6 +65,8 @@ export function compileRegex(pattern: string, budget: RegexBudget): (text: strin
   let lengthChars = 0;
   const compiled = weakly(() => {
     const { regex } = parse(pattern, size);
+    // The one-pass engine takes a step for each group and assertion at each character, which the budget would not notice.
+    Reflect.set(regex.re2(), "onepass", null);
     const { dfa } = regex.re2();
     dfa.stateBudget = MAX_DFA_BYTES;
     dfa.memBudget = MAX_DFA_BYTES;
@@ -173,8 +175,9 @@ const TOKEN =
 /** Compiling a Unicode or POSIX class takes as long as this many other instructions. */
 const NAMED_CLASS_COST = 30;
 const NAMED_CLASS = /\\p|\[:/gi;
-/** The end of a range in a class. Capture groups: its hexadecimal code, the character itself. */
-const RANGE_END = /-(?:\\x\{?([0-9a-f]+)|([^\\]))/giu;
+const IGNORE_CASE_FLAG = /\(\?[msU-]*i/;
+/** What can be the end of a range. Capture groups: its hexadecimal code, the character itself. */
+const RANGE_END = /-(?=\\x\{?([0-9a-f]+)|([^\\]))/giu;
 /** Ignoring the case of a range takes as long as one instruction for this many characters. */
 const CHARACTERS_PER_INSTRUCTION = 100;
 /** No character above has upper and lower case. */
@@ -184,8 +187,6 @@ const CASED_CHARACTER_MAX = 0x1e943;
 function estimateInstructions(pattern: string): number {
   const groupStarts: number[] = [];
   let total = 0;
-  /** Ranges are compiled once, however often they are repeated. */
-  let rangeCost = 0;
   /** Size of the last character, class or group, which a repetition multiplies. */
   let termSize = 0;
   for (const [token, min, max] of pattern.matchAll(TOKEN)) {
@@ -200,10 +201,10 @@ function estimateInstructions(pattern: string): number {
       if (token === "(") groupStarts.push(total);
       termSize = token.length + NAMED_CLASS_COST * (token.match(NAMED_CLASS)?.length ?? 0);
       total += termSize;
-      rangeCost += estimateRanges(token);
     }
   }
-  return total + rangeCost;
+  // Ranges are compiled once, however often they are repeated.
+  return total + (IGNORE_CASE_FLAG.test(pattern) ? estimateRanges(pattern) : 0);
 }
 
 const REPETITION = /\{\d/;
@@ -238,9 +239,10 @@ function countInstructions(pattern: string): number {
   return count;
 }
 
-function estimateRanges(token: string): number {
+/** Also counts hyphens outside of classes, because only the parser knows where a class ends. */
+function estimateRanges(pattern: string): number {
   let characters = 0;
-  for (const [, code, character] of token.matchAll(RANGE_END)) {
+  for (const [, code, character] of pattern.matchAll(RANGE_END)) {
     const end = code === undefined ? character?.codePointAt(0) : Number.parseInt(code, 16);
     characters += Math.min(end ?? 0, CASED_CHARACTER_MAX);
   }

@@ -66,6 +66,13 @@ test.each([
     "the key of a certificate request must be EC",
   ],
   [
+    "a key that defines its own curve",
+    request(
+      generateKeyPairSync("ec", { namedCurve: "P-256", paramEncoding: "explicit" }).privateKey,
+    ),
+    "the key of a certificate request must be EC",
+  ],
+  [
     "another curve",
     request(generateKeyPairSync("ec", { namedCurve: "secp256k1" }).privateKey),
     "the key of a certificate request must be EC",

@@ -25,13 +25,18 @@ export interface CertificateRequest extends AlternativeNames {
 const REQUEST_MAX_CHARS = 16_384;
 const NAMES_MAX = 64;
 const RSA_BITS = { min: 2048, max: 4096 } as const;
-/** The curves that Consul supports, by OpenSSL's names. */
-const CURVES: ReadonlySet<string | undefined> = new Set([
-  "secp224r1",
-  "prime256v1",
-  "secp384r1",
-  "secp521r1",
-]);
+/** An RSA key of 4096 bits has 550. The limit also applies to its exponent. */
+const KEY_MAX_BYTES = 600;
+/** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
+const RSA_ALGORITHM = "06092a864886f70d0101010500";
+/** The same for the curves that Consul supports: P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1). */
+const EC_ALGORITHMS: ReadonlySet<string> = new Set(
+  ["06052b81040021", "06082a8648ce3d030107", "06052b81040022", "06052b81040023"].map(
+    (curve) => `06072a8648ce3d0201${curve}`,
+  ),
+);
+/** The first byte of a point that has both coordinates (RFC 5480 §2.2). Go accepts no other form. */
+const UNCOMPRESSED_POINT = 4;
 
 /** Object identifiers as DER content. */
 const OID = {
@@ -138,7 +143,7 @@ function readRequest(bytes: Uint8Array): CertificateRequest {
   if (info === undefined || spki === undefined || rest.length + more.length > 0) {
     throw refused("asn1: structure error: not a certificate request");
   }
-  const publicKey = readPublicKey(spki.encoded);
+  const publicKey = readPublicKey(spki);
   const [oid] = contentOf(algorithm, TAG.sequence);
   const id = bytesOf(oid, TAG.objectId);
   const found = SIGNATURES.find((known) => isEqual(known.oid, id));
@@ -152,12 +157,18 @@ function readRequest(bytes: Uint8Array): CertificateRequest {
   return { commonName: readCommonName(subject), publicKey, ...readNames(attributes) };
 }
 
-function readPublicKey(spki: Uint8Array): KeyObject {
-  const key = parsePublicKey(spki);
-  const { asymmetricKeyType, asymmetricKeyDetails: details = {} } = key;
-  const { modulusLength: bits = 0, namedCurve } = details;
-  if (asymmetricKeyType === "rsa" && bits >= RSA_BITS.min && bits <= RSA_BITS.max) return key;
-  if (asymmetricKeyType === "ec" && CURVES.has(namedCurve)) return key;
+/** Checks the algorithm first: OpenSSL can need seconds to parse a key that defines its own curve. */
+function readPublicKey(spki: DerValue): KeyObject {
+  const [algorithm, bits] = contentOf(spki, TAG.sequence);
+  const id = Buffer.from(bytesOf(algorithm, TAG.sequence)).toString("hex");
+  if (EC_ALGORITHMS.has(id) && bytesOf(bits, TAG.bitString)[1] === UNCOMPRESSED_POINT) {
+    return parsePublicKey(spki.encoded);
+  }
+  if (id === RSA_ALGORITHM && spki.encoded.length <= KEY_MAX_BYTES) {
+    const key = parsePublicKey(spki.encoded);
+    const sizeBits = key.asymmetricKeyDetails?.modulusLength ?? 0;
+    if (sizeBits >= RSA_BITS.min && sizeBits <= RSA_BITS.max) return key;
+  }
   throw refused(
     "the key of a certificate request must be EC (P-224 to P-521) or RSA (2048 to 4096 bits)",
   );

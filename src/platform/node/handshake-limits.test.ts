@@ -1,10 +1,10 @@
-import { X509Certificate } from "node:crypto";
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { Duplex, Transform } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { connect, TLSSocket, type SecureContextOptions } from "node:tls";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
-import { Certificate, Extension } from "@peculiar/asn1-x509";
+import { Certificate, Extension, SubjectPublicKeyInfo } from "@peculiar/asn1-x509";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { RandomBytes } from "../../msgpack/testkit.ts";
 import { firstRecordType } from "../../tls/first-record.ts";
@@ -26,6 +26,18 @@ function withExtension(extnID: string, sizeBytes: number): string {
   const certificate = AsnConvert.parse(new X509Certificate(context.ca).raw, Certificate);
   const extension = new Extension({ extnID, extnValue: new OctetString(sizeBytes) });
   certificate.tbsCertificate.extensions?.push(extension);
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();
+}
+
+/** Returns the authority's certificate with a key that defines its own curve. */
+function withExplicitCurve(): string {
+  const certificate = AsnConvert.parse(new X509Certificate(context.ca).raw, Certificate);
+  const { publicKey } = generateKeyPairSync("ec", {
+    namedCurve: "P-256",
+    paramEncoding: "explicit",
+  });
+  const spki = publicKey.export({ type: "spki", format: "der" });
+  certificate.tbsCertificate.subjectPublicKeyInfo = AsnConvert.parse(spki, SubjectPublicKeyInfo);
   return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();
 }
 
@@ -84,6 +96,7 @@ describe.each(["server", "client"] as const)("as a %s", (side) => {
       ["exceeds maximum of 32768 bytes", withExtension(UNKNOWN_EXTENSION, 33_000)],
       ["too many name constraints", withExtension(NAME_CONSTRAINTS, 4000)],
       ["CRL distribution points", withExtension(DISTRIBUTION_POINTS, 4000)],
+      ["explicit curve parameters", withExplicitCurve()],
     ])("refuses a chain before OpenSSL verifies it: %s", async (text, issuers) => {
       await expect(open(issuers)).rejects.toThrow(text);
     });

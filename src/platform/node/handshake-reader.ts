@@ -29,6 +29,11 @@ const CERTIFICATES_MAX = 10;
  */
 const QUADRATIC_EXTENSIONS = [Buffer.of(0x55, 0x1d, 0x1e), Buffer.of(0x55, 0x1d, 0x1f)];
 const PRODUCT_MAX = 2 ** 24;
+/**
+ * The object identifiers of the fields with which a key defines its own elliptic curve (RFC 3279 §2.3.5). OpenSSL can need seconds to
+ * parse such a key. Go refuses them too.
+ */
+const CURVE_FIELDS = [1, 2].map((last) => Buffer.of(0x2a, 0x86, 0x48, 0xce, 0x3d, 1, last));
 
 const CIPHERS: Readonly<Record<string, Cipher>> = {
   TLS_AES_128_GCM_SHA256: { name: "aes-128-gcm", keyBytes: 16, hash: "sha256" },
@@ -227,6 +232,9 @@ function checkChain(body: Buffer, version: Version): void {
       throw new Error(`tls: peer sent more than ${CERTIFICATES_MAX} certificates`);
     }
     const certificate = list.next(3);
+    if (CURVE_FIELDS.some((id) => certificate.includes(id))) {
+      throw new Error("tls: certificate has a key with explicit curve parameters");
+    }
     for (const id of QUADRATIC_EXTENSIONS) quadraticBytes += extensionBytesOf(certificate, id);
     if (version === "TLSv1.3") list.next(2);
   }

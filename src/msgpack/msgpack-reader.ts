@@ -212,9 +212,9 @@ export class MsgpackReader {
   }
 
   /** Reads values that are encoded inside of a raw of this message. Their elements count as those of the message. */
-  readEmbedded<T>(bytes: Uint8Array, read: (from: MsgpackReader) => T): T {
+  readEmbedded<T>(bytes: Uint8Array, shape: { read(from: MsgpackReader): T }): T {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
-    const value = read(inner);
+    const value = shape.read(inner);
     this.#elementsLeft = inner.#elementsLeft;
     this.#mapCount += inner.#mapCount;
     return value;

@@ -57,7 +57,7 @@ function rawCodec<T>(
 ): Codec<T> {
   const codec: Codec<T> = {
     zero,
-    read: (from) => from.readEmbedded(from.raw(), (inner) => values.read(inner)),
+    read: (from) => from.readEmbedded(from.raw(), values),
     write: (into, value) => {
       const inner = new MsgpackWriter();
       values.write(inner, value);
@@ -89,9 +89,7 @@ function structCodec(
 const toField = (entry: ConfigEntry): unknown =>
   entry.Kind === "proxy-defaults" ? PROXY_DEFAULTS.encode(entry as ProxyDefaults) : entry;
 const fromField = (from: MsgpackReader, field: unknown): ConfigEntry =>
-  field instanceof Uint8Array
-    ? from.readEmbedded(field, PROXY_DEFAULTS.read)
-    : (field as ConfigEntry);
+  field instanceof Uint8Array ? from.readEmbedded(field, PROXY_DEFAULTS) : (field as ConfigEntry);
 
 export interface ConfigEntryArgs {
   readonly Datacenter: string;

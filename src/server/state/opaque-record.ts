@@ -104,7 +104,7 @@ const SPLITTER_REQUEST = requestOf(
 
 export const CONFIG_ENTRY_REQUEST: Codec<OpaqueRecord> = {
   zero: {},
-  read: (from) => from.readEmbedded(from.raw(), readConfigEntryRequest),
+  read: (from) => from.readEmbedded(from.raw(), { read: readConfigEntryRequest }),
   write: (into, request) => into.raw(configEntryRequestBytes(request)),
   decode: (encoded) => CONFIG_ENTRY_REQUEST.read(new MsgpackReader(encoded)),
   encode: (request) => {
@@ -130,7 +130,7 @@ function readRequestOf(kind: string, from: MsgpackReader): OpaqueRecord {
       const { Entry, ...request } = WRAPPED_REQUEST.read(from);
       return {
         ...request,
-        Entry: Entry instanceof Uint8Array ? from.readEmbedded(Entry, OPAQUE_RECORD.read) : null,
+        Entry: Entry instanceof Uint8Array ? from.readEmbedded(Entry, OPAQUE_RECORD) : null,
       };
     }
     case "service-splitter":

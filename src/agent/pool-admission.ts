@@ -121,7 +121,7 @@ function unmapIpv4(addr: Uint8Array): Uint8Array {
 }
 
 function hasUniqueId({ build = "" }: Tags): boolean {
-  const version = /\d+\.\d+\.\d+/.exec(build)?.[0].split(".").map(Number);
+  const version = /(?<!\d)\d+\.\d+\.\d+/.exec(build)?.[0].split(".").map(Number);
   if (version === undefined) return false;
   for (const [i, wanted] of UNIQUE_IDS_SINCE.entries()) {
     const part = version[i] ?? 0;

@@ -14,3 +14,10 @@ test.each([
 ])("encodes the key %j with the value %j as %s", (key, value, expected) => {
   expect(metaText(key, value)).toBe(expected);
 });
+
+test("escapes a key with many inner spaces in linear time", () => {
+  const key = `a${" ".repeat(200_000)}b`;
+  const start = process.cpuUsage();
+  expect(metaText(`${key}  `, "")).toBe(`${key}\` \` =`);
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+});

@@ -69,6 +69,6 @@ export function metaText(key: string, value: string): string {
   const quoted = key
     .replaceAll("`", "``")
     .replaceAll("=", "`=")
-    .replace(/^ +| +$/g, (spaces) => "` ".repeat(spaces.length));
+    .replace(/^ +|(?<! ) +$/g, (spaces) => "` ".repeat(spaces.length));
   return `${quoted}=${value.replaceAll("`", "``")}`;
 }

@@ -25,6 +25,6 @@ export async function remoteAddressOf(network: Network, host: string): Promise<s
 }
 
 function isLoopback(address: string): boolean {
-  const ip = parseIp(address.replace(/%.*$/, ""));
+  const ip = parseIp(address.replace(/%.*/s, ""));
   return ip !== undefined && LOOPBACK.some((network) => networkContains(network, ip));
 }

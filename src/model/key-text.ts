@@ -46,6 +46,12 @@ export function percentDecodeKey(path: string): string | undefined {
 /** Longer ranges are halved first: V8 compares two slices much faster than a loop compares their code units. */
 const LOOP_MAX_UNITS = 64;
 
+/** Returns the same as `text.startsWith(prefix)`, which is such a loop. */
+export const startsWith = (text: string, prefix: string): boolean =>
+  prefix.length > LOOP_MAX_UNITS
+    ? text.slice(0, prefix.length) === prefix
+    : text.startsWith(prefix);
+
 /** Returns the length of the longest common prefix, in UTF-16 code units. */
 export function commonLengthOf(a: string, b: string): number {
   let start = 0;

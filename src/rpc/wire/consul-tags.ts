@@ -44,7 +44,7 @@ export interface ConsulServer extends ServerTags {
 const PROTOCOL = { vsn: "2", vsn_min: "2", vsn_max: "3" } as const;
 const FEATURE_PREFIX = "ft_";
 const SEGMENT_PREFIX = "sl_";
-const VERSION = /\d+\.\d+\.\d+/;
+const VERSION = /(?<!\d)\d+\.\d+\.\d+/;
 
 export function clientTags(agent: AgentTags): Tags {
   return { role: "node", ...agentTags(agent) };

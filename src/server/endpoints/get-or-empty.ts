@@ -3,7 +3,7 @@
  * apply the log, so it is replaced by operations that they know: `get` if the key exists, otherwise `check-not-exists`. Both
  * fail if another write changes that before the transaction is applied.
  */
-import type { TxnOp } from "../../model/index.ts";
+import { startsWith, type TxnOp } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
 export const GET_OR_EMPTY = "get-or-empty";
@@ -39,7 +39,7 @@ function existsAfter(ops: readonly TxnOp[], key: string): boolean | undefined {
   for (const { KV } of ops) {
     if (KV === null) continue;
     const { Verb, DirEnt } = KV;
-    if (Verb === "delete-tree" && key.startsWith(DirEnt.Key)) exists = false;
+    if (Verb === "delete-tree" && startsWith(key, DirEnt.Key)) exists = false;
     else if (DirEnt.Key !== key) continue;
     else if (Verb === "delete" || Verb === "delete-cas") exists = false;
     else if (["set", "cas", "lock", "unlock"].includes(Verb)) exists = true;

@@ -11,6 +11,7 @@ import {
   type KvsOp,
   type TxnOp,
   type TxnResponse,
+  startsWith,
 } from "../../model/index.ts";
 import type { LockReply, Methods } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";
@@ -295,7 +296,7 @@ export function replicatedKeyFault(
 ): string | undefined {
   if (replicatedPrefixes.length === 0 || !isKvWrite(verb)) return undefined;
   const found = replicatedPrefixes.find(({ prefix }) => {
-    return key.startsWith(prefix) || (verb === "delete-tree" && prefix.startsWith(key));
+    return startsWith(key, prefix) || (verb === "delete-tree" && startsWith(prefix, key));
   });
   if (found === undefined) return undefined;
   const { prefix, from } = found;

@@ -17,6 +17,7 @@ import {
   type TxnError,
   type TxnOp,
   type TxnResponse,
+  startsWith,
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -209,7 +210,7 @@ function findOverlappingTree(
   /** In the order of the keys, each tree follows those that contain it. */
   let containing: readonly string[] = [];
   for (const { prefix, at } of trees.toSorted((a, b) => compareKeys(a.prefix, b.prefix))) {
-    containing = [...containing.filter((other) => prefix.startsWith(other)), prefix];
+    containing = [...containing.filter((other) => startsWith(prefix, other)), prefix];
     if (containing.length > SAME_TREES_MAX) return at;
   }
   return undefined;

@@ -13,4 +13,4 @@ export function joinKey(first: string, second: string, third?: string): string {
   const two = `${escapeKeyPart(first)}\0${escapeKeyPart(second)}`;
   return third === undefined ? two : `${two}\0${escapeKeyPart(third)}`;
 }
-export { commonLengthOf, foldCase } from "../../model/index.ts";
+export { commonLengthOf, foldCase, startsWith } from "../../model/index.ts";

@@ -3,7 +3,7 @@
  * The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
-import { commonLengthOf } from "./keys.ts";
+import { commonLengthOf, startsWith } from "./keys.ts";
 
 /** The default export is the object `exports` of this CommonJS package in Node, and its class in Bun. */
 const BTree = sortedBtree.default ?? (sortedBtree as unknown as typeof sortedBtree.default);
@@ -101,14 +101,14 @@ export class OrderedMap<V> {
       return;
     }
     for (const [key, value] of this.#tree.entries(prefix)) {
-      if (!key.startsWith(prefix) || visit(value, key) === false) return;
+      if (!startsWith(key, prefix) || visit(value, key) === false) return;
     }
   }
 
   /** Yields the entries whose keys start with `prefix`, in order. The map must not change meanwhile. */
   *entries(prefix = ""): Generator<readonly [string, V]> {
     for (const entry of prefix === "" ? this.#tree.entries() : this.#tree.entries(prefix)) {
-      if (!entry[0].startsWith(prefix)) return;
+      if (!startsWith(entry[0], prefix)) return;
       yield entry;
     }
   }
@@ -134,7 +134,7 @@ export class OrderedMap<V> {
   *prefixesOf(text: string): Generator<readonly [string, V]> {
     for (let rest = text, next = this.#tree.getPairOrNextLower(rest); next !== undefined;) {
       const [key] = next;
-      const isPrefix = rest.startsWith(key);
+      const isPrefix = startsWith(rest, key);
       if (isPrefix) yield next;
       if (rest === "" || key === "") return;
       // Other prefixes are not longer than what both have in common.
@@ -146,7 +146,7 @@ export class OrderedMap<V> {
 
   hasPrefix(prefix: string): boolean {
     const next = this.#tree.getPairOrNextHigher(prefix);
-    return next !== undefined && next[0].startsWith(prefix);
+    return next !== undefined && startsWith(next[0], prefix);
   }
 }
 

@@ -41,7 +41,7 @@ test.each([
   for (let length = 5000; length < 8000; length += 1) {
     store.read(
       String(length),
-      (view) => ({ count: view.keysUnder(prefixOf(length)).length }),
+      (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }),
       () => 1,
     );
   }
@@ -49,4 +49,14 @@ test.each([
   store.apply(501, kvs("delete-tree", ""));
   expect(process.cpuUsage(before).user).toBeLessThan(2_000_000);
   expect(store.view().keysUnder("")).toEqual([]);
+});
+
+test("lists long keys under a long prefix without a loop over its characters", () => {
+  const store = new Store();
+  const prefix = "a".repeat(8000);
+  for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${prefix}${i}`));
+  const before = process.cpuUsage();
+  for (let i = 0; i < 300; i += 1) expect(store.view().keysUnder(prefix)).toHaveLength(500);
+  // Takes 7 s with `String.startsWith`.
+  expect(process.cpuUsage(before).user).toBeLessThan(2_000_000);
 });

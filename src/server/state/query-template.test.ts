@@ -231,3 +231,10 @@ test("parses or rejects any text, and a text without a dollar renders to itself"
   );
   expect(() => parseTemplate(`\${${"match(".repeat(100)}1${")".repeat(100)}}`)).toThrow("syntax");
 });
+
+test("refuses a long text that is almost a number in linear time", () => {
+  const start = process.cpuUsage();
+  const query = template({ Service: `\${1.0+"${"1".repeat(100_000)}x"}` });
+  expect(() => compileQuery(query)).toThrow("invalid syntax");
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+});

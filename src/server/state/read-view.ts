@@ -20,7 +20,7 @@ import { AclView } from "./acl-view.ts";
 import { CaView } from "./ca-view.ts";
 import { ConfigEntryView } from "./config-entry-view.ts";
 import { IntentionView } from "./intention-view.ts";
-import { foldCase, joinKey } from "./keys.ts";
+import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
 import { AUTOPILOT_KEY, counted, indexRow, type ServiceRecord, type Tables } from "./tables.ts";
@@ -269,7 +269,7 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.keyPrefix(prefix));
     const first = compareKeys(after, prefix) < 0 ? prefix : after;
     for (const [key, entry] of this.#tables.kv.rows.entriesFrom(first)) {
-      if (!key.startsWith(prefix)) return;
+      if (!startsWith(key, prefix)) return;
       if (key !== after || after === "") yield entry;
     }
   }

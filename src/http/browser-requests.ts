@@ -14,6 +14,7 @@ import { goQuote, parseIp } from "../model/index.ts";
 
 /** Names of the host's loopback interface in containers of Docker and Podman. */
 const CONTAINER_HOST_NAMES = ["host.docker.internal", "host.containers.internal"];
+const ACCEPTED_HOSTS_MAX = 4;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
 const HOST = /^(\[[^\]]*\]|[^:]*)(?::(\d*))?$/;
 
@@ -25,8 +26,8 @@ export class BrowserRequests {
   readonly #configuredNames: ReadonlySet<string>;
   readonly #ownNames: ReadonlySet<string>;
   readonly #cors: { readonly origin: string; readonly methods: ReadonlySet<string> };
-  /** The last accepted Host: most clients send the same one with each request. */
-  #acceptedHost: string | undefined;
+  /** The last accepted values of Host: clients send the same one with each request. */
+  readonly #acceptedHosts = new Set<string>();
 
   constructor({ http, httpAddrs, nodeName, ports }: RuntimeConfig) {
     this.#port = String(ports.http);
@@ -45,7 +46,7 @@ export class BrowserRequests {
 
   /** @throws {RollcallError} `request/forbidden` for an unknown name of a loopback address */
   checkHost(host: string | undefined, peerHost: string): void {
-    if (host === this.#acceptedHost || host === undefined) return;
+    if (host === undefined || this.#acceptedHosts.has(host)) return;
     if (!this.#checksLoopback || !isLoopback(peerHost)) return;
     if (!this.#isAllowedHost(host)) {
       throw new RollcallError(
@@ -53,7 +54,8 @@ export class BrowserRequests {
         `Unknown name in the Host header: ${goQuote(host)}. Use an IP address or localhost, or add the name to http_config.allowed_hosts`,
       );
     }
-    this.#acceptedHost = host;
+    if (this.#acceptedHosts.size === ACCEPTED_HOSTS_MAX) this.#acceptedHosts.clear();
+    this.#acceptedHosts.add(host);
   }
 
   /** @throws {RollcallError} `request/forbidden` for a write from a web page of another origin, or with an unknown name */

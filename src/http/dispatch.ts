@@ -13,6 +13,7 @@ import {
   type Cidr,
 } from "../model/index.ts";
 import {
+  AfterBurst,
   clientMessageOf,
   hostPort,
   RequestScheduler,
@@ -66,6 +67,7 @@ export class Dispatcher {
   readonly #largeResponses: LargeResponses;
   readonly #scheduler: RequestScheduler;
   readonly #deferred: DeferredQueries;
+  readonly #samples: AfterBurst<Readonly<{ timer: string; durationMs: number }>>;
   readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
@@ -75,6 +77,9 @@ export class Dispatcher {
     this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
     this.#scheduler = new RequestScheduler(context.platform.clock);
     this.#deferred = new DeferredQueries(context.platform.clock);
+    this.#samples = new AfterBurst(context.platform.clock, ({ timer, durationMs }) =>
+      context.meter.sample(timer, durationMs),
+    );
     this.#logger = context.logger.named("http");
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
   }
@@ -100,6 +105,7 @@ export class Dispatcher {
     const startedAt = clock.now();
     const parsed = parseQuery(target.rawQuery);
     const query = parsed ?? EMPTY_QUERY;
+    const pretty = settings.alwaysPretty || query.has("pretty");
     const logged: LoggedRequest = { route, exchange, target };
     let response: HttpResponse;
     let request: HttpRequest | undefined;
@@ -135,20 +141,25 @@ export class Dispatcher {
     }
     const options: ResponseOptions = {
       extraHeaders: settings.extraHeaders,
-      pretty: settings.alwaysPretty || query.has("pretty"),
+      pretty,
       negotiates: true,
       generation: settings.config.http.apiCompatibility,
       encodeLarge:
         request && ((encoding) => this.#largeResponses.encode(encoding, request.disconnectSignal)),
     };
     try {
-      await writeResponse(exchange, response, options);
+      const written = writeResponse(exchange, response, options);
+      if (written !== undefined) await written;
     } catch (error) {
       await this.#handleWriteError(error, logged, options);
     }
     if (isBlocking) this.#deferred.countResponse();
     const timer = route.timers.get(exchange.method);
-    if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
+    if (timer !== undefined) {
+      const durationMs = clock.now() - startedAt;
+      if (isBlocking) this.#samples.add({ timer, durationMs });
+      else this.#context.meter.sample(timer, durationMs);
+    }
     if (settings.logsRequests) {
       const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);
       this.#logger.debug("Request finished", { ...logFields(logged), latency });

@@ -56,7 +56,7 @@ const encodeAtOnce = (encoding: LargeEncoding): Promise<Encoded> => encoding(asy
 
 function allHeaders({ headers }: HttpResponse, options: ResponseOptions): string[] {
   const own = options.generation === "current" ? headers : withoutNewHeaders(headers);
-  const all = [...own, ...options.extraHeaders];
+  const all = own.concat(options.extraHeaders);
   if (options.negotiates) all.push("Vary", "Accept-Encoding");
   return all;
 }

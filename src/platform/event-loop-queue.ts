@@ -32,6 +32,8 @@ class WaitingJobs {
   }
 }
 
+const createJobs = (): WaitingJobs => new WaitingJobs();
+
 export class EventLoopQueue {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #hasPauses: boolean;
@@ -54,7 +56,7 @@ export class EventLoopQueue {
   /** Runs a job, at once or later. A job that waits already is not added again. */
   add(job: Job): void {
     if (!this.#isFull && this.#waiting.first === undefined) this.#run(job);
-    else this.#waiting.queueOf(job.client ?? "", () => new WaitingJobs()).all.add(job);
+    else this.#waiting.queueOf(job.client ?? "", createJobs).all.add(job);
   }
 
   /** Removes a job that has not run yet. */

@@ -1,3 +1,4 @@
+export { AfterBurst } from "./after-burst.ts";
 export type * from "./platform.ts";
 export { Metrics, METRICS_INTERVAL_MS, noMeter } from "./metrics.ts";
 export type {

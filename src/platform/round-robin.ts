@@ -25,8 +25,8 @@ export class RoundRobin<Q> {
   }
 
   queueOf(name: string, create: () => Q): Q {
-    const queue = this.#queues.get(name) ?? create();
-    this.#queues.set(name, queue);
+    let queue = this.#queues.get(name);
+    if (queue === undefined) this.#queues.set(name, (queue = create()));
     return queue;
   }
 
@@ -40,11 +40,11 @@ export class RoundRobin<Q> {
 
   /** Adds the time of a request. Does nothing if its queue was removed. */
   charge(queue: Q, durationMs: number): void {
-    const [name = "", first] = this.first ?? [];
-    if (first !== queue) return;
+    const { first } = this;
+    if (first === undefined || first[1] !== queue) return;
     this.#usedMs += durationMs;
     if (this.#usedMs < SLICE_MS) return;
-    this.remove(name);
-    this.#queues.set(name, queue);
+    this.remove(first[0]);
+    this.#queues.set(first[0], queue);
   }
 }

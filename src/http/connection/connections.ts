@@ -331,6 +331,6 @@ export class Connections implements AsyncDisposable {
 
 /** Returns 0 for streams that do not count their bytes: their request heads have no time limit. */
 function bytesConsumed(stream: Duplex): number {
-  if (!("bytesRead" in stream) || typeof stream.bytesRead !== "number") return 0;
-  return stream.bytesRead - stream.readableLength;
+  const { bytesRead } = stream as { readonly bytesRead?: number };
+  return bytesRead === undefined ? 0 : bytesRead - stream.readableLength;
 }

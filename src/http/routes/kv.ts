@@ -63,11 +63,12 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
     const versions = await sendRead(request, "KVS.Versions", args);
     return respond(versionsBody(versions.value), indexHeaders(versions.meta));
   }
+  const isJson = recurse || !request.query.has("raw");
   const { value, meta } = await sendRead(request, recurse ? "KVS.List" : "KVS.Get", args);
   const headers = indexHeaders(meta);
   const [entry] = value.Entries;
   if (entry === undefined) return respondEmpty(404, headers);
-  if (recurse || !request.query.has("raw")) return respond(entriesBody(value), headers);
+  if (isJson) return respond(entriesBody(value), headers);
   // Values are untrusted: browsers must not guess the type or run scripts.
   headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
   return respond(bytesBody(entry.Value ?? new Uint8Array(), "text/plain"), headers);

@@ -6,8 +6,9 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** As fast as `performance.now()`, but needs no module that takes 1 ms to load. */
 function now(): Instant {
-  const [seconds, nanoseconds] = process.hrtime();
-  return (seconds * 1000 + nanoseconds / 1e6) as Instant;
+  // Destructuring would create an iterator until V8 has optimized the caller.
+  const time = process.hrtime();
+  return (time[0] * 1000 + time[1] / 1e6) as Instant;
 }
 
 export const nodeClock: Clock = {

@@ -33,6 +33,7 @@ test("returns when its key changes, and not when another one does", async () => 
   expect(onReply).toHaveBeenCalledWith(
     expect.objectContaining({ meta: expect.objectContaining({ Index: 3 }) }),
   );
+  platform.clock.advance(0);
   expect(platform.clock.timerCount).toBe(0);
 });
 
@@ -106,6 +107,7 @@ test("shares a timer among long timeouts that pass in the same second", async ()
   expect(platform.clock.timerCount).toBeLessThanOrEqual(600 / 16 + 1);
   apply(kvs("set", "a", value("2")));
   await platform.clock.until(Promise.all(replies));
+  platform.clock.advance(0);
   expect(platform.clock.timerCount).toBe(0);
 });
 

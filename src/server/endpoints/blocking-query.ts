@@ -137,6 +137,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   #current: Evaluated<T>;
   #timeout: TimerBucket | undefined;
   #isDue = false;
+  #isAnswered = false;
 
   constructor(
     context: HandlerContext,
@@ -178,25 +179,28 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   }
 
   run(): void {
-    this.#current.result.removeWaiter(this);
+    if (this.#isAnswered) return;
+    // A result that wakes its waiters has removed them.
+    if (this.#isDue) this.#current.result.removeWaiter(this);
     try {
       this.#current = evaluate(this.#context, this.#request.query);
     } catch (error) {
-      this.#stop();
+      this.stop();
       this.#reject(error);
       return;
     }
     // After a restore, Consul ends all blocking queries, whatever their index.
     const isRestored = this.#context.store.restoreCount !== this.#restoreCount;
     if (this.#isDue || isRestored || this.#hasNewIndex()) {
-      this.#stop();
+      this.#isAnswered = true;
+      this.#context.answered.add(this);
       this.#resolve(toAnswer(this.#context, this.#current));
     } else this.#current.result.addWaiter(this);
   }
 
   /** Called when the signal aborts. */
   handleEvent(): void {
-    this.#stop();
+    this.stop();
     this.#reject(this.#request.signal?.reason);
   }
 
@@ -206,7 +210,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     return index > this.#request.options.MinQueryIndex || index < this.#request.firstIndex;
   }
 
-  #stop(): void {
+  stop(): void {
     this.#timeout?.remove(this);
     this.#request.signal?.removeEventListener("abort", this);
     this.#current.result.removeWaiter(this);

@@ -14,7 +14,7 @@ import type {
   ServerState,
   TxnOp,
 } from "../../model/index.ts";
-import type { EventLoopQueue, Platform } from "../../platform/index.ts";
+import type { AfterBurst, EventLoopQueue, Platform } from "../../platform/index.ts";
 import type {
   AclRecordQuery,
   Answer,
@@ -142,6 +142,8 @@ export interface HandlerContext extends EndpointContext {
   readonly timeouts: TimerBuckets;
   /** Blocking queries whose result has changed, or whose timeout has passed. */
   readonly resumed: EventLoopQueue;
+  /** Blocking queries that have their answer, but still a timeout and a listener. */
+  readonly answered: AfterBurst<{ stop(): void }>;
 }
 export interface QueryLimits {
   readonly defaultQueryTimeMs: number;

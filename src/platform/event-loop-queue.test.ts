@@ -39,6 +39,34 @@ test("runs slow jobs in portions of a few milliseconds", () => {
   expect(done).toHaveLength(3);
 });
 
+test("runs fewer jobs while their promises are slow", async () => {
+  const timers: Array<() => void> = [];
+  let nowMs = 0;
+  let promiseMs = 1;
+  let count = 0;
+  const queue = new EventLoopQueue({
+    now: () => nowMs as Instant,
+    after(_delayMs, fire) {
+      timers.push(fire);
+      return { [Symbol.dispose]: () => {} };
+    },
+  });
+  const run = (): void => {
+    count += 1;
+    queueMicrotask(() => (nowMs += promiseMs));
+  };
+  for (let i = 0; i < 1000; i += 1) queue.add({ run });
+  const portions: number[] = [];
+  for (let iteration = 0; iteration < 8; iteration += 1) {
+    await Promise.resolve();
+    count = 0;
+    if (iteration === 3) promiseMs = 0;
+    for (const fire of timers.splice(0)) await Promise.resolve(fire());
+    portions.push(count);
+  }
+  expect(portions).toEqual([32, 5, 10, 5, 10, 20, 32, 32]);
+});
+
 test("runs a waiting job once, and not after it was deleted", () => {
   const { clock, queue, done, jobs } = underTest();
   for (const job of jobs) queue.add(job);

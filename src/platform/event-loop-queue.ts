@@ -4,9 +4,10 @@
  * jobs of one do not delay the others.
  *
  * A write can end ten thousand blocking queries. Each response takes 20 to 50 µs, most of it in promises that run after the job,
- * so the number of jobs is limited, and not only their duration.
+ * so the number of jobs is limited, and not only their duration. This number shrinks after a portion that was slow with its promises:
+ * while V8 marks a large heap, they take thirty times as long.
  */
-import type { Clock } from "./platform.ts";
+import type { Clock, Instant } from "./platform.ts";
 import { RoundRobin } from "./round-robin.ts";
 
 export interface Job {
@@ -17,6 +18,7 @@ export interface Job {
 
 /** For each iteration of the event loop. */
 const JOBS_MAX = 32;
+const JOBS_MIN = 4;
 const DURATION_MAX_MS = 5;
 /** With pauses, one follows each portion that takes this long. */
 const SLOW_MS = 20;
@@ -40,6 +42,8 @@ export class EventLoopQueue {
   /** By client; none is empty. */
   readonly #waiting = new RoundRobin<WaitingJobs>();
   #count = 0;
+  #countMax = JOBS_MAX;
+  #portionStartedAt = 0 as Instant;
   #usedMs = 0;
   /** Whether the limit is reached, until the next iteration of the event loop. */
   #isFull = false;
@@ -83,15 +87,24 @@ export class EventLoopQueue {
     const durationMs = this.#clock.now() - startedAt;
     this.#count += 1;
     this.#usedMs += durationMs;
-    if (!this.#isFull && (this.#count >= JOBS_MAX || this.#usedMs >= DURATION_MAX_MS)) {
+    if (!this.#isFull && (this.#count >= this.#countMax || this.#usedMs >= DURATION_MAX_MS)) {
       this.#isFull = true;
       const isSlow = this.#hasPauses && this.#usedMs >= SLOW_MS;
       this.#clock.after(isSlow ? this.#usedMs : 0, () => this.#runPortion());
+      // Runs directly after the promises of that portion.
+      if (!isSlow) this.#clock.after(0, () => this.#adaptCount());
     }
     return durationMs;
   }
 
+  #adaptCount(): void {
+    const share = (this.#clock.now() - this.#portionStartedAt) / DURATION_MAX_MS;
+    const count = share > 1 ? Math.floor(this.#count / share) : 2 * this.#countMax;
+    this.#countMax = Math.min(JOBS_MAX, Math.max(JOBS_MIN, count));
+  }
+
   #runPortion(): void {
+    this.#portionStartedAt = this.#clock.now();
     this.#count = 0;
     this.#usedMs = 0;
     this.#isFull = false;

@@ -64,6 +64,24 @@ export async function* nonBlocking(
   }
 }
 
+/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding a slice of 64 KB would then take 50 ms. */
+const DECODED_MAX_BYTES = 8192;
+
+/** Like `nonBlocking`, for a consumer that decodes the state: passes on smaller parts. */
+export function forDecoding(
+  slices: AsyncIterable<Uint8Array>,
+  clock: Clock,
+): AsyncIterable<Uint8Array> {
+  async function* parts(): AsyncGenerator<Uint8Array, void> {
+    for await (const slice of slices) {
+      for (let at = 0; at < slice.length; at += DECODED_MAX_BYTES) {
+        yield slice.subarray(at, at + DECODED_MAX_BYTES);
+      }
+    }
+  }
+  return nonBlocking(parts(), clock);
+}
+
 /** Stores a snapshot completely or not at all. */
 export async function writeSnapshot(
   snapshots: SnapshotStore,

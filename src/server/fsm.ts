@@ -1,8 +1,8 @@
 /** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
-import { noLogger, type Logger, type Random } from "../platform/index.ts";
-import type { Entry, StateMachine } from "../raft/index.ts";
+import { noLogger, type Clock, type Logger, type Random } from "../platform/index.ts";
+import { forDecoding, type Entry, type StateMachine } from "../raft/index.ts";
 import { ByteArena } from "../msgpack/index.ts";
 import {
   ChunkCollector,
@@ -22,6 +22,8 @@ import {
 interface FsmOptions {
   readonly store: Store;
   readonly random: Random;
+  /** With it, snapshots are decoded in smaller portions. A server that answers requests needs this. */
+  readonly clock?: Clock;
   readonly logger?: Logger;
   /** Applies a command; `store.apply` if not given. */
   readonly apply?: Store["apply"];
@@ -54,6 +56,7 @@ const LOGGED_SKIPS_MAX = 100;
 export function createFsm({
   store,
   random,
+  clock,
   logger = noLogger,
   apply = (index, command) => store.apply(index, command),
 }: FsmOptions): Fsm {
@@ -91,6 +94,8 @@ export function createFsm({
     chunks: chunks.state,
   });
 
+  const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
+    decodeSnapshot(clock === undefined ? slices : forDecoding(slices, clock));
   const install = (content: SnapshotContent): void => {
     store.restore(content);
     chunks.restore(content.chunks);
@@ -115,9 +120,9 @@ export function createFsm({
           ? faultOfCommand(data)
           : faultOfChunk(extensions),
       snapshot: () => encodeSnapshot(content()),
-      restore: async (slices) => install(await decodeSnapshot(slices)),
+      restore: async (slices) => install(await decode(slices)),
       decode: async (slices) => {
-        const received = await decodeSnapshot(slices);
+        const received = await decode(slices);
         return () => install(received);
       },
     },

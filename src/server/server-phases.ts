@@ -320,7 +320,7 @@ export function createStoreFsm(base: Base): Fsm {
     later.leaderLoop.onApplied(index, effects);
     return result;
   }, timing);
-  return createFsm({ store, random: platform.random, logger, apply });
+  return createFsm({ store, random: platform.random, clock: platform.clock, logger, apply });
 }
 
 /** Starts Raft over the state machine. Commands are applied only after the caller has created all later parts. */

@@ -5,7 +5,7 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Clock, Disk, Logger } from "../platform/index.ts";
-import { nonBlocking } from "../raft/index.ts";
+import { forDecoding, nonBlocking } from "../raft/index.ts";
 import {
   notSent,
   requestRestore,
@@ -117,7 +117,7 @@ export class ServerSnapshots implements Snapshots {
     const { consensus, clock, logger, openSpool, install, onRestored } = this.#options;
     await using spool = await openSpool();
     const decode = (slices: AsyncIterable<Uint8Array>) =>
-      decodeSnapshot(nonBlocking(slices, clock));
+      decodeSnapshot(forDecoding(slices, clock));
     const { meta, content } = await decodeArchive(archive, decode, spool);
     const { Index: index } = meta;
     await consensus.restore(spool.slices(), index, () => install(content));

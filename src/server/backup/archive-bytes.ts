@@ -1,6 +1,6 @@
 /** Snapshot archives in memory. Large ones are processed in slices, so that the event loop is never blocked for long. */
 import type { Clock } from "../../platform/index.ts";
-import { nonBlocking } from "../../raft/index.ts";
+import { forDecoding, nonBlocking } from "../../raft/index.ts";
 import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, Store } from "../state/index.ts";
 
@@ -44,7 +44,7 @@ export interface RestoredBackup {
  */
 export async function restoreToScratch(bytes: Uint8Array, clock: Clock): Promise<RestoredBackup> {
   const { meta, content } = await decodeArchive(slicesOf(bytes), (state) =>
-    decodeSnapshot(nonBlocking(state, clock)),
+    decodeSnapshot(forDecoding(state, clock)),
   );
   const store = new Store();
   store.restore(content);

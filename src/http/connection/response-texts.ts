@@ -35,6 +35,9 @@ export class ResponseTexts {
       areEqual(previous.headers, headers) &&
       previous.body === body;
     if (isSame) return previous.text;
+    for (let i = 1; i < headers.length; i += 2) {
+      if (headers[i] !== previous.headers[i]) requireValid(headers[i] as string);
+    }
     const text = headText(status, headers, date, closes) + body;
     this.#previous = { status, headers, closes, date, body, text };
     return text;
@@ -58,14 +61,13 @@ function headText(
 ): string {
   let text = STATUS_LINES.get(status) ?? statusLine(status);
   for (let i = 0; i + 1 < headers.length; i += 2) {
-    text += `${headers[i]}: ${requireValid(headers[i + 1] as string)}\r\n`;
+    text += `${headers[i]}: ${headers[i + 1]}\r\n`;
   }
   return `${text}Date: ${date}\r\n${closes ? "Connection: close\r\n" : ""}\r\n`;
 }
 
-function requireValid(value: string): string {
+function requireValid(value: string): void {
   if (INVALID_IN_HEADER.test(value)) throw new TypeError("Invalid character in header content");
-  return value;
 }
 
 /** The most frequent ones, which then do not load Node's HTTP module. */

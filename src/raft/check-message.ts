@@ -2,9 +2,10 @@
  * Checks messages from other servers before they change or store anything. A server that follows the protocol never sends a
  * message that fails.
  */
-import { checkConfiguration } from "./configuration.ts";
+import { messageOf } from "../errors/index.ts";
+import { checkConfiguration, configurationOf } from "./configuration.ts";
 import type { CoreState } from "./core-state.ts";
-import type { Index, Term } from "./entry.ts";
+import type { Entry, Index, Term } from "./entry.ts";
 import {
   isHeartbeat,
   senderOf,
@@ -93,7 +94,8 @@ function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string 
   for (const entry of entries) {
     if (entry.index !== last.index + 1) return "the entries are not consecutive";
     if (entry.term < last.term || entry.term > term) return "the terms of the entries are invalid";
-    const fault = entry.type === "command" ? core.options.faultOfCommand?.(entry) : undefined;
+    const fault =
+      entry.type === "command" ? core.options.faultOfCommand?.(entry) : faultOfConfiguration(entry);
     if (fault !== undefined) return `entry ${entry.index}: ${fault}`;
     last = entry;
   }
@@ -107,6 +109,18 @@ function faultOfEntries(core: CoreState, request: AppendEntriesRequest): string 
     if (fault !== undefined) return fault;
   }
   return undefined;
+}
+
+/** A configuration takes effect when it is appended, so it must be readable. Decoding can take long: check the origin first. */
+function faultOfConfiguration(entry: Entry): string | undefined {
+  try {
+    const configuration = configurationOf(entry);
+    return configuration && entry.type === "configuration"
+      ? checkConfiguration(configuration)
+      : undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /**

@@ -116,8 +116,8 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 }
 
 /** @throws {RollcallError} `wire/malformed` */
-export function decodeConfiguration(data: Uint8Array): Configuration {
-  return fromWireConfiguration(wire.decodeConfiguration(data));
+export function decodeConfiguration(data: Uint8Array, maxElements?: number): Configuration {
+  return fromWireConfiguration(wire.decodeConfiguration(data, maxElements));
 }
 
 /** Returns undefined for other entry types. @throws {RollcallError} `wire/malformed` */

@@ -2,8 +2,6 @@
 import { RollcallError, unreachable } from "../errors/index.ts";
 import type { Peer } from "./api.ts";
 import {
-  checkConfiguration,
-  configurationOf,
   decodeConfiguration,
   encodeConfiguration,
   votersOf,
@@ -21,6 +19,8 @@ import {
 } from "./wire/index.ts";
 
 const SNAPSHOT_VERSION = 1;
+/** Enough for a configuration of 4,000 servers. It is decoded before the sender is checked. */
+const SNAPSHOT_ELEMENTS_MAX = 16_384;
 const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 
 /** @param self the sender; peers before raft 1.3 identify it by address */
@@ -129,7 +129,7 @@ export function fromWireRequest(
         leader: idOf(body.ID, body.Leader),
         lastIndex: body.LastLogIndex,
         lastTerm: body.LastLogTerm,
-        configuration: decodeConfiguration(body.Configuration),
+        configuration: decodeConfiguration(body.Configuration, SNAPSHOT_ELEMENTS_MAX),
         configurationIndex: body.ConfigurationIndex,
         sizeBytes: body.Size,
       };
@@ -214,10 +214,5 @@ function fromWireEntry({ Index, Term, Type, Data, Extensions }: LogEntry): Entry
   if (type === undefined)
     throw new RollcallError("wire/malformed", `unknown log entry type ${Type}`);
   const entry = { index: Index, term: Term, type, data: Data ?? NO_DATA };
-  // A configuration takes effect when it is appended, so it must be readable.
-  const configuration = type === "command" ? undefined : configurationOf(entry);
-  const fault =
-    configuration && type === "configuration" ? checkConfiguration(configuration) : undefined;
-  if (fault !== undefined) throw new RollcallError("wire/malformed", fault);
   return Extensions === null ? entry : { ...entry, extensions: Extensions };
 }

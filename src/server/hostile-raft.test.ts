@@ -141,6 +141,39 @@ test.each<[what: string, request: RaftRequest]>([
   await server[Symbol.asyncDispose]();
 });
 
+test.each([0, 100])(
+  "configurations from another address in term %d are not decoded",
+  async (Term) => {
+    const { platform, server } = await start();
+    const Data = Buffer.alloc(1_000_005, 0xa0);
+    Data.writeUInt8(0xdd);
+    Data.writeUInt32BE(1_000_000, 1);
+    const { body } = append(OTHER_ID, 0) as Extract<RaftRequest, { kind: "appendEntries" }>;
+    const sendEntries = (count: number): Promise<boolean> => {
+      const Entries = Array.from({ length: count }, (_, at) => ({
+        Index: at + 1,
+        Term,
+        Type: 2,
+        Data,
+        Extensions: null,
+      }));
+      return send(
+        platform,
+        { kind: "appendEntries", body: { ...body, Term, Entries } },
+        "10.0.0.9",
+      );
+    };
+    // A first request permits larger ones.
+    await sendEntries(0);
+    const before = process.cpuUsage();
+    await sendEntries(16);
+    // Decoding takes 10 s.
+    expect(process.cpuUsage(before).user / 1e6).toBeLessThan(1.5);
+    expect(await canWrite(platform, server)).toBe(true);
+    await server[Symbol.asyncDispose]();
+  },
+);
+
 test("a vote of a server in the Raft configuration is answered, if it comes from its address", async () => {
   const { platform, server } = await start();
   const change = { kind: "addNonvoter", id: OTHER_ID, address: "10.0.0.2:8300" } as const;

@@ -7,6 +7,7 @@ import {
   codecOf,
   int64,
   list,
+  MsgpackReader,
   nullable,
   struct,
   text,
@@ -68,8 +69,8 @@ export function encodeLogEntry(entry: LogEntry): Uint8Array {
   return LOG_ENTRY_CODEC.encode(entry);
 }
 
-export function decodeConfiguration(encoded: Uint8Array): Configuration {
-  return CONFIGURATION_CODEC.decode(encoded);
+export function decodeConfiguration(encoded: Uint8Array, maxElements?: number): Configuration {
+  return CONFIGURATION_CODEC.read(new MsgpackReader(encoded, 0, maxElements));
 }
 
 export function encodeConfiguration(configuration: Configuration): Uint8Array {

@@ -223,12 +223,12 @@ test("a check of type session passes while its node has the session that it name
     session("create", { ID: SESSION, Node: "n", Name: "leader", NodeChecks: ["leader"] }),
   );
   expect(status()).toEqual([
-    ["passing", `Session '${SESSION}' in force`],
+    ["passing", `Session '${SESSION.slice(0, 8)}...' in force`],
     ["critical", ""],
   ]);
   apply(store, session("destroy", { ID: SESSION }));
   expect(status()).toEqual([
-    ["critical", `Session '${SESSION}' is invalid`],
+    ["critical", `Session '${SESSION.slice(0, 8)}...' is invalid`],
     ["critical", ""],
   ]);
 });

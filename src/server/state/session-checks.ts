@@ -7,6 +7,8 @@ import { putCheck } from "./catalog-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import type { WriteTx } from "./write-tx.ts";
 
+const SHOWN_ID_CHARS = 8;
+
 /** Runs after a command. A check that becomes critical can delete other sessions, whose checks follow. */
 export function updateSessionChecks(tx: WriteTx): void {
   const { sessions, checks } = tx.tables;
@@ -27,8 +29,10 @@ export function updateSessionChecks(tx: WriteTx): void {
     if (session === undefined) continue;
     const [Status, state] =
       current === undefined ? ["critical", "is invalid"] : ["passing", "in force"];
+    // The whole ID is a secret, and reading a check needs no permission for sessions.
+    const Output = `Session '${session.ID.slice(0, SHOWN_ID_CHARS)}...' ${state}`;
     for (const check of takeChecksOf(session)) {
-      putCheck(tx, { ...check, Status, Output: `Session '${session.ID}' ${state}` });
+      putCheck(tx, { ...check, Status, Output });
     }
   }
 }

@@ -158,3 +158,11 @@ test("the servers refuse no request when an agent needs many certificates at onc
   }
   expect(new Set(results)).toEqual(new Set(["signed"]));
 });
+
+test("refuses long names before it stores them", async () => {
+  using agent = await agentUnderTest();
+  const long = "a".repeat(1_000_000);
+  for (const request of [{ service: long }, { token: long }, { dnsNames: [long] }]) {
+    await expect(agent.get(request)).rejects.toThrow("the names of the certificate are too long");
+  }
+});

@@ -24,6 +24,8 @@ const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
 const CERTIFICATES_MAX = 8192;
+/** Of a token and the names of its certificate. The servers accept no longer request. */
+const NAMES_MAX_CHARS = 12_288;
 /**
  * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a
  * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
@@ -104,6 +106,7 @@ export class LeafCertificates implements Disposable {
 
   #entryOf({ token, service, dnsNames = [] }: LeafRequest): Entry {
     const key = JSON.stringify([token, service, dnsNames]);
+    if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
     const known = this.#entries.get(key);
     if (known !== undefined) return known;
     if (this.#entries.size >= CERTIFICATES_MAX) this.#removeUnused();

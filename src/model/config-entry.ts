@@ -115,6 +115,14 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
 });
 export type ServiceDefaults = Static<typeof ServiceDefaults>;
 
+const ACCESS_LOGS_MAX_CHARS = 16_384;
+
+/** Returns why the settings of access logs are too long. Each listener and filter of a proxy repeats them. */
+export const faultOfAccessLogs = (settings: unknown): string | undefined =>
+  JSON.stringify(settings ?? null).length > ACCESS_LOGS_MAX_CHARS
+    ? `AccessLogs has more than ${ACCESS_LOGS_MAX_CHARS} characters`
+    : undefined;
+
 /** How proxies log connections and requests. */
 export const AccessLogsConfig = struct("AccessLogsConfig", {
   Enabled: omitEmpty(bool()),

@@ -16,7 +16,7 @@ import {
   type ResourceSet,
 } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { unsupportedFieldOf, type NodeService } from "../../model/index.ts";
+import { faultOfAccessLogs, unsupportedFieldOf, type NodeService } from "../../model/index.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
@@ -49,6 +49,8 @@ export function faultOf({
   if (field !== undefined) {
     return ["unimplemented", `${field} is not supported: remove it from the registration`];
   }
+  const logsFault = faultOfAccessLogs(Proxy.AccessLogs);
+  if (logsFault !== undefined) return ["resourceExhausted", logsFault];
   const count = (Proxy.Upstreams?.length ?? 0) + (Proxy.Expose.Paths?.length ?? 0);
   if (count <= LISTENERS_MAX) return undefined;
   return ["resourceExhausted", `more than ${LISTENERS_MAX} upstreams and exposed paths`];

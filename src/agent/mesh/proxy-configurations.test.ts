@@ -232,3 +232,27 @@ test("ignores a timeout of an upstream that is not a number", async () => {
   agent.connect();
   expect(await agent.upstreams()).toEqual(["db"]);
 });
+
+test("ends the stream of a proxy whose ID is registered for another service", async () => {
+  const proxy = sidecarOf("web", {}, { Port: 21_000 });
+  using agent = await agentWith(proxy);
+  const register = (service: NodeService): Promise<readonly string[]> => {
+    agent.state.putService(service, { token: "", origin: "api" });
+    agent.state.markConfigured(proxy.ID);
+    return agent.upstreams();
+  };
+  agent.connect();
+  await register({ ...proxy, Port: 21_001 });
+  expect([agent.received.length, agent.refusals]).toEqual([1, []]);
+  await register({ ...proxy, Proxy: { ...proxy.Proxy, DestinationServiceName: "db" } });
+  expect(agent.received).toHaveLength(1);
+  expect(agent.refusals).toEqual([`proxy ${proxy.ID} was registered for another service`]);
+});
+
+test("refuses long settings of access logs, which each listener would repeat", async () => {
+  const AccessLogs = { Enabled: true, JSONFormat: JSON.stringify({ a: "a".repeat(20_000) }) };
+  using agent = await agentWith(sidecarOf("web", { AccessLogs }, { Port: 21_000 }));
+  agent.connect();
+  expect(await agent.upstreams()).toEqual([]);
+  expect(agent.refusals).toEqual(["AccessLogs has more than 16384 characters"]);
+});

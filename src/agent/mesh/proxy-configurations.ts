@@ -18,6 +18,13 @@ const AUTHORIZE_EVERY_MS = 300_000;
 
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 
+/** Returns the service for which a token needs write access, and whose private key the proxy gets. */
+const identityOf = ({ Proxy, Service }: NodeService): string =>
+  Proxy.DestinationServiceName || Service;
+
+const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
+  a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
+
 export interface ProxyConfigurationsOptions extends SnapshotContext {
   readonly state: Pick<
     LocalState,
@@ -48,17 +55,26 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     let subscription: Disposable | undefined;
     let timer: Disposable | undefined;
     let isClosed = false;
+    /** The registration for which the token was checked. */
+    let accepted: NodeService | undefined;
+    const refuse = (...refusal: Refusal): void => {
+      close();
+      subscriber.refuse(...refusal);
+    };
     const authorize = async (): Promise<void> => {
       const entry = state.services.get(proxy.id);
       if (entry === undefined) return;
       const refusal = faultOf(entry.service) ?? (await this.#refusalOf(entry.service, proxy.token));
-      if (isClosed) return;
+      // The listener below handles a change in the meantime.
+      if (isClosed || !hasSameIdentity(entry.service, state.services.get(proxy.id)?.service))
+        return;
       timer?.[Symbol.dispose]();
       timer = clock.after(AUTHORIZE_EVERY_MS, () => void authorize());
       // While no server responds, an Envoy keeps its configuration.
       if (refusal?.[0] === "unavailable" && subscription !== undefined) return;
-      if (refusal !== undefined) subscriber.refuse(...refusal);
+      if (refusal !== undefined) refuse(...refusal);
       else if (subscription === undefined) {
+        accepted = entry.service;
         subscriber.accept();
         subscription = this.#configurationOf(proxy.id).subscribe(subscriber);
       }
@@ -66,20 +82,22 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     const registration = state.onChange(proxy.id, () => {
       const entry = state.services.get(proxy.id);
       const fault = entry && faultOf(entry.service);
-      if (subscription === undefined) void authorize();
-      else if (entry === undefined) {
-        subscriber.refuse("aborted", `proxy ${proxy.id} was deregistered`);
-      } else if (fault !== undefined) subscriber.refuse(...fault);
+      if (accepted === undefined) void authorize();
+      else if (entry === undefined) refuse("aborted", `proxy ${proxy.id} was deregistered`);
+      else if (fault !== undefined) refuse(...fault);
+      else if (!hasSameIdentity(accepted, entry.service)) {
+        refuse("aborted", `proxy ${proxy.id} was registered for another service`);
+      }
     });
-    void authorize();
-    return {
-      [Symbol.dispose]: () => {
-        isClosed = true;
-        registration[Symbol.dispose]();
-        timer?.[Symbol.dispose]();
-        subscription?.[Symbol.dispose]();
-      },
+    const close = (): void => {
+      if (isClosed) return;
+      isClosed = true;
+      registration[Symbol.dispose]();
+      timer?.[Symbol.dispose]();
+      subscription?.[Symbol.dispose]();
     };
+    void authorize();
+    return { [Symbol.dispose]: close };
   }
 
   [Symbol.dispose](): void {
@@ -87,13 +105,12 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   }
 
   /** Returns why the token may not configure the proxy, with Consul's texts. */
-  async #refusalOf({ Proxy, Service }: NodeService, token: string): Promise<Refusal | undefined> {
+  async #refusalOf(service: NodeService, token: string): Promise<Refusal | undefined> {
     const { permissions } = this.#options;
     if (permissions === undefined) return undefined;
     try {
       const { authorizer } = await permissions.resolve(token);
-      const name = Proxy.DestinationServiceName || Service;
-      if (authorizer.allows("service", name, "write")) return undefined;
+      if (authorizer.allows("service", identityOf(service), "write")) return undefined;
       return ["permissionDenied", "permission denied"];
     } catch (error) {
       const isUnknown = error instanceof RollcallError && error.code === "request/forbidden";

@@ -1,11 +1,18 @@
 /** Validates the `AccessLogs` of `proxy-defaults`. With invalid ones, every Envoy would refuse its listeners. */
-import { isJsonObject, parseJson, type ProxyDefaults } from "../../model/index.ts";
+import {
+  faultOfAccessLogs,
+  isJsonObject,
+  parseJson,
+  type ProxyDefaults,
+} from "../../model/index.ts";
 import { validateFormat } from "./validate-format.ts";
 
 const FORMAT_DEPTH_MAX = 16;
 
 export function validateAccessLogs({ AccessLogs }: ProxyDefaults): string | undefined {
   if (AccessLogs === null) return undefined;
+  const sizeFault = faultOfAccessLogs(AccessLogs);
+  if (sizeFault !== undefined) return sizeFault;
   const { Type, Path, JSONFormat, TextFormat } = AccessLogs;
   if (!["", "stdout", "stderr", "file"].includes(Type)) return `invalid access log type: ${Type}`;
   if (Type === "file" && Path === "")

@@ -19,6 +19,9 @@ const TOKEN_HEADER = "x-consul-token";
 /** Limit of all requests of a caller that is not accepted yet. They contain names, which the stream stores. */
 const UNACCEPTED_MAX_BYTES = 1024 * 1024;
 
+/** Limit of the `sizeChars` of all streams together. */
+const STREAMS_MAX_CHARS = 128 * 1024 * 1024;
+
 export interface ProxySubscriber {
   /** Called when the proxy is registered, and the token allows to configure it. */
   accept(): void;
@@ -41,10 +44,33 @@ export interface AdsServerOptions {
   readonly source: ProxySource;
 }
 
-export const createAdsServer = (options: AdsServerOptions): GrpcServer =>
-  new GrpcServer({ clock: options.clock, start: (call) => startCall(options, call) });
+export function createAdsServer(options: AdsServerOptions): GrpcServer {
+  const sizes = new StreamSizes();
+  return new GrpcServer({ clock: options.clock, start: (call) => startCall(options, sizes, call) });
+}
 
-function startCall({ logger, source }: AdsServerOptions, call: Call): CallHandler {
+/** Ends the largest calls while all together are too large. */
+export class StreamSizes {
+  readonly #sizes = new Map<Pick<Call, "end">, number>();
+  #totalChars = 0;
+
+  /** @param sizeChars 0 after the end of the call */
+  set(call: Pick<Call, "end">, sizeChars: number): void {
+    this.#totalChars += sizeChars - (this.#sizes.get(call) ?? 0);
+    if (sizeChars === 0) this.#sizes.delete(call);
+    else this.#sizes.set(call, sizeChars);
+    if (this.#totalChars <= STREAMS_MAX_CHARS) return;
+    const [largest] = [...this.#sizes].reduce((a, b) => (b[1] > a[1] ? b : a));
+    this.set(largest, 0);
+    largest.end("resourceExhausted", "the proxies of this agent request too many resources");
+  }
+}
+
+function startCall(
+  { logger, source }: AdsServerOptions,
+  sizes: StreamSizes,
+  call: Call,
+): CallHandler {
   if (call.method !== METHOD) {
     call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
     return { receive: () => {}, closed: () => {} };
@@ -53,6 +79,7 @@ function startCall({ logger, source }: AdsServerOptions, call: Call): CallHandle
   let proxyId = "";
   let unacceptedBytes = 0;
   let isAccepted = false;
+  let isClosed = false;
   let subscription: Disposable | undefined;
   const send = (responses: readonly DeltaResponse[]): void => {
     for (const response of responses) {
@@ -99,6 +126,7 @@ function startCall({ logger, source }: AdsServerOptions, call: Call): CallHandle
       );
     }
     send(responses);
+    if (!isClosed) sizes.set(call, stream.sizeChars);
     if (responses.length === 0 && stream.isSettled) {
       logger.debug("Envoy uses its latest configuration", { proxy: proxyId });
     }
@@ -111,6 +139,10 @@ function startCall({ logger, source }: AdsServerOptions, call: Call): CallHandle
         call.end("invalidArgument", messageOf(error));
       }
     },
-    closed: () => subscription?.[Symbol.dispose](),
+    closed: () => {
+      isClosed = true;
+      sizes.set(call, 0);
+      subscription?.[Symbol.dispose]();
+    },
   };
 }

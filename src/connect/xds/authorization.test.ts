@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { authorizationConfig } from "./authorization.ts";
+import { authorizationConfig, nextGeneration } from "./authorization.ts";
 import type { SourceIntention } from "./proxy-snapshot.ts";
 
 test("denies the sources whose permissions would make the rules too large", () => {
@@ -19,4 +19,19 @@ test("denies the sources whose permissions would make the rules too large", () =
   expect(Object.keys(rules.policies)).toEqual(["intention-0", "intention-2", "intention-3"]);
   // The rule for all other sources does not apply to it either.
   expect(JSON.stringify(rules.policies["intention-3"])).toContain("(?i:b)");
+});
+
+test("compares thousands of sources with long names in linear time", () => {
+  const intentions = Array.from({ length: 2400 }, (_, at): SourceIntention => ({
+    SourceName: `a${"Σ".repeat(at < 24 ? 7900 : 0)}${at}`,
+    Action: "allow",
+  }));
+  const access = { intentions, isAllowedByDefault: false, trustDomain: "t" };
+  const start = process.cpuUsage();
+  const first = nextGeneration(undefined, access);
+  expect(nextGeneration(first, { ...access, isAllowedByDefault: true }).id).toBe(first.id);
+  expect(nextGeneration(first, { ...access, intentions: intentions.slice(1) }).id).not.toBe(
+    first.id,
+  );
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
 });

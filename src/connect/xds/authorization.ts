@@ -45,7 +45,8 @@ export function authorizationConfig(
       size += ownSize;
       const permission = permissionOf(intention, layer, access.isAllowedByDefault);
       if (permission === undefined) return [];
-      const others = all.slice(0, index).map(({ SourceName }) => SourceName);
+      const earlier = intention.SourceName === WILDCARD ? all.slice(0, index) : [];
+      const others = earlier.map(({ SourceName }) => SourceName);
       const principal = principalOf(intention.SourceName, others, access.trustDomain);
       return [[`intention-${index}`, { permissions: [permission], principals: [principal] }]];
     }),
@@ -149,21 +150,21 @@ export function nextGeneration(previous: Generation | undefined, access: Access)
 }
 
 function losesAccess(before: Access, after: Access): boolean {
-  const [old, current] = [decidingIntentions(before), decidingIntentions(after)];
-  const find = (all: readonly SourceIntention[], name: string): SourceIntention | undefined =>
-    all.find(({ SourceName }) => foldCase(SourceName) === name) ?? all.at(-1);
-  const sources = new Set([...old, ...current].map(({ SourceName }) => foldCase(SourceName)));
-  return [...sources].some((source) => {
-    const next = find(current, source);
-    const last = find(old, source);
-    if (accessOf(next) === "all" || accessOf(last) === "none") return false;
+  const [old, current] = [accessBySource(before), accessBySource(after)];
+  const [oldRest, currentRest] = [old.get(WILDCARD), current.get(WILDCARD)];
+  return [...old.keys(), ...current.keys()].some((source) => {
+    const next = current.get(source) ?? currentRest;
+    const last = old.get(source) ?? oldRest;
+    if (next === "all" || last === "none") return false;
     // Whether some permissions allow more than others is not evaluated.
-    return accessOf(last) !== accessOf(next);
+    return last !== next;
   });
 }
 
-function accessOf(intention: SourceIntention | undefined): string {
-  const { Action, Permissions } = intention ?? {};
+const accessBySource = (access: Access): ReadonlyMap<string, string> =>
+  new Map(decidingIntentions(access).map((one) => [foldCase(one.SourceName), accessOf(one)]));
+
+function accessOf({ Action, Permissions }: SourceIntention): string {
   if (Permissions?.length) return JSON.stringify(Permissions);
   return Action === "allow" ? "all" : "none";
 }

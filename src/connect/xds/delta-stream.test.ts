@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { StreamSizes } from "./ads-server.ts";
 import {
   DeltaStream,
   type DeltaResponse,
@@ -143,4 +144,19 @@ test("limits the number and the length of requested names", () => {
   envoy.request("endpoints", names("a"));
   expect(() => envoy.request("endpoints", names("b"))).toThrow("too many requested resources");
   expect(() => envoy.request("routes", "a".repeat(8001))).toThrow("name of a resource is too long");
+});
+
+test("ends the largest streams when all together keep too many names", () => {
+  const sizes = new StreamSizes();
+  const ended: number[] = [];
+  const add = (mebi: number): Parameters<StreamSizes["set"]>[0] => {
+    const call = { end: () => void ended.push(mebi) };
+    sizes.set(call, mebi * 2 ** 20);
+    return call;
+  };
+  sizes.set(add(100), 0);
+  for (const mebi of [20, 24, 21, 22, 23, 18]) add(mebi);
+  expect(ended).toEqual([]);
+  add(1);
+  expect(ended).toEqual([24]);
 });

@@ -87,6 +87,7 @@ export class DeltaStream {
   readonly #subscriptions = new Map<ResourceType, Subscription>();
   #resources: ResourceSet | undefined;
   #nonce = 0;
+  #initialChars = 0;
 
   /**
    * @returns the responses, and why Envoy has refused a resource
@@ -113,6 +114,13 @@ export class DeltaStream {
     return [...this.#subscriptions.values()].every(({ pending }) => pending === undefined);
   }
 
+  /** The size of the names and versions that Envoy has sent, and that the stream keeps. */
+  get sizeChars(): number {
+    let sizeChars = this.#initialChars;
+    for (const { namesChars } of this.#subscriptions.values()) sizeChars += namesChars;
+    return sizeChars;
+  }
+
   #isPending(types: ReadonlySet<ResourceType>): boolean {
     return [...types].some((type) => this.#subscriptions.get(type)?.pending !== undefined);
   }
@@ -129,6 +137,9 @@ export class DeltaStream {
         pending: undefined,
       };
       this.#subscriptions.set(type, subscription);
+      for (const [name, version] of subscription.sent) {
+        this.#initialChars += name.length + version.length + ENTRY_CHARS;
+      }
     }
     for (const name of removed) {
       if (subscription.names.delete(name)) subscription.namesChars -= name.length + ENTRY_CHARS;

@@ -183,3 +183,12 @@ test("keeps no connection in memory that sent another protocol", async () => {
   };
   await expect.poll(countReferenced, { timeout: 10_000 }).toBeLessThan(3);
 });
+
+test("closes a call that has ended, although the client keeps its side open", async () => {
+  const stream = call();
+  stream.write(frame("refuse me"));
+  expect(await trailersOf(stream)).toEqual(["7", "permission denied"]);
+  expect(closedCount).toBe(0);
+  clock.advance(2000);
+  await expect.poll(() => closedCount).toBe(1);
+});

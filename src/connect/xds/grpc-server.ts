@@ -19,6 +19,8 @@ const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
 const MESSAGES_PER_ITERATION = 16;
 /** Time until the caller of a connection must be accepted. */
 const ACCEPT_WITHIN_MS = 10_000;
+/** For a client to read the status of a call that has ended. */
+const CLOSE_WITHIN_MS = 2000;
 /** Connections whose callers are not accepted yet. The server closes the oldest one for a new one. */
 const PENDING_MAX = 1024;
 const SETTINGS = { maxConcurrentStreams: 4, maxHeaderListSize: 16_384 };
@@ -150,7 +152,7 @@ export class GrpcServer implements Disposable {
         stream.write(head);
         stream.write(message);
       },
-      end: (status, message) => endCall(stream, status, message),
+      end: (status, message) => endCall(this.#options.clock, stream, status, message),
     });
     stream.once("close", () => handler.closed());
     this.#readMessages(stream, handler);
@@ -173,7 +175,8 @@ export class GrpcServer implements Disposable {
           stream.resume();
           return;
         }
-        if (next.kind === "error") return endCall(stream, next.status, next.text);
+        if (next.kind === "error")
+          return endCall(this.#options.clock, stream, next.status, next.text);
         handler.receive(next.bytes);
       }
       if (stream.writableEnded) return;
@@ -184,10 +187,10 @@ export class GrpcServer implements Disposable {
       count(() => incomplete.append(chunk));
       receiveMessages();
       if (this.#incompleteBytes > INCOMPLETE_MAX_BYTES) {
-        endCall(stream, "resourceExhausted", "too many incomplete messages");
+        endCall(this.#options.clock, stream, "resourceExhausted", "too many incomplete messages");
       }
     });
-    stream.once("end", () => endCall(stream, "ok", ""));
+    stream.once("end", () => endCall(this.#options.clock, stream, "ok", ""));
   }
 }
 
@@ -248,7 +251,7 @@ function respond(stream: ServerHttp2Stream): void {
   stream.respond(headers, { waitForTrailers: true });
 }
 
-function endCall(stream: ServerHttp2Stream, status: Status, message: string): void {
+function endCall(clock: Clock, stream: ServerHttp2Stream, status: Status, message: string): void {
   if (stream.destroyed || stream.writableEnded) return;
   // Until the client closes its side, the rest of its messages is discarded.
   stream.removeAllListeners("data");
@@ -259,4 +262,7 @@ function endCall(stream: ServerHttp2Stream, status: Status, message: string): vo
     stream.sendTrailers({ "grpc-status": String(STATUS[status]), "grpc-message": text });
   });
   stream.end();
+  // Otherwise, a client that does not close its side would keep the memory of the call.
+  const deadline = clock.after(CLOSE_WITHIN_MS, () => stream.destroy());
+  stream.once("close", () => deadline[Symbol.dispose]());
 }

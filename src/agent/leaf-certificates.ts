@@ -24,7 +24,7 @@ const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
 const CERTIFICATES_MAX = 8192;
-/** Of a token and the names of its certificate. The servers accept no longer request. */
+/** Limit of the cache key: a token and the names of a certificate. The servers would refuse a request with longer names. */
 const NAMES_MAX_CHARS = 12_288;
 /**
  * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a

@@ -46,7 +46,7 @@ export function percentDecodeKey(path: string): string | undefined {
 /** Longer ranges are halved first: V8 compares two slices much faster than a loop compares their code units. */
 const LOOP_MAX_UNITS = 64;
 
-/** Returns the same as `text.startsWith(prefix)`, which is such a loop. */
+/** Like `text.startsWith(prefix)`, but much faster for long prefixes, which V8 compares character by character. */
 export const startsWith = (text: string, prefix: string): boolean =>
   prefix.length > LOOP_MAX_UNITS
     ? text.slice(0, prefix.length) === prefix

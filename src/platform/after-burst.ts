@@ -16,7 +16,7 @@ export class AfterBurst<T> {
     this.#handle = handle;
   }
 
-  /** Handles the item after the first iteration of the event loop that adds no other, or in which there are too many. */
+  /** Handles the item once an iteration of the event loop has added no further items, or `ITEMS_MAX` are waiting. */
   add(item: T): void {
     if (this.#items.push(item) === 1) this.#wait(1);
   }

@@ -4,8 +4,8 @@
  * jobs of one do not delay the others.
  *
  * A write can end ten thousand blocking queries. Each response takes 20 to 50 µs, most of it in promises that run after the job,
- * so the number of jobs is limited, and not only their duration. This number shrinks after a portion that was slow with its promises:
- * while V8 marks a large heap, they take thirty times as long.
+ * so the number of jobs is limited, and not only their duration. The limit shrinks while a portion and its promises take too long,
+ * for example during a garbage collection of a large heap.
  */
 import type { Clock, Instant } from "./platform.ts";
 import { RoundRobin } from "./round-robin.ts";

@@ -19,8 +19,8 @@ import {
 } from "./wire/index.ts";
 
 const SNAPSHOT_VERSION = 1;
-/** Enough for a configuration of 4,000 servers. It is decoded before the sender is checked. */
-const SNAPSHOT_ELEMENTS_MAX = 16_384;
+/** Enough for 4,000 servers. The configuration in InstallSnapshot is decoded before its sender is checked. */
+const CONFIGURATION_ELEMENTS_MAX = 16_384;
 const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 
 /** @param self the sender; peers before raft 1.3 identify it by address */
@@ -129,7 +129,7 @@ export function fromWireRequest(
         leader: idOf(body.ID, body.Leader),
         lastIndex: body.LastLogIndex,
         lastTerm: body.LastLogTerm,
-        configuration: decodeConfiguration(body.Configuration, SNAPSHOT_ELEMENTS_MAX),
+        configuration: decodeConfiguration(body.Configuration, CONFIGURATION_ELEMENTS_MAX),
         configurationIndex: body.ConfigurationIndex,
         sizeBytes: body.Size,
       };

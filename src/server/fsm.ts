@@ -22,7 +22,7 @@ import {
 interface FsmOptions {
   readonly store: Store;
   readonly random: Random;
-  /** With it, snapshots are decoded in smaller portions. A server that answers requests needs this. */
+  /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
   readonly clock?: Clock;
   readonly logger?: Logger;
   /** Applies a command; `store.apply` if not given. */

@@ -167,7 +167,6 @@ test.each([0, 100])(
     await sendEntries(0);
     const before = process.cpuUsage();
     await sendEntries(16);
-    // Decoding takes 10 s.
     expect(process.cpuUsage(before).user / 1e6).toBeLessThan(1.5);
     expect(await canWrite(platform, server)).toBe(true);
     await server[Symbol.asyncDispose]();

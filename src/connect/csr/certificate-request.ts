@@ -25,7 +25,7 @@ export interface CertificateRequest extends AlternativeNames {
 const REQUEST_MAX_CHARS = 16_384;
 const NAMES_MAX = 64;
 const RSA_BITS = { min: 2048, max: 4096 } as const;
-/** An RSA key of 4096 bits has 550. The limit also applies to its exponent. */
+/** An RSA key of 4096 bits has 550 bytes. This also limits the size of the exponent. */
 const KEY_MAX_BYTES = 600;
 /** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
 const RSA_ALGORITHM = "06092a864886f70d0101010500";

@@ -79,7 +79,6 @@ function startCall(
   let proxyId = "";
   let unacceptedBytes = 0;
   let isAccepted = false;
-  let isClosed = false;
   let subscription: Disposable | undefined;
   const send = (responses: readonly DeltaResponse[]): void => {
     for (const response of responses) {
@@ -126,7 +125,7 @@ function startCall(
       );
     }
     send(responses);
-    if (!isClosed) sizes.set(call, stream.sizeChars);
+    sizes.set(call, stream.sizeChars);
     if (responses.length === 0 && stream.isSettled) {
       logger.debug("Envoy uses its latest configuration", { proxy: proxyId });
     }
@@ -140,7 +139,6 @@ function startCall(
       }
     },
     closed: () => {
-      isClosed = true;
       sizes.set(call, 0);
       subscription?.[Symbol.dispose]();
     },

@@ -63,6 +63,7 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
     const versions = await sendRead(request, "KVS.Versions", args);
     return respond(versionsBody(versions.value), indexHeaders(versions.meta));
   }
+  // Before the read: after a blocking query, the request is no longer in the CPU cache.
   const isJson = recurse || !request.query.has("raw");
   const { value, meta } = await sendRead(request, recurse ? "KVS.List" : "KVS.Get", args);
   const headers = indexHeaders(meta);

@@ -57,6 +57,5 @@ test("lists long keys under a long prefix without a loop over its characters", (
   for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${prefix}${i}`));
   const before = process.cpuUsage();
   for (let i = 0; i < 300; i += 1) expect(store.view().keysUnder(prefix)).toHaveLength(500);
-  // Takes 7 s with `String.startsWith`.
   expect(process.cpuUsage(before).user).toBeLessThan(2_000_000);
 });

@@ -218,7 +218,11 @@ async function measure({ command, subnet }, [instances, keys]) {
     await sleep(5000);
     results["memory of the leader, MiB"] = residentMiB(leader);
     const pathOf = (i) => `/v1/kv/${keyName(i % keys)}`;
-    results["write a key, 1/s"] = await measureRate((i) => send(host, "PUT", pathOf(i), String(i)));
+    await phase("writes after a pause", async () => {
+      results["write a key, 1/s"] = await measureRate((i) =>
+        send(host, "PUT", pathOf(i), String(i)),
+      );
+    });
     results["read a key, 1/s"] = await measureRate((i) => send(host, "GET", pathOf(i)));
     results["read healthy instances, 1/s"] = await measureRate((i) =>
       send(host, "GET", `/v1/health/service/service-${i % SERVICES}?passing`),

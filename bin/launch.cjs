@@ -14,27 +14,8 @@ const DIR = join(__dirname, "..", "dist", "bin");
 const CACHE_DIR = join(DIR, `code-cache-${process.arch}-${process.version}`);
 
 const v8Major = Number.parseInt(process.versions.v8, 10);
-/** The flags of V8 that differ from their defaults: the current flag by the default one. */
-const changedFlags = new Map();
 /** Loads the module only if it is needed. */
 const setFlag = (flag) => require("node:v8").setFlagsFromString(flag);
-
-function changeFlag(defaultFlag, flag) {
-  if (flag === (changedFlags.get(defaultFlag) ?? defaultFlag)) return;
-  if (flag === defaultFlag) changedFlags.delete(defaultFlag);
-  else changedFlags.set(defaultFlag, flag);
-  setFlag(flag);
-}
-
-/** V8 accepts a code cache, including the one inside Node, only under the flags with which it was recorded. */
-function withDefaultFlags(work) {
-  for (const flag of changedFlags.keys()) setFlag(flag);
-  try {
-    return work();
-  } finally {
-    for (const flag of changedFlags.values()) setFlag(flag);
-  }
-}
 
 /**
  * `--interrupt-budget` is the bytecode that a function runs before V8 optimizes it. The default in Node 20 is meant for V8 with
@@ -42,11 +23,28 @@ function withDefaultFlags(work) {
  * agent's first thousand requests.
  */
 const DEFAULT_BUDGET = "--interrupt-budget=67584";
+const STARTUP_BUDGET = "--interrupt-budget=200000";
 /** Then the default applies, so that rarely called functions are optimized too: checks need a sixth less time. */
 const STARTUP_MS = 10_000;
-if (v8Major === 11) {
-  changeFlag(DEFAULT_BUDGET, "--interrupt-budget=200000");
-  setTimeout(() => changeFlag(DEFAULT_BUDGET, DEFAULT_BUDGET), STARTUP_MS).unref();
+let hasStartupBudget = v8Major === 11;
+if (hasStartupBudget) {
+  setFlag(STARTUP_BUDGET);
+  const endStartup = () => {
+    hasStartupBudget = false;
+    setFlag(DEFAULT_BUDGET);
+  };
+  setTimeout(endStartup, STARTUP_MS).unref();
+}
+
+/** V8 accepts a code cache, including the one inside Node, only under the flags with which it was recorded. */
+function withDefaultBudget(work) {
+  if (!hasStartupBudget) return work();
+  setFlag(DEFAULT_BUDGET);
+  try {
+    return work();
+  } finally {
+    setFlag(STARTUP_BUDGET);
+  }
 }
 
 const LOAD_INTERVAL_MS = 1000;
@@ -54,38 +52,52 @@ const LOAD_INTERVAL_MS = 1000;
 const BUSY_MS = 100;
 /** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
 const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+/** An idle heap up to this size gets the limit of V8, which needs less memory. A larger one may still double. */
+const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 /** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them. */
 const COMPACTED_MAX_BYTES = 128 * 1024 * 1024;
-let lastUsage;
 
-const switchFlag = (name, isDefaultOn, isOn) =>
-  changeFlag(isDefaultOn ? `--${name}` : `--no-${name}`, isOn ? `--${name}` : `--no-${name}`);
+/** Returns the flags of V8 for a process that has been busy. */
+function heapFlagsOf(usedBytes, isBusy) {
+  const idlePercent = usedBytes > SMALL_HEAP_BYTES ? 100 : 0;
+  const flags = [
+    // Under load, V8 can set the limit so close to the size of the heap that a full collection follows each minor one.
+    `--heap-growing-percent=${isBusy ? 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes) : idlePercent}`,
+    // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
+    // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
+    "--no-allocation-site-pretenuring",
+  ];
+  if (v8Major !== 13) return flags;
+  const isLarge = usedBytes > COMPACTED_MAX_BYTES;
+  return [
+    ...flags,
+    // Otherwise each 64 MB of buffers cause a full collection.
+    "--external-memory-accounted-in-global-limit",
+    `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
+    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
+    `--minor-gc-task-trigger=${isLarge ? 30 : 80}`,
+  ];
+}
+
+let lastUsage;
+/** The current result of `heapFlagsOf`; undefined until the process has been busy. */
+let heapFlags;
 
 /**
- * Under load, V8 can set the limit of the heap so close to its size that a full collection follows each collection of the young
- * generation. In Node 24, each 64 MB of buffers cause one too. They took a quarter of a server's time. An idle process keeps the
- * defaults, which need less memory.
+ * Gives a busy process more room for garbage: full collections took a quarter of a server's time.
+ *
+ * These flags never return to their defaults, not even to load a code cache. Under the defaults, the garbage that they allowed
+ * is far beyond the limit of the heap, and V8 then collects it without a pause: for up to a second in a heap of 300 MB.
  */
 function adaptHeapToLoad() {
   const { user, system } = process.cpuUsage(lastUsage);
   const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
   lastUsage = process.cpuUsage();
-  const usedBytes = isBusy ? require("node:v8").getHeapStatistics().used_heap_size : 0;
-  const percent = isBusy ? 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes) : 0;
-  changeFlag("--heap-growing-percent=0", `--heap-growing-percent=${percent}`);
-  if (v8Major === 13) switchFlag("external-memory-accounted-in-global-limit", false, isBusy);
-  if (!isBusy) return;
-  if (v8Major === 13) {
-    const isLarge = usedBytes > COMPACTED_MAX_BYTES;
-    switchFlag("memory-reducer-favors-memory", true, !isLarge);
-    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
-    changeFlag("--minor-gc-task-trigger=80", `--minor-gc-task-trigger=${isLarge ? 30 : 80}`);
-  }
-  // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
-  // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
-  switchFlag("allocation-site-pretenuring", true, false);
+  if (!isBusy && heapFlags === undefined) return;
+  const flags = heapFlagsOf(require("node:v8").getHeapStatistics().used_heap_size, isBusy);
+  for (const flag of flags) if (!heapFlags?.includes(flag)) setFlag(flag);
+  heapFlags = flags;
 }
-setInterval(adaptHeapToLoad, LOAD_INTERVAL_MS).unref();
 
 /**
  * In Node 20, `{ ...record, added }` takes 40 times as long as in later versions, and each result has a hidden class of its own, which
@@ -105,7 +117,7 @@ function load(name) {
   // A chunk is a function of (require, requireAtFirstUse, module, exports, __filename) in ASCII (scripts/bundle.mjs).
   const source = withFastCopies(bytesOf(path).latin1Slice());
   const cachedData = cacheOf(name);
-  const script = withDefaultFlags(() => new Script(source, { filename: path, cachedData }));
+  const script = withDefaultBudget(() => new Script(source, { filename: path, cachedData }));
   const module = { script, exports: {}, isComplete: false };
   loaded.set(name, module);
   try {
@@ -120,7 +132,7 @@ function load(name) {
 }
 
 function requireFrom(id) {
-  return id.startsWith("./") ? load(id.slice(2)) : withDefaultFlags(() => require(id));
+  return id.startsWith("./") ? load(id.slice(2)) : withDefaultBudget(() => require(id));
 }
 
 /** The results of `requireAtFirstUse`, by module. */
@@ -174,5 +186,8 @@ function cacheOf(name) {
   }
 }
 
-module.exports = { CACHE_DIR, DIR, load, loaded, withDefaultFlags };
-if (require.main === module) load("rollcall.cjs");
+module.exports = { adaptHeapToLoad, CACHE_DIR, DIR, load, loaded, withDefaultBudget };
+if (require.main === module) {
+  setInterval(adaptHeapToLoad, LOAD_INTERVAL_MS).unref();
+  load("rollcall.cjs");
+}

@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
-const { CACHE_DIR, DIR, load, loaded, withDefaultFlags } = launcher;
+const { CACHE_DIR, DIR, load, loaded, withDefaultBudget } = launcher;
 const [, , output = CACHE_DIR] = process.argv;
 
 const HOST = "127.0.0.1";
@@ -149,7 +149,7 @@ await sendRequests(ROUNDS + 1);
 for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);
 mkdirSync(output, { recursive: true });
 for (const [name, { script }] of loaded) {
-  const bytecode = withDefaultFlags(() => script.createCachedData());
+  const bytecode = withDefaultBudget(() => script.createCachedData());
   writeFileSync(join(output, name), bytecode);
 }
 process.exit(0);

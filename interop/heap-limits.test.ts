@@ -1,0 +1,53 @@
+/** The limits of the heap that bin/launch.cjs sets, in the version of Node that the executable contains. */
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { run } from "./programs.ts";
+
+const LAUNCH = fileURLToPath(new URL("../bin/launch.cjs", import.meta.url));
+const PRINT_NODE = `
+  import { HOST, nodeProgram } from "${new URL("../scripts/node-programs.mjs", import.meta.url).href}";
+  process.stdout.write(nodeProgram(HOST));
+`;
+
+/** Fills the heap while it is busy, becomes idle, and allocates a little more. The buffers are not written, so they use no memory. */
+const PROGRAM = `
+  const { adaptHeapToLoad } = require(process.argv[1]);
+  const endInterval = (cpuMs) => {
+    process.cpuUsage = () => ({ user: cpuMs * 1000, system: 0 });
+    adaptHeapToLoad();
+  };
+  const kept = [];
+  async function allocate(portions, cpuMs) {
+    for (let portion = 0; portion < portions; portion += 1) {
+      endInterval(cpuMs);
+      kept.push(Array.from({ length: 10_000 }, (_, i) => ({ i, text: "key-" + i })));
+      await new Promise(setImmediate);
+    }
+  }
+  async function main() {
+    await allocate(200, 1000);
+    kept.push(Buffer.alloc(600 << 20));
+    gc();
+    for (let i = 0; i < 400; i += 1) kept.push(Buffer.alloc(1 << 20));
+    // Unlike console.log, this output is in order with that of --trace-gc.
+    require("node:vm").runInThisContext("%DebugPrint('becomes idle')");
+    await allocate(20, 0);
+  }
+  main();
+`;
+
+test("a large heap stays below its limit when the process becomes idle", async () => {
+  const node = await run([process.execPath, "--input-type=module", "-e", PRINT_NODE]);
+  const flags = [
+    "--max-semi-space-size=16",
+    "--expose-gc",
+    "--trace-gc",
+    "--allow-natives-syntax",
+    "--no-memory-reducer",
+  ];
+  const { code, stdout, stderr } = await run([node.stdout, ...flags, "-e", PROGRAM, LAUNCH]);
+  expect(code, stderr).toBe(0);
+  const idleTrace = stdout.slice(stdout.indexOf("becomes idle"));
+  expect(idleTrace).not.toContain("Mark-Compact");
+  expect(idleTrace).toContain("Scavenge");
+}, 120_000);

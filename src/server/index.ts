@@ -12,4 +12,4 @@ export {
   type DivergentEntries,
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
-export type { ServerOptions } from "./server-phases.ts";
+export type { ServerOptions } from "./server-base.ts";

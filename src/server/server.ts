@@ -1,6 +1,6 @@
 /**
  * A Consul server: the state store, the Raft log that feeds it, the RPC port and the leader's duties.
- * `start` runs the phases of server-phases.ts in order.
+ * `start` runs the phases of server-base.ts, server-phases.ts and server-delegate.ts in order.
  */
 import type { PermissionSource } from "../acl/index.ts";
 import type { ServerState } from "../model/index.ts";
@@ -20,22 +20,17 @@ import { serverGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
 import { openRecoveredRaftStorage } from "./raft-storage.ts";
+import { connectDatacenters, openStore, type ServerOptions } from "./server-base.ts";
+import { bootstrapConfigEntries, createCa, createDelegate, timedApply } from "./server-delegate.ts";
 import {
   bootstrapCluster,
-  bootstrapConfigEntries,
-  connectDatacenters,
-  createCa,
-  createDelegate,
   createLeaderLoop,
   createRaftTransport,
   createSnapshots,
   createStoreFsm,
   openRpcPort,
-  openStore,
   recordLeaders,
   startRaft,
-  timedApply,
-  type ServerOptions,
 } from "./server-phases.ts";
 
 export interface Server extends AsyncDisposable {

@@ -48,6 +48,6 @@ test("refuses a body with thousands of keys that are long integers", async () =>
     readBody: () => Buffer.from(`{"List":[{${keys.join()}}]}`),
   };
   await expect(async () => read(request as unknown as HttpRequest)).rejects.toThrow(
-    "more than 2048 keys that are long integers",
+    "more than 2048 keys that are integers",
   );
 });

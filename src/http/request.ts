@@ -172,7 +172,7 @@ export function jsonText(body: Uint8Array): string {
   if (!hasTooManyIntegerKeys(text)) return text;
   throw new RollcallError(
     "request/bad",
-    `the JSON has more than ${INTEGER_KEYS_MAX} keys that are long integers`,
+    `the JSON has more than ${INTEGER_KEYS_MAX} keys that are integers`,
   );
 }
 

@@ -58,4 +58,5 @@ export {
   hasLongKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
+  mapFromEntries,
 } from "../msgpack/index.ts";

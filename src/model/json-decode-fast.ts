@@ -3,7 +3,7 @@
  * NOT_DECODED at the first unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test
  * checks that both return the same records.
  */
-import { isLongInteger, numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
+import { isIntegerKey, numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
 import { parseDuration } from "./duration.ts";
 import { JsonReader, NOT_DECODED } from "./json-reader.ts";
 import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "./schema.ts";
@@ -98,7 +98,7 @@ function mapDecoder(decode: Decode): Decode {
     if (from.take(CLOSE_OBJECT)) return map;
     do {
       const key = from.text();
-      if (key === NOT_DECODED || isLongInteger(key) || !from.take(COLON)) return NOT_DECODED;
+      if (key === NOT_DECODED || isIntegerKey(key) || !from.take(COLON)) return NOT_DECODED;
       const item = decode(from);
       if (item === NOT_DECODED) return NOT_DECODED;
       map[key] = item;

@@ -1,6 +1,6 @@
 /** Decodes JSON values other than structs, lists and maps. */
 import { RollcallError } from "../errors/index.ts";
-import type { GoTime } from "../msgpack/index.ts";
+import { setEntry, type GoTime } from "../msgpack/index.ts";
 import { decodeBase64 } from "./base64.ts";
 import { durationError, parseDuration } from "./duration.ts";
 import { addTypeError, type DecodeContext } from "./json-decode-error.ts";
@@ -150,7 +150,7 @@ function plainValue(value: JsonValue, context: DecodeContext, depth: number): un
   }
   const object = Object.create(null) as Record<string, unknown>;
   for (const [key, item] of Object.entries(value)) {
-    object[key] = plainValue(item, context, depth + 1);
+    setEntry(object, key, plainValue(item, context, depth + 1));
   }
   return object;
 }

@@ -10,6 +10,7 @@
  * Durations are decoded after the other fields of their struct, like in Consul.
  */
 import { RollcallError } from "../errors/index.ts";
+import { setEntry } from "../msgpack/index.ts";
 import {
   Abort,
   newContext,
@@ -158,7 +159,7 @@ function compileMap(schema: FieldSchema, unknown: Unknown, goType: string): Deco
     if (!isJsonObject(value)) return addTypeError(context, value, goType);
     const map = Object.create(null) as Record<string, unknown>;
     for (const key of Object.keys(value)) {
-      map[key] = decode(value[key] ?? null, context) ?? zero();
+      setEntry(map, key, decode(value[key] ?? null, context) ?? zero());
     }
     return map;
   };

@@ -6,6 +6,7 @@
  * rejects. It returns such numbers as text. It has a stack of its own, so nesting cannot overflow the call stack.
  */
 import { RollcallError } from "../errors/index.ts";
+import { setEntry } from "../msgpack/index.ts";
 import { encodeKeyText } from "./key-text.ts";
 
 /** The text of a number that may not be a small integer. */
@@ -222,7 +223,7 @@ class Scanner {
       this.#at++;
       return character === "]" ? this.#close(container.items) : undefined;
     }
-    container.entries[container.key] = value;
+    setEntry(container.entries, container.key, value);
     if (character !== "," && character !== "}") {
       throw this.#unexpected("after object key:value pair");
     }

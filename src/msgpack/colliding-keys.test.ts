@@ -5,6 +5,7 @@ import {
   hasLongKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
+  mapFromEntries,
 } from "./colliding-keys.ts";
 import { readAny, writeAny } from "./msgpack-codec.ts";
 import { MsgpackReader } from "./msgpack-reader.ts";
@@ -51,4 +52,20 @@ test("refuses requests with long keys, but not with long values", () => {
 test("entriesOf returns the same as Object.entries", () => {
   const map = { b: 1, 4_000_000_000: 2, a: 3, 7: 4 };
   expect(entriesOf(map)).toEqual(Object.entries(map));
+});
+
+test("counts short integers too, except single digits", () => {
+  const mapsOf = (key: string) => Array.from({ length: 3000 }, () => ({ [key]: "" }));
+  expect(() => decodeRequest(mapsOf("10"))).toThrow("too many elements");
+  expect(decodeRequest(mapsOf("9"))).toHaveLength(3000);
+});
+
+test("mapFromEntries returns the same as Object.fromEntries, also with the largest index", () => {
+  const entries = ["b", "1023", "4294967294", "70", "__proto__"].map((key, i) => [key, i] as const);
+  for (let length = 0; length <= entries.length; length += 1) {
+    const first = entries.slice(0, length);
+    expect(Object.entries(mapFromEntries(first))).toEqual(
+      Object.entries(Object.fromEntries(first)),
+    );
+  }
 });

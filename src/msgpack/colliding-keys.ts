@@ -1,31 +1,51 @@
 /**
- * Keys that an attacker can make collide in the hash tables of V8, so that they need quadratic time.
+ * Keys with which an attacker can make the objects of V8 slow or large.
  *
- * - Integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash table without a random seed: 32,768 take
- *   almost a second. Short integers cannot collide that often.
+ * - Long integers as text. `Object.entries`, `Object.values` and spreads put such keys into a hash table without a random seed: 32,768
+ *   take almost a second.
+ * - Short integers as text, for which V8 allocates an array: `{"1023":0,"2575":0}` needs 31 kB.
  * - Texts of more than 16,383 characters, whose hash is their length: 2,000 take nine seconds, in an object, a Map or a Set.
  */
 
 /** Limit of every text of a client that becomes a key. It leaves room for a prefix, and for lower case, which can double the length. */
 export const HASHED_CHARS_MAX = 8000;
 
-/** Keys of one request that are long integers. */
+/** Keys of one request that are integers of two to ten digits. */
 export const INTEGER_KEYS_MAX = 2048;
 
-const LONG_INTEGER = /^\d{5,10}$/;
+const INTEGER = /^\d{2,10}$/;
 const DIGIT_NINE = 0x39;
 
-export const isLongInteger = (key: string): boolean =>
-  key.charCodeAt(0) <= DIGIT_NINE && LONG_INTEGER.test(key);
+export const isIntegerKey = (key: string): boolean =>
+  key.charCodeAt(0) <= DIGIT_NINE && INTEGER.test(key);
+
+/** Once an object has had this index, V8 keeps all its integer keys in a hash table. */
+const LARGEST_INDEX = 2 ** 32 - 2;
+
+/** Like `map[key] = value`, with memory in proportion to the number of keys. Use it for maps that a client has sent. */
+export function setEntry<T>(map: Record<string, T>, key: string, value: T): void {
+  if (isIntegerKey(key) && !(LARGEST_INDEX in map)) {
+    map[LARGEST_INDEX] = value;
+    Reflect.deleteProperty(map, LARGEST_INDEX);
+  }
+  map[key] = value;
+}
+
+/** Like `Object.fromEntries` with `setEntry`. The result has no prototype. */
+export function mapFromEntries<T>(entries: Iterable<readonly [string, T]>): Record<string, T> {
+  const map = Object.create(null) as Record<string, T>;
+  for (const [key, value] of entries) setEntry(map, key, value);
+  return map;
+}
 
 /** Like `Object.entries`, in linear time. Use it for maps that many requests have filled, such as services by their IDs. */
 export const entriesOf = <T>(map: Readonly<Record<string, T>>): [key: string, value: T][] =>
   Object.keys(map).map((key) => [key, map[key] as T]);
 
-/** Reports whether a JSON text has more than `INTEGER_KEYS_MAX` such keys, without parsing it. */
+/** Reports whether a JSON text has more than `INTEGER_KEYS_MAX` integer keys, without parsing it. */
 export function hasTooManyIntegerKeys(json: string): boolean {
   if (!hasManyColons(json)) return false;
-  const key = /"(?:\d|\\u003\d){5,10}"\s*:/g;
+  const key = /"(?:\d|\\u003\d){2,10}"\s*:/g;
   let count = 0;
   while (count <= INTEGER_KEYS_MAX && key.test(json)) count += 1;
   return count > INTEGER_KEYS_MAX;

@@ -14,7 +14,9 @@ export {
   entriesOf,
   HASHED_CHARS_MAX,
   hasLongKey,
-  isLongInteger,
+  isIntegerKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
+  mapFromEntries,
+  setEntry,
 } from "./colliding-keys.ts";

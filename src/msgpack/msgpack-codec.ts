@@ -5,6 +5,7 @@
  * list in the order of its fields, the last of two equal keys applies, and bytes after the value are ignored. Decoded values
  * are copies (except `sharedBytes`). They must not be modified, since they share zero values.
  */
+import { setEntry } from "./colliding-keys.ts";
 import { decodeGoTime, encodeGoTime, ZERO_TIME } from "./go-time.ts";
 import { isBin, isRaw, malformed, MsgpackReader, unexpected } from "./msgpack-reader.ts";
 import type { AnyValue, Schema, ValueOf } from "./msgpack-schema.ts";
@@ -197,7 +198,7 @@ function mapCodec(element: ValueCodec<unknown>): ValueCodec<never> {
       const values = from.createMap<unknown>();
       for (let left = from.mapHeader(); left > 0; left -= 1) {
         const key = from.mapKey();
-        values[key] = element.read(from);
+        setEntry(values, key, element.read(from));
       }
       return values;
     },
@@ -276,7 +277,7 @@ function readAnyMap(from: MsgpackReader): AnyValue {
   for (let left = from.mapHeader(); left > 0; left -= 1) {
     if (!isRaw(from.peek())) throw malformed("map key is not text");
     const key = from.mapKey();
-    values[key] = readAny(from);
+    setEntry(values, key, readAny(from));
   }
   return values;
 }

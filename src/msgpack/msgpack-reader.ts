@@ -12,7 +12,7 @@
 import { RollcallError } from "../errors/index.ts";
 import { viewOf, type ByteArena } from "./byte-arena.ts";
 import { decodeGoText } from "./go-text.ts";
-import { HASHED_CHARS_MAX, isLongInteger } from "./colliding-keys.ts";
+import { HASHED_CHARS_MAX, isIntegerKey } from "./colliding-keys.ts";
 
 /** Returns the error for invalid bytes. All codecs in this module throw it. */
 export function malformed(detail: string): RollcallError {
@@ -40,7 +40,7 @@ export const ELEMENTS_MAX = 1_048_576;
 /** Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their own nesting. */
 const DEPTH_MAX = 256;
 
-/** Elements that a long integer counts as, if it is a key. This limits an RPC request to `INTEGER_KEYS_MAX` of them. */
+/** Elements that an integer counts as, if it is a key. This limits an RPC request to `INTEGER_KEYS_MAX` of them. */
 const INTEGER_KEY_ELEMENTS = 128;
 
 const TWO_TO_32 = 0x1_0000_0000;
@@ -201,7 +201,7 @@ export class MsgpackReader {
   mapKey(): string {
     const key = this.text();
     if (key.length > HASHED_CHARS_MAX) throw malformed("map key is too long");
-    if (isLongInteger(key)) this.countOmitted(INTEGER_KEY_ELEMENTS - 1);
+    if (isIntegerKey(key)) this.countOmitted(INTEGER_KEY_ELEMENTS - 1);
     return key;
   }
 

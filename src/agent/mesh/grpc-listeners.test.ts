@@ -30,6 +30,7 @@ async function requestClusters(
   { platform }: TestAgent,
   { isSecure = false, ...address }: Address,
   token = "",
+  node: object = { id: "web-sidecar-proxy" },
 ): Promise<string> {
   const { signal } = new AbortController();
   const tls = { context: { ca: pem("ca.pem") }, acceptsAnyName: true, alpn: ["h2"] };
@@ -54,7 +55,7 @@ async function requestClusters(
     const { resources } = message as unknown as { resources: readonly { readonly name: string }[] };
     results.push(resources.map(({ name }) => name.split(".")[0]).join(" "));
   });
-  const request = { node: { id: "web-sidecar-proxy" }, type_url: CLUSTER };
+  const request = { node, type_url: CLUSTER };
   const bytes = encodeDecoded(`${DISCOVERY}.DeltaDiscoveryRequest`, request);
   const head = Buffer.alloc(5);
   head.writeUInt32BE(bytes.length, 1);
@@ -155,4 +156,12 @@ test("an ingress gateway gets a certificate for its wildcard names", async () =>
   const entry = { Kind: "ingress-gateway", Name: "edge", TLS: { Enabled: true }, Listeners };
   await agent.platform.clock.until(agent.put("/v1/config", entry));
   expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 })).toBe("db");
+});
+
+test("refuses a long node ID, which the stream would keep", async () => {
+  await using agent = await startTestAgent("");
+  const node = { id: "x".repeat(8001) };
+  expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 }, "", node)).toBe(
+    "the node ID has more than 8000 characters",
+  );
 });

@@ -9,6 +9,7 @@ import {
   isConfigEntryKind,
   isJsonObject,
   JsonNumber,
+  mapFromEntries,
   parseDuration,
   parseJson,
   valuesOf,
@@ -131,14 +132,11 @@ class Decoder {
 
   #map(values: FieldSchema, value: JsonValue, path: string): unknown {
     if (!isJsonObject(value)) return this.#wrongType("a map", value, path);
-    return Object.assign(
-      Object.create(null) as object,
-      Object.fromEntries(
-        Object.entries(value).map(([key, field]) => [
-          key,
-          this.decode(values, field, `${path}[${key}]`),
-        ]),
-      ),
+    return mapFromEntries(
+      Object.entries(value).map(([key, field]) => [
+        key,
+        this.decode(values, field, `${path}[${key}]`),
+      ]),
     );
   }
 
@@ -195,9 +193,7 @@ function plainValue(value: JsonValue): unknown {
   if (value instanceof JsonNumber) return Number(value.text);
   if (Array.isArray(value)) return (value as readonly JsonValue[]).map(plainValue);
   if (typeof value !== "object" || value === null) return value;
-  const entries = Object.entries(value as JsonObject).map(([key, field]) => [
-    key,
-    plainValue(field),
-  ]);
-  return Object.assign(Object.create(null) as object, Object.fromEntries(entries));
+  return mapFromEntries(
+    Object.entries(value as JsonObject).map(([key, field]) => [key, plainValue(field)]),
+  );
 }

@@ -2,7 +2,8 @@
  * The server that Envoys get their configuration from ("Aggregated Discovery Service" in Envoy's documentation). Each has one
  * call, which lasts as long as the Envoy runs.
  */
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import { HASHED_CHARS_MAX } from "../../model/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import {
   DeltaStream,
@@ -11,7 +12,7 @@ import {
   type ResourceSet,
 } from "./delta-stream.ts";
 import { GrpcServer, type Call, type CallHandler, type Status } from "./grpc-server.ts";
-import { decodeMessage, encodeDecoded } from "./messages.ts";
+import { decodeMessage, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
 
 const SERVICE = "envoy.service.discovery.v3";
 const METHOD = `/${SERVICE}.AggregatedDiscoveryService/DeltaAggregatedResources`;
@@ -91,18 +92,16 @@ function startCall(
       call.end("resourceExhausted", "too many requests before the proxy was accepted");
       return;
     }
-    const request = decodeMessage(
-      `${SERVICE}.DeltaDiscoveryRequest`,
-      bytes,
-    ) as unknown as DeltaRequest & {
+    const request = decodeMessage(DELTA_REQUEST, bytes) as unknown as DeltaRequest & {
       readonly node?: { readonly id: string } | null;
     };
     if (subscription === undefined) {
-      proxyId = request.node?.id ?? "";
-      if (proxyId === "") {
-        call.end("invalidArgument", "the first request has no node ID");
-        return;
+      const id = request.node?.id ?? "";
+      if (id === "") throw refused("the first request has no node ID");
+      if (id.length > HASHED_CHARS_MAX) {
+        throw refused(`the node ID has more than ${HASHED_CHARS_MAX} characters`);
       }
+      proxyId = id;
       subscription = source.subscribe(
         { id: proxyId, token: call.header(TOKEN_HEADER) },
         {

@@ -37,6 +37,11 @@ test.each([
   ["no JSON", "{", /invalid Envoy message/],
   ["another type", jsonOf("cluster.v3.Cluster", {}), /@type is not/],
   ["an unknown field", jsonOf("listener.v3.Listener", { nme: "a" }), /unknown field: "nme"/],
+  [
+    "thousands of integer keys",
+    jsonOf("listener.v3.Listener", { a: Array.from({ length: 3000 }, () => ({ 1023: 0 })) }),
+    /too many keys that are integers/,
+  ],
 ])("refuses a setting with %s", async (_, json, error) => {
   const mesh = await Mesh.create(1_767_225_600_000);
   const proxy = sidecarOf("web", { Config: { envoy_public_listener_json: json } });

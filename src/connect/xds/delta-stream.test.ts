@@ -6,6 +6,7 @@ import {
   type Resource,
   type ResourceSet,
 } from "./delta-stream.ts";
+import { decodeMessage, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
 
 const TYPES = {
   cluster: "envoy.config.cluster.v3.Cluster",
@@ -159,4 +160,24 @@ test("ends the largest streams when all together keep too many names", () => {
   expect(ended).toEqual([]);
   add(1);
   expect(ended).toEqual([24]);
+});
+
+test("decodes only the fields of a request that it uses", () => {
+  const used = {
+    type_url: "t",
+    resource_names_subscribe: ["a"],
+    resource_names_unsubscribe: ["b"],
+    initial_resource_versions: { c: "1" },
+    response_nonce: "2",
+  };
+  const bytes = encodeDecoded("envoy.service.discovery.v3.DeltaDiscoveryRequest", {
+    ...used,
+    node: { id: "p", metadata: { fields: { 1023: {} } }, extensions: [{}] },
+    error_detail: { message: "m", details: [{}] },
+  });
+  expect(decodeMessage(DELTA_REQUEST, bytes).toJSON()).toEqual({
+    ...used,
+    node: { id: "p" },
+    error_detail: { message: "m" },
+  });
 });

@@ -12,7 +12,7 @@
  *   3. A refused resource is sent again only after it has changed.
  */
 import { refused } from "../../errors/index.ts";
-import { HASHED_CHARS_MAX } from "../../model/index.ts";
+import { entriesOf, HASHED_CHARS_MAX } from "../../model/index.ts";
 
 /** Resources by name. */
 export type Resources = ReadonlyMap<string, Resource>;
@@ -133,7 +133,7 @@ export class DeltaStream {
         isWildcard: WILDCARD.has(type) && added.every((name) => name === "*"),
         names: new Set(),
         namesChars: 0,
-        sent: new Map(Object.entries(request.initial_resource_versions)),
+        sent: new Map(entriesOf(request.initial_resource_versions)),
         pending: undefined,
       };
       this.#subscriptions.set(type, subscription);

@@ -7,6 +7,7 @@
 import protobuf, { type Message as Decoded, type Type } from "protobufjs/light.js";
 import protojson from "protobufjs/ext/protojson.js";
 import { messageOf, refused } from "../../errors/index.ts";
+import { hasTooManyIntegerKeys } from "../../model/index.ts";
 import { ENVOY_API } from "./envoy-api.ts";
 
 /** The JSON of a protobuf message. */
@@ -29,6 +30,17 @@ export const typed = (type: string, message: Message = {}): TypedMessage => ({
 export const ORIGINAL_DESTINATION_FILTER =
   "envoy.extensions.filters.listener.original_dst.v3.OriginalDst";
 
+/** The fields of a DeltaDiscoveryRequest that the server uses. The decoder skips the others, which anybody can fill with expensive values. */
+export const DELTA_REQUEST = "rollcall.DeltaRequest";
+
+/** In the format of envoy-api.ts. */
+const OWN_DEFINITIONS = [
+  ORIGINAL_DESTINATION_FILTER,
+  `${DELTA_REQUEST} node=1:rollcall.Node type_url=2:string resource_names_subscribe=3:*string resource_names_unsubscribe=4:*string initial_resource_versions=5:string>string response_nonce=6:string error_detail=7:rollcall.Status`,
+  "rollcall.Node id=1:string",
+  "rollcall.Status message=2:string",
+];
+
 const root = new protobuf.Root();
 const isLoaded = new Set<string>();
 let definitions: ReadonlyMap<string, string> | undefined;
@@ -36,7 +48,7 @@ let definitions: ReadonlyMap<string, string> | undefined;
 /** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
 function typeOf(name: string): Type {
   definitions ??= new Map(
-    [...ENVOY_API.trim().split("\n"), ORIGINAL_DESTINATION_FILTER].map((line) => [
+    [...ENVOY_API.trim().split("\n"), ...OWN_DEFINITIONS].map((line) => [
       line.split(" ", 1)[0] as string,
       line,
     ]),
@@ -49,7 +61,7 @@ function typeOf(name: string): Type {
 const FILTERS = "envoy.extensions.filters";
 /** Types that every proxy needs. */
 const COMMON_TYPES = [
-  "envoy.service.discovery.v3.DeltaDiscoveryRequest",
+  "envoy.service.discovery.v3.DeltaDiscoveryResponse",
   "envoy.extensions.transport_sockets.tls.v3.Secret",
   "envoy.config.route.v3.RouteConfiguration",
   "envoy.config.cluster.v3.Cluster",
@@ -134,6 +146,7 @@ export function encodeTyped({ "@type": url, ...message }: TypedMessage): Uint8Ar
  */
 export function parseTyped(type: string, json: string): TypedMessage {
   try {
+    if (hasTooManyIntegerKeys(json)) throw refused("too many keys that are integers");
     const { "@type": url = "", ...message } = JSON.parse(json) as Partial<TypedMessage>;
     if (!url.endsWith(`/${type}`)) throw refused(`@type is not ${URL_PREFIX}${type}`);
     loadTypesIn(message);

@@ -7,7 +7,8 @@
  * them equally.
  */
 import { RollcallError } from "../errors/index.ts";
-import { foldCase, type Command, type Session, type TxnOp } from "../model/index.ts";
+import { foldCase, isTxnWrite, type Command, type Session, type TxnOp } from "../model/index.ts";
+import { EventLoopQueue, type Clock } from "../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { ReadView, Store } from "./state/index.ts";
 
@@ -15,6 +16,9 @@ import type { ReadView, Store } from "./state/index.ts";
 const sessionTarget = (id: string): string => `session ${id}`;
 const nodeTarget = (name: string): string => `node ${foldCase(name)}`;
 const nodeIdTarget = (id: string): string => `node ID ${foldCase(id)}`;
+
+/** Acquires in flight that one call of `wait` examines. If its keys have more, it waits for them: that is always safe. */
+const LOCKERS_MAX = 1024;
 
 interface Locker {
   readonly session: string;
@@ -27,8 +31,11 @@ export class PendingInvalidations {
   readonly #invalidations = new Map<string, Promise<unknown>>();
   /** By key: the sessions that may get its lock from a command in flight. */
   readonly #lockers = new Map<string, Set<Locker>>();
+  /** One command can end the wait of thousands of requests. */
+  readonly #resumed: EventLoopQueue;
 
-  constructor(store: Pick<Store, "view">) {
+  constructor(store: Pick<Store, "view">, clock: Clock) {
+    this.#resumed = new EventLoopQueue(clock);
     this.#store = store;
   }
 
@@ -54,11 +61,22 @@ export class PendingInvalidations {
     const targets = new Set(ops.flatMap(targetsOfOperation));
     if (this.#invalidations.size === 0 && targets.size === 0) return undefined;
     const view = this.#store.view();
+    let lockerCount = 0;
     for (const key of keys) {
-      const pending = this.#invalidationOf(view, key) ?? this.#acquireOf(view, key, targets);
-      if (pending !== undefined) return pending.then(() => {}, rejectAsNotProposed);
+      const lockers = this.#lockers.get(key);
+      lockerCount += lockers?.size ?? 0;
+      const pending =
+        lockerCount > LOCKERS_MAX
+          ? lockers?.values().next().value?.result
+          : (this.#invalidationOf(view, key) ?? this.#acquireOf(view, key, targets));
+      if (pending !== undefined) return this.#resumeAfter(pending);
     }
     return undefined;
+  }
+
+  async #resumeAfter(pending: Promise<unknown>): Promise<void> {
+    await pending.catch(rejectAsNotProposed);
+    return new Promise((run) => this.#resumed.add({ run }));
   }
 
   #invalidationOf(view: ReadView, key: string): Promise<unknown> | undefined {
@@ -150,7 +168,9 @@ function effectsOf({ type, body }: Command): CommandEffects {
   };
 }
 
-function targetsOfOperation({ Node, Service, Check }: TxnOp): readonly string[] {
+function targetsOfOperation(op: TxnOp): readonly string[] {
+  if (!isTxnWrite(op)) return [];
+  const { Node, Service, Check } = op;
   if (Node !== null) return [nodeTarget(Node.Node.Node), nodeIdTarget(Node.Node.ID)];
   if (Service !== null) return [nodeTarget(Service.Node)];
   if (Check !== null) return [nodeTarget(Check.Check.Node)];

@@ -131,7 +131,7 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
       callServer,
     }),
     lockDelays: scope.use(new LockDelays(clock)),
-    invalidations: new PendingInvalidations(store),
+    invalidations: new PendingInvalidations(store, clock),
     status: { isOpen: false, isLeaving: false },
     delegate,
     later,

@@ -214,3 +214,23 @@ test("computes the addresses of a gateway's services once for all instances in a
   expect(first?.Address).toMatch(/^2[45]\d\./);
   expect(second).toBe(first);
 });
+
+// Comparing each segment with each other one took a minute.
+test("sorts by the distance of nodes that have 50,000 segments", async () => {
+  const { apply, delegate } = endpointsUnderTest(1);
+  const Coord = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1 };
+  for (const Node of ["a", "b"]) {
+    apply({ type: "Register", body: registration(Node) });
+    const body = Array.from({ length: 50_000 }, (_, i) => ({
+      Node,
+      Segment: `${i}${Node}`,
+      Coord,
+    }));
+    apply({ type: "CoordinateBatchUpdate", body });
+  }
+  const start = process.cpuUsage();
+  const args = query({ NodeMetaFilters: {}, Near: "b" });
+  const { value } = await delegate.call("Catalog.ListNodes", args);
+  expect(value.Nodes.map(({ Node }) => Node)).toEqual(["b", "a"]);
+  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+});

@@ -150,8 +150,8 @@ export function sortByDistance<T>(
   nodeOf: (item: T) => string,
 ): readonly T[] {
   if (near === "") return items;
-  const origin = view.coordinatesOfNode(near);
-  if (origin.length === 0) return items;
+  const origin = new Map(view.coordinatesOfNode(near).map((one) => [one.Segment, one]));
+  if (origin.size === 0) return items;
   const distances = new Map<string, number>();
   const distanceTo = (node: string): number => {
     const known = distances.get(node);
@@ -166,11 +166,14 @@ export function sortByDistance<T>(
 /** The difference of two infinities is NaN. */
 const compare = (a: number, b: number): number => (a === b ? 0 : a - b);
 
-/** Coordinates are comparable within one segment only. */
-function distanceBetween(from: readonly NodeCoordinate[], to: readonly NodeCoordinate[]): number {
-  for (const { Segment, Coord } of from) {
-    const other = to.find((candidate) => candidate.Segment === Segment);
-    if (other !== undefined) return distanceNs(Coord, other.Coord);
+/** Coordinates are comparable within one segment only. @param from by segment: a node can have any number of them */
+function distanceBetween(
+  from: ReadonlyMap<string, NodeCoordinate>,
+  to: readonly NodeCoordinate[],
+): number {
+  for (const { Segment, Coord } of to) {
+    const origin = from.get(Segment);
+    if (origin !== undefined) return distanceNs(origin.Coord, Coord);
   }
   return Infinity;
 }

@@ -8,8 +8,8 @@ import { pause, type Clock } from "../../platform/index.ts";
 import type { LockReply } from "../../rpc/index.ts";
 import { escapeKeyPart, type ResultWaiter, type Store } from "../state/index.ts";
 
-/** Keys with waiting sessions, and the length of their names. Beyond these limits, requests do not wait. */
-const QUEUES_MAX = 10_000;
+/** Places in all queues together, and the length of a key. Beyond these limits, requests do not wait. */
+const PLACES_MAX = 10_000;
 const KEY_MAX_CHARS = 8192;
 
 /** A session keeps its place for this time after its request has ended, so that the client can send the next one. */
@@ -32,6 +32,7 @@ interface LockQueuesOptions {
 export class LockQueues {
   readonly #options: LockQueuesOptions;
   readonly #queues = new Map<string, LockQueue>();
+  #placeCount = 0;
 
   constructor(options: LockQueuesOptions) {
     this.#options = options;
@@ -39,19 +40,26 @@ export class LockQueues {
 
   /** Resolves when the session has acquired the lock, or without it after `waitMs`. */
   wait(request: LockRequest): Promise<LockReply> {
-    const { key } = request;
-    let queue = this.#queues.get(key);
-    if (queue === undefined) {
-      if (this.#queues.size >= QUEUES_MAX || key.length > KEY_MAX_CHARS) return request.acquire();
-      queue = new LockQueue(this.#options, key, () => this.#queues.delete(key));
-      this.#queues.set(key, queue);
-    }
-    return queue.wait(request);
+    const { key, session } = request;
+    const queue = this.#queues.get(key);
+    if (queue?.has(session) === true) return queue.wait(request);
+    if (this.#placeCount >= PLACES_MAX || key.length > KEY_MAX_CHARS) return request.acquire();
+    this.#placeCount += 1;
+    return (queue ?? this.#addQueue(key)).wait(request);
   }
 
   /** Ends all requests without the lock, because this server no longer leads. */
   clear(): void {
     for (const queue of this.#queues.values()) queue.clear();
+  }
+
+  #addQueue(key: string): LockQueue {
+    const queue = new LockQueue(this.#options, key, (leftCount) => {
+      this.#placeCount -= 1;
+      if (leftCount === 0) this.#queues.delete(key);
+    });
+    this.#queues.set(key, queue);
+    return queue;
   }
 }
 
@@ -71,17 +79,24 @@ interface WaitingRequest extends Pick<LockRequest, "acquire"> {
 class LockQueue {
   readonly #options: LockQueuesOptions;
   readonly #key: string;
-  readonly #onEmpty: () => void;
+  /** Called after a place was deleted, with the number of the others. */
+  readonly #onDelete: (leftCount: number) => void;
   /** By session, in the order of their arrival. */
   readonly #places = new Map<string, Place>();
+  /** Places that have a request. */
+  #requestCount = 0;
   #isServing = false;
   /** Ends the wait for a free lock. */
   #stopWaiting = (): void => {};
 
-  constructor(options: LockQueuesOptions, key: string, onEmpty: () => void) {
+  constructor(options: LockQueuesOptions, key: string, onDelete: (leftCount: number) => void) {
     this.#options = options;
     this.#key = key;
-    this.#onEmpty = onEmpty;
+    this.#onDelete = onDelete;
+  }
+
+  has(session: string): boolean {
+    return this.#places.has(session);
   }
 
   wait({ session, waitMs, signal, acquire }: LockRequest): Promise<LockReply> {
@@ -101,8 +116,9 @@ class LockQueue {
         },
       };
       const place = this.#places.get(session);
+      if (place?.request === undefined) this.#requestCount += 1;
       // The client has repeated its request.
-      place?.request?.settle(NOT_ACQUIRED);
+      else place.request.settle(NOT_ACQUIRED);
       place?.timer[Symbol.dispose]();
       const timer = clock.after(waitMs, () => this.#expire(session));
       if (place === undefined) this.#places.set(session, { request, timer });
@@ -124,10 +140,11 @@ class LockQueue {
   async #serve(): Promise<void> {
     if (this.#isServing) return;
     this.#isServing = true;
-    for (let session; (session = this.#first()) !== undefined;) {
+    while (this.#requestCount > 0) {
       await this.#waitUntilFree();
-      // Requests can have ended meanwhile.
-      if (session === this.#first()) await this.#offer(session);
+      // All requests can have ended meanwhile.
+      const session = this.#first();
+      if (session !== undefined) await this.#offer(session);
     }
     this.#isServing = false;
   }
@@ -140,7 +157,7 @@ class LockQueue {
   async #waitUntilFree(): Promise<void> {
     const { clock, store, lockDelayMs } = this.#options;
     const key = this.#key;
-    while (this.#first() !== undefined) {
+    while (this.#requestCount > 0) {
       const holder = store.read(
         `lock queue\0${escapeKeyPart(key)}`,
         (view) => ({ session: view.key(key)?.Session ?? "" }),
@@ -194,16 +211,23 @@ class LockQueue {
   #endRequest(session: string): void {
     const place = this.#places.get(session);
     if (place === undefined) return;
-    place.request = undefined;
-    place.timer[Symbol.dispose]();
+    this.#vacate(place);
     place.timer = this.#options.clock.after(KEPT_MS, () => this.#delete(session));
-    if (this.#first() === undefined) this.#stopWaiting();
   }
 
   #delete(session: string): void {
-    this.#places.get(session)?.timer[Symbol.dispose]();
+    const place = this.#places.get(session);
+    if (place === undefined) return;
+    this.#vacate(place);
     this.#places.delete(session);
-    if (this.#first() === undefined) this.#stopWaiting();
-    if (this.#places.size === 0) this.#onEmpty();
+    this.#onDelete(this.#places.size);
+  }
+
+  /** Removes the request and the timer of a place. */
+  #vacate(place: Place): void {
+    if (place.request !== undefined) this.#requestCount -= 1;
+    place.request = undefined;
+    place.timer[Symbol.dispose]();
+    if (this.#requestCount === 0) this.#stopWaiting();
   }
 }

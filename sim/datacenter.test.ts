@@ -51,6 +51,15 @@ test(
   },
 );
 
+// The client learns of the leaves of all servers in a push/pull, so they are leaving when they join again.
+test(
+  "a client uses servers that were leaving in their join events",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    expect((await runDatacenter({ seed: 30_200_251 })).violation).toBeUndefined();
+  },
+);
+
 // The leader proposes it while the member is failed, and it is committed 23 s later.
 test("a critical status may be committed late", { timeout: TIMEOUT_MS }, async () => {
   expect((await runDatacenter({ seed: 26_703_740 })).violation).toBeUndefined();

@@ -22,8 +22,10 @@ function take(table: SerfMemberTable, step: string): string {
   const LTime = Number(time);
   if (what === "joined") return table.nodeJoined(gossipMember("x")).kind;
   if (what === "lost") return table.nodeLeft("x", at(0))?.kind ?? "nothing";
-  if (what === "join")
-    return table.joinIntent({ Node: "x", LTime }, at(0)) ? "rebroadcast" : "drop";
+  if (what === "join") {
+    const { outcome, change } = table.joinIntent({ Node: "x", LTime }, at(0));
+    return change === undefined ? outcome : `${outcome} ${change.kind}`;
+  }
   const intent = { Node: "x", LTime, Prune: what === "prune" };
   const { outcome, change, prune } = table.leaveIntent(intent, "staying", at(0));
   return [outcome, change?.kind, prune].filter((part) => part !== undefined).join(" ");
@@ -54,7 +56,8 @@ test.each([
 
   ["joined", "join 1", "rebroadcast", "alive"],
   ["joined, join 5", "join 5", "drop", "alive"],
-  ["joined, leave 5", "join 6", "rebroadcast", "alive"],
+  ["joined, leave 5", "join 6", "rebroadcast update", "alive"],
+  ["leave 5, joined", "join 6", "rebroadcast update", "alive"],
   ["joined, leave 5", "join 5", "drop", "leaving"],
   ["joined, leave 5, lost", "join 6", "rebroadcast", "left"],
   ["joined, lost", "join 6", "rebroadcast", "failed"],

@@ -17,6 +17,10 @@ import type { JoinIntent, LeaveIntent } from "./wire/index.ts";
 import { memberOf, type SerfMember } from "./member.ts";
 import type { MemberChange } from "./events.ts";
 
+interface JoinDecision {
+  readonly outcome: "rebroadcast" | "drop";
+  readonly change?: MemberChange;
+}
 interface LeaveDecision {
   /** `refute`: the intent is about this node, which is not leaving. */
   readonly outcome: "rebroadcast" | "drop" | "refute";
@@ -133,14 +137,16 @@ export class SerfMemberTable {
     return { kind: "update", member: entry.member };
   }
 
-  /** @returns whether to rebroadcast the intent */
-  joinIntent({ Node, LTime }: JoinIntent, now: Instant): boolean {
+  joinIntent({ Node, LTime }: JoinIntent, now: Instant): JoinDecision {
     const entry = this.#entries.get(Node);
-    if (entry === undefined) return this.#intents.record(Node, { kind: "join", LTime }, now);
-    if (LTime <= entry.statusLTime) return false;
+    if (entry === undefined) {
+      const isNew = this.#intents.record(Node, { kind: "join", LTime }, now);
+      return { outcome: isNew ? "rebroadcast" : "drop" };
+    }
+    if (LTime <= entry.statusLTime) return { outcome: "drop" };
     entry.statusLTime = LTime;
-    if (entry.member.status === "leaving") entry.member = { ...entry.member, status: "alive" };
-    return true;
+    if (entry.member.status !== "leaving") return { outcome: "rebroadcast" };
+    return { outcome: "rebroadcast", change: cancelLeave(entry) };
   }
 
   /**
@@ -199,7 +205,8 @@ export class SerfMemberTable {
     this.#intents.removeOld(now);
     const changes: MemberChange[] = [];
     for (const entry of this.#entries.values()) {
-      if (entry.member.name !== this.#self) cancelUnfinishedLeave(entry, now);
+      const isOther = entry.member.name !== this.#self;
+      if (isOther && leavingForMs(entry, now) >= LEAVING_MAX_MS) changes.push(cancelLeave(entry));
       const { member, leaveTime } = entry;
       if (leaveTime === undefined) continue;
       const limitMs = member.status === "failed" ? limits.failedMs(member) : limits.leftMs;
@@ -217,10 +224,16 @@ export class SerfMemberTable {
   }
 }
 
-function cancelUnfinishedLeave(entry: Entry, now: Instant): void {
+/** Returns the time since the first call that found the member leaving; 0 if it is not leaving. */
+function leavingForMs(entry: Entry, now: Instant): number {
   entry.leavingSince = entry.member.status === "leaving" ? (entry.leavingSince ?? now) : undefined;
-  if (now - (entry.leavingSince ?? now) < LEAVING_MAX_MS) return;
+  return now - (entry.leavingSince ?? now);
+}
+
+/** Serf has no event for this. But a member can be leaving in its join event, and subscribers would then never use it. */
+function cancelLeave(entry: Entry): MemberChange {
   entry.member = { ...entry.member, status: "alive" };
+  return { kind: "update", member: entry.member };
 }
 
 function textOf(member: SerfMember): string {

@@ -82,7 +82,9 @@ export class SerfMembership implements Disposable {
   applyJoinIntent(intent: JoinIntent): boolean {
     const { lamportClock, clock } = this.#options;
     lamportClock.witness(intent.LTime);
-    return this.table.joinIntent(intent, clock.now());
+    const { outcome, change } = this.table.joinIntent(intent, clock.now());
+    this.#report(change);
+    return outcome === "rebroadcast";
   }
 
   /** As `applyJoinIntent`. */

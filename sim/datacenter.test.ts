@@ -60,6 +60,15 @@ test(
   },
 );
 
+// Both restart with new addresses, the second one during a partition.
+test(
+  "servers that have joined only themselves find each other",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    expect((await runDatacenter({ seed: 30_203_532 })).violation).toBeUndefined();
+  },
+);
+
 // The leader proposes it while the member is failed, and it is committed 23 s later.
 test("a critical status may be committed late", { timeout: TIMEOUT_MS }, async () => {
   expect((await runDatacenter({ seed: 26_703_740 })).violation).toBeUndefined();

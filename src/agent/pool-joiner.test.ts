@@ -136,3 +136,11 @@ test("a lost datacenter stays lost after its members are removed, until it retur
   const members = [own, server("alive", "dc2")];
   expect(hasLostServers({ ...view, members, wasLost: true })).toBe(false);
 });
+
+test("a server that has joined only itself keeps joining, until it knows another server", () => {
+  const view = { pool: "lan", datacenter: "dc1", isServer: true, wasLost: true } as const;
+  const own = server("alive");
+  expect(hasLostServers({ ...view, members: [own, CLIENT] })).toBe(true);
+  expect(hasLostServers({ ...view, members: [own, server("failed")] })).toBe(false);
+  expect(hasLostServers({ ...view, members: [own], wasLost: false })).toBe(false);
+});

@@ -96,7 +96,8 @@ export class PoolJoiner implements Disposable {
     }
     const { datacenter, server: isServer } = config;
     const isSelected = createRejoinSampler(this.#random);
-    let wasLost = false;
+    // The list usually contains the server itself, which can be the only member that has responded.
+    let wasLost = pool === "lan" && config.bootstrapExpect > 1;
     const shouldJoin = (): boolean => {
       const members = (pool === "lan" ? pools.lan : pools.wan)?.members() ?? [];
       wasLost = hasLostServers({ pool, members, datacenter, isServer, wasLost });
@@ -211,12 +212,14 @@ export interface PoolView {
 
 /**
  * Returns whether this agent should rejoin: a client if no server is alive, a server in the WAN pool if no server of
- * another datacenter is alive. Always false for a server in the LAN pool: if the other servers were replaced by a new
- * cluster, this one must not join it with its old log.
+ * another datacenter is alive. A server in the LAN pool only until it has found another server: if the others were
+ * replaced by a new cluster later, this one must not join it with its old log.
  */
 export function hasLostServers(view: PoolView): boolean {
   const { pool, members, datacenter, isServer, wasLost } = view;
-  if (pool === "lan" && isServer) return false;
+  if (pool === "lan" && isServer) {
+    return wasLost && members.filter(({ tags }) => serverOf(tags) !== undefined).length === 1;
+  }
   const statuses = members.flatMap(({ tags, status }) => {
     const server = serverOf(tags);
     const isNeeded = pool === "lan" || server?.Datacenter !== datacenter;

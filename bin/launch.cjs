@@ -86,8 +86,8 @@ let heapFlags;
 /**
  * Gives a busy process more room for garbage: full collections took a quarter of a server's time.
  *
- * These flags never return to their defaults, not even to load a code cache. Under the defaults, the garbage that they allowed
- * is far beyond the limit of the heap, and V8 then collects it without a pause: for up to a second in a heap of 300 MB.
+ * Do not reset these flags for a large heap, not even briefly: it would be far beyond its default limit, and V8 would collect it in
+ * one step, which blocks for up to a second at 300 MB. So chunks that are loaded later are compiled without their code cache.
  */
 function adaptHeapToLoad() {
   const { user, system } = process.cpuUsage(lastUsage);

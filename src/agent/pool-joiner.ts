@@ -96,7 +96,7 @@ export class PoolJoiner implements Disposable {
     }
     const { datacenter, server: isServer } = config;
     const isSelected = createRejoinSampler(this.#random);
-    // The list usually contains the server itself, which can be the only member that has responded.
+    // `retry_join` usually lists the server itself, so the first join can succeed without reaching another server.
     let wasLost = pool === "lan" && config.bootstrapExpect > 1;
     const shouldJoin = (): boolean => {
       const members = (pool === "lan" ? pools.lan : pools.wan)?.members() ?? [];

@@ -17,7 +17,7 @@ const sessionTarget = (id: string): string => `session ${id}`;
 const nodeTarget = (name: string): string => `node ${foldCase(name)}`;
 const nodeIdTarget = (id: string): string => `node ID ${foldCase(id)}`;
 
-/** Acquires in flight that one call of `wait` examines. If its keys have more, it waits for them: that is always safe. */
+/** Acquires in flight that one call of `wait` examines. If its keys have more, it waits for one of them to be applied. */
 const LOCKERS_MAX = 1024;
 
 interface Locker {

@@ -230,7 +230,7 @@ function leavingForMs(entry: Entry, now: Instant): number {
   return now - (entry.leavingSince ?? now);
 }
 
-/** Serf has no event for this. But a member can be leaving in its join event, and subscribers would then never use it. */
+/** Makes a leaving member alive. Serf reports no event, but a server that was leaving in its join event would then never be used. */
 function cancelLeave(entry: Entry): MemberChange {
   entry.member = { ...entry.member, status: "alive" };
   return { kind: "update", member: entry.member };

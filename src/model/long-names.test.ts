@@ -8,6 +8,8 @@ test.each([
   ["Service.Tags", { Service: { Tags: ["a", LONG] } }],
   ["Checks.Status", { Checks: [{ Output: LONG, Status: LONG }] }],
   ["TaggedAddresses.config.Address", { TaggedAddresses: { config: { Address: LONG } } }],
+  ["Auth.Code", { Auth: { Code: LONG } }],
+  ["Auth.State", { Auth: { State: LONG } }],
   ["the request", [LONG]],
 ])("refuses a long text in %s", (path, args) => {
   expect(() => refuseLongNames(args)).toThrow(`${path} has a text with more than 8000 characters`);

@@ -16,7 +16,7 @@ const UNLIMITED = fieldSet(
   "Args ScriptArgs Body Header",
   "Config AI AccessLogs EnvoyExtensions EnvoyClusterJSON EnvoyListenerJSON JSONFormat TextFormat",
   "Key Prefix After Search Value Filter Selector Rules Rule",
-  "Token BearerToken JWT Code State CSR",
+  "Token BearerToken JWT CSR",
 );
 /** Maps whose keys the client chooses, and so can choose from `UNLIMITED`. */
 const MAPS = fieldSet("TaggedAddresses Failover Subsets");

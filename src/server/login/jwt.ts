@@ -130,7 +130,7 @@ function createVerifier(settings: Settings, platform: LoginPlatform): Verifier {
   }
   const allowed = new Set(textsOf(settings["JWTSupportedAlgs"]));
   const isAllowed = ({ header }: Jws): boolean =>
-    allowed.size === 0 || allowed.has(String(header["alg"]));
+    allowed.size === 0 || allowed.has(textOf(header["alg"]));
   const keySet = keySetOf(settings);
   if (keySet.url !== "") {
     const keys = new RemoteKeys(platform, () => keySet);
@@ -172,7 +172,7 @@ export function issuerVerifier(
       );
     }
     if (clock.wallMs() >= claims.exp * 1000) throw failed("oidc: token is expired");
-    const algorithm = String(jws.header["alg"]);
+    const algorithm = textOf(jws.header["alg"]);
     if (!allowed.includes(algorithm)) {
       const expected = `[${allowed.map(goQuote).join(" ")}]`;
       throw failed(

@@ -92,6 +92,13 @@ test.each([[KEY_SET], [{ JWTValidationPubKeys: [pemOf("rsa")] }]])(
   },
 );
 
+test("refuses an algorithm that is not a text", async () => {
+  const Config = { JWTValidationPubKeys: [pemOf("rsa")], JWTSupportedAlgs: ["RS256"] };
+  const { logins, method } = await loginsUnderTest(Config);
+  const header = Buffer.from('{"alg":{"toString":0}}').toString("base64url");
+  await expect(logins.authenticate(method, `${header}.e30.`)).rejects.toThrow("signature");
+});
+
 test.each([
   [{ OIDCClientID: "", VerboseOIDCLogging: false, OIDCScopes: null }, undefined],
   [{ OIDCClientID: "a" }, "has invalid keys: OIDCClientID"],

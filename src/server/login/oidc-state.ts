@@ -50,12 +50,19 @@ export function sealState(
   owner: StateOwner,
   { random }: Pick<LoginPlatform, "random">,
 ): string {
+  // Escapes can multiply the length, so a long text is refused before it is encoded.
+  refuseLongState(Object.entries(state.Meta ?? {}).flat());
   const iv = random.bytes(IV_BYTES);
   const cipher = createCipheriv(ALGORITHM, keyOf(owner), iv);
   const encrypted = Buffer.concat([cipher.update(encode(state)), cipher.final()]);
   const sealed = Buffer.concat([iv, cipher.getAuthTag(), encrypted]).toString("base64url");
-  if (sealed.length > STATE_MAX_CHARACTERS) throw refused("Meta and ClientNonce are too long");
+  refuseLongState([sealed]);
   return sealed;
+}
+
+function refuseLongState(parts: readonly string[]): void {
+  if (parts.reduce((sum, { length }) => sum + length, 0) > STATE_MAX_CHARACTERS)
+    throw refused("Meta and ClientNonce are too long");
 }
 
 /** @throws {RollcallError} `request/refused` if the state is not from `sealState`, or has expired */

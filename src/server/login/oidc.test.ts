@@ -185,6 +185,18 @@ test("refuses a changed state, and an old one", async () => {
   await expect(complete(oidc, parameters)).rejects.toThrow("Expired");
 });
 
+test("refuses long metadata before it is encoded", async () => {
+  const oidc = await oidcUnderTest();
+  // With its escapes, the text would be longer than a string can be.
+  const started = start(oidc, { Meta: { a: "<".repeat(100_000_000) } });
+  await expect(started).rejects.toThrow("Meta and ClientNonce are too long");
+});
+
+test("refuses metadata whose escapes make the state too long", async () => {
+  const started = start(await oidcUnderTest(), { Meta: { a: "<".repeat(500) } });
+  await expect(started).rejects.toThrow("Meta and ClientNonce are too long");
+});
+
 test("redirects only to the configured addresses", async () => {
   const oidc = await oidcUnderTest();
   const started = start(oidc, { RedirectURI: `${RedirectURI}/x` });

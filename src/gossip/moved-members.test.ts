@@ -1,7 +1,9 @@
 // Members that forged messages announce at wrong addresses.
 import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
 import type { GossipMember } from "./member.ts";
 import { bytesToHost } from "./ip-address.ts";
+import { MovedMembers } from "./moved-members.ts";
 import { compound, encodeGossipMessage } from "./wire/index.ts";
 import { aliveMessage, hostAt, PEER_HOST, PORT, SimCluster } from "./testkit.ts";
 
@@ -65,4 +67,20 @@ test("a node that really moved stays at its new address", async () => {
   await cluster.world.clock.run(1000);
   const known = observer.gossip.member(moving.name);
   expect(known && bytesToHost(known.addr)).toBe(PEER_HOST);
+});
+
+test("hundreds of moved members cause only four concurrent push/pulls", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const at = (port: number) => ({ addr: Uint8Array.of(10, 0, 0, 1), port });
+  let exchangeCount = 0;
+  using moved = new MovedMembers({
+    clock,
+    random,
+    membership: { table: { size: 0, get: () => ({ member: at(2) }) }, suspectMessageOf: () => {} },
+    pending: { open: ({ onAck }: { onAck: () => void }) => void clock.after(1, onAck) },
+    exchange: () => new Promise(() => (exchangeCount += 1)),
+  } as never);
+  for (let i = 0; i < 200; i += 1) moved.moved({ name: `n${i}`, ...at(1) } as GossipMember);
+  await clock.run(5000);
+  expect(exchangeCount).toBe(4);
 });

@@ -22,6 +22,8 @@ const PINGS_BEFORE_EXCHANGE = 2;
 /** Delays the first ping by a random time of up to this much per member, so that a large pool does not flood one address. */
 const SPREAD_MS_PER_MEMBER = 5;
 const CHECKS_MAX = 4096;
+/** Concurrent push/pulls. Each response can need 100 MB. */
+const EXCHANGES_MAX = 4;
 
 interface MovedMembersOptions {
   readonly clock: Clock;
@@ -46,6 +48,7 @@ interface Check {
 export class MovedMembers implements Disposable {
   readonly #options: MovedMembersOptions;
   readonly #checks = new Map<string, Check>();
+  #exchangeCount = 0;
 
   constructor(options: MovedMembersOptions) {
     this.#options = options;
@@ -98,12 +101,17 @@ export class MovedMembers implements Disposable {
       const belief = check.hasResponded ? [membership.suspectMessageOf(known)] : [];
       packets.sendAlone(addressOf(former), [...belief, ping], "none");
     }
-    if (check.hasResponded && check.pingCount >= PINGS_BEFORE_EXCHANGE) {
-      // The next ping follows in any case.
-      this.#options.exchange(addressOf(former)).catch(() => {});
-    }
+    if (check.hasResponded && check.pingCount >= PINGS_BEFORE_EXCHANGE) this.#tryExchange(former);
     this.#pingAfter(check, FIRST_RETRY_MS * 2 ** check.pingCount);
     check.pingCount += 1;
+  }
+
+  /** The next ping follows in any case. */
+  #tryExchange(former: GossipMember): void {
+    if (this.#exchangeCount === EXCHANGES_MAX) return;
+    this.#exchangeCount += 1;
+    const onEnd = (): void => void (this.#exchangeCount -= 1);
+    this.#options.exchange(addressOf(former)).then(onEnd, onEnd);
   }
 
   #onAck(check: Check): void {

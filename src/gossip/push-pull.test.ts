@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { simPlatform } from "../platform/sim/index.ts";
 import type { GossipMember } from "./member.ts";
 import { memberMessageOf, memberOfNode, pushPullNodeOf, PushPulls } from "./push-pull.ts";
 
@@ -33,21 +32,20 @@ test.each([
   expect(message.body).toMatchObject({ Node: "b", Incarnation: 3, ...(from && { From: from }) });
 });
 
-test("merges thousands of members in portions", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+test("merges thousands of members in portions", () => {
   let mergedCount = 0;
   const options = {
     // Each member takes a millisecond.
-    clock: { now: () => clock.now() + mergedCount, after: clock.after.bind(clock) },
+    clock: { now: () => mergedCount },
     membership: { local: { name: "a" }, table: { members: () => [] } },
     membershipDriver: { receive: () => (mergedCount += 1) },
-    streams: { isClosed: false },
     delegate: { localState: () => new Uint8Array(0) },
   };
   const nodes = Array.from({ length: 3000 }, () => pushPullNodeOf(member("alive")));
   const request = { Join: false, nodes, userState: new Uint8Array(0) };
-  const merged = new PushPulls(options as never).respond(request).afterReply?.();
+  const steps = new PushPulls(options as never).respond(request).afterReply;
+  steps?.next();
   expect(mergedCount).toBe(10);
-  await clock.until(Promise.resolve(merged));
+  while (steps?.next().done === false);
   expect(mergedCount).toBe(3000);
 });

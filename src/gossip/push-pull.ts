@@ -3,13 +3,7 @@
  * recovered and a healed partition converges (memberlist: `pushPullNode`, `mergeRemoteState`).
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import {
-  yieldToEvents,
-  type Clock,
-  type IpAddress,
-  type Logger,
-  type Meter,
-} from "../platform/index.ts";
+import type { Clock, IpAddress, Logger, Meter } from "../platform/index.ts";
 import {
   NODE_STATES,
   type MemberMessage,
@@ -63,7 +57,7 @@ export class PushPulls {
     if (reply.kind !== "pushPull") {
       throw new RollcallError("net/dial", `unexpected response to a push/pull: ${reply.kind}`);
     }
-    await this.#merge(reply.body, purpose);
+    await streams.run(this.#merge(reply.body, purpose), to);
     meter.sample("memberlist.pushPullNode", clock.now() - startedAt);
   }
 
@@ -88,14 +82,16 @@ export class PushPulls {
     const purpose = request.Join ? "join" : "refresh";
     return {
       reply: { kind: "pushPull", body: this.#localState(purpose) },
-      afterReply: async () => {
-        try {
-          await this.#merge(request, purpose);
-        } catch (error) {
-          this.#options.logger.error(`memberlist: Failed push/pull merge: ${messageOf(error)}`);
-        }
-      },
+      afterReply: this.#tryMerge(request, purpose),
     };
+  }
+
+  *#tryMerge(request: PushPull, purpose: Purpose): Generator<void, void> {
+    try {
+      yield* this.#merge(request, purpose);
+    } catch (error) {
+      this.#options.logger.error(`memberlist: Failed push/pull merge: ${messageOf(error)}`);
+    }
   }
 
   #localState(purpose: Purpose): PushPull {
@@ -106,8 +102,8 @@ export class PushPulls {
   }
 
   /** @throws if versions are incompatible or the delegate rejects the members; nothing is merged then */
-  async #merge({ nodes, userState }: PushPull, purpose: Purpose): Promise<void> {
-    const { membership, membershipDriver, delegate, port, clock, streams } = this.#options;
+  *#merge({ nodes, userState }: PushPull, purpose: Purpose): Generator<void, void> {
+    const { membership, membershipDriver, delegate, port, clock } = this.#options;
     const members = nodes.map((node) => memberOfNode(node, port));
     verifyProtocol([...membership.table.members(), ...members]);
     const isJoin = purpose === "join";
@@ -116,8 +112,7 @@ export class PushPulls {
     for (const member of members) {
       membershipDriver.receive(memberMessageOf(member, membership.local.name));
       if (clock.now() - startedAt < MERGE_PORTION_MS) continue;
-      await yieldToEvents(clock);
-      if (streams.isClosed) return;
+      yield;
       startedAt = clock.now();
     }
     if (userState.length > 0) delegate.mergeRemoteState(userState, isJoin);

@@ -1,7 +1,14 @@
 /** Messages over TCP, most with a response. Each exchange has a deadline (memberlist: net.go). */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, IpAddress, Logger, Meter, Network } from "../platform/index.ts";
+import {
+  EventLoopQueue,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Meter,
+  type Network,
+} from "../platform/index.ts";
 import { formatAddress } from "./ip-address.ts";
 import {
   encodeStreamMessage,
@@ -10,18 +17,18 @@ import {
   wrapStream,
   type GossipKey,
   type StreamMessage,
-  type UnwrapOptions,
 } from "./wire/index.ts";
 import type { WrapPolicy } from "./wrap-policy.ts";
 
 /** Maximum number of incoming streams. Further ones are closed. memberlist limits only push/pulls. */
 const INCOMING_MAX = 128;
-/** For the incomplete messages of all incoming streams. The state of 10,000 members has about 3 MB. */
+/** For the messages of all incoming streams, until they are merged. The state of 10,000 members uses about 10 MB. */
 const INCOMING_BYTES_MAX = 64 * 1024 * 1024;
 
 interface Incoming {
   readonly host: string;
-  bufferedBytes: number;
+  readonly deadline: DeadlineSignal;
+  usedBytes: number;
 }
 
 interface StreamsOptions {
@@ -34,26 +41,32 @@ interface StreamsOptions {
   /** @returns the response; undefined to close the stream without one */
   readonly onMessage: (message: StreamMessage) => StreamResponse | undefined;
 }
+/** Work that yields between its steps, so that other work can run. */
+export type Steps = Iterator<void, void>;
+
 export interface StreamResponse {
   readonly reply?: StreamMessage;
-  readonly afterReply?: () => Promise<void>;
+  /** Its remaining steps are dropped if the stream times out, or is closed to free its memory. */
+  readonly afterReply?: Steps;
 }
+
+/** Runs a step of a stream in the queue of all streams. Rejects if the stream's signal aborts first. */
+type Scheduler = <T>(work: () => T) => Promise<T>;
 
 export class Streams {
   readonly #options: StreamsOptions;
   readonly #deadlines = new Set<DeadlineSignal>();
+  /** A compressed message of 700 bytes can take 100 ms to decode, and as long to answer and to merge. */
+  readonly #queue: EventLoopQueue;
   #isClosed = false;
   /** Accepted connections, the oldest first. */
   readonly #incoming = new Map<Duplex, Incoming>();
-  /** Sum of all `bufferedBytes`. */
-  #bufferedBytes = 0;
+  /** Sum of all `usedBytes`. */
+  #usedBytes = 0;
 
   constructor(options: StreamsOptions) {
     this.#options = options;
-  }
-
-  get isClosed(): boolean {
-    return this.#isClosed;
+    this.#queue = new EventLoopQueue(options.clock, "pause after slow jobs");
   }
 
   close(): void {
@@ -98,7 +111,7 @@ export class Streams {
   ): Promise<Received> {
     return this.#withConnection(to, { signal }, (stream) => {
       stream.write(this.#wrap(message, key));
-      return readMessage(stream, this.#options.wrapPolicy.forIncoming(), signal);
+      return this.#read(stream, this.#schedulerFor(to, signal), signal);
     });
   }
 
@@ -113,6 +126,13 @@ export class Streams {
     );
   }
 
+  /** Runs the work for a response in turn with that of all streams. @throws its errors; `net/dial` after the timeout */
+  async run(steps: Steps, from: IpAddress): Promise<void> {
+    if (this.#isClosed) throw stoppedError();
+    using deadline = this.#deadline(this.#options.timeoutMs);
+    await runSteps(steps, this.#schedulerFor(from, deadline.signal));
+  }
+
   async accept(stream: Duplex, from: IpAddress): Promise<void> {
     const { logger, meter, timeoutMs } = this.#options;
     meter.count("memberlist.tcp.accept");
@@ -121,10 +141,10 @@ export class Streams {
       return;
     }
     if (this.#incoming.size >= INCOMING_MAX) this.#makeRoom(() => 1);
-    this.#incoming.set(stream, { host: from.host, bufferedBytes: 0 });
     using deadline = this.#deadline(timeoutMs);
+    this.#incoming.set(stream, { host: from.host, deadline, usedBytes: 0 });
     try {
-      await this.#handle(stream, deadline.signal);
+      await this.#handle(stream, from, deadline.signal);
     } catch (error) {
       if (!(error instanceof RollcallError) && !isStreamError(error)) throw error;
       logger.debug(`memberlist: a stream failed: ${messageOf(error)}`, {
@@ -136,18 +156,18 @@ export class Streams {
   }
 
   #remove(stream: Duplex): void {
-    this.#setBuffered(stream, 0);
+    this.#setUsed(stream, 0);
     this.#incoming.delete(stream);
     stream.destroy();
   }
 
-  #setBuffered(stream: Duplex, bytes: number): void {
+  #setUsed(stream: Duplex, bytes: number): void {
     const incoming = this.#incoming.get(stream);
     if (incoming === undefined) return;
-    this.#bufferedBytes += bytes - incoming.bufferedBytes;
-    incoming.bufferedBytes = bytes;
-    if (this.#bufferedBytes > INCOMING_BYTES_MAX) {
-      this.#makeRoom(({ bufferedBytes }) => bufferedBytes);
+    this.#usedBytes += bytes - incoming.usedBytes;
+    incoming.usedBytes = bytes;
+    while (this.#usedBytes > INCOMING_BYTES_MAX) {
+      this.#makeRoom(({ usedBytes }) => usedBytes);
     }
   }
 
@@ -161,19 +181,19 @@ export class Streams {
       byHost.set(incoming.host, (byHost.get(incoming.host) ?? 0) + usageOf(incoming));
     }
     const [[worst] = []] = [...byHost].toSorted(([, a], [, b]) => b - a);
-    const [[stream] = []] = [...this.#incoming]
+    const [[stream, incoming] = []] = [...this.#incoming]
       .filter(([, { host }]) => host === worst)
       .toSorted(([, a], [, b]) => usageOf(b) - usageOf(a));
+    incoming?.deadline.abort(new RollcallError("net/dial", "too many concurrent streams"));
     if (stream !== undefined) this.#remove(stream);
   }
 
-  async #handle(stream: Duplex, signal: AbortSignal): Promise<void> {
+  async #handle(stream: Duplex, from: IpAddress, signal: AbortSignal): Promise<void> {
     const { wrapPolicy, onMessage } = this.#options;
+    const schedule = this.#schedulerFor(from, signal);
     let request: Received;
     try {
-      request = await readMessage(stream, wrapPolicy.forIncoming(), signal, (bytes) =>
-        this.#setBuffered(stream, bytes),
-      );
+      request = await this.#read(stream, schedule, signal, (bytes) => this.#setUsed(stream, bytes));
     } catch (error) {
       if (error instanceof RollcallError && error.code === "wire/malformed") {
         // Tells a node with another key, or without one, why it cannot join.
@@ -182,14 +202,57 @@ export class Streams {
       }
       throw error;
     }
-    this.#setBuffered(stream, 0);
-    const response = onMessage(request.message);
-    if (response?.reply !== undefined) {
-      // The sender has the key of its request, but maybe not our primary one.
-      const key = wrapPolicy.primary && (request.key ?? wrapPolicy.primary);
-      await endWith(stream, this.#wrap(response.reply, key), signal);
+    // The sender has the key of its request, but maybe not our primary one.
+    const key = wrapPolicy.primary && (request.key ?? wrapPolicy.primary);
+    const { bytes, afterReply } = await schedule(() => {
+      const { reply, afterReply } = onMessage(request.message) ?? {};
+      return { bytes: reply && this.#wrap(reply, key), afterReply };
+    });
+    if (bytes !== undefined) await endWith(stream, bytes, signal);
+    if (afterReply !== undefined) await runSteps(afterReply, schedule);
+  }
+
+  /**
+   * Reads one message and leaves the stream open.
+   *
+   * @param onUsed receives the memory of the message after each chunk
+   * @throws {RollcallError} `wire/malformed` for invalid bytes; `net/dial` if the stream ends early; the signal's reason
+   */
+  async #read(
+    stream: Duplex,
+    schedule: Scheduler,
+    signal: AbortSignal,
+    onUsed?: (bytes: number) => void,
+  ): Promise<Received> {
+    const decoder = new StreamDecoder(this.#options.wrapPolicy.forIncoming());
+    for (;;) {
+      const chunk = await readChunk(stream, signal);
+      const message = await schedule(() => decoder.read(chunk));
+      onUsed?.(decoder.usedBytes);
+      if (message !== undefined) return { message, key: decoder.key };
     }
-    await response?.afterReply?.();
+  }
+
+  #schedulerFor({ host }: IpAddress, signal: AbortSignal): Scheduler {
+    return (work) =>
+      new Promise((resolve, reject) => {
+        signal.throwIfAborted();
+        const onAbort = (): void => {
+          this.#queue.delete(job);
+          reject(signal.reason);
+        };
+        const run = (): void => {
+          signal.removeEventListener("abort", onAbort);
+          try {
+            resolve(work());
+          } catch (error) {
+            reject(error);
+          }
+        };
+        const job = { client: host, run };
+        signal.addEventListener("abort", onAbort);
+        this.#queue.add(job);
+      });
   }
 
   async #withConnection<T>(
@@ -230,6 +293,10 @@ export class Streams {
   }
 }
 
+async function runSteps(steps: Steps, schedule: Scheduler): Promise<void> {
+  while ((await schedule(() => steps.next())).done !== true);
+}
+
 function lacksKey(message: StreamMessage): boolean {
   return message.kind === "err" && message.body.Error.includes(NO_KEY_TEXT);
 }
@@ -262,27 +329,16 @@ function isStreamError(error: unknown): boolean {
   return error instanceof Error && "code" in error && typeof error.code === "string";
 }
 
-export interface Received {
+interface Received {
   readonly message: StreamMessage;
   /** The key that decrypted it; undefined if it was not encrypted. */
   readonly key: GossipKey | undefined;
 }
 
-/**
- * Reads one message and leaves the stream open.
- *
- * @param onBuffered receives the size of the buffer while the message is incomplete
- * @throws {RollcallError} `wire/malformed` for invalid bytes; `net/dial` if the stream ends early; the signal's
- * reason
- */
-export function readMessage(
-  stream: Duplex,
-  options: UnwrapOptions,
-  signal: AbortSignal,
-  onBuffered: (bytes: number) => void = () => {},
-): Promise<Received> {
-  const decoder = new StreamDecoder(options);
+/** Resolves with the next bytes, and pauses the stream. @throws {RollcallError} `net/dial` at its end; the signal's reason */
+function readChunk(stream: Duplex, signal: AbortSignal): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
     const done = (): void => {
       stream.off("data", onData);
       stream.off("end", onEnd);
@@ -291,18 +347,8 @@ export function readMessage(
       stream.pause();
     };
     const onData = (chunk: Uint8Array): void => {
-      try {
-        const message = decoder.read(chunk);
-        if (message === undefined) {
-          onBuffered(decoder.bufferedBytes);
-          return;
-        }
-        done();
-        resolve({ message, key: decoder.key });
-      } catch (error) {
-        done();
-        reject(error);
-      }
+      done();
+      resolve(chunk);
     };
     const onEnd = (): void => {
       done();
@@ -312,14 +358,12 @@ export function readMessage(
       done();
       reject(signal.reason);
     };
-    if (signal.aborted) {
-      reject(signal.reason);
-      return;
-    }
     stream.on("data", onData);
     stream.on("end", onEnd);
     stream.on("close", onEnd);
     signal.addEventListener("abort", onAbort);
+    if (stream.destroyed || stream.readableEnded) onEnd();
+    else stream.resume();
   });
 }
 

@@ -75,8 +75,10 @@ export class StreamDecoder {
   #length = 0;
   /** Number of bytes that the next step needs. */
   #needed = 1;
-  /** Set when the message is known to be neither encrypted nor compressed. */
+  /** Set once the message is unwrapped. Only a plain message can still be incomplete then. */
   #body: StreamBody | undefined;
+  /** Length of the decrypted or decompressed message, to which the result refers. */
+  #unwrappedBytes = 0;
   #key: GossipKey | undefined;
 
   constructor(options: UnwrapOptions) {
@@ -88,9 +90,9 @@ export class StreamDecoder {
     return this.#key;
   }
 
-  /** Size of the buffer for the incomplete message. */
-  get bufferedBytes(): number {
-    return this.#bytes.length;
+  /** An estimate of the memory for the message, complete or not. It can be 100,000 times the received bytes. */
+  get usedBytes(): number {
+    return this.#bytes.length + this.#unwrappedBytes + NODE_BYTES * (this.#body?.nodeCount ?? 0);
   }
 
   /**
@@ -122,16 +124,26 @@ export class StreamDecoder {
       if (keys.length === 0) {
         throw malformed("Remote state is encrypted and encryption is not configured");
       }
-      return decodeDecrypted(this.#decrypt(bytes, start));
+      const plain = this.#decrypt(bytes, start);
+      const isCompressed = gossipTypeOf(plain[0]) === "compress";
+      return requireComplete(() =>
+        this.#readUnwrapped(isCompressed ? decompressed(plain, 0) : plain),
+      );
     }
     if (keys.length > 0 && verifyIncoming) {
       throw malformed("Encryption is configured but remote state is not encrypted");
     }
     if (type === "compress") {
-      const inner = readCompressed(new MsgpackReader(bytes, start + 1), DECOMPRESSED_BYTES_MAX);
-      return requireComplete(() => new StreamBody(0).read(inner));
+      const inner = decompressed(bytes, start);
+      return requireComplete(() => this.#readUnwrapped(inner));
     }
     this.#body = new StreamBody(start);
+    return this.#body.read(bytes);
+  }
+
+  #readUnwrapped(bytes: Uint8Array): StreamMessage {
+    this.#unwrappedBytes = bytes.length;
+    this.#body = new StreamBody(0);
     return this.#body.read(bytes);
   }
 
@@ -176,12 +188,9 @@ export class StreamDecoder {
   }
 }
 
-function decodeDecrypted(plain: Uint8Array): StreamMessage {
-  return requireComplete(() => {
-    if (gossipTypeOf(plain[0]) !== "compress") return new StreamBody(0).read(plain);
-    const inner = readCompressed(new MsgpackReader(plain, 1), DECOMPRESSED_BYTES_MAX);
-    return new StreamBody(0).read(inner);
-  });
+/** @param start offset of the type byte */
+function decompressed(bytes: Uint8Array, start: number): Uint8Array {
+  return readCompressed(new MsgpackReader(bytes, start + 1), DECOMPRESSED_BYTES_MAX);
 }
 
 /** Treats a missing end as an error, because more bytes cannot complete an encrypted or compressed message. */
@@ -209,8 +218,10 @@ export type StreamMessage =
   | Extract<GossipMessage, { kind: "ping" | "ack" | "err" | "user" }>
   | Readonly<{ kind: "pushPull"; body: PushPull }>;
 
-/** Limits the memory of a push/pull: an encoded node can have one byte, but uses about a hundred in memory. */
-const NODES_MAX = 262_144;
+/** An encoded node can have one byte, but uses up to this much memory. */
+const NODE_BYTES = 512;
+/** As many as the member table accepts. */
+const NODES_MAX = 131_072;
 
 export function encodeStreamMessage(
   message: StreamMessage,
@@ -241,6 +252,10 @@ class StreamBody {
   /** @param start offset of the type byte */
   constructor(start: number) {
     this.#at = start;
+  }
+
+  get nodeCount(): number {
+    return this.#nodes.length;
   }
 
   /**

@@ -179,3 +179,26 @@ test("does not share a call whose reply has no index", async () => {
   const args = { ...DEFAULT_QUERY, MinQueryIndex: 5, Requests: [] };
   expect(await delegate.call("ACL.Authorize", args)).toEqual([]);
 });
+
+test("notifies thousands of callers in portions", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  let fail = (_: Error): void => {};
+  const server: Delegate = {
+    call: (_, args) =>
+      ((args as KeyQuery).MinQueryIndex === 0
+        ? Promise.resolve({ meta: { Index: 5 } })
+        : new Promise((_resolve, reject) => (fail = reject))) as never,
+  };
+  const delegate = sharingDelegate(server, { clock, random, maxQueryTimeMs: MAX_QUERY_TIME_MS });
+  let count = 0;
+  for (let i = 0; i < 2000; i += 1)
+    delegate
+      .call("KVS.Get", { ...DEFAULT_QUERY, Key: "k", MinQueryIndex: 5 })
+      .catch(() => (count += 1));
+  await clock.run(100);
+  const counts: number[] = [];
+  clock.after(0, () => counts.push(count));
+  fail(new Error("No cluster leader"));
+  await clock.run(100);
+  expect([...counts, count]).toEqual([256, 2000]);
+});

@@ -7,7 +7,7 @@
  * they wait for the blocking query. Each caller has its own timeout and can
  * abort; the blocking query ends with the last caller.
  */
-import { EventLoopQueue, type Clock, type Random } from "../platform/index.ts";
+import { EventLoopQueue, yieldToEvents, type Clock, type Random } from "../platform/index.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
 import { METHODS, type Delegate } from "./methods/table.ts";
 
@@ -15,6 +15,11 @@ import { METHODS, type Delegate } from "./methods/table.ts";
 const DEFAULT_WAIT_MS = 300_000;
 /** As on servers: timeouts are extended by up to this fraction, so that many queries do not end at once. */
 const JITTER_FRACTION = 1 / 16;
+/**
+ * Callers that one iteration of the event loop notifies. While V8 marks a large heap, each 64 kB of allocations cost up to 5 ms:
+ * 10,000 callers at once took 100 ms.
+ */
+const NOTIFIED_MAX = 256;
 
 export interface SharingOptions {
   readonly clock: Clock;
@@ -147,19 +152,36 @@ class SharedQuery {
     const leftMs = owner.deadline - this.#options.clock.now();
     const isServersDefault = owner.timeoutMs === 0 && leftMs === DEFAULT_WAIT_MS;
     const MaxQueryTimeMs = isServersDefault ? 0 : Math.max(1, Math.ceil(leftMs));
-    const upToDate = (): Caller[] => [...this.#callers].filter(({ isUpToDate }) => isUpToDate);
     try {
       const wait = { MinQueryIndex: this.#index, MaxQueryTimeMs };
       const answer = await this.#send(wait, this.#aborting.signal);
-      const isNewer = answer.meta.Index !== this.#index;
+      const { Index } = answer.meta;
       // A lower index is a change for all callers, and a later check could not detect it.
-      const notified = answer.meta.Index < this.#index ? [...this.#callers] : upToDate();
-      for (const caller of notified) if (isNewer || caller === owner) caller.onAnswer(answer);
+      const isNotified = (caller: Caller): boolean =>
+        Index === this.#index ? caller === owner : Index < this.#index || caller.isUpToDate;
+      await this.#notify(isNotified, (caller) => caller.onAnswer(answer));
     } catch (error) {
-      for (const caller of upToDate()) caller.onError(error);
+      await this.#notify(
+        ({ isUpToDate }) => isUpToDate,
+        (caller) => caller.onError(error),
+      );
     }
     this.#isBlocking = false;
     this.#blockForNext();
+  }
+
+  /** Skips the callers that are added meanwhile. */
+  async #notify(
+    isNotified: (caller: Caller) => boolean,
+    notify: (caller: Caller) => void,
+  ): Promise<void> {
+    let count = 0;
+    for (const caller of [...this.#callers]) {
+      if (!this.#callers.has(caller) || !isNotified(caller)) continue;
+      notify(caller);
+      count += 1;
+      if (count % NOTIFIED_MAX === 0) await yieldToEvents(this.#options.clock);
+    }
   }
 
   /** The timeout of one caller has passed, but others may still wait. */

@@ -6,6 +6,7 @@ import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND, type CheckDefinition } from "../model/index.ts";
 import type { TlsOptions } from "../platform/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
+import { capturedHead } from "./output.ts";
 import { countResult, initialStreak, thresholdsOf } from "./thresholds.ts";
 import { repeat } from "./timetable.ts";
 
@@ -17,6 +18,8 @@ export const DEFAULT_SCRIPT_TIMEOUT_MS = 30_000;
  * the timeout is then reported first, and the next run waits for the probe.
  */
 const ABORT_GRACE_MS = 1_000;
+/** Added to `outputMaxBytes`, for the URL, the status text and errors. The target of a check chooses some of them. */
+const DESCRIPTION_MAX_BYTES = 9000;
 
 export interface Probe {
   /** Runs the check once. When `signal` aborts, it resolves soon, with the result so far. */
@@ -75,7 +78,12 @@ export function startActiveCheck(context: CheckContext, probe: Probe): RunningCh
       .run(controller.signal)
       .catch((error: unknown): CheckResult => ({ status: "critical", output: messageOf(error) }));
     timer[Symbol.dispose]();
-    if (!isOverdue && !isStopped) handleResult(result);
+    if (isOverdue || isStopped) return;
+    const maxBytes = context.outputMaxBytes + DESCRIPTION_MAX_BYTES;
+    const { status, output } = result;
+    handleResult(
+      output.length > maxBytes ? { status, output: capturedHead(output, maxBytes) } : result,
+    );
   }
 
   const schedule = repeat({

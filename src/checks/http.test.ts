@@ -546,3 +546,29 @@ test("is critical with thousands of headers, and sends no request", async () => 
   expect(JSON.stringify(report)).toMatch(/critical.*the check has more than 1000 headers/);
   expect(requests).toEqual([]);
 });
+
+test.each([
+  ["one redirect", `/#${"a".repeat(200_000)}`, 1],
+  ["relative redirects", `${"a".repeat(10_000)}/`, 2],
+])("does not follow %s to a long URL", async (_, location, requestCount) => {
+  let count = 0;
+  const { platform } = await withStreams((stream) => {
+    count += 1;
+    stream.resume().end(`HTTP/1.1 302 Found\r\nLocation: ${location}\r\n\r\n`);
+  });
+  const { report } = await firstReport(platform, {
+    HTTP: "http://127.0.0.1/",
+    Interval: 10 * SECOND,
+    InitialDelay: SECOND,
+  });
+  expect(JSON.stringify(report)).toMatch(/critical.*redirect has more than 16384 characters/);
+  expect(count).toBe(requestCount);
+});
+
+test("truncates an output with a long status text", async () => {
+  const { platform } = await withStreams((stream) => {
+    stream.resume().end(`HTTP/1.1 200 ${"a".repeat(200_000)}\r\n\r\n`);
+  });
+  const { report } = await firstReport(platform, { HTTP: "http://127.0.0.1/" });
+  expect(JSON.stringify(report)).toMatch(/passing.*a \.\.\. \(captured 13096 of 200\d+ bytes\)/);
+});

@@ -33,6 +33,9 @@ import { textOf } from "./output.ts";
 const MAX_REDIRECTS = 10;
 /** Each run encodes them without a pause. */
 const HEADER_VALUES_MAX = 1000;
+/** For a `Location` header, and for the URL that results from it. */
+const REDIRECT_MAX_CHARS = 16_384;
+const LONG_REDIRECT = `the URL of the redirect has more than ${REDIRECT_MAX_CHARS} characters`;
 const TIMEOUT = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
 
 const DEFAULT_HEADERS: HeaderLists = {
@@ -176,11 +179,13 @@ function followRedirect(
   if (location === undefined || location === "") {
     return `${statusCode} response missing Location header`;
   }
+  if (location.length > REDIRECT_MAX_CHARS) return LONG_REDIRECT;
   const resolved = resolveUrl(request.url, location);
   if (resolved.kind === "invalid") {
     return `failed to parse Location header ${JSON.stringify(location)}: ${resolved.problem}`;
   }
   const { url } = resolved;
+  if (showUrl(url).length > REDIRECT_MAX_CHARS) return LONG_REDIRECT;
   const staysOnSite = isSameSite(url, request.url);
   const keepsBody = statusCode === 307 || statusCode === 308;
   const keepsMethod = keepsBody || request.method === "HEAD";

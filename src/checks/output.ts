@@ -12,7 +12,7 @@ export function capturedTail(tail: Uint8Array, totalBytes: number): string {
   return `Captured ${tail.length} of ${totalBytes} bytes\n...\n${text}`;
 }
 
-/** Truncates the output of a TTL check to `maxBytes`, and adds a note if it did. */
+/** Truncates the output of a check to `maxBytes`, and adds a note if it did. */
 export function capturedHead(output: string, maxBytes: number): string {
   const bytes = Buffer.from(output);
   if (bytes.length <= maxBytes) return output;

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { RollcallError } from "../../errors/index.ts";
 import { ZERO_QUERY, type PreparedQuery } from "../../model/index.ts";
 import { parseTemplate, renderTemplate } from "./template-expression.ts";
 import { compileQuery } from "./query-template.ts";
@@ -107,7 +108,7 @@ test.each([
 });
 
 test("evaluates a long calculation", () => {
-  expect(renderedFor(`\${1${" + 1".repeat(100_000)}}`)).toBe("100001");
+  expect(renderedFor(`\${1${" + 1".repeat(4000)}}`)).toBe("4001");
 });
 
 // Texts of Consul 1.8.7.
@@ -160,8 +161,9 @@ describe("rejects an invalid template", () => {
 });
 
 test.each(["${1+7#}", "${07#}", '${1+"7#"}'])("rejects a million digits at once: %s", (text) => {
-  const Service = text.replace("#", "7".repeat(1e6));
-  expect(() => compileQuery(template({ Service }))).toThrow("failed compiling template");
+  const scope = { variables: {}, functions: { match: String }, charsLeft: 4_000_000 };
+  const render = () => renderTemplate(parseTemplate(text.replace("#", "7".repeat(1e6))), scope);
+  expect(render).toThrow(RollcallError);
 });
 
 test("limits the size of a template", () => {
@@ -170,13 +172,13 @@ test("limits the size of a template", () => {
 });
 
 test("limits the size of a rendered query", () => {
-  const Service = "${name.full}".repeat(2_000);
+  const Service = "${name.full}".repeat(1000);
   const { render } = compileQuery(template({ Service }));
   expect(() => render(`geo-${"x".repeat(10_000)}`)).toThrow("Rendered query is too large");
 });
 
 test("stops rendering texts that contain each other and a long name", () => {
-  let text = "${name.full}".repeat(10_000);
+  let text = "${name.full}".repeat(500);
   for (let i = 0; i < 20; i++) text = `\${"x${text}"}`;
   const { render } = compileQuery(template({ Service: text }));
   const start = process.cpuUsage();
@@ -184,9 +186,11 @@ test("stops rendering texts that contain each other and a long name", () => {
   expect(process.cpuUsage(start).user / 1e6).toBeLessThan(1);
 });
 
-test("parses a text with many parts", () => {
-  const Service = `\${"" "${"${1}".repeat(300_000)}"}`;
-  expect(() => compileQuery(template({ Service }))).not.toThrow(RangeError);
+test.each([
+  ["expressions", Array.from({ length: 3 }, () => "${1}".repeat(1990))],
+  ["texts", Array.from({ length: 2000 }, () => "a")],
+])("refuses thousands of %s, which each lookup would evaluate", (_, Tags) => {
+  expect(() => compileQuery(template({ Tags }))).toThrow("Template is too large");
 });
 
 test("parses or rejects any text, and a text without a dollar renders to itself", () => {
@@ -234,7 +238,8 @@ test("parses or rejects any text, and a text without a dollar renders to itself"
 
 test("refuses a long text that is almost a number in linear time", () => {
   const start = process.cpuUsage();
-  const query = template({ Service: `\${1.0+"${"1".repeat(100_000)}x"}` });
-  expect(() => compileQuery(query)).toThrow("invalid syntax");
+  const parsed = parseTemplate(`\${1.0+"${"1".repeat(100_000)}x"}`);
+  const scope = { variables: {}, functions: { match: String }, charsLeft: 1_000_000 };
+  expect(() => renderTemplate(parsed, scope)).toThrow("invalid syntax");
   expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
 });

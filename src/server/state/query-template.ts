@@ -22,6 +22,9 @@ export interface CompiledQuery {
 const PREFIX_MATCH = "name_prefix_match";
 /** Maximum size of all texts of a query, before and after rendering: a template can repeat a long name many times. */
 const TEXTS_MAX_CHARS = 1 << 20;
+/** For all texts with a dollar sign. Each lookup evaluates their expressions, which takes about 1 µs per character. */
+const EXPRESSIONS_MAX_CHARS = 16_384;
+const TEXTS_MAX = 1024;
 /** Also counts texts in expressions, which can contain each other. */
 const RENDERED_MAX_CHARS = 4 * TEXTS_MAX_CHARS;
 
@@ -49,19 +52,28 @@ function compile(query: PreparedQuery): CompiledQuery {
   if (Type !== PREFIX_MATCH) throw refused(`Bad Template.Type '${Type}'`);
   const captures = Regexp === "" ? () => [] : compileRegexp(Regexp);
   const templates = new Map<string, ParsedText>();
-  let templateChars = 0;
+  let [textCount, textChars, expressionChars] = [0, 0, 0];
   mapTexts(query.Service, (text, path) => {
-    templateChars += text.length;
-    if (templateChars > TEXTS_MAX_CHARS) throw refused("Template is too large");
-    templates.set(path, { path, text, template: parse(text, path) });
+    const isPlain = !text.includes("$");
+    textCount += 1;
+    textChars += text.length;
+    if (!isPlain) expressionChars += text.length;
+    if (
+      textCount > TEXTS_MAX ||
+      textChars > TEXTS_MAX_CHARS ||
+      expressionChars > EXPRESSIONS_MAX_CHARS
+    )
+      throw refused("Template is too large");
+    if (!isPlain) templates.set(path, { path, text, template: parse(text, path) });
     return text;
   });
   return {
     render(name) {
       const scope = scopeOf(query.Name, name, captures(name) ?? []);
       let sizeChars = 0;
-      const Service = mapTexts(query.Service, (_, path) => {
-        const text = render(templates.get(path), scope);
+      const Service = mapTexts(query.Service, (given, path) => {
+        const parsed = templates.get(path);
+        const text = parsed === undefined ? given : render(parsed, scope);
         sizeChars += text.length;
         if (sizeChars > TEXTS_MAX_CHARS) throw refused("Rendered query is too large");
         return text;
@@ -104,8 +116,7 @@ function parse(text: string, path: string): TextTemplate {
   }
 }
 
-function render(parsed: ParsedText | undefined, scope: Scope): string {
-  if (parsed === undefined) return "";
+function render(parsed: ParsedText, scope: Scope): string {
   try {
     return renderTemplate(parsed.template, scope);
   } catch (error) {

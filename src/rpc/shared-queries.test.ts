@@ -182,7 +182,7 @@ test("does not share a call whose reply has no index", async () => {
 
 test("notifies thousands of callers in portions", async () => {
   const { clock, random } = simPlatform({ seed: 1 });
-  let fail = (_: Error): void => {};
+  let fail: ((error: Error) => void) | undefined;
   const server: Delegate = {
     call: (_, args) =>
       ((args as KeyQuery).MinQueryIndex === 0
@@ -198,7 +198,7 @@ test("notifies thousands of callers in portions", async () => {
   await clock.run(100);
   const counts: number[] = [];
   clock.after(0, () => counts.push(count));
-  fail(new Error("No cluster leader"));
+  fail?.(new Error("No cluster leader"));
   await clock.run(100);
   expect([...counts, count]).toEqual([256, 2000]);
 });

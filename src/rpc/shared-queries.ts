@@ -176,7 +176,8 @@ class SharedQuery {
     notify: (caller: Caller) => void,
   ): Promise<void> {
     let count = 0;
-    for (const caller of [...this.#callers]) {
+    const callers = [...this.#callers];
+    for (const caller of callers) {
       if (!this.#callers.has(caller) || !isNotified(caller)) continue;
       notify(caller);
       count += 1;

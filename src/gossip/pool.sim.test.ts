@@ -213,7 +213,7 @@ test("Lifeguard avoids most false deaths caused by one slow member", async () =>
 
 // 40 stalls of five seconds, with packet loss, so that some probes are still running.
 test("a stalled node suspects no member, because it measures event loop lag", async () => {
-  const runWithStalls = async (profile: GossipProfile) => {
+  const runWithStalls = async (profile: GossipProfile, seed: string) => {
     let suspicions = 0;
     const info = (line: string): void => {
       if (line.includes("has failed")) suspicions += 1;
@@ -221,7 +221,7 @@ test("a stalled node suspects no member, because it measures event loop lag", as
     const stalledName = "n4";
     const options = (name: string) =>
       name === stalledName ? { logger: { ...noLogger, info } } : {};
-    await using cluster = await pool(20, "stalls", { profile, options });
+    await using cluster = await pool(8, seed, { profile, options });
     using _loss = cluster.world.network.links.everywhere({ latency: LAN_LATENCY, lossRatio: 0.05 });
     const node = cluster.nodes.find(({ name }) => name === stalledName)!;
     const random = cluster.world.random.fork("pauses");
@@ -241,9 +241,15 @@ test("a stalled node suspects no member, because it measures event loop lag", as
     );
     return { suspicions, healthScore, deaths: dead.length };
   };
-  expect(await runWithStalls(SIM_PROFILE)).toEqual({ suspicions: 0, healthScore: 7, deaths: 0 });
-  const without = await runWithStalls({ ...SIM_PROFILE, ...LIFEGUARD_ONLY });
-  expect(without.suspicions).toBeGreaterThan(0);
+  // Without the measurement, about one run in four has no suspicion either.
+  let suspicionsWithout = 0;
+  for (const seed of ["a", "b", "c", "d"]) {
+    const result = await runWithStalls(SIM_PROFILE, seed);
+    expect(result).toEqual({ suspicions: 0, healthScore: 7, deaths: 0 });
+    const without = await runWithStalls({ ...SIM_PROFILE, ...LIFEGUARD_ONLY }, seed);
+    suspicionsWithout += without.suspicions;
+  }
+  expect(suspicionsWithout).toBeGreaterThan(0);
 });
 
 test("the same seed reproduces the run exactly", async () => {

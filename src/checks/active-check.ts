@@ -18,7 +18,7 @@ export const DEFAULT_SCRIPT_TIMEOUT_MS = 30_000;
  * the timeout is then reported first, and the next run waits for the probe.
  */
 const ABORT_GRACE_MS = 1_000;
-/** Added to `outputMaxBytes`, for the URL, the status text and errors. The target of a check chooses some of them. */
+/** Added to `outputMaxBytes`, for the URL, the status text and errors. The response can contain a status text of 1 MB. */
 const DESCRIPTION_MAX_BYTES = 9000;
 
 export interface Probe {

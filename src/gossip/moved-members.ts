@@ -106,7 +106,7 @@ export class MovedMembers implements Disposable {
     check.pingCount += 1;
   }
 
-  /** The next ping follows in any case. */
+  /** Starts a push/pull unless too many are running. Ignores its errors: the next ping follows in any case. */
   #tryExchange(former: GossipMember): void {
     if (this.#exchangeCount === EXCHANGES_MAX) return;
     this.#exchangeCount += 1;

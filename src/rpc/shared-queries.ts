@@ -170,7 +170,7 @@ class SharedQuery {
     this.#blockForNext();
   }
 
-  /** Skips the callers that are added meanwhile. */
+  /** Notifies the selected callers in portions. Skips callers that are added meanwhile. */
   async #notify(
     isNotified: (caller: Caller) => boolean,
     notify: (caller: Caller) => void,

@@ -127,14 +127,14 @@ export class StreamDecoder {
       const plain = this.#decrypt(bytes, start);
       const isCompressed = gossipTypeOf(plain[0]) === "compress";
       return requireComplete(() =>
-        this.#readUnwrapped(isCompressed ? decompressed(plain, 0) : plain),
+        this.#readUnwrapped(isCompressed ? decompressMessage(plain, 0) : plain),
       );
     }
     if (keys.length > 0 && verifyIncoming) {
       throw malformed("Encryption is configured but remote state is not encrypted");
     }
     if (type === "compress") {
-      const inner = decompressed(bytes, start);
+      const inner = decompressMessage(bytes, start);
       return requireComplete(() => this.#readUnwrapped(inner));
     }
     this.#body = new StreamBody(start);
@@ -189,7 +189,7 @@ export class StreamDecoder {
 }
 
 /** @param start offset of the type byte */
-function decompressed(bytes: Uint8Array, start: number): Uint8Array {
+function decompressMessage(bytes: Uint8Array, start: number): Uint8Array {
   return readCompressed(new MsgpackReader(bytes, start + 1), DECOMPRESSED_BYTES_MAX);
 }
 

@@ -107,8 +107,15 @@ test.each([
   expect(() => renderedFor(text)).toThrow(`failed compiling template: ${refused}`);
 });
 
+/** Renders a text of any length, which `compileQuery` would refuse. */
+function renderLong(text: string): string {
+  const variables = { "name.full": "n".repeat(8000) };
+  const scope = { variables, functions: { match: String }, charsLeft: 4 << 20 };
+  return renderTemplate(parseTemplate(text), scope);
+}
+
 test("evaluates a long calculation", () => {
-  expect(renderedFor(`\${1${" + 1".repeat(4000)}}`)).toBe("4001");
+  expect(renderLong(`\${1${" + 1".repeat(100_000)}}`)).toBe("100001");
 });
 
 // Texts of Consul 1.8.7.
@@ -161,9 +168,7 @@ describe("rejects an invalid template", () => {
 });
 
 test.each(["${1+7#}", "${07#}", '${1+"7#"}'])("rejects a million digits at once: %s", (text) => {
-  const scope = { variables: {}, functions: { match: String }, charsLeft: 4_000_000 };
-  const render = () => renderTemplate(parseTemplate(text.replace("#", "7".repeat(1e6))), scope);
-  expect(render).toThrow(RollcallError);
+  expect(() => renderLong(text.replace("#", "7".repeat(1e6)))).toThrow(RollcallError);
 });
 
 test("limits the size of a template", () => {
@@ -178,12 +183,15 @@ test("limits the size of a rendered query", () => {
 });
 
 test("stops rendering texts that contain each other and a long name", () => {
-  let text = "${name.full}".repeat(500);
+  let text = "${name.full}".repeat(10_000);
   for (let i = 0; i < 20; i++) text = `\${"x${text}"}`;
-  const { render } = compileQuery(template({ Service: text }));
   const start = process.cpuUsage();
-  expect(() => render(`geo-${"n".repeat(8000)}`)).toThrow("Rendered query is too large");
+  expect(() => renderLong(text)).toThrow("Rendered query is too large");
   expect(process.cpuUsage(start).user / 1e6).toBeLessThan(1);
+});
+
+test("parses a text with many parts", () => {
+  expect(() => parseTemplate(`\${"" "${"${1}".repeat(300_000)}"}`)).not.toThrow(RangeError);
 });
 
 test.each([
@@ -238,8 +246,6 @@ test("parses or rejects any text, and a text without a dollar renders to itself"
 
 test("refuses a long text that is almost a number in linear time", () => {
   const start = process.cpuUsage();
-  const parsed = parseTemplate(`\${1.0+"${"1".repeat(100_000)}x"}`);
-  const scope = { variables: {}, functions: { match: String }, charsLeft: 1_000_000 };
-  expect(() => renderTemplate(parsed, scope)).toThrow("invalid syntax");
+  expect(() => renderLong(`\${1.0+"${"1".repeat(100_000)}x"}`)).toThrow("invalid syntax");
   expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
 });

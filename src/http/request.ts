@@ -165,6 +165,10 @@ export function estimateDecodedBytes(json: Uint8Array): number {
  */
 export function jsonText(body: Uint8Array): string {
   requireFewValues(body);
+  return textWithSafeKeys(body);
+}
+
+function textWithSafeKeys(body: Uint8Array): string {
   const text = decodeKeyText(body);
   if (hasLongKey(text)) {
     throw badRequest(`the JSON has a key with more than ${HASHED_CHARS_MAX} characters`);
@@ -182,8 +186,9 @@ function requireFewValues(body: Uint8Array): void {
   }
 }
 
+/** The caller has counted the values. */
 function decodeUnusual<T>(body: Uint8Array, decode: (text: string) => T): T {
-  const value = decode(jsonText(body));
+  const value = decode(textWithSafeKeys(body));
   if (body.length > HASHED_CHARS_MAX) refuseLongNames(value);
   return value;
 }

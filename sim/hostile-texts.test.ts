@@ -10,6 +10,7 @@ import { parseCacheControl } from "../src/http/response-cache.ts";
 import { parseTarget } from "../src/http/target.ts";
 import { compileFilter, regexMatcher } from "../src/model/filter/index.ts";
 import { HealthCheck, parseDuration, parseInt64, parseIp } from "../src/model/index.ts";
+import { startCpuTimer } from "../src/platform/testkit.ts";
 import { parseTemplate } from "../src/server/state/template-expression.ts";
 
 const SIZE_CHARS = 65_536;
@@ -58,14 +59,13 @@ const PARTS = [
 test.each(Object.keys(PARSERS))("parses or rejects in linear time: %s", (name) => {
   const slow = PARTS.filter((part) => {
     const text = part.repeat(SIZE_CHARS / part.length);
-    const start = process.cpuUsage();
+    const cpuSeconds = startCpuTimer();
     try {
       PARSERS[name]?.(text);
     } catch (error) {
       expect(error).toMatchObject({ code: expect.any(String) });
     }
-    const { user, system } = process.cpuUsage(start);
-    return (user + system) / 1000 > MAX_MS;
+    return cpuSeconds() * 1000 > MAX_MS;
   });
   expect(slow).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { metaText } from "./lookup-node.ts";
 
 // RFC 1464.
@@ -17,7 +18,7 @@ test.each([
 
 test("escapes a key with many inner spaces in linear time", () => {
   const key = `a${" ".repeat(200_000)}b`;
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   expect(metaText(`${key}  `, "")).toBe(`${key}\` \` =`);
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { any, duration, list, struct, text } from "../model/index.ts";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { jsonBodyReader, type HttpRequest } from "./request.ts";
 
 const BODY_BYTES = 16_000_000;
@@ -31,14 +32,13 @@ test.each<[name: string, body: Buffer]>([
   ["a long name", fill("é", `{"`, `":1 }`)],
   ["a long duration", fill("1h", `{"Interval":"`, `"}`)],
 ])("decodes or rejects 16 MB within two seconds: %s", async (_name, body) => {
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   try {
     await read({ reserveMemory: () => {}, readBody: () => body } as unknown as HttpRequest);
   } catch (error) {
     expect(error).toBeInstanceOf(RollcallError);
   }
-  const { user, system } = process.cpuUsage(start);
-  expect((user + system) / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });
 
 test("refuses a body with thousands of keys that are long integers", async () => {

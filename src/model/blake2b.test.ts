@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { blake2b256 } from "./blake2b.ts";
 
 // Digests from Python's hashlib.blake2b(digest_size=32). Blocks have 128 bytes.
@@ -14,7 +15,7 @@ test.each([
 });
 
 test("hashes megabytes without blocking for seconds", () => {
-  const before = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   blake2b256(Buffer.alloc(8 * 1024 * 1024));
-  expect(process.cpuUsage(before).user).toBeLessThan(1_500_000);
+  expect(cpuSeconds()).toBeLessThan(1.5);
 });

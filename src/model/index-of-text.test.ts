@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";
 import { keyCutter, searchKeys } from "./kv.ts";
@@ -28,9 +29,9 @@ test.each<[name: string, search: () => boolean]>([
   ["a regular expression", () => matches(`Notes matches "^x${almost(4500)}"`)],
   ["keys", () => searchKeys([LONG], almost(30_000)).length > 0],
 ])("searches megabytes for a long text in linear time: %s", (_name, search) => {
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   expect(search()).toBe(false);
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });
 
 test("refuses a search in more than 64 Mi characters of keys", () => {

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import {
   commonLengthOf,
   compareKeys,
@@ -123,10 +124,10 @@ test("finds the end of a common prefix of any length", () => {
 
 test("compares long keys with a common prefix without a loop over it", () => {
   const [a = "", b = ""] = ["1", "2"].map((end) => `${"a".repeat(8000)}${end}`);
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   let sum = 0;
   for (let i = 0; i < 200_000; i += 1) sum += compareKeys(a, b);
   expect(sum).toBe(-200_000);
   // A loop takes more than 3 s.
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(1.5);
+  expect(cpuSeconds()).toBeLessThan(1.5);
 });

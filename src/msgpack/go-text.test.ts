@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { decodeGoText, encodeGoText } from "./go-text.ts";
 import { hex, unhex } from "./testkit.ts";
 
@@ -47,12 +48,11 @@ test.each([
 });
 
 test("converts megabytes of invalid UTF-8 in linear time", () => {
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   for (const part of ["ff", "ff41", "ffc3a9"]) {
     const bytes = Buffer.alloc(6_000_000, unhex(part));
     expect(Buffer.compare(encodeGoText(decodeGoText(bytes)), bytes)).toBe(0);
   }
-  const { user, system } = process.cpuUsage(start);
   // A string or Buffer for each byte takes ten times as long, and gigabytes of memory.
-  expect((user + system) / 1e6).toBeLessThan(4);
+  expect(cpuSeconds()).toBeLessThan(4);
 });

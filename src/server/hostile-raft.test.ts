@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { encodeRaftRequest, type RaftRequest } from "../raft/wire/index.ts";
 import { ZERO_CHECK } from "../model/index.ts";
 import { kvs, registration } from "./endpoints/testkit.ts";
@@ -165,9 +166,9 @@ test.each([0, 100])(
     };
     // A first request permits larger ones.
     await sendEntries(0);
-    const before = process.cpuUsage();
+    const cpuSeconds = startCpuTimer();
     await sendEntries(16);
-    expect(process.cpuUsage(before).user / 1e6).toBeLessThan(1.5);
+    expect(cpuSeconds()).toBeLessThan(1.5);
     expect(await canWrite(platform, server)).toBe(true);
     await server[Symbol.asyncDispose]();
   },

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { ConfigEntryKind } from "../../model/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { EntryList } from "./testkit.ts";
 
 interface Case {
@@ -152,9 +153,9 @@ test("follows the redirects behind thousands of routes once", () => {
     if (i > 0) entries.put({ Kind: "service-resolver", Name, Redirect: { Service: `s${i - 1}` } });
   }
   const Routes = names(20_000, "r").map(() => routesTo({ Service: "s899" }));
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   expect(entries.put({ Kind: "service-router", Name: "web", Routes }).status).toBe(200);
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(5);
+  expect(cpuSeconds()).toBeLessThan(5);
 });
 
 test("refuses an entry that is nested more deeply than log entries can be", () => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { authorizationConfig, nextGeneration } from "./authorization.ts";
 import type { SourceIntention } from "./proxy-snapshot.ts";
 
@@ -27,11 +28,11 @@ test("compares thousands of sources with long names in linear time", () => {
     Action: "allow",
   }));
   const access = { intentions, isAllowedByDefault: false, trustDomain: "t" };
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   const first = nextGeneration(undefined, access);
   expect(nextGeneration(first, { ...access, isAllowedByDefault: true }).id).toBe(first.id);
   expect(nextGeneration(first, { ...access, intentions: intentions.slice(1) }).id).not.toBe(
     first.id,
   );
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });

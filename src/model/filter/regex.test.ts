@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { compileRegex as compile, RegexBudget, regexMatcher, submatchFinder } from "./regex.ts";
 
 const compileRegex = (pattern: string) => compile(pattern, new RegexBudget());
@@ -335,13 +336,13 @@ test("rejects thousands of groups, whose positions each step would copy", () => 
 test("compiles anchored patterns with hundreds of optional characters in linear time", () => {
   const optional = Array.from({ length: 450 }, (_, at) => String.fromCharCode(0x100 + 2 * at, 63));
   const budget = new RegexBudget();
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   for (let i = 0; i < 10; i += 1) {
     const matches = compile(`^${optional.join("")}$`, budget);
     expect([matches("\u0100\u0104"), matches("\u0104\u0100")]).toEqual([true, false]);
   }
   // The one-pass analysis took 7 s.
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });
 
 test("a long pattern has the same groups and errors as a short one", () => {

@@ -15,6 +15,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { pemOf } from "../login/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
@@ -185,10 +186,10 @@ test("expands thousands of wildcards of a gateway without comparing each with al
     JSON.stringify({ Kind: "ingress-gateway", Name: "g", Listeners }),
   );
   await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
-  const before = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   const { value } = await delegate.call("Catalog.GatewayServices", query({ ServiceName: "g" }));
   expect(value.Services).toBeNull();
-  expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
+  expect(cpuSeconds()).toBeLessThan(1);
 });
 
 test("refuses a session with thousands of checks", async () => {
@@ -228,9 +229,9 @@ test("sorts by the distance of nodes that have 50,000 segments", async () => {
     }));
     apply({ type: "CoordinateBatchUpdate", body });
   }
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   const args = query({ NodeMetaFilters: {}, Near: "b" });
   const { value } = await delegate.call("Catalog.ListNodes", args);
   expect(value.Nodes.map(({ Node }) => Node)).toEqual(["b", "a"]);
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyComparator, compareKeys } from "../../model/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { OrderedMap, OrderedSet } from "./ordered-map.ts";
 
 test("deletes several keys, and keeps all others and earlier copies", () => {
@@ -95,10 +96,10 @@ test("keys are sorted by their bytes, also with surrogates", () => {
 test("finds the prefixes of megabytes of text at once", () => {
   const map = new OrderedMap<number>(new KeyComparator());
   for (const key of ["", "a", "aaa", "aab", "b", "a".repeat(100_000)]) map.set(key, key.length);
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   for (let i = 0; i < 100; i++) {
     const found = [...map.prefixesOf(`${"a".repeat(5_000_000)}${i}`)].map(([, length]) => length);
     expect(found).toEqual([100_000, 3, 1, 0]);
   }
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(3);
+  expect(cpuSeconds()).toBeLessThan(3);
 });

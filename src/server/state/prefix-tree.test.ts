@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import { PrefixTree, type PrefixNode } from "./prefix-tree.ts";
 import { Store } from "./store.ts";
@@ -45,9 +46,9 @@ test.each([
       () => 1,
     );
   }
-  const before = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   store.apply(501, kvs("delete-tree", ""));
-  expect(process.cpuUsage(before).user).toBeLessThan(2_000_000);
+  expect(cpuSeconds()).toBeLessThan(2);
   expect(store.view().keysUnder("")).toEqual([]);
 });
 
@@ -55,7 +56,7 @@ test("lists long keys under a long prefix without a loop over its characters", (
   const store = new Store();
   const prefix = "a".repeat(8000);
   for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${prefix}${i}`));
-  const before = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   for (let i = 0; i < 300; i += 1) expect(store.view().keysUnder(prefix)).toHaveLength(500);
-  expect(process.cpuUsage(before).user).toBeLessThan(2_000_000);
+  expect(cpuSeconds()).toBeLessThan(2);
 });

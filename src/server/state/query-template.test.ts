@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { ZERO_QUERY, type PreparedQuery } from "../../model/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { parseTemplate, renderTemplate } from "./template-expression.ts";
 import { compileQuery } from "./query-template.ts";
 
@@ -185,9 +186,9 @@ test("limits the size of a rendered query", () => {
 test("stops rendering texts that contain each other and a long name", () => {
   let text = "${name.full}".repeat(10_000);
   for (let i = 0; i < 20; i++) text = `\${"x${text}"}`;
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   expect(() => renderLong(text)).toThrow("Rendered query is too large");
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(1);
+  expect(cpuSeconds()).toBeLessThan(1);
 });
 
 test("parses a text with many parts", () => {
@@ -245,7 +246,7 @@ test("parses or rejects any text, and a text without a dollar renders to itself"
 });
 
 test("refuses a long text that is almost a number in linear time", () => {
-  const start = process.cpuUsage();
+  const cpuSeconds = startCpuTimer();
   expect(() => renderLong(`\${1.0+"${"1".repeat(100_000)}x"}`)).toThrow("invalid syntax");
-  expect(process.cpuUsage(start).user / 1e6).toBeLessThan(2);
+  expect(cpuSeconds()).toBeLessThan(2);
 });

@@ -1,4 +1,6 @@
-/** Starts a check with a partial definition, and records its reports and logs. */
+/** Starts a check with a partial definition, and records its reports and logs. Has targets for HTTP checks. */
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
 import {
   CheckDefinition as CheckSchema,
   jsonDecoder,
@@ -6,6 +8,7 @@ import {
   type CheckDefinition,
 } from "../model/index.ts";
 import { noLogger, type LogFields, type Logger, type Platform } from "../platform/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { startCheck } from "./start-check.ts";
 import { Timetable } from "./timetable.ts";
@@ -69,4 +72,42 @@ function recorder(lines: string[]): Logger {
     warn: at("WARN"),
     error: at("ERROR"),
   };
+}
+
+export type Respond = (request: IncomingMessage, response: ServerResponse, body: string) => void;
+
+/** Starts a server on 127.0.0.1:80 that records its requests. */
+export async function withServer(respond: Respond) {
+  const server = createServer((request, response) => {
+    let body = "";
+    request.setEncoding("utf8").on("data", (chunk: string) => (body += chunk));
+    request.on("end", () => {
+      requests.push({ request, body });
+      respond(request, response, body);
+    });
+  });
+  const requests: { request: IncomingMessage; body: string }[] = [];
+  const network = await withStreams((stream) => server.emit("connection", stream));
+  return { ...network, requests };
+}
+
+export async function withStreams(accept: (stream: Duplex) => void) {
+  const platform = simPlatform({ seed: 1 });
+  let open = 0;
+  await platform.network.listen({ host: "127.0.0.1", port: 80 }, (stream) => {
+    open += 1;
+    stream.on("close", () => (open -= 1));
+    accept(stream);
+  });
+  return { platform, openStreams: () => open };
+}
+
+export async function firstReport(
+  platform: ReturnType<typeof simPlatform>,
+  fields: Partial<CheckDefinition>,
+  outputMaxBytes = 4096,
+) {
+  using run = start(platform, { Timeout: SECOND, ...fields }, { outputMaxBytes });
+  await platform.clock.run(3_000);
+  return { report: run.reports[0], log: run.log };
 }

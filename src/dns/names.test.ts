@@ -43,6 +43,13 @@ test.each([
   expect(() => readName(message, offset)).toThrow(/^dns: /);
 });
 
+test("follows as many pointers as a name can have labels, and no more", () => {
+  const pointers = Array.from({ length: 128 }, (_, i) => [0xc0, 2 * i]);
+  const message = bytes(0, 0, ...pointers.flat());
+  expect(textOf(readName(message, 2 * 127).name)).toBe(".");
+  expect(() => readName(message, 2 * 128)).toThrow("too many compression pointers");
+});
+
 test("reads names written by dns-packet", () => {
   const label = fc.stringMatching(/^[a-z0-9_-]{1,20}$/);
   fc.assert(

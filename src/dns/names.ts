@@ -11,6 +11,10 @@ export type Name = Uint8Array;
 export const NAME_MAX_BYTES = 255;
 const LABEL_MAX_BYTES = 63;
 const POINTER_BITS = 0xc0;
+/** A name has at most 127 labels, and needs no more pointers. A chain could have 8,000, for each name of a message. */
+const POINTERS_MAX = 127;
+/** The name that `readName` is decoding. */
+const labelBytes = new Uint8Array(NAME_MAX_BYTES);
 
 export interface ReadName {
   readonly name: Name;
@@ -24,8 +28,8 @@ export interface ReadName {
  * @throws {RollcallError} `wire/malformed`
  */
 export function readName(message: Uint8Array, offset: number): ReadName {
-  const name = new Uint8Array(NAME_MAX_BYTES);
   let length = 0;
+  let pointerCount = 0;
   let at = offset;
   let labelsStart = offset;
   let next: number | undefined;
@@ -38,6 +42,7 @@ export function readName(message: Uint8Array, offset: number): ReadName {
       const to = ((size & ~POINTER_BITS) << 8) | low;
       next ??= at + 2;
       if (to >= labelsStart) throw malformed("pointer does not lead backwards");
+      if (++pointerCount > POINTERS_MAX) throw malformed("too many compression pointers");
       at = to;
       labelsStart = to;
       continue;
@@ -45,10 +50,8 @@ export function readName(message: Uint8Array, offset: number): ReadName {
     if (size > LABEL_MAX_BYTES) throw malformed("unknown kind of label");
     if (at + 1 + size > message.length) throw malformed("label runs past the end of the message");
     if (length + 1 + size > NAME_MAX_BYTES) throw malformed("name is longer than 255 bytes");
-    name.set(message.subarray(at, at + 1 + size), length);
-    length += 1 + size;
-    at += 1 + size;
-    if (size === 0) return { name: name.slice(0, length), next: next ?? at };
+    for (const end = at + 1 + size; at < end; at++) labelBytes[length++] = message[at] ?? 0;
+    if (size === 0) return { name: labelBytes.slice(0, length), next: next ?? at };
   }
 }
 

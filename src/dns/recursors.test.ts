@@ -1,11 +1,12 @@
 /** Tests forwarding to recursors through the DNS server. */
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { noLogger, noMeter, type LogFields } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { ATTEMPTS_MAX, RECURSIONS_MAX } from "./recursors.ts";
+import { encodeName } from "./names.ts";
+import { ATTEMPTS_MAX, RECURSIONS_MAX, Recursors } from "./recursors.ts";
 import { startDnsServer } from "./server.ts";
 import { parseRecursor } from "./settings.ts";
 import { FakeCatalog, query, showMessage, testConfig, type Registration } from "./testkit.ts";
@@ -209,6 +210,34 @@ test("forwards TCP queries over TCP", async () => {
   const message = dnsPacket.decode(received.subarray(2));
   expect([message.id, message.answers.length]).toEqual([9, 300]);
   stream.destroy();
+});
+
+test("decodes a burst of responses in several iterations of the event loop", async () => {
+  const { platform, recursor } = await start(["10.9.0.1"]);
+  await recursor("10.9.0.1", () => ({ addresses: ["7.7.7.7"] }));
+  const { clock, network } = platform;
+  const after = vi.fn((_delayMs: number, _run: () => void) => ({ [Symbol.dispose]() {} }));
+  using recursors = new Recursors({
+    ...platform,
+    clock: { ...clock, now: () => clock.now(), after },
+    network,
+    logger: noLogger,
+  });
+  const recursion = {
+    recursors: [{ host: "10.9.0.1", port: 53 }],
+    timeoutMs: 1000,
+    isRandom: false,
+  };
+  let count = 0;
+  for (let i = 0; i < 100; i++) {
+    const name = encodeName(`n${i}.example.com`) ?? expect.fail("not a name");
+    void recursors.addressesOf(name, recursion).then((records) => (count += records.length));
+  }
+  await clock.settle();
+  expect(count).toBeLessThan(50);
+  for (const [delayMs, run] of after.mock.calls) if (delayMs === 0) run();
+  await clock.settle();
+  expect(count).toBe(100);
 });
 
 test("uses recursors from a reloaded configuration, and ignores an invalid one", async () => {

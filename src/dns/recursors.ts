@@ -9,6 +9,7 @@
  * Responses are not cached.
  */
 import { RollcallError } from "../errors/index.ts";
+import { EventLoopQueue } from "../platform/index.ts";
 import type { Clock, IpAddress, Logger, Network, Random } from "../platform/index.ts";
 import { createFailureReporter, type ReportFailure } from "./failure-log.ts";
 import { FLAGS, OPCODE_BITS, RCODES, u16, type Query } from "./message-decode.ts";
@@ -50,6 +51,8 @@ export class Recursors implements Disposable {
   readonly #report: ReportFailure;
   /** Aborts the current exchanges. */
   readonly #exchanges = new Set<AbortController>();
+  /** Hundreds of responses can be received at once, and each can have thousands of names. */
+  readonly #decoding: EventLoopQueue;
   #isClosed = false;
   /** Current address lookups by name, shared by concurrent callers. */
   readonly #addressLookups = new Map<string, Promise<readonly ResourceRecord[]>>();
@@ -59,6 +62,7 @@ export class Recursors implements Disposable {
     this.#options = options;
     this.#randomInt = createRandomInt(options.random);
     const { clock, logger } = options;
+    this.#decoding = new EventLoopQueue(clock);
     this.#report = createFailureReporter(clock, (message, fields) => logger.error(message, fields));
   }
 
@@ -197,7 +201,18 @@ export class Recursors implements Disposable {
       throw new RollcallError("net/dial", `response of ${bytes.length} bytes is too large`);
     }
     // The platform may have transferred the sent bytes, so compare the response with a new copy.
-    return decodeResponse(bytes, withId(message, (high << 8) | low), questionBytes);
+    const expected = withId(message, (high << 8) | low);
+    return new Promise((resolve, reject) => {
+      const run = (): void => {
+        try {
+          signal.throwIfAborted();
+          resolve(decodeResponse(bytes, expected, questionBytes));
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.#decoding.add({ run });
+    });
   }
 }
 

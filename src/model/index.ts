@@ -35,6 +35,7 @@ export * from "./metadata.ts";
 export * from "./msgpack-codec.ts";
 export * from "./opaque-record.ts";
 export * from "./prepared-query.ts";
+export * from "./public-key.ts";
 export * from "./remote-exec.ts";
 export * from "./same-record.ts";
 export * from "./schema.ts";

@@ -12,6 +12,7 @@ import {
 } from "node:crypto";
 import { promisify } from "node:util";
 import { messageOf, refused } from "../../errors/index.ts";
+import { hasUsableSize } from "../../model/index.ts";
 import type { Random } from "../../platform/index.ts";
 import {
   authorityUri,
@@ -205,7 +206,9 @@ export function readAuthorityCertificate(pem: string): X509Certificate {
     throw refused("error parsing root fingerprint: no PEM-encoded data found");
   }
   try {
-    return new X509Certificate(pem);
+    const certificate = new X509Certificate(pem);
+    if (!hasUsableSize(certificate.publicKey)) throw refused("the public key is too large");
+    return certificate;
   } catch (error) {
     throw refused(`error parsing root fingerprint: x509: ${messageOf(error)}`);
   }

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { createCertificateRequest, readCertificateRequest, toPem } from "./certificate-request.ts";
+import { keyWithLongExponent } from "./testkit.ts";
 
 const EC = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
 const URI = "spiffe://11111111-2222-3333-4444-555555555555.consul/ns/default/dc/dc1/svc/web";
@@ -63,6 +64,11 @@ test.each([
   [
     "a short RSA key",
     request(generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey),
+    "the key of a certificate request must be EC",
+  ],
+  [
+    "an RSA key with a long exponent",
+    request(keyWithLongExponent()),
     "the key of a certificate request must be EC",
   ],
   [

@@ -6,7 +6,7 @@
  */
 import { createPublicKey, sign, verify, type KeyObject } from "node:crypto";
 import { refused, RollcallError } from "../../errors/index.ts";
-import { ipText, parseIp } from "../../model/index.ts";
+import { hasUsableSize, ipText, parseIp } from "../../model/index.ts";
 import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
 
 /** The names that a certificate is valid for (subject alternative names, RFC 5280 §4.2.1.6). */
@@ -167,7 +167,7 @@ function readPublicKey(spki: DerValue): KeyObject {
   if (id === RSA_ALGORITHM && spki.encoded.length <= KEY_MAX_BYTES) {
     const key = parsePublicKey(spki.encoded);
     const sizeBits = key.asymmetricKeyDetails?.modulusLength ?? 0;
-    if (sizeBits >= RSA_BITS.min && sizeBits <= RSA_BITS.max) return key;
+    if (sizeBits >= RSA_BITS.min && sizeBits <= RSA_BITS.max && hasUsableSize(key)) return key;
   }
   throw refused(
     "the key of a certificate request must be EC (P-224 to P-521) or RSA (2048 to 4096 bits)",

@@ -1,6 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { issueRoot, readRoot } from "../../connect/ca/index.ts";
+import { keyWithLongExponent } from "../../connect/csr/testkit.ts";
 import { wallMsOf } from "../../model/index.ts";
 import { decodeSnapshot, Store } from "../state/index.ts";
 import { mayNameServer } from "./certificate-authority.ts";
@@ -312,4 +314,10 @@ test("signs the authority of another datacenter, which cannot create further one
   await expect(
     authority.signIntermediate(requestFor({ uris: [serviceUri("web")] })),
   ).rejects.toThrow("must have the name");
+});
+
+test("refuses a root certificate whose key has a long exponent", () => {
+  const issue = { commonName: "root", trustDomain: TRUST_DOMAIN, serialNumber: 1n, nowMs: 1e12 };
+  const root = issueRoot(keyWithLongExponent(), issue);
+  expect(() => readRoot(root)).toThrow("the public key is too large");
 });

@@ -6,7 +6,7 @@
  */
 import { createPublicKey, X509Certificate, type JsonWebKey, type KeyObject } from "node:crypto";
 import { messageOf, refused } from "../../errors/index.ts";
-import { goQuote } from "../../model/index.ts";
+import { goQuote, hasUsableSize } from "../../model/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
 import { isRecord, isSignedBy, type Jws, type VerificationKey } from "./jws.ts";
 import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";
@@ -20,10 +20,11 @@ const RSA_MAX_BITS = 4096;
 /** An unknown key loads the keys again, but not more often than this. */
 const RELOAD_INTERVAL_MS = 10_000;
 
-/** Returns undefined unless the text is a public key or a certificate. */
+/** Returns undefined unless the text is a public key or a certificate, with a usable size. */
 export function parsePublicKey(pem: string): KeyObject | undefined {
   try {
-    return createPublicKey(pem);
+    const key = createPublicKey(pem);
+    return hasUsableSize(key) ? key : undefined;
   } catch {
     return undefined;
   }
@@ -82,6 +83,7 @@ function parseJwk(jwk: unknown): readonly VerificationKey[] {
   const { kid, alg } = jwk;
   try {
     const key = createPublicKey({ key: jwk as JsonWebKey, format: "jwk" });
+    if (!hasUsableSize(key)) return [];
     if ((key.asymmetricKeyDetails?.modulusLength ?? 0) > RSA_MAX_BITS) return [];
     return [
       {

@@ -1,8 +1,10 @@
 /** Logins with available, slow and changed identity providers. interop/acl-logins.test.ts compares their results with Consul. */
+import { createPublicKey } from "node:crypto";
 import { expect, test } from "vitest";
 import { AclAuthMethod } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import { Logins } from "./logins.ts";
 import { pemOf, publicJwk, signJwt, startProvider, type JwtOptions } from "./testkit.ts";
 
@@ -43,6 +45,24 @@ test("an unknown key loads the keys again, at most every ten seconds", async () 
   await clock.run(10_000);
   expect(await clock.until(login(rotated))).toBe("accepted");
   expect(provider.requests).toHaveLength(2);
+});
+
+test("ignores a key with a long exponent, and uses the others", async () => {
+  const { platform, provider, login } = await loginsUnderTest();
+  const e = Buffer.alloc(100_000, 0xff).toString("base64url");
+  provider.documents["/jwks"] = { keys: [publicJwk("otherRsa", { e }), publicJwk("rsa")] };
+  const cpuSeconds = startCpuTimer();
+  expect(await platform.clock.until(login())).toBe("accepted");
+  expect(cpuSeconds()).toBeLessThan(1);
+});
+
+test.each([5, 1000, 100_000])("refuses a fixed key with an exponent of %i bytes", async (size) => {
+  const key = publicJwk("rsa", { e: Buffer.alloc(size, 0xff).toString("base64url") });
+  const pem = createPublicKey({ key, format: "jwk" }).export({ type: "spki", format: "pem" });
+  const { platform, logins, method } = await loginsUnderTest({ JWTValidationPubKeys: [pem] });
+  expect(await platform.clock.until(logins.findFault(method))).toContain(
+    "error parsing public key",
+  );
 });
 
 test("a removed key is refused after five minutes", async () => {

@@ -219,7 +219,7 @@ test("decodes a burst of responses in several iterations of the event loop", asy
   const after = vi.fn((_delayMs: number, _run: () => void) => ({ [Symbol.dispose]() {} }));
   using recursors = new Recursors({
     ...platform,
-    clock: { ...clock, now: () => clock.now(), after },
+    clock: { now: () => clock.now(), wallMs: () => 0, after },
     network,
     logger: noLogger,
   });

@@ -4,7 +4,6 @@
  */
 import {
   createHash,
-  createPrivateKey,
   createPublicKey,
   generateKeyPair,
   X509Certificate,
@@ -15,6 +14,8 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
 import type { Random } from "../../platform/index.ts";
 import {
+  NO_SUPPORTED_KEY,
+  readPrivateKey,
   authorityUri,
   commonNameOf,
   shortTrustDomain,
@@ -217,11 +218,9 @@ export function readAuthorityCertificate(pem: string): X509Certificate {
 /** @throws {RollcallError} `request/refused`; the text does not contain the key */
 export function readSigner(certificatePem: string, privateKeyPem: string): Signer {
   const certificate = readAuthorityCertificate(certificatePem);
-  let privateKey;
-  try {
-    privateKey = createPrivateKey(privateKeyPem);
-  } catch {
-    throw refused("error parsing the private key of the CA: no PEM-encoded key found");
+  const privateKey = readPrivateKey(privateKeyPem);
+  if (privateKey === undefined) {
+    throw refused(`error parsing the private key of the CA: ${NO_SUPPORTED_KEY}`);
   }
   if (!certificate.ca) throw refused("the root certificate is not one of a CA");
   if (!certificate.checkPrivateKey(privateKey)) {

@@ -8,6 +8,7 @@ import { createPublicKey, sign, verify, type KeyObject } from "node:crypto";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { hasUsableSize, ipText, parseIp } from "../../model/index.ts";
 import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
+import { EC_ALGORITHMS, RSA_ALGORITHM } from "./private-key.ts";
 
 /** The names that a certificate is valid for (subject alternative names, RFC 5280 §4.2.1.6). */
 export interface AlternativeNames {
@@ -27,14 +28,6 @@ const NAMES_MAX = 64;
 const RSA_BITS = { min: 2048, max: 4096 } as const;
 /** An RSA key of 4096 bits has 550 bytes. This also limits the size of the exponent. */
 const KEY_MAX_BYTES = 600;
-/** The content of an `AlgorithmIdentifier`, in hexadecimal (RFC 3279 §2.3.1). */
-const RSA_ALGORITHM = "06092a864886f70d0101010500";
-/** The same for the curves that Consul supports: P-224, P-256, P-384 and P-521 (RFC 5480 §2.1.1). */
-const EC_ALGORITHMS: ReadonlySet<string> = new Set(
-  ["06052b81040021", "06082a8648ce3d030107", "06052b81040022", "06052b81040023"].map(
-    (curve) => `06072a8648ce3d0201${curve}`,
-  ),
-);
 /** The first byte of a point that has both coordinates (RFC 5480 §2.2). Go accepts no other form. */
 const UNCOMPRESSED_POINT = 4;
 

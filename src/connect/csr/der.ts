@@ -1,5 +1,5 @@
 /**
- * DER (X.690 §10), as far as certificate requests need it: encodes values, and reads them with checked lengths.
+ * DER (X.690 §10), as far as certificate requests and private keys need it: encodes values, and reads them with checked lengths.
  *
  *     +-----+--------+---------+
  *     | tag | length | content |   length: 1 byte below 128, else 0x80 + the number of bytes that follow

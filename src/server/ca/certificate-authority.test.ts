@@ -317,7 +317,7 @@ test("signs the authority of another datacenter, which cannot create further one
 });
 
 test("refuses a root certificate whose key has a long exponent", () => {
-  const issue = { commonName: "root", trustDomain: TRUST_DOMAIN, serialNumber: 1n, nowMs: 1e12 };
+  const issue = { commonName: "root", trustDomain: TRUST_DOMAIN, serialNumber: 1, nowMs: 1e12 };
   const root = issueRoot(keyWithLongExponent(), issue);
   expect(() => readRoot(root)).toThrow("the public key is too large");
 });

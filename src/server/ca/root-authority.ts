@@ -1,5 +1,5 @@
 /** The authority of the primary datacenter: creates the root certificate, and rotates it when the configuration requires it. */
-import { createPrivateKey, type KeyObject } from "node:crypto";
+import type { KeyObject } from "node:crypto";
 import {
   authorityName,
   createAuthorityKey,
@@ -10,7 +10,7 @@ import {
   readSigner,
   type Signer,
 } from "../../connect/ca/index.ts";
-import { trustDomainOf } from "../../connect/csr/index.ts";
+import { NO_SUPPORTED_KEY, readPrivateKey, trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   REDACTED_SECRET,
@@ -181,11 +181,7 @@ function withKnownKey(config: Config, current: CaConfiguration["Config"]): Confi
 }
 
 function parsePrivateKey(pem: string): KeyObject {
-  try {
-    return createPrivateKey(pem);
-  } catch {
-    throw refused(
-      "error configuring provider: error parsing private key: no PEM-encoded key found",
-    );
-  }
+  const key = readPrivateKey(pem);
+  if (key !== undefined) return key;
+  throw refused(`error configuring provider: error parsing private key: ${NO_SUPPORTED_KEY}`);
 }

@@ -14,12 +14,13 @@ function underTest() {
   });
   const results: boolean[] = [];
   return {
+    queries,
     results,
     /** Returns a function that disconnects the client. */
     wait(): () => void {
       let abort = (): void => {};
-      const waiting = queries.wait({ onAborted: (listener) => void (abort = listener) });
-      void waiting.then((isStarted) => results.push(isStarted));
+      const job = { run: () => void results.push(true) };
+      queries.add(job, { onAborted: (listener) => void (abort = listener) });
       return abort;
     },
     /** One iteration of the event loop, which takes 10 ms. */
@@ -60,7 +61,13 @@ test("does not start the query of a client that has disconnected", async () => {
   await iterate(16);
   wait()();
   await iterate(0);
-  expect(results).toEqual([false]);
+  expect(results).toEqual([]);
+});
+
+test("does not start a query whose client has disconnected before it is added", () => {
+  const { queries, results } = underTest();
+  queries.add({ run: () => void results.push(true) }, { onAborted: (listener) => listener() });
+  expect(results).toEqual([]);
 });
 
 test("starts a query at once after a few responses", async () => {

@@ -29,18 +29,21 @@ export class DeferredQueries {
     if (this.#responseCount >= BURST_MIN && !this.#isDeferring) this.#defer(this.#clock.now());
   }
 
-  /** Resolves to true when the query may start, and to false if its client has disconnected. */
-  wait(exchange: Pick<Exchange, "onAborted">): Promise<boolean> {
-    return new Promise((resolve) => {
-      const job: Job = { run: () => resolve(true) };
-      if (this.#isDeferring) this.#deferred.add(job);
-      else this.#starts.add(job);
-      exchange.onAborted(() => {
-        this.#deferred.delete(job);
-        this.#starts.delete(job);
-        resolve(false);
-      });
+  /**
+   * Runs the job when its query may start, unless its client has disconnected. Has no promise, because it must allocate little: while V8
+   * marks a large heap, each kB costs 80 µs, and other requests wait until thousands of queries have been added.
+   */
+  add(job: Job, exchange: Pick<Exchange, "onAborted">): void {
+    let isAborted = false;
+    // Must be first, because the job can replace this listener.
+    exchange.onAborted(() => {
+      isAborted = true;
+      this.#deferred.delete(job);
+      this.#starts.delete(job);
     });
+    if (isAborted) return;
+    if (this.#isDeferring) this.#deferred.add(job);
+    else this.#starts.add(job);
   }
 
   #defer(since: Instant): void {

@@ -84,11 +84,18 @@ export class Dispatcher {
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
   }
 
-  /** Never rejects: errors become responses and log lines. */
-  async handle(route: Route, exchange: Exchange, target: Target): Promise<void> {
+  handle(route: Route, exchange: Exchange, target: Target): void {
     // A false match only delays a request.
-    const isBlocking = target.rawQuery.includes("index=");
-    if (isBlocking && !(await this.#deferred.wait(exchange))) return;
+    if (target.rawQuery.includes("index=")) this.#defer(route, exchange, target);
+    else void this.#run(route, exchange, target, false);
+  }
+
+  #defer(route: Route, exchange: Exchange, target: Target): void {
+    this.#deferred.add({ run: () => void this.#run(route, exchange, target, true) }, exchange);
+  }
+
+  /** Never rejects: errors become responses and log lines. */
+  async #run(route: Route, exchange: Exchange, target: Target, isBlocking: boolean): Promise<void> {
     if (!this.#scheduler.mayStart()) {
       const { host } = exchange.peer;
       const isStarted = await new Promise<boolean>((resolve) => {

@@ -89,7 +89,7 @@ function requestHandler(context: HttpContext): (exchange: Exchange) => void {
     const route = router.find(target.path);
     const { apiCompatibility } = context.config().http;
     if (route === undefined) respondWithoutRoute(exchange, target.path, apiCompatibility);
-    else void dispatcher.handle(route, exchange, target);
+    else dispatcher.handle(route, exchange, target);
   };
 }
 

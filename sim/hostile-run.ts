@@ -106,6 +106,8 @@ class HostileRun {
   readonly #damages = new Set<Damage>();
   /** Acknowledged writes. */
   readonly #written = new Map<string, string>();
+  /** Servers that know no leader. The store of one that was removed from the Raft configuration can look complete. */
+  readonly #leaderless = new Set<string>();
   readonly #send: SendHttp;
   #leader: SimAgent | undefined;
   #elections = 0;
@@ -207,7 +209,12 @@ class HostileRun {
       host,
     );
     agent.peers = this.#targets.filter((other) => other.host !== host).map((other) => other.host);
-    agent.log = (_level, message) => this.#noteDamage(message);
+    agent.log = (_level, message, fields) => {
+      this.#noteDamage(message);
+      if (message !== "role changed") return;
+      if ((fields as { readonly leader: string }).leader === "") this.#leaderless.add(name);
+      else this.#leaderless.delete(name);
+    };
     return agent;
   }
 
@@ -251,7 +258,7 @@ class HostileRun {
   /** Lists the differences to a healthy datacenter. */
   #faults(): readonly string[] {
     if (this.#leader === undefined || !this.#leader.isLeader) return ["no leader"];
-    const faults: string[] = [];
+    const faults = [...this.#leaderless].map((server) => `${server} has no leader`);
     for (const [server, store] of this.#stores) {
       const view = store.view();
       for (const { name, host, id } of this.#targets) {

@@ -5,7 +5,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import type { AclReplicationStatus } from "../model/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import { AclClient, type Delegate, type RpcPool } from "../rpc/index.ts";
-import { TokenResolver } from "./access/index.ts";
+import { PendingOwners, TokenResolver } from "./access/index.ts";
 import type { AclContext, BootstrapReset } from "./endpoints/index.ts";
 import type { Logins } from "./login/index.ts";
 import type { Store } from "./state/index.ts";
@@ -41,6 +41,7 @@ export function createAclContext(options: AclContextOptions): AclContext | undef
   const resolving = { clock, store, datacenter, config: acl, defaultPolicy, primary, recorder };
   return {
     tokens: new TokenResolver(resolving),
+    pending: new PendingOwners(store),
     replicationStatus,
     requiresKeyList: acl.enableKeyListPolicy,
     bootstrapReset: config.devMode ? NO_RESET : resetFile(options),

@@ -36,8 +36,9 @@ export interface Apply {
   readonly applyOrThrow: (command: Command) => Promise<void>;
 }
 
-export function timedApply({ metrics, invalidations, later }: Base): Apply {
-  const apply = invalidations.track(metrics.timeApply((command) => later.consensus.apply(command)));
+export function timedApply({ metrics, invalidations, acl, later }: Base): Apply {
+  const timed = invalidations.track(metrics.timeApply((command) => later.consensus.apply(command)));
+  const apply = acl?.pending.track(timed) ?? timed;
   const applyOrThrow = async (command: Command): Promise<void> => {
     const result = await apply(command);
     if (result.kind === "refused") throw result.error;

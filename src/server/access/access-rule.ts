@@ -9,13 +9,32 @@ import {
   type Authorizer,
   type ResolvedToken,
 } from "../../acl/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, sameRecord } from "../../model/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, sameRecord, type Node } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { Answer, MethodName, Methods, QueryMeta } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
 
-export interface AccessContext {
+/** The commands in flight, as `PendingOwners` records them. Each list has the values that a record can get from them. */
+export interface PendingRecords {
+  /** @throws {RollcallError} `request/refused` if there are too many, as do the other methods that return a list */
+  namesOfService(node: string, id: string): readonly string[];
+  /** Contains "" if the check can become one of the node. */
+  serviceIdsOfCheck(node: string, id: string): readonly string[];
+  namesOfNode(id: string): readonly string[];
+  namesOfQuery(id: string): readonly string[];
+  /** Whether the node can get other data than this. */
+  mayChangeNode(node: Node): boolean;
+  /** A node that is renamed counts as removed. */
+  mayRemoveNode(name: string): boolean;
+}
+
+/** What a write is authorized against. */
+export interface Records {
   readonly view: ReadView;
+  readonly pending: PendingRecords;
+}
+
+export interface AccessContext extends Records {
   readonly clock: Clock;
   /** Whether `list` permission is required to read the keys under a prefix. */
   readonly requiresKeyList: boolean;

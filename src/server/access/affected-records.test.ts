@@ -9,6 +9,7 @@ import {
   ZERO_QUERY,
   ZERO_SESSION,
   ZERO_TOKEN,
+  type Command,
   type NodeService,
   type RegisterRequest,
   type TxnOp,
@@ -71,8 +72,15 @@ const nodeOp = (Verb: string, fields: Partial<Node>): Partial<TxnOp> => ({
   Node: { Verb, Node: { ...zeroValue(Node), ...fields } },
 });
 
-async function outcomeOf(rules: string, [method, args]: Call): Promise<string> {
-  const { delegate, store, token } = await setUp(rules);
+async function outcomeOf(
+  rules: string,
+  [method, args]: Call,
+  inFlight: readonly Command[] = [],
+  result = new Promise<void>(() => {}),
+): Promise<string> {
+  const { delegate, store, token, context } = await setUp(rules);
+  for (const command of inFlight) void context.pending.track(() => result)(command);
+  await Promise.resolve();
   const before = store.lastIndex;
   try {
     const all = { Datacenter: "", ...args, Token: token } as Methods[MethodName]["args"];
@@ -213,6 +221,57 @@ test.each<readonly [title: string, rules: string, call: Call]>([
   ["a node without the checks of its services", NODE, deregister({ CheckID: "db-check" })],
 ])("a token can write %s", async (_, rules, call) => {
   expect(await outcomeOf(rules, call)).toBe("written");
+});
+
+const commandOf = ([method, args]: Call): Command =>
+  ({
+    type: method === "Txn.Apply" ? "Txn" : method.replace("Catalog.", ""),
+    body: args,
+  }) as Command;
+const N3 = "33333333-0000-4000-8000-00000000000c";
+const newDb = register("n1", { Service: service({ ID: "New", Service: "db" }) });
+const webToDb = txn(serviceOp("set", { ID: "web-1", Service: "db" }));
+const newWeb = { ID: "new", Service: "web" };
+const checkOf = (ServiceID: string): Call =>
+  register("n1", { Check: check({ CheckID: "new", ServiceID }) });
+const sameNode = register("n1", { ID: N1, SkipNodeUpdate: false, Service: web });
+
+test.each<readonly [title: string, rules: string, other: Call, call: Call]>([
+  ["replace a service", WEB, newDb, register("n1", { Service: service(newWeb) })],
+  ["replace a service in a txn", WEB, newDb, txn(serviceOp("set", newWeb))],
+  ["delete a service in a txn", WEB, newDb, txn(serviceOp("delete", newWeb))],
+  ["deregister a service", WEB, webToDb, deregister({ ServiceID: "web-1" })],
+  ["add a check to a service", WEB, webToDb, checkOf("web-1")],
+  ["deregister the check of a service", WEB, webToDb, deregister({ CheckID: "web-check" })],
+  ["replace the check of a service", WEB, checkOf("db-1"), checkOf("web-1")],
+  ["replace the check of a node", WEB, checkOf(""), checkOf("web-1")],
+  [
+    "restore the data of a node",
+    WEB,
+    register("n1", { ID: N1, SkipNodeUpdate: false, Address: "10.9.9.9" }),
+    sameNode,
+  ],
+  ["create a node again", WEB, deregister({}), register("n1", { Service: web })],
+  ["rename a node", EVIL, register("n3", { ID: N3 }), register("evil", { ID: N3 })],
+])("a token cannot %s that another one is writing", async (_, rules, other, call) => {
+  const inFlight = [commandOf(other)];
+  expect(await outcomeOf(rules, call, inFlight)).toBe("denied");
+  // The command has ended without an effect.
+  expect(await outcomeOf(rules, call, inFlight, Promise.resolve())).toBe("written");
+});
+
+test("a token can write its service while others are written on the same node", async () => {
+  const inFlight = [newDb, sameNode].map(commandOf);
+  expect(await outcomeOf(WEB, sameNode, inFlight)).toBe("written");
+});
+
+test("a write is refused while its record is getting many different owners", async () => {
+  const ops = Array.from({ length: 17 }, (_, at) =>
+    serviceOp("set", { ID: "web-1", Service: `web${at}` }),
+  );
+  expect(await outcomeOf(WEB, sameNode, [commandOf(txn(...ops))])).toBe(
+    "too many changes of this service are in progress",
+  );
 });
 
 test("a refused write tells that a record exists, but not its name", async () => {

@@ -1,7 +1,7 @@
 /**
  * The records of the catalog that a write affects, as the owners whose permissions it needs: those that it creates, and those
  * that it replaces, renames or removes. They are found with the same lookups as the state store uses, which ignore case and also
- * find nodes by their ID.
+ * find nodes by their ID. What commands in flight write counts as stored.
  */
 import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
@@ -18,6 +18,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { nodeOf, type ReadView } from "../state/index.ts";
+import type { Records } from "./access-rule.ts";
 
 interface Owner {
   readonly resource: "node" | "service";
@@ -53,22 +54,26 @@ function requireWrites(caller: ResolvedToken, owners: readonly Owner[]): void {
 export function requireRegistration(
   caller: ResolvedToken,
   request: RegisterRequest,
-  view: ReadView,
+  records: Records,
 ): void {
   const { Node: node, Service, Check, Checks } = request;
+  const { view, pending } = records;
   const known = view.node(node);
   // Otherwise any caller could fill the log with fields that are skipped.
   const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
-  const writesNode = known === undefined || (!isSkipped && changesNode(known, nodeOf(request)));
-  if (writesNode) requireWrites(caller, affectedByNode(request, view));
-  if (Service !== null) requireWrites(caller, affectedByService(node, Service, view));
+  const writesNode =
+    known === undefined ||
+    pending.mayRemoveNode(node) ||
+    (!isSkipped && (changesNode(known, nodeOf(request)) || pending.mayChangeNode(nodeOf(request))));
+  if (writesNode) requireWrites(caller, affectedByNode(request, records));
+  if (Service !== null) requireWrites(caller, affectedByService(node, Service, records));
   for (const check of [...(Checks ?? []), ...(Check === null ? [] : [Check])]) {
-    requireWrites(caller, affectedByCheck(node, check, view, Service));
+    requireWrites(caller, affectedByCheck(node, check, records, Service));
   }
 }
 
 /** A missing map is the same as an empty one. */
-function changesNode(known: Node, node: Node): boolean {
+export function changesNode(known: Node, node: Node): boolean {
   const comparable = ({ TaggedAddresses, Meta, ...rest }: Node): object => ({
     ...rest,
     Datacenter: "",
@@ -79,60 +84,82 @@ function changesNode(known: Node, node: Node): boolean {
 }
 
 /** A node with the same ID and another name is renamed: its services, checks and sessions are deleted. */
-function affectedByNode({ ID, Node: name }: Pick<Node, "ID" | "Node">, view: ReadView): Owner[] {
-  const renamed = ID === "" ? undefined : view.nodeById(ID);
-  const isRenamed = renamed !== undefined && foldCase(renamed.Node) !== foldCase(name);
-  return [given("node", name), ...(isRenamed ? [stored("node", renamed.Node)] : [])];
+function affectedByNode(
+  { ID, Node: name }: Pick<Node, "ID" | "Node">,
+  { view, pending }: Records,
+): Owner[] {
+  const names = ID === "" ? [] : [view.nodeById(ID)?.Node ?? name, ...pending.namesOfNode(ID)];
+  const renamed = names.filter((other) => foldCase(other) !== foldCase(name));
+  return [given("node", name), ...renamed.map((other) => stored("node", other))];
 }
 
-const idOfService = ({ ID, Service }: NodeService): string => (ID === "" ? Service : ID);
+export const idOfService = ({ ID, Service }: NodeService): string => (ID === "" ? Service : ID);
 
 /** A proxy acts for its destination, so it needs access to that as well. */
-function affectedByService(node: string, service: NodeService, view: ReadView): Owner[] {
+function affectedByService(node: string, service: NodeService, records: Records): Owner[] {
   const destination = service.Proxy?.DestinationServiceName ?? "";
   const isProxy = service.Kind === "connect-proxy" && destination !== "";
-  const replaced = view.service(node, idOfService(service));
   return [
     given("service", service.Service),
     ...(isProxy ? [given("service", destination)] : []),
-    ...(replaced === undefined ? [] : [stored("service", replaced.Service.Service)]),
+    ...ownersOfService(node, idOfService(service), records),
   ];
+}
+
+function ownersOfService(node: string, id: string, { view, pending }: Records): Owner[] {
+  const known = view.service(node, id)?.Service.Service;
+  const names = [...(known === undefined ? [] : [known]), ...pending.namesOfService(node, id)];
+  return names.map((name) => stored("service", name));
 }
 
 type CheckIds = Pick<HealthCheck, "CheckID" | "Name" | "ServiceID">;
 
-const idOfCheck = ({ CheckID, Name }: CheckIds): string => (CheckID === "" ? Name : CheckID);
+export const idOfCheck = ({ CheckID, Name }: CheckIds): string => (CheckID === "" ? Name : CheckID);
 
 /** @param registered the service that the same request registers */
 function affectedByCheck(
   node: string,
   check: CheckIds,
-  view: ReadView,
+  records: Records,
   registered: NodeService | null = null,
 ): Owner[] {
   const CheckID = idOfCheck(check);
-  const replaced = view.check(node, CheckID);
-  const maintained = view.service(node, serviceOfMaintenance(CheckID) ?? "")?.Service.Service;
   return [
-    ownerOfCheck(node, { ...check, CheckID }, view, registered),
-    ...(replaced === undefined ? [] : [ownerOfStoredCheck(replaced, view)]),
-    ...(maintained === undefined ? [] : [stored("service", maintained)]),
+    ...ownersOfGivenCheck(node, { ...check, CheckID }, records, registered),
+    ...ownersOfCheck(node, CheckID, records),
+    ...ownersOfService(node, serviceOfMaintenance(CheckID) ?? "", records),
   ];
 }
 
-function ownerOfCheck(
+function ownersOfGivenCheck(
   node: string,
   { CheckID, ServiceID }: Omit<CheckIds, "Name">,
-  view: ReadView,
+  records: Records,
   registered: NodeService | null,
-): Owner {
-  if (ServiceID === "" || isCheckOfNode(CheckID)) return given("node", node);
+): Owner[] {
+  if (ServiceID === "" || isCheckOfNode(CheckID)) return [given("node", node)];
   if (registered !== null && foldCase(idOfService(registered)) === foldCase(ServiceID)) {
-    return given("service", registered.Service);
+    return [given("service", registered.Service)];
   }
-  const service = view.service(node, ServiceID);
-  if (service === undefined) throw refused(`Unknown service '${ServiceID}' for check '${CheckID}'`);
-  return stored("service", service.Service.Service);
+  if (records.view.service(node, ServiceID) === undefined) {
+    throw refused(`Unknown service '${ServiceID}' for check '${CheckID}'`);
+  }
+  return ownersOfService(node, ServiceID, records);
+}
+
+function ownersOfCheck(node: string, id: string, records: Records): Owner[] {
+  const { view, pending } = records;
+  const known = view.check(node, id);
+  const renamed = known === undefined ? [] : pending.namesOfService(node, known.ServiceID);
+  return [
+    ...(known === undefined ? [] : [ownerOfStoredCheck(known, view)]),
+    ...renamed.map((name) => stored("service", name)),
+    ...pending
+      .serviceIdsOfCheck(node, id)
+      .flatMap((serviceId) =>
+        serviceId === "" ? [stored("node", node)] : ownersOfService(node, serviceId, records),
+      ),
+  ];
 }
 
 /** The check has the name that its service had when the check was written. The service can have another one now. */
@@ -145,16 +172,18 @@ function ownerOfStoredCheck({ Node, ServiceID, ServiceName }: HealthCheck, view:
 export function requireDeregistration(
   caller: ResolvedToken,
   { Node: node, ServiceID, CheckID }: Pick<DeregisterRequest, "Node" | "ServiceID" | "CheckID">,
-  view: ReadView,
+  records: Records,
 ): void {
   if (ServiceID !== "") {
-    const name = view.service(node, ServiceID)?.Service.Service;
-    const owner = name === undefined ? undefined : stored("service", name);
-    requireRemoval(caller, node, owner, `Unknown service '${ServiceID}'`);
+    const owners = ownersOfService(node, ServiceID, records);
+    requireRemoval(caller, node, owners, `Unknown service '${ServiceID}'`);
   } else if (CheckID !== "") {
-    const check = view.check(node, CheckID);
-    const owner = check === undefined ? undefined : ownerOfStoredCheck(check, view);
-    requireRemoval(caller, node, owner, `Unknown check '${CheckID}'`);
+    requireRemoval(
+      caller,
+      node,
+      ownersOfCheck(node, CheckID, records),
+      `Unknown check '${CheckID}'`,
+    );
   } else requireAccess(caller, "node", node, "write");
 }
 
@@ -162,15 +191,17 @@ export function requireDeregistration(
 function requireRemoval(
   caller: ResolvedToken,
   node: string,
-  owner: Owner | undefined,
+  owners: readonly Owner[],
   unknownText = "",
 ): void {
   const { authorizer } = caller;
   // The narrower permission first: a recording of the token contains the one that decides.
-  if (owner?.resource === "service" && authorizer.allows("service", owner.name, "write")) return;
+  const isOwnService = ({ resource, name }: Owner): boolean =>
+    resource === "service" && authorizer.allows("service", name, "write");
+  if (owners.length > 0 && owners.every(isOwnService)) return;
   if (authorizer.allows("node", node, "write")) return;
-  if (owner === undefined) throw refused(unknownText);
-  requireWrites(caller, [owner]);
+  if (owners.length === 0) throw refused(unknownText);
+  requireWrites(caller, owners);
 }
 
 /**
@@ -180,21 +211,22 @@ function requireRemoval(
 export function requireTxnWrite(
   caller: ResolvedToken,
   { Node, Service, Check }: TxnOp,
-  view: ReadView,
+  records: Records,
 ): void {
   if (Node !== null) {
     const isDeleted = Node.Verb.startsWith("delete");
     const { Node: name } = Node.Node;
-    requireWrites(caller, isDeleted ? [given("node", name)] : affectedByNode(Node.Node, view));
+    requireWrites(caller, isDeleted ? [given("node", name)] : affectedByNode(Node.Node, records));
   } else if (Service !== null) {
-    const owners = affectedByService(Service.Node, Service.Service, view);
+    const owners = affectedByService(Service.Node, Service.Service, records);
     // A deletion by ID needs no name.
     requireWrites(caller, owners.length > 1 ? owners.filter(({ name }) => name !== "") : owners);
   } else if (Check !== null) {
     const { Verb, Check: check } = Check;
-    const known = view.check(check.Node, idOfCheck(check));
-    if (Verb.startsWith("delete") && known !== undefined) {
-      requireRemoval(caller, check.Node, ownerOfStoredCheck(known, view));
-    } else requireWrites(caller, affectedByCheck(check.Node, check, view));
+    const owners = Verb.startsWith("delete")
+      ? ownersOfCheck(check.Node, idOfCheck(check), records)
+      : [];
+    if (owners.length > 0) requireRemoval(caller, check.Node, owners);
+    else requireWrites(caller, affectedByCheck(check.Node, check, records));
   }
 }

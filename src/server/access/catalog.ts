@@ -99,12 +99,12 @@ function filterChecks(
 }
 
 export const catalogAccess: AccessRules<"Catalog"> = {
-  "Catalog.Register": (caller, request, { view }) => {
-    requireRegistration(caller, request, view);
+  "Catalog.Register": (caller, request, records) => {
+    requireRegistration(caller, request, records);
     return undefined;
   },
-  "Catalog.Deregister": (caller, request, { view }) => {
-    requireDeregistration(caller, request, view);
+  "Catalog.Deregister": (caller, request, records) => {
+    requireDeregistration(caller, request, records);
     return undefined;
   },
   "Catalog.ListDatacenters": "public",

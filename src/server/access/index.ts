@@ -26,6 +26,8 @@ export {
   readableInstances,
   readablePart,
 } from "./catalog.ts";
+export { requireIntentionWrite } from "./intention.ts";
+export { PendingOwners } from "./pending-owners.ts";
 export { canReadKey, requireKeyWrite } from "./kv.ts";
 export { summarizeInPortions } from "./catalog-summary.ts";
 export { TokenResolver } from "./token-resolver.ts";

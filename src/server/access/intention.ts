@@ -1,6 +1,8 @@
 /** Access to intentions: to those of a destination, and for reading also to those of a source. */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import type { Intention } from "../../model/index.ts";
+import type { Methods } from "../../rpc/index.ts";
+import type { ReadView } from "../state/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
 const canRead = ({ authorizer }: ResolvedToken, intention: Intention): boolean =>
@@ -12,16 +14,25 @@ const readableIntentions = (caller: ResolvedToken) =>
     Intentions: Intentions.filter((intention) => canRead(caller, intention)),
   }));
 
+/** @throws {RollcallError} `request/forbidden` */
+export function requireIntentionWrite(
+  caller: ResolvedToken,
+  { Op, Intention: given }: Methods["Intention.Apply"]["args"],
+  view: ReadView,
+): void {
+  const known = Op === "create" ? undefined : view.intentions.find(given.ID);
+  // An update can give the intention another destination.
+  const destinations = [known, Op === "delete" ? undefined : given];
+  for (const intention of destinations) {
+    if (intention === undefined) continue;
+    requireAccess(caller, "intention", intention.DestinationName, "write");
+  }
+  if (Op === "delete" && known === undefined) requireAccess(caller, "intention", "*", "write");
+}
+
 export const intentionAccess: AccessRules<"Intention"> = {
-  "Intention.Apply": (caller, { Op, Intention: given }, { view }) => {
-    const known = Op === "create" ? undefined : view.intentions.find(given.ID);
-    // An update can give the intention another destination.
-    const destinations = [known, Op === "delete" ? undefined : given];
-    for (const intention of destinations) {
-      if (intention === undefined) continue;
-      requireAccess(caller, "intention", intention.DestinationName, "write");
-    }
-    if (Op === "delete" && known === undefined) requireAccess(caller, "intention", "*", "write");
+  "Intention.Apply": (caller, args, { view }) => {
+    requireIntentionWrite(caller, args, view);
     return undefined;
   },
   "Intention.Get": (caller) => (reply) => {

@@ -8,10 +8,12 @@ import { filterValue, type AccessRules } from "./access-rule.ts";
 
 export const preparedQueryAccess: AccessRules<"PreparedQuery"> = {
   /** An update needs access to the old name and to the new one. */
-  "PreparedQuery.Apply": (caller, { Op, Query }, { view }) => {
+  "PreparedQuery.Apply": (caller, { Op, Query }, { view, pending }) => {
     const known = Op === "create" ? undefined : view.preparedQuery(Query.ID);
     const affected = [...(Op === "delete" ? [] : [Query]), ...(known === undefined ? [] : [known])];
     for (const { Name } of affected.filter(hasName)) requireAccess(caller, "query", Name, "write");
+    for (const name of pending.namesOfQuery(Query.ID))
+      requireAccess(caller, "query", name, "write");
     return undefined;
   },
   "PreparedQuery.Get": (caller) =>
@@ -41,7 +43,8 @@ export const preparedQueryAccess: AccessRules<"PreparedQuery"> = {
 };
 
 /** A template applies to all names that start with its own, which may be empty. */
-const hasName = ({ Name, Template }: PreparedQuery): boolean => Name !== "" || Template.Type !== "";
+export const hasName = ({ Name, Template }: PreparedQuery): boolean =>
+  Name !== "" || Template.Type !== "";
 
 const isManager = ({ authorizer }: ResolvedToken): boolean => authorizer.allows("acl", "", "write");
 

@@ -12,6 +12,7 @@ import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
 import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testkit.ts";
 import { createInitialAcls } from "../leader/initial-acls.ts";
 import { Store } from "../state/index.ts";
+import { PendingOwners } from "./pending-owners.ts";
 import { TokenResolver } from "./token-resolver.ts";
 
 /** The secret of the token that `ACL_CONFIG` defines. */
@@ -43,6 +44,8 @@ export async function aclUnderTest(
   autoConfig?: AutoConfigContext,
 ): Promise<AclUnderTest> {
   const reset: AclUnderTest["reset"] = { index: undefined };
+  const state = new Store();
+  const pending = new PendingOwners(state);
   const contextOf = ({
     platform,
     store,
@@ -57,6 +60,7 @@ export async function aclUnderTest(
         defaultPolicy: () => config.defaultPolicy,
         recorder,
       }),
+      pending,
       record: (query) =>
         recordToken(
           { recorder, nodeName: "n1", servers: () => [], call: () => Promise.reject(new Error()) },
@@ -76,7 +80,7 @@ export async function aclUnderTest(
   };
   // Loading takes real time, and virtual time would pass meanwhile.
   await import("../login/index.ts");
-  const endpoints = endpointsUnderTest(1, new Store(), contextOf, caContextOf, autoConfig);
+  const endpoints = endpointsUnderTest(1, state, contextOf, caContextOf, autoConfig);
   const { platform, store, delegate } = endpoints;
   await createInitialAcls({
     platform,

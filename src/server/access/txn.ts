@@ -10,6 +10,7 @@ import {
   type TxnResult,
 } from "../../model/index.ts";
 import { missingRecordText, type ReadView } from "../state/index.ts";
+import type { Records } from "./access-rule.ts";
 import { requireTxnWrite } from "./affected-records.ts";
 import { canReadKey, requireKeyWrite } from "./kv.ts";
 
@@ -20,17 +21,17 @@ import { canReadKey, requireKeyWrite } from "./kv.ts";
 export function txnAccessFaults(
   caller: ResolvedToken,
   ops: readonly TxnOp[],
-  view: ReadView,
+  records: Records,
 ): TxnError[] {
   const written = new Set<string>();
   return ops.flatMap((op, OpIndex) => {
     const isWritten = written.has(recordKeyOf(op));
     if (!isRead(op)) written.add(recordKeyOf(op));
     const What = isRead(op)
-      ? !isWritten && isHidden(caller, op, view)
+      ? !isWritten && isHidden(caller, op, records.view)
         ? missingRecordText(op)
         : undefined
-      : writeFault(caller, op, view);
+      : writeFault(caller, op, records);
     return What === undefined ? [] : [{ OpIndex, What }];
   });
 }
@@ -51,9 +52,9 @@ function recordKeyOf({ Node, Service, Check }: TxnOp): string {
   return foldCase(JSON.stringify(parts));
 }
 
-function writeFault(caller: ResolvedToken, op: TxnOp, view: ReadView): string | undefined {
+function writeFault(caller: ResolvedToken, op: TxnOp, records: Records): string | undefined {
   try {
-    if (op.KV === null) requireTxnWrite(caller, op, view);
+    if (op.KV === null) requireTxnWrite(caller, op, records);
     else requireKvOp(caller, op.KV);
     return undefined;
   } catch (error) {

@@ -96,10 +96,11 @@ function resolveCaller<M extends MethodName>({
 /** Returns the context of all calls. Most rules for reads do not need the state store. */
 export const accessContextOf = (
   { store, platform }: Pick<EndpointContext, "store" | "platform">,
-  { requiresKeyList }: AclContext,
+  { requiresKeyList, pending }: AclContext,
 ): AccessContext => ({
   clock: platform.clock,
   requiresKeyList,
+  pending,
   get view() {
     return store.view();
   },

@@ -25,7 +25,7 @@ import type {
   QueryMeta,
   RecentChanges,
 } from "../../rpc/index.ts";
-import type { TokenResolver } from "../access/index.ts";
+import type { PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
 import type { Logins } from "../login/index.ts";
 import type { ApplyResult, Store } from "../state/index.ts";
@@ -111,6 +111,7 @@ export interface CaContext {
 /** Access control, and what the handlers of ACL methods need besides the state store. */
 export interface AclContext {
   readonly tokens: TokenResolver;
+  readonly pending: PendingOwners;
   /** The state of the replication from the primary datacenter, as the leader knows it. */
   readonly replicationStatus: () => AclReplicationStatus;
   /** Whether `list` permission is required to read the keys under a prefix. */

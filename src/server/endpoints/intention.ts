@@ -8,6 +8,7 @@ import {
   normalizeIntention,
 } from "../../connect/intentions/index.ts";
 import { timeAt, validateUuidPrefix, type Intention } from "../../model/index.ts";
+import { requireIntentionWrite } from "../access/index.ts";
 import { indexRow, intentionCommand, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -48,8 +49,10 @@ function prepare(
 }
 
 export const intentionHandlers: Handlers<"Intention"> = {
-  "Intention.Apply": (context, args) =>
+  "Intention.Apply": (context, args, _, caller) =>
     afterOtherWrites(context.store, async () => {
+      // The other writes can have given the intention another destination.
+      if (caller !== undefined) requireIntentionWrite(caller, args, context.store.view());
       const intention = prepare(context, args);
       const { configEntries, intentions } = context.store.view();
       if (args.Op === "delete") {

@@ -76,6 +76,9 @@ export const txnHandlers: Handlers<"Txn"> = {
         return readable(caller, { ...value, Errors: shown }, Ops, applied);
       }
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
+      // The records can have other owners now.
+      const denied = accessFaults(context, Ops, caller);
+      if (denied.length > 0) return { Results: null, Errors: denied };
     }
   },
   "Txn.Read": async (context, { Ops, Token }) => {
@@ -142,13 +145,22 @@ function readable(
   };
 }
 
+const accessFaults = (
+  { acl, store }: EndpointContext,
+  ops: readonly TxnOp[],
+  caller: Caller,
+): TxnError[] =>
+  acl === undefined || caller === undefined
+    ? []
+    : txnAccessFaults(caller, ops, { view: store.view(), pending: acl.pending });
+
 /** @returns undefined if all operations are valid and permitted */
 function validate(
   context: EndpointContext,
   ops: readonly TxnOp[],
   caller: Caller,
 ): TxnError[] | undefined {
-  const denied = caller === undefined ? [] : txnAccessFaults(caller, ops, context.store.view());
+  const denied = accessFaults(context, ops, caller);
   let faults: TxnError[] | undefined;
   for (const [OpIndex, op] of ops.entries()) {
     const What =

@@ -35,7 +35,7 @@ export class DeferredQueries {
    */
   add(job: Job, exchange: Pick<Exchange, "onAborted">): void {
     let isAborted = false;
-    // Must be first, because the job can replace this listener.
+    // An exchange has one listener. The job can start at once and set its own, so this one is set first.
     exchange.onAborted(() => {
       isAborted = true;
       this.#deferred.delete(job);

@@ -1,5 +1,8 @@
 /** Measures work in tests of complexity, which must have the same result on fast, slow and busy machines. */
 
+// oxlint-disable-next-line no-restricted-globals -- a simulated clock cannot measure CPU time
+const cpuUsage = (since?: NodeJS.CpuUsage): NodeJS.CpuUsage => process.cpuUsage(since);
+
 const CALIBRATION_BYTES = new Uint8Array(1 << 16).map((_, at) => at * 31);
 const CALIBRATION_ROUNDS = 300;
 /** Duration of the calibration on the reference machine, which is twice as fast as an idle Xeon at 2 GHz. */
@@ -8,7 +11,7 @@ const REFERENCE_SECONDS = 0.03;
 const UNCALIBRATED_MAX_SECONDS = 0.1;
 
 function cpuSecondsSince(start: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(start);
+  const { user, system } = cpuUsage(start);
   return (user + system) / 1e6;
 }
 
@@ -22,7 +25,7 @@ function countCommas(bytes: Uint8Array): number {
 function measureSlowdown(): number {
   // The first rounds compile the loop.
   for (let round = 0; round < 20; round++) countCommas(CALIBRATION_BYTES);
-  const start = process.cpuUsage();
+  const start = cpuUsage();
   for (let round = 0; round < CALIBRATION_ROUNDS; round++) countCommas(CALIBRATION_BYTES);
   return Math.max(1, cpuSecondsSince(start) / REFERENCE_SECONDS);
 }
@@ -32,7 +35,7 @@ function measureSlowdown(): number {
  * depends on the processor, and doubles when its other threads are busy.
  */
 export function startCpuTimer(): () => number {
-  const start = process.cpuUsage();
+  const start = cpuUsage();
   return () => {
     const seconds = cpuSecondsSince(start);
     return seconds < UNCALIBRATED_MAX_SECONDS ? seconds : seconds / measureSlowdown();

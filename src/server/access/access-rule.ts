@@ -18,7 +18,7 @@ import type { ReadView } from "../state/index.ts";
 export interface PendingRecords {
   /** @throws {RollcallError} `request/refused` if there are too many, as do the other methods that return a list */
   namesOfService(node: string, id: string): readonly string[];
-  /** Contains "" if the check can become one of the node. */
+  /** Contains "" if the check can become a node check. */
   serviceIdsOfCheck(node: string, id: string): readonly string[];
   namesOfNode(id: string): readonly string[];
   namesOfQuery(id: string): readonly string[];

@@ -335,10 +335,8 @@ test.each(PROTECTED)("%s does and shows nothing without permission", async (meth
 
 /** Their handlers leave out what the caller may not read, so that the index does not tell about it. */
 const FILTERED_BY_HANDLER: readonly MethodName[] = ["KVS.List", "KVS.ListKeys"];
-/** Their handlers wait for other writes, and then repeat the check of the rule. */
-const REPEATED_BY_HANDLER: readonly MethodName[] = ["Intention.Apply"];
-const RULED = PROTECTED.filter((method) => typeof ACCESS_RULES[method] === "function").filter(
-  (method) => ![...FILTERED_BY_HANDLER, ...REPEATED_BY_HANDLER].includes(method),
+const RULED = PROTECTED.filter(
+  (method) => typeof ACCESS_RULES[method] === "function" && !FILTERED_BY_HANDLER.includes(method),
 );
 
 test.each(RULED)("a rule of %s that allows everything is noticed", async (method) => {

@@ -111,6 +111,7 @@ export interface CaContext {
 /** Access control, and what the handlers of ACL methods need besides the state store. */
 export interface AclContext {
   readonly tokens: TokenResolver;
+  /** The owners that records can get from commands in flight. */
   readonly pending: PendingOwners;
   /** The state of the replication from the primary datacenter, as the leader knows it. */
   readonly replicationStatus: () => AclReplicationStatus;

@@ -49,10 +49,13 @@ function prepare(
 }
 
 export const intentionHandlers: Handlers<"Intention"> = {
-  "Intention.Apply": (context, args, _, caller) =>
-    afterOtherWrites(context.store, async () => {
+  "Intention.Apply": (context, args, _, caller) => {
+    const authorizedIndex = context.store.lastIndex;
+    return afterOtherWrites(context.store, async () => {
       // The other writes can have given the intention another destination.
-      if (caller !== undefined) requireIntentionWrite(caller, args, context.store.view());
+      if (caller !== undefined && context.store.lastIndex !== authorizedIndex) {
+        requireIntentionWrite(caller, args, context.store.view());
+      }
       const intention = prepare(context, args);
       const { configEntries, intentions } = context.store.view();
       if (args.Op === "delete") {
@@ -69,7 +72,8 @@ export const intentionHandlers: Handlers<"Intention"> = {
       if (entry !== undefined) requireHttpForPermissions(configEntries.find, entry);
       valueOf(await context.apply(intentionCommand(args.Op, intention)));
       return intention.ID;
-    }),
+    });
+  },
   "Intention.Get": queryHandler(({ IntentionID }) => {
     const error = validateUuidPrefix(IntentionID);
     if (error !== undefined) throw refused(`failed intention lookup: ${error}`);

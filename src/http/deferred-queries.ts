@@ -3,7 +3,13 @@
  * it takes longer than a response. Without this, the last client would wait for the next queries of all others. Blocking
  * queries always start in portions, so that other requests do not wait behind thousands.
  */
-import { EventLoopQueue, type Clock, type Instant, type Job } from "../platform/index.ts";
+import {
+  EventLoopQueue,
+  LinkedQueue,
+  type Clock,
+  type Instant,
+  type Job,
+} from "../platform/index.ts";
 import type { Exchange } from "./connection/exchange.ts";
 
 /** Responses to blocking queries in one iteration of the event loop, from which on more are expected. */
@@ -12,7 +18,7 @@ const DEFERRED_MAX_MS = 500;
 
 export class DeferredQueries {
   readonly #clock: Pick<Clock, "now" | "after">;
-  readonly #deferred = new Set<Job>();
+  readonly #deferred = new LinkedQueue<Job>();
   readonly #starts: EventLoopQueue;
   /** Since the last iteration of a burst. */
   #responseCount = 0;
@@ -38,11 +44,11 @@ export class DeferredQueries {
     // An exchange has one listener. The job can start at once and set its own, so this one is set first.
     exchange.onAborted(() => {
       isAborted = true;
-      this.#deferred.delete(job);
+      this.#deferred.remove(job);
       this.#starts.delete(job);
     });
     if (isAborted) return;
-    if (this.#isDeferring) this.#deferred.add(job);
+    if (this.#isDeferring) this.#deferred.push(job);
     else this.#starts.add(job);
   }
 
@@ -55,8 +61,10 @@ export class DeferredQueries {
         return;
       }
       this.#isDeferring = false;
-      for (const job of this.#deferred) this.#starts.add(job);
-      this.#deferred.clear();
+      for (let job; (job = this.#deferred.first) !== undefined;) {
+        this.#deferred.remove(job);
+        this.#starts.add(job);
+      }
     });
   }
 }

@@ -7,10 +7,11 @@
  * so the number of jobs is limited, and not only their duration. The limit shrinks while a portion and its promises take too long,
  * for example during a garbage collection of a large heap.
  */
+import { LinkedQueue, type Linked } from "./linked-queue.ts";
 import type { Clock, Instant } from "./platform.ts";
 import { RoundRobin } from "./round-robin.ts";
 
-export interface Job {
+export interface Job extends Linked<Job> {
   /** The name of the client that the job serves; default: "". */
   readonly client?: string;
   run(): void;
@@ -23,24 +24,13 @@ const DURATION_MAX_MS = 5;
 /** With pauses, one follows each portion that takes this long. */
 const SLOW_MS = 20;
 
-class WaitingJobs {
-  readonly all = new Set<Job>();
-  /** A new iterator for each job would skip all deleted jobs again. */
-  readonly #iterator = this.all.values();
-
-  /** Returns the oldest job, which the caller must delete. The queue must not be empty. */
-  next(): Job {
-    return this.#iterator.next().value as Job;
-  }
-}
-
-const createJobs = (): WaitingJobs => new WaitingJobs();
+const createJobs = (): LinkedQueue<Job> => new LinkedQueue();
 
 export class EventLoopQueue {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #hasPauses: boolean;
   /** By client; none is empty. */
-  readonly #waiting = new RoundRobin<WaitingJobs>();
+  readonly #waiting = new RoundRobin<LinkedQueue<Job>>();
   #count = 0;
   #countMax = JOBS_MAX;
   #portionStartedAt = 0 as Instant;
@@ -60,21 +50,21 @@ export class EventLoopQueue {
   /** Runs a job, at once or later. A job that waits already is not added again. */
   add(job: Job): void {
     if (!this.#isFull && this.#waiting.first === undefined) this.#run(job);
-    else this.#waiting.queueOf(job.client ?? "", createJobs).all.add(job);
+    else this.#waiting.queueOf(job.client ?? "", createJobs).push(job);
   }
 
   /** Removes a job that has not run yet. */
   delete(job: Job): void {
     const { client = "" } = job;
-    const jobs = this.#waiting.get(client)?.all;
-    if (jobs?.delete(job) === true && jobs.size === 0) this.#waiting.remove(client);
+    const jobs = this.#waiting.get(client);
+    if (jobs?.remove(job) === true && jobs.first === undefined) this.#waiting.remove(client);
   }
 
   /** Runs the next waiting job, even above the limit. @returns false if there is none */
   runNext(): boolean {
     const jobs = this.#waiting.first?.[1];
-    if (jobs === undefined) return false;
-    const job = jobs.next();
+    const job = jobs?.first;
+    if (jobs === undefined || job === undefined) return false;
     this.delete(job);
     this.#waiting.charge(jobs, this.#run(job));
     return true;

@@ -28,6 +28,7 @@ export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
+export { LinkedQueue } from "./linked-queue.ts";
 export { FairReading } from "./fair-reading.ts";
 export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";

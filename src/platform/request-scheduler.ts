@@ -9,6 +9,7 @@
  * measured; after a long request, this time has always passed. One received chunk can contain hundreds of requests that do their work in
  * promises, after all have started. So only `TOGETHER_MAX` requests start before these promises have run.
  */
+import { LinkedQueue, type Linked } from "./linked-queue.ts";
 import type { Clock, Instant } from "./platform.ts";
 import { clientOfToken, RoundRobin } from "./round-robin.ts";
 
@@ -22,45 +23,7 @@ const SKIPPED_MICROTASKS = 4;
 /** The number of requests that start before their promises have run. With 4, a follower forwards 7 % fewer reads. */
 const TOGETHER_MAX = 16;
 
-/** An element of a `LinkedQueue`. */
-interface Link<T> {
-  readonly value: T;
-  previous: Link<T> | undefined;
-  next: Link<T> | undefined;
-}
-
-/** A queue from which any element can be removed in constant time. A `Set` is slow to find its first element after many removals. */
-class LinkedQueue<T> {
-  #first: Link<T> | undefined;
-  #last: Link<T> | undefined;
-
-  get first(): T | undefined {
-    return this.#first?.value;
-  }
-
-  push(value: T): Link<T> {
-    const link: Link<T> = { value, previous: this.#last, next: undefined };
-    if (this.#last === undefined) this.#first = link;
-    else this.#last.next = link;
-    this.#last = link;
-    return link;
-  }
-
-  /** @returns false if it was removed before */
-  remove(link: Link<T>): boolean {
-    const { previous, next } = link;
-    if (previous === undefined && link !== this.#first) return false;
-    if (previous === undefined) this.#first = next;
-    else previous.next = next;
-    if (next === undefined) this.#last = previous;
-    else next.previous = previous;
-    link.previous = undefined;
-    link.next = undefined;
-    return true;
-  }
-}
-
-interface WaitingRequest extends Disposable {
+interface WaitingRequest extends Disposable, Linked<WaitingRequest> {
   readonly start: () => void;
 }
 
@@ -128,14 +91,15 @@ export class RequestScheduler {
     const clients = this.#kinds.queueOf(kind, () => new RoundRobin());
     const requests = clients.queueOf(client, () => new LinkedQueue());
     const remove = (): void => {
-      if (!requests.remove(link)) return;
+      if (!requests.remove(request)) return;
       this.#waitingCount -= 1;
       if (requests.first === undefined) clients.remove(client);
       if (clients.first === undefined) this.#kinds.remove(kind);
     };
-    const link = requests.push({ start, [Symbol.dispose]: remove });
+    const request: WaitingRequest = { start, [Symbol.dispose]: remove };
+    requests.push(request);
     this.#waitingCount += 1;
-    return link.value;
+    return request;
   }
 
   /**

@@ -287,7 +287,8 @@ export class Connections implements AsyncDisposable {
   #closeSlow(): void {
     const now = this.#clock.now();
     let hasFullClient = false;
-    for (const connection of this.#connections.values()) {
+    // Until V8 has optimized it, `for … of` allocates for each of thousands of connections (see `LinkedQueue`).
+    this.#connections.forEach((connection) => {
       const { inFlight, stream, peer, bytesAtLastResponse } = connection;
       const isFull = this.#isFull(peer);
       hasFullClient ||= isFull;
@@ -301,7 +302,7 @@ export class Connections implements AsyncDisposable {
       } else if (now - connection.headStartedAt >= headTimeoutMs) {
         stream.destroy();
       }
-    }
+    });
     this.#sweep = undefined;
     if (this.#connections.size === 0) return;
     this.#sweepAfter(hasFullClient ? FULL_CLIENT_SWEEP_EVERY_MS : SWEEP_EVERY_MS);

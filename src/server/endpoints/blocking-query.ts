@@ -129,6 +129,9 @@ interface BlockingRequest<T extends object> {
  */
 class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   readonly client: string;
+  queue: Job["queue"] = undefined;
+  previous: Job | undefined = undefined;
+  next: Job | undefined = undefined;
   readonly #context: HandlerContext;
   readonly #request: BlockingRequest<T>;
   readonly #resolve: (answer: Answer<T>) => void;

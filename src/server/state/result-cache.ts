@@ -60,7 +60,8 @@ export class CachedResult<T extends object> implements Watch {
     const waiters = this.#waiters;
     this.#waiters = undefined;
     this.#onUnused?.();
-    if (waiters !== undefined) for (const waiter of waiters) waiter.wake();
+    // Until V8 has optimized it, `for … of` allocates for each of thousands of waiters (see `LinkedQueue`).
+    waiters?.forEach((waiter) => waiter.wake());
   }
 }
 

@@ -79,17 +79,22 @@ function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session
   ) {
     return;
   }
-  const indexes = { CreateIndex: known?.CreateIndex ?? tx.index, ModifyIndex: tx.index };
-  tx.put(tx.tables.kv, compactEntry(wanted, Session, indexes));
+  const { kv } = tx.tables;
+  const entry = compactEntry(wanted, {
+    Value: known === undefined ? tx.values.add(Value, kv.rows.size + 1) : Value,
+    Session,
+    CreateIndex: known?.CreateIndex ?? tx.index,
+    ModifyIndex: tx.index,
+  });
+  tx.put(kv, entry);
   tx.bump(indexRow.kvs);
   tx.invalidateKey(Key);
 }
 
 /** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
 export function compactEntry(
-  { LockIndex, Key, Flags, Value, ExpiresAt }: DirEntry,
-  Session: string,
-  { CreateIndex, ModifyIndex }: Pick<DirEntry, "CreateIndex" | "ModifyIndex">,
+  { LockIndex, Key, Flags, ExpiresAt }: DirEntry,
+  { Value, Session, CreateIndex, ModifyIndex }: Omit<DirEntry, "LockIndex" | "Key" | "Flags">,
 ): DirEntry {
   return ExpiresAt === undefined
     ? { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex }

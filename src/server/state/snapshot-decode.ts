@@ -27,6 +27,7 @@ import {
   type SnapshotContent,
 } from "./snapshot-encode.ts";
 import { emptyTables, indexRow, type Tables } from "./tables.ts";
+import { VALUE_CHUNK_BYTES } from "./value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -56,7 +57,7 @@ export async function decodeSnapshot(
 /** Reads records from a stream of bytes. A record has no length prefix: its end is known only after it was read. */
 export class RecordStream {
   readonly #read: (from: MsgpackReader) => void;
-  readonly #copies = new ByteArena();
+  readonly #copies = new ByteArena(VALUE_CHUNK_BYTES);
   #parts: Uint8Array[] = [];
   #partsBytes = 0;
   /** Minimum length of `#parts` before the next attempt to read a record. */
@@ -153,7 +154,7 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
     RECORD_TYPE.entry,
     (from, { tables }) => {
       const entry = CODEC.entry.read(from);
-      tables.kv.put(compactEntry(entry, entry.Session, entry));
+      tables.kv.put(compactEntry(entry, entry));
       raiseIndex(tables, entry.ModifyIndex, indexRow.kvs);
     },
   ],

@@ -31,6 +31,7 @@ import { updateSessionChecks } from "./session-checks.ts";
 import { applySession } from "./session-write.ts";
 import { AUTOPILOT_KEY, cloneTables, emptyTables, indexRow, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
+import { ValueArena } from "./value-arena.ts";
 import { dependency, WatchRegistry } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 
@@ -62,6 +63,7 @@ const CACHE_KEY_CHARS_PER_KB = 256;
 
 export class Store {
   readonly #tables: Tables;
+  readonly #values = new ValueArena();
   readonly #watches = new WatchRegistry();
   readonly #results: ResultCache;
   /** The current index table. */
@@ -100,7 +102,7 @@ export class Store {
   /** @param index of the command in the log; increases with each call */
   apply(index: number, command: Command): ApplyResult {
     this.#lastIndex = index;
-    const tx = new WriteTx(this.#tables, this.#watches, index);
+    const tx = new WriteTx(this.#tables, this.#values, this.#watches, index);
     let value: ApplyValue;
     try {
       value = run(tx, command);
@@ -127,7 +129,7 @@ export class Store {
 
   /** Runs a transaction without writes on the current state. */
   readTxn(ops: readonly TxnOp[]): TxnResponse {
-    const tx = new WriteTx(this.#tables, this.#watches, this.#lastIndex);
+    const tx = new WriteTx(this.#tables, this.#values, this.#watches, this.#lastIndex);
     const response = applyTxn(tx, ops);
     tx.rollback();
     return response;

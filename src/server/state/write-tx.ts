@@ -7,6 +7,7 @@ import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
 import type { Tables } from "./tables.ts";
+import type { ValueArena } from "./value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
 /** A key that cannot be locked for a while, because its holder's session was invalidated (Consul's `LockDelay`). */
@@ -45,6 +46,7 @@ const ROLLBACK_CHANGES_MAX = 100_000;
 
 export class WriteTx {
   readonly tables: Tables;
+  readonly values: ValueArena;
   /** The log index of the command. */
   readonly index: number;
   readonly lockDelays: LockDelay[] = [];
@@ -66,8 +68,9 @@ export class WriteTx {
   /** By table: the writes after `UNLIMITED_CHANGES`. */
   #putCounts: Map<object, number> | undefined;
 
-  constructor(tables: Tables, watches: WatchRegistry, index: number) {
+  constructor(tables: Tables, values: ValueArena, watches: WatchRegistry, index: number) {
     this.tables = tables;
+    this.values = values;
     this.#watches = watches;
     this.index = index;
   }

@@ -1,12 +1,15 @@
 /** The configurations that an Envoy receives while some queries of the agent do not return. */
 import { expect, test } from "vitest";
+import type { PermissionSource } from "../../acl/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
+import { RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate, type MethodName } from "../../rpc/index.ts";
+import { aclUnderTest, MANAGEMENT_SECRET } from "../../server/access/testkit.ts";
 import { authorityUnderTest } from "../../server/ca/testkit.ts";
 import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
 import { CaRootsCache } from "../ca-roots.ts";
@@ -19,7 +22,7 @@ const TRANSPARENT = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });
 const SETTLE_MS = 1000;
 
 /** An agent that has just started, with one proxy. The catalog has the services `api` and `db`. */
-async function agentWith(proxy: NodeService) {
+async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
   const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
     const { authority } = authorityUnderTest(store, { platform });
     return { authority: async () => authority, created: () => authority.initialize() };
@@ -63,7 +66,7 @@ async function agentWith(proxy: NodeService) {
     leaves: { get } as unknown as LeafCertificates,
     config: () => testConfig,
     state,
-    permissions: undefined,
+    permissions,
   });
   const received: ResourceSet[] = [];
   const refusals: string[] = [];
@@ -255,4 +258,24 @@ test("refuses long settings of access logs, which each listener would repeat", a
   agent.connect();
   expect(await agent.upstreams()).toEqual([]);
   expect(agent.refusals).toEqual(["AccessLogs has more than 16384 characters"]);
+});
+
+test("ends a stream within ten seconds after its token was deleted, but not while there is no leader", async () => {
+  const { tokens } = (await aclUnderTest()).context;
+  let failure: RollcallError | undefined;
+  using agent = await agentWith(TRANSPARENT, {
+    recorder: tokens.recorder,
+    resolve: async () => {
+      if (failure !== undefined) throw failure;
+      return tokens.resolve(MANAGEMENT_SECRET);
+    },
+  });
+  agent.connect();
+  await agent.clock.run(SETTLE_MS);
+  failure = new RollcallError("raft/no-leader");
+  await agent.clock.run(60_000);
+  expect(agent.refusals).toEqual([]);
+  failure = new RollcallError("request/forbidden", "ACL not found");
+  await agent.clock.run(10_000);
+  expect(agent.refusals).toEqual(["unauthenticated: ACL not found"]);
 });

@@ -13,8 +13,8 @@ import type { SnapshotContext } from "./read-upstream.ts";
 import { RebuildQueue } from "./rebuild-queue.ts";
 import { SharedSources } from "./shared-sources.ts";
 
-/** A token can lose its permission while nothing changes. */
-const AUTHORIZE_EVERY_MS = 300_000;
+/** A token can lose its permission while nothing changes. Until the next check, its stream receives new private keys. */
+const AUTHORIZE_EVERY_MS = 10_000;
 
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
@@ -295,4 +297,20 @@ test.each([
   [{ AliasNode: "n1" }, "an alias of a node needs catalogChecks"],
 ])("throws for %j without the source of its checks", (fields, message) => {
   expect(() => start(simPlatform({ seed: 1 }), fields)).toThrow(message);
+});
+
+test.each(["Name", "Output"])("keeps only the start of a long %s in memory", (field) => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const checks = [{ ...check("a@ critical"), [field]: "x".repeat(500_000) }];
+  const definition = { AliasService: "", AliasNode: "n1" };
+  const target = { checkId: "alias", definition, outputMaxLength: 5000 };
+  collectGarbage();
+  const before = process.memoryUsage().heapUsed;
+  const results = Array.from({ length: 200 }, () =>
+    evaluateAlias({ ...aliased([], []), checks }, target),
+  );
+  collectGarbage();
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+  expect(results[0]?.output).toHaveLength(5000);
 });

@@ -129,8 +129,10 @@ export function evaluateAlias(
     if (ServiceID !== "") isServiceFound = true;
     if (CheckID === checkId) continue;
     if (Status === "critical" || Status === "warning") {
+      // V8 keeps the whole text in memory for a slice of it, so the parts are cut before they are joined.
+      const name = JSON.stringify(Name.slice(0, outputMaxLength));
       const output = isReadable(check)
-        ? `Aliased check ${JSON.stringify(Name)} failing: ${Output}`
+        ? `Aliased check ${name} failing: ${Output.slice(0, outputMaxLength)}`
         : "Aliased check failing";
       worst = { status: Status, output: output.slice(0, outputMaxLength) };
       if (Status === "critical") return worst;

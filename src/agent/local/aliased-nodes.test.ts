@@ -1,5 +1,8 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { ZERO_CHECK, type HealthCheck } from "../../model/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AliasedNodes } from "./aliased-nodes.ts";
 
@@ -48,7 +51,11 @@ test("looks up only services without checks", async () => {
   expect(await Promise.all([hasService("web"), hasService("")])).toEqual([true, true]);
   expect(calls).toHaveLength(1);
   expect(await Promise.all([hasService("idle"), hasService("other")])).toEqual([true, false]);
-  expect(calls).toHaveLength(3);
+  expect(calls.slice(1)).toEqual([
+    "Health.NodeChecks ",
+    "Catalog.NodeServices ",
+    "Health.NodeChecks ",
+  ]);
 });
 
 test("a shared query ends with the last alias that waits for it", () => {
@@ -61,4 +68,26 @@ test("a shared query ends with the last alias that waits for it", () => {
   expect(signals.map((signal) => signal?.aborted)).toEqual([false]);
   aliases[1]?.abort();
   expect(signals.map((signal) => signal?.aborted)).toEqual([true]);
+});
+
+test("keeps no checks in memory while it looks up a service", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  let answerLookup: ((answer: object) => void) | undefined;
+  const call = (method: string): Promise<object> => {
+    if (method !== "Health.NodeChecks") return new Promise((resolve) => (answerLookup = resolve));
+    const ofNode = { ...check("n", "", "critical"), ServiceTags: "x".repeat(3_000_000).split("") };
+    return Promise.resolve({ value: { HealthChecks: [ofNode] }, meta: { Index: 7 } });
+  };
+  const nodes = new AliasedNodes({ call } as Delegate);
+  const { signal } = new AbortController();
+  collectGarbage();
+  const before = process.memoryUsage().heapUsed;
+  const result = nodes.read({ node: "n1", token: "", serviceId: "idle" }, 0, signal);
+  await simPlatform({ seed: 1 }).clock.run(1);
+  expect(answerLookup).toBeDefined();
+  collectGarbage();
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+  answerLookup?.({ value: { NodeServices: null } });
+  expect(await result).toMatchObject({ index: 7, checks: [{ CheckID: "n" }] });
 });

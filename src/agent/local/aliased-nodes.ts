@@ -20,107 +20,135 @@ interface Target {
 }
 type AliasedNode = AliasedChecks & { readonly index: number };
 
-interface NodeRecords {
+interface NodeChecks {
   readonly index: number;
-  /** Returns the checks that decide the status of a service's aliases, and whether the service exists. */
-  readonly service: (id: string) => Promise<Pick<AliasedChecks, "checks" | "hasService">>;
-}
-interface SharedQuery {
-  readonly result: Promise<NodeRecords>;
-  readonly stopping: AbortController;
-  waitingCount: number;
+  readonly hasChecksOf: (serviceId: string) => boolean;
+  /** Returns the checks that decide the status of a service's aliases. */
+  readonly decisiveChecksOf: (serviceId: string) => readonly HealthCheck[];
 }
 
 export class AliasedNodes {
   readonly #delegate: Delegate;
-  /** In flight, by node, token and index. */
-  readonly #queries = new Map<string, SharedQuery>();
+  readonly #checks = new SharedReads<NodeChecks>();
+  readonly #serviceIds = new SharedReads<ReadonlySet<string>>();
 
   constructor(delegate: Delegate) {
     this.#delegate = delegate;
   }
 
-  /** Resolves when the checks of the node have changed after `lastIndex`, and at the latest after a minute. */
+  /**
+   * Resolves when the checks of the node have changed after `lastIndex`, and at the latest after a minute.
+   *
+   * Keeps no reply in memory while it waits for another one: each of thousands of aliases could have its own, with megabytes.
+   */
+  async read(target: Target, lastIndex: number, signal: AbortSignal): Promise<AliasedNode> {
+    const { serviceId } = target;
+    const { index, checks } = await this.#readChecks(target, lastIndex, signal).then((node) => {
+      const isKnown = serviceId === "" || node.hasChecksOf(serviceId);
+      return { index: node.index, checks: isKnown ? node.decisiveChecksOf(serviceId) : undefined };
+    });
+    // The server has removed the checks that the token may not read.
+    const result = { index, isReadable: () => true };
+    if (checks !== undefined) return { ...result, checks, hasService: () => true };
+    // Only a service without checks has to be looked up.
+    const isRegistered = await this.#isRegistered(target, index, signal);
+    const node = await this.#readChecks(target, 0, signal);
+    return { ...result, checks: node.decisiveChecksOf(serviceId), hasService: () => isRegistered };
+  }
+
+  #readChecks(target: Target, MinQueryIndex: number, caller: AbortSignal): Promise<NodeChecks> {
+    return this.#checks.read(keyOf(target, MinQueryIndex), caller, async (signal) => {
+      const query = { ...queryOf(target), MinQueryIndex, MaxQueryTimeMs: WAIT_MS };
+      const { value, meta } = await this.#delegate.call("Health.NodeChecks", query, { signal });
+      return groupChecks(value.HealthChecks, meta.Index);
+    });
+  }
+
+  async #isRegistered(target: Target, index: number, caller: AbortSignal): Promise<boolean> {
+    const ids = await this.#serviceIds.read(keyOf(target, index), caller, async (signal) => {
+      const answer = await this.#delegate.call("Catalog.NodeServices", queryOf(target), { signal });
+      return new Set(Object.keys(answer.value.NodeServices?.Services ?? {}));
+    });
+    return ids.has(target.serviceId);
+  }
+}
+
+const keyOf = ({ node, token }: Target, index: number): string =>
+  JSON.stringify([node, token, index]);
+
+const queryOf = ({ node, token }: Target) => ({
+  ...DEFAULT_QUERY,
+  Token: token,
+  Consistency: "stale" as const,
+  MaxStaleMs: MAX_STALE_MS,
+  Node: node,
+});
+
+function groupChecks(all: readonly HealthCheck[], index: number): NodeChecks {
+  const byService = new Map<string, HealthCheck[]>();
+  for (const check of all) {
+    const known = byService.get(check.ServiceID);
+    if (known === undefined) byService.set(check.ServiceID, [check]);
+    else known.push(check);
+  }
+  const decisive = new Map<string, readonly HealthCheck[]>();
+  return {
+    index,
+    hasChecksOf: (id) => byService.has(id),
+    decisiveChecksOf: (id) => {
+      let checks = decisive.get(id);
+      if (checks === undefined) {
+        const own = id === "" ? [] : (byService.get(id) ?? []);
+        checks = decisiveChecks([...(byService.get("") ?? []), ...own]);
+        decisive.set(id, checks);
+      }
+      return checks;
+    },
+  };
+}
+
+interface SharedRead<T> {
+  readonly result: Promise<T>;
+  readonly stopping: AbortController;
+  waitingCount: number;
+}
+
+/** The reads in flight. Callers with the same key share one, which is aborted with the last of them. */
+class SharedReads<T> {
+  readonly #reads = new Map<string, SharedRead<T>>();
+
   async read(
-    { node, token, serviceId }: Target,
-    lastIndex: number,
+    key: string,
     signal: AbortSignal,
-  ): Promise<AliasedNode> {
-    const key = JSON.stringify([node, token, lastIndex]);
-    const query = this.#queries.get(key) ?? this.#start(key, { node, token }, lastIndex);
-    query.waitingCount += 1;
+    send: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    signal.throwIfAborted();
+    const read = this.#reads.get(key) ?? this.#start(key, send);
+    read.waitingCount += 1;
     const leave = (): void => {
-      query.waitingCount -= 1;
-      if (query.waitingCount > 0) return;
-      this.#remove(key, query);
-      query.stopping.abort(signal.reason);
+      read.waitingCount -= 1;
+      if (read.waitingCount > 0) return;
+      this.#remove(key, read);
+      read.stopping.abort(signal.reason);
     };
     signal.addEventListener("abort", leave);
     try {
-      const { index, service } = await query.result;
-      // The server has removed the checks that the token may not read.
-      return { ...(await service(serviceId)), isReadable: () => true, index };
+      return await read.result;
     } finally {
       signal.removeEventListener("abort", leave);
     }
   }
 
-  #start(key: string, of: Omit<Target, "serviceId">, lastIndex: number): SharedQuery {
+  #start(key: string, send: (signal: AbortSignal) => Promise<T>): SharedRead<T> {
     const stopping = new AbortController();
-    const result = this.#readNode(of, lastIndex, stopping.signal);
-    const query = { result, stopping, waitingCount: 0 };
-    this.#queries.set(key, query);
-    const remove = (): void => this.#remove(key, query);
-    result.then(remove, remove);
-    return query;
+    const read = { result: send(stopping.signal), stopping, waitingCount: 0 };
+    this.#reads.set(key, read);
+    const remove = (): void => this.#remove(key, read);
+    read.result.then(remove, remove);
+    return read;
   }
 
-  #remove(key: string, query: SharedQuery): void {
-    if (this.#queries.get(key) === query) this.#queries.delete(key);
-  }
-
-  async #readNode(
-    { node: Node, token: Token }: Omit<Target, "serviceId">,
-    MinQueryIndex: number,
-    signal: AbortSignal,
-  ): Promise<NodeRecords> {
-    const query = {
-      ...DEFAULT_QUERY,
-      Token,
-      Consistency: "stale" as const,
-      MaxStaleMs: MAX_STALE_MS,
-      Node,
-    };
-    const blockingQuery = { ...query, MinQueryIndex, MaxQueryTimeMs: WAIT_MS };
-    const { value, meta } = await this.#delegate.call("Health.NodeChecks", blockingQuery, {
-      signal,
-    });
-    const byService = new Map<string, HealthCheck[]>();
-    for (const check of value.HealthChecks) {
-      const known = byService.get(check.ServiceID);
-      if (known === undefined) byService.set(check.ServiceID, [check]);
-      else known.push(check);
-    }
-    const decisive = new Map<string, readonly HealthCheck[]>();
-    let services: Promise<ReadonlySet<string>> | undefined;
-    const readServices = async (): Promise<ReadonlySet<string>> => {
-      const answer = await this.#delegate.call("Catalog.NodeServices", query, { signal });
-      return new Set(Object.keys(answer.value.NodeServices?.Services ?? {}));
-    };
-    return {
-      index: meta.Index,
-      service: async (id) => {
-        let checks = decisive.get(id);
-        if (checks === undefined) {
-          const own = id === "" ? [] : (byService.get(id) ?? []);
-          checks = decisiveChecks([...(byService.get("") ?? []), ...own]);
-          decisive.set(id, checks);
-        }
-        // Only a service without checks has to be looked up.
-        const isKnown =
-          id === "" || byService.has(id) || (await (services ??= readServices())).has(id);
-        return { checks, hasService: () => isKnown };
-      },
-    };
+  #remove(key: string, read: SharedRead<T>): void {
+    if (this.#reads.get(key) === read) this.#reads.delete(key);
   }
 }

@@ -146,6 +146,29 @@ test.each<[name: string, entries: readonly object[], text: string]>([
   expect(written.map((entry) => entries.put(entry).body).join("\n")).toContain(text);
 });
 
+test.each([
+  ["the own datacenter", { Datacenters: names(1000, "").map(() => "dc1") }],
+  ["one subset", { Targets: names(1000, "").map(() => ({ ServiceSubset: "s0" })) }],
+  [
+    "a chain of redirects",
+    { Targets: names(2000, "dc").map((Datacenter) => ({ Service: "r99", Datacenter })) },
+  ],
+])("refuses a chain whose failover targets repeat %s", (_, failover) => {
+  const entries = new EntryList();
+  entries.put(HTTP);
+  for (const [i, Name] of names(100, "r").entries()) {
+    const Redirect = { Service: `r${i - 1}`, Datacenter: "dc1" };
+    if (i > 0) entries.put({ Kind: "service-resolver", Name, Redirect });
+  }
+  const Subsets = Object.fromEntries(names(900, "s").map((name) => [name, {}]));
+  const Routes = names(900, "s").map((ServiceSubset) => routesTo({ ServiceSubset }));
+  const responses = [
+    entries.put({ Kind: "service-resolver", Name: "web", Subsets, Failover: { "*": failover } }),
+    entries.put({ Kind: "service-router", Name: "web", Routes }),
+  ];
+  expect(responses.map(({ body }) => body).join()).toContain("too many failover targets");
+});
+
 test("follows the redirects behind thousands of routes once", () => {
   const entries = new EntryList();
   entries.put(HTTP);

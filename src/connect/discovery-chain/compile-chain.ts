@@ -38,6 +38,10 @@ export interface ChainRequest {
 const NAMESPACE = "default";
 /** Limits the time and the depth of the recursion, also for targets and redirects. */
 const NODES_MAX = 1000;
+/** Limits the time for failover targets and redirects. Each subset repeats them, also those that add no node. */
+const STEPS_MAX = 100_000;
+/** A longer ID counts as several steps. */
+const CHARS_PER_STEP = 256;
 const DEFAULT_CONNECT_TIMEOUT = 5 * SECOND;
 
 type Resolver = NonNullable<DiscoveryNode["Resolver"]>;
@@ -72,6 +76,7 @@ class ChainCompiler {
   #protocol = "";
   /** The overrides that changed something. */
   #effective: ChainOverrides = {};
+  #stepCount = 0;
 
   constructor(request: ChainRequest, find: FindEntry) {
     this.#request = request;
@@ -119,6 +124,16 @@ class ChainCompiler {
   #requireAtMost(count: number): void {
     if (count <= NODES_MAX) return;
     throw refused(`discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`);
+  }
+
+  /** Counts the step to a destination, and returns its ID. */
+  #visit(destination: Destination): string {
+    const id = targetId(destination);
+    this.#stepCount += Math.ceil(id.length / CHARS_PER_STEP);
+    if (this.#stepCount <= STEPS_MAX) return id;
+    throw refused(
+      `discovery chain "${this.#request.service}" has too many failover targets and redirects`,
+    );
   }
 
   /** An override with another protocol disables routers and splitters, which changes the chain. */
@@ -216,7 +231,7 @@ class ChainCompiler {
     const start = targetId(from);
     let resolved = this.#resolved.get(start);
     for (let destination = from; resolved === undefined;) {
-      const id = targetId(destination);
+      const id = this.#visit(destination);
       this.#requireProtocol(destination.Service);
       if (visited.has(id)) {
         const path = [...visited, id].join(" -> ");
@@ -291,7 +306,7 @@ class ChainCompiler {
       : datacenters.map((Datacenter) => ({ ...failover, Datacenter }));
     const Targets = destinations
       .map((destination) => redirect(target, destination))
-      .filter((destination) => targetId(destination) !== target.ID)
+      .filter((destination) => this.#visit(destination) !== target.ID)
       .map((destination) => {
         const resolved = this.#resolve(destination);
         // As in Consul, an override that differs from this target's timeout changes the hash.

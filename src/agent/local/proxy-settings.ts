@@ -4,15 +4,9 @@
  */
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import type { ServiceConfig } from "../../model/index.ts";
+import { expandedSize, type ServiceConfig } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
-import {
-  DEFAULT_QUERY,
-  isOutage,
-  type Answer,
-  type Delegate,
-  type Methods,
-} from "../../rpc/index.ts";
+import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { runInBatches } from "./run-in-batches.ts";
@@ -20,6 +14,10 @@ import { runInBatches } from "./run-in-batches.ts";
 type Request = Methods["ConfigEntry.ResolveServiceConfig"]["args"];
 
 const RETRY_MS = 5000;
+/** Limit of the large settings of all proxies together: each has its own copy of the same config entries. */
+const SETTINGS_MAX_CHARS = 64 * 1024 * 1024;
+/** Settings up to this size do not count, so that the proxies of one service cannot stop the updates of ordinary ones. */
+const SMALL_SETTINGS_CHARS = 32 * 1024;
 
 export interface ProxySettingsOptions extends RegistrationContext {
   readonly delegate: Delegate;
@@ -32,6 +30,8 @@ export class ProxySettings implements Disposable {
   readonly #stopped = new AbortController();
   /** The requests that are watched, as JSON, by service ID. */
   readonly #watched = new Map<string, string>();
+  /** The sizes of the large settings, by service ID. Can contain deregistered proxies. */
+  readonly #sizes = new Map<string, number>();
 
   constructor(options: ProxySettingsOptions) {
     this.#options = options;
@@ -59,11 +59,10 @@ export class ProxySettings implements Disposable {
     if (entry === undefined) return;
     const request = this.#requestOf(entry);
     const key = JSON.stringify(request);
-    let first: Answer<ServiceConfig> | undefined;
+    let firstIndex: number | undefined;
     if (this.#watched.get(id) !== key) {
       try {
-        first = await this.#read(request, this.#stopped.signal);
-        this.#apply(id, first.value);
+        firstIndex = (await this.#refresh(id, request, this.#stopped.signal)).index;
       } catch (error) {
         if (isOutage(error)) throw error;
         logger.warn("Cannot read the settings of a proxy from config entries", {
@@ -71,7 +70,7 @@ export class ProxySettings implements Disposable {
           error: messageOf(error),
         });
       }
-      void this.#watch(id, request, first?.meta.Index);
+      void this.#watch(id, request, firstIndex);
     }
     if (state.services.get(id)?.registered === entry.registered) state.markConfigured(id);
   }
@@ -88,13 +87,45 @@ export class ProxySettings implements Disposable {
     };
   }
 
-  #read(request: Request, signal: AbortSignal): Promise<Answer<ServiceConfig>> {
+  /** Reads and applies the settings. Does not return them, because a waiting caller would keep refused ones in memory. */
+  async #refresh(
+    id: string,
+    request: Request,
+    signal: AbortSignal,
+  ): Promise<{ readonly index: number; readonly isChanged: boolean }> {
     const { delegate } = this.#options;
-    return delegate.call("ConfigEntry.ResolveServiceConfig", request, { signal });
+    const answer = await delegate.call("ConfigEntry.ResolveServiceConfig", request, { signal });
+    return {
+      index: answer.meta.Index,
+      isChanged: !signal.aborted && this.#apply(id, answer.value),
+    };
   }
 
   #apply(id: string, settings: ServiceConfig): boolean {
-    return this.#options.state.configureProxy(id, (proxy) => mergeServiceConfig(proxy, settings));
+    const { state, logger } = this.#options;
+    if (this.#reserve(id, expandedSize(settings))) {
+      return state.configureProxy(id, (proxy) => mergeServiceConfig(proxy, settings));
+    }
+    logger.warn("The settings of all proxies are too large; a proxy keeps its last ones", {
+      service: id,
+    });
+    return false;
+  }
+
+  /** Replaces the size of a proxy's settings. @returns false if it does not fit */
+  #reserve(id: string, sizeChars: number): boolean {
+    if (sizeChars <= SMALL_SETTINGS_CHARS) {
+      this.#sizes.delete(id);
+      return true;
+    }
+    let totalChars = sizeChars;
+    for (const [other, otherChars] of this.#sizes) {
+      if (!this.#options.state.services.has(other)) this.#sizes.delete(other);
+      else if (other !== id) totalChars += otherChars;
+    }
+    if (totalChars > SETTINGS_MAX_CHARS) return false;
+    this.#sizes.set(id, sizeChars);
+    return true;
   }
 
   /**
@@ -117,10 +148,10 @@ export class ProxySettings implements Disposable {
     let MinQueryIndex = firstIndex ?? 0;
     while (!signal.aborted) {
       try {
-        const { value, meta } = await this.#read({ ...request, MinQueryIndex }, signal);
+        const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
         // A lower index: the servers have restored a snapshot.
-        MinQueryIndex = meta.Index < MinQueryIndex ? 0 : meta.Index;
-        if (!signal.aborted && this.#apply(id, value)) onChange();
+        MinQueryIndex = index < MinQueryIndex ? 0 : index;
+        if (isChanged) onChange();
       } catch {
         if (!signal.aborted) await pause(platform.clock, RETRY_MS, signal);
       }

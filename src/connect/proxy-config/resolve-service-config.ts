@@ -116,8 +116,8 @@ function overridesByName<C extends { readonly Name: string }>(
   return byName;
 }
 
-/** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. */
-const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;
+/** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. Each proxy writes the result to the catalog. */
+const SETTINGS_MAX_CHARS = 2 * 1024 * 1024;
 
 const textLength = (settings: Settings): number =>
   Object.values(settings).reduce<number>(

@@ -106,7 +106,7 @@ test("bounds the settings that thousands of upstreams share", async () => {
     { Name: "DB0", Protocol: "grpc" },
     { Name: "db0", Protocol: "http" },
   ];
-  const Defaults = { EnvoyClusterJSON: "x".repeat(5000) };
+  const Defaults = { EnvoyClusterJSON: "x".repeat(300) };
   await put(endpoints, { ...DEFAULTS, UpstreamConfig: { Defaults, Overrides } });
   const ask = (count: number) => {
     const UpstreamIDs = Array.from({ length: count }, (_, i) => ({ ID: `db${i}` }));

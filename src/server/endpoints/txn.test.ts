@@ -42,7 +42,7 @@ test("limits the size of the trees that a transaction returns", async () => {
 
 test("get-or-empty returns an empty entry for a missing key, also after other operations", async () => {
   const { delegate, apply } = endpointsUnderTest(1);
-  const DirEnt = { ...ZERO_KV_ENTRY, Key: "known", Value: Buffer.from("v") };
+  const DirEnt = { ...ZERO_KV_ENTRY, Key: "known", Value: new TextEncoder().encode("v") };
   apply({ type: "KVS", body: { Datacenter: "dc1", Op: "set", DirEnt } });
   const reads = [kv("get-or-empty", "known"), kv("get-or-empty", "new")];
   const found = [
@@ -60,7 +60,7 @@ test("get-or-empty returns an empty entry for a missing key, also after other op
       ...found,
       { KV: { Key: "new" } },
       { KV: { Key: "known", Value: null } },
-      { KV: { Key: "new", Value: Buffer.from("x") } },
+      { KV: { Key: "new", Value: new TextEncoder().encode("x") } },
     ],
     Errors: null,
   });

@@ -8,7 +8,7 @@
 import { ByteArena } from "../../msgpack/index.ts";
 
 export const VALUE_CHUNK_BYTES = 65_536;
-/** A server has few longer values for its memory. */
+/** Longer values are not copied: they need few ArrayBuffers for their size. */
 const VALUE_MAX_BYTES = 4096;
 
 export class ValueArena {

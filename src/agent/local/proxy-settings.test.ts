@@ -87,3 +87,18 @@ test("after a restart, the settings are those of the config entries and not of t
   await clock.run(1000);
   expect(await clock.until(protocols(agent))).toEqual({ agent: undefined, catalog: undefined });
 });
+
+test("logs once that the servers refuse the changed settings of a running proxy", async () => {
+  await using agent = await startTestAgent("");
+  const Upstreams = Array.from({ length: 30 }, (_, i) => ({
+    DestinationName: `db${i}`,
+    LocalBindPort: 9000 + i,
+  }));
+  await register(agent, { ...WEB, Connect: { SidecarService: { Proxy: { Upstreams } } } });
+  const Defaults = { EnvoyClusterJSON: "x".repeat(100_000) };
+  await agent.put("/v1/config", { ...DEFAULTS, UpstreamConfig: { Defaults } });
+  await agent.platform.clock.run(20_000);
+  expect(agent.lines.filter((line) => line.includes("Cannot read the settings"))).toEqual([
+    expect.stringContaining("the settings of the upstreams have more than"),
+  ]);
+});

@@ -54,7 +54,7 @@ export class ProxySettings implements Disposable {
   }
 
   async #configure(id: string): Promise<void> {
-    const { state, logger } = this.#options;
+    const { state } = this.#options;
     const entry = state.services.get(id);
     if (entry === undefined) return;
     const request = this.#requestOf(entry);
@@ -65,14 +65,18 @@ export class ProxySettings implements Disposable {
         firstIndex = (await this.#refresh(id, request, this.#stopped.signal)).index;
       } catch (error) {
         if (isOutage(error)) throw error;
-        logger.warn("Cannot read the settings of a proxy from config entries", {
-          service: id,
-          error: messageOf(error),
-        });
+        this.#logRefusal(id, error);
       }
       void this.#watch(id, request, firstIndex);
     }
     if (state.services.get(id)?.registered === entry.registered) state.markConfigured(id);
+  }
+
+  #logRefusal(service: string, error: unknown): void {
+    this.#options.logger.warn("Cannot read the settings of a proxy from config entries", {
+      service,
+      error: messageOf(error),
+    });
   }
 
   #requestOf(entry: ServiceEntry): Request {
@@ -146,14 +150,21 @@ export class ProxySettings implements Disposable {
     const signal = AbortSignal.any([this.#stopped.signal, replaced.signal]);
     if (firstIndex === undefined) await pause(platform.clock, RETRY_MS, signal);
     let MinQueryIndex = firstIndex ?? 0;
+    let isRefused = firstIndex === undefined;
     while (!signal.aborted) {
       try {
         const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
         // A lower index: the servers have restored a snapshot.
         MinQueryIndex = index < MinQueryIndex ? 0 : index;
         if (isChanged) onChange();
-      } catch {
-        if (!signal.aborted) await pause(platform.clock, RETRY_MS, signal);
+        isRefused = false;
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!isRefused && !isOutage(error)) {
+          this.#logRefusal(id, error);
+          isRefused = true;
+        }
+        await pause(platform.clock, RETRY_MS, signal);
       }
     }
   }

@@ -236,4 +236,5 @@ export function blockingTimeoutMs(waitMs: number, random: Pick<Random, "float">)
 const INDEX_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** Reduces a higher index of a client to a maximum that no actual index reaches. */
-export const toIndex = (value: bigint): number => Number(value > INDEX_MAX ? INDEX_MAX : value);
+export const toIndex = (value: bigint): number =>
+  value === 0n ? 0 : Number(value > INDEX_MAX ? INDEX_MAX : value);

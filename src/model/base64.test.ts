@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { decodeBase64, encodeBase64 } from "./base64.ts";
+import { decodeBase64, encodeBase64, tryDecodeBase64 } from "./base64.ts";
 
 test("decodes what it encoded, with and without line breaks", () => {
   fc.assert(
@@ -47,6 +47,14 @@ describe("rejects invalid Base64 with Go's offset", () => {
   ])("%s at byte %i", (text, offset) => {
     expect(() => decodeBase64(text)).toThrow(`illegal base64 data at input byte ${offset}`);
   });
+});
+
+test.each([0, 1, 2, 3])("accepts only the alphabet as character %i of a group", (at) => {
+  for (let code = 0; code < 256; code++) {
+    const text = new TextEncoder().encode("AAAAAAAA").with(at, code);
+    const isAccepted = tryDecodeBase64(new DataView(text.buffer)) !== undefined;
+    expect(isAccepted).toBe(/[A-Za-z0-9+/]/.test(String.fromCharCode(code)));
+  }
 });
 
 test("decodes or rejects any text", () => {

@@ -3,9 +3,9 @@
  * ignored, and errors have Go's offsets.
  */
 import { RollcallError } from "../errors/index.ts";
-import { ByteArena } from "../msgpack/index.ts";
+import { ByteArena, dataViewOf } from "../msgpack/index.ts";
 
-export const BASE64_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+const BASE64_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const PADDING = 0x3d;
 const INVALID = 0xff;
 const DECODE = new Uint8Array(256).fill(INVALID);
@@ -24,27 +24,23 @@ const memory = new ByteArena();
  * @returns undefined if they are invalid, or contain a line break
  */
 export function tryDecodeBase64(
-  text: Uint8Array,
+  text: DataView,
   start = 0,
-  end = text.length,
+  end = text.byteLength,
 ): Uint8Array | undefined {
   if ((end - start) % 4 !== 0) return undefined;
   const padding =
-    end === start || text[end - 1] !== PADDING ? 0 : text[end - 2] === PADDING ? 2 : 1;
+    end === start || text.getUint8(end - 1) !== PADDING
+      ? 0
+      : text.getUint8(end - 2) === PADDING
+        ? 2
+        : 1;
   const bytes = memory.allocate(((end - start) / 4) * 3 - padding);
+  const wholeEnd = padding === 0 ? end : end - 4;
+  if (!decodeGroups(text, start, wholeEnd, bytes)) return undefined;
   let sextets = 0;
-  let to = 0;
-  let at = start;
-  for (const wholeEnd = padding === 0 ? end : end - 4; at < wholeEnd; at += 4, to += 3) {
-    const a = sextetAt(text, at);
-    const b = sextetAt(text, at + 1);
-    const c = sextetAt(text, at + 2);
-    const d = sextetAt(text, at + 3);
-    sextets |= a | b | c | d;
-    bytes[to] = (a << 2) | (b >> 4);
-    bytes[to + 1] = (b << 4) | (c >> 2);
-    bytes[to + 2] = (c << 6) | d;
-  }
+  let to = ((wholeEnd - start) / 4) * 3;
+  let at = wholeEnd;
   // Each character of the last group but the first completes a byte.
   for (let shift = 2; to < bytes.length; at++, to++, shift += 2) {
     sextets |= sextetAt(text, at) | sextetAt(text, at + 1);
@@ -53,12 +49,42 @@ export function tryDecodeBase64(
   return sextets === INVALID ? undefined : bytes;
 }
 
-const sextetAt = (text: Uint8Array, at: number): number => DECODE[text[at] ?? 0] ?? INVALID;
+const sextetAt = (text: DataView, at: number): number => DECODE[text.getUint8(at)] ?? INVALID;
+
+const VALID_PAIR = 0x1000;
+/** For two characters: their twelve bits and `VALID_PAIR`, or 0. Filled at the first use. */
+const PAIRS = new Uint16Array(0x1_0000);
+let hasPairs = false;
+
+function fillPairs(): void {
+  for (let bits = 0; bits < VALID_PAIR; bits++) PAIRS[base64PairOf(bits)] = VALID_PAIR | bits;
+  hasPairs = true;
+}
+
+/** Returns the two characters for twelve bits, as a big-endian number. */
+export const base64PairOf = (bits: number): number =>
+  (BASE64_ALPHABET.charCodeAt(bits >> 6) << 8) | BASE64_ALPHABET.charCodeAt(bits & 0x3f);
+
+/** Decodes groups of four characters without padding. @returns whether all are valid */
+function decodeGroups(text: DataView, start: number, end: number, into: Uint8Array): boolean {
+  if (!hasPairs) fillPairs();
+  let valid = VALID_PAIR;
+  for (let at = start, to = 0; at < end; at += 4, to += 3) {
+    const word = text.getInt32(at);
+    const high = PAIRS[word >>> 16] ?? 0;
+    const low = PAIRS[word & 0xffff] ?? 0;
+    valid &= high & low;
+    into[to] = high >> 4;
+    into[to + 1] = (high << 4) | ((low >> 8) & 0xf);
+    into[to + 2] = low;
+  }
+  return valid !== 0;
+}
 
 /** @throws {RollcallError} `request/bad`: `illegal base64 data at input byte 4` */
 export function decodeBase64(text: string): Uint8Array {
   const compact = text.includes("\n") || text.includes("\r") ? text.replace(/[\r\n]/g, "") : text;
-  const bytes = tryDecodeBase64(Buffer.from(compact));
+  const bytes = tryDecodeBase64(dataViewOf(Buffer.from(compact)));
   if (bytes === undefined) throw illegal(text);
   return bytes;
 }

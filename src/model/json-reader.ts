@@ -1,5 +1,5 @@
 /** Reads the usual forms of JSON values from bytes, for json-decode-fast.ts. Reports no errors: it only tells that it cannot continue. */
-import { decodeGoText, HASHED_CHARS_MAX } from "../msgpack/index.ts";
+import { dataViewOf, decodeGoText, HASHED_CHARS_MAX } from "../msgpack/index.ts";
 import { tryDecodeBase64 } from "./base64.ts";
 
 /** Returned instead of a value: the full decoder has to decode the text. */
@@ -21,6 +21,7 @@ const FALSE = Buffer.from("false");
 
 export class JsonReader {
   readonly #bytes: Uint8Array;
+  #view: DataView | undefined;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
@@ -108,7 +109,8 @@ export class JsonReader {
     const end = this.#bytes.indexOf(QUOTE, start);
     if (end === -1) return NOT_DECODED;
     this.#at = end + 1;
-    return tryDecodeBase64(this.#bytes, start, end) ?? NOT_DECODED;
+    this.#view ??= dataViewOf(this.#bytes);
+    return tryDecodeBase64(this.#view, start, end) ?? NOT_DECODED;
   }
 
   #takeBytes(expected: Uint8Array): boolean {

@@ -2,7 +2,7 @@
  * Writes the parts of a JSON text as UTF-8, into a reusable buffer. V8 needs more time to join the same parts as strings and to convert
  * the result, and keeps all of them until then.
  */
-import { BASE64_ALPHABET, encodeBase64 } from "./base64.ts";
+import { base64PairOf, encodeBase64 } from "./base64.ts";
 import { encodeString, isPlainAscii } from "./json-string.ts";
 
 const INITIAL_BYTES = 1024;
@@ -145,10 +145,7 @@ export class JsonWriter {
  */
 function expandToBase64(view: DataView, start: number, groupCount: number): void {
   const pairs = BASE64_PAIRS;
-  for (let bits = pairs[0] === 0 ? 4095 : -1; bits >= 0; bits--) {
-    pairs[bits] =
-      (BASE64_ALPHABET.charCodeAt(bits >> 6) << 8) | BASE64_ALPHABET.charCodeAt(bits & 0x3f);
-  }
+  for (let bits = pairs[0] === 0 ? 4095 : -1; bits >= 0; bits--) pairs[bits] = base64PairOf(bits);
   const end = start + 4 * groupCount;
   for (let from = start + groupCount, to = start; to < end; from += 3, to += 4) {
     const word = view.getInt32(from);

@@ -5,6 +5,9 @@ export function viewOf(bytes: Uint8Array, start: number, end = bytes.length): Ui
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
 }
 
+export const dataViewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
 const CHUNK_BYTES = 2048;
 /** Allocations larger than 1/8 of a chunk get an ArrayBuffer of their own. */
 const ALLOCATIONS_PER_CHUNK_MIN = 8;

@@ -4,7 +4,7 @@ export type { Codec } from "./msgpack-codec.ts";
 export * from "./msgpack-schema.ts";
 export { malformed, MsgpackReader, TruncatedError } from "./msgpack-reader.ts";
 export { numbered, specialize, type GeneratedCode } from "./specialize.ts";
-export { ByteArena, viewOf } from "./byte-arena.ts";
+export { ByteArena, dataViewOf, viewOf } from "./byte-arena.ts";
 export { MsgpackWriter } from "./msgpack-writer.ts";
 export { ZERO_TIME } from "./go-time.ts";
 export type { GoTime } from "./go-time.ts";

@@ -232,7 +232,25 @@ export class MsgpackReader {
 
   /** Consumes one value of any type, without recursion. */
   skip(): void {
-    for (let values = 1; values > 0;) values += this.skipOne() - 1;
+    for (let values = 1; values > 0;) values = this.skipShort(values + this.skipOne() - 1);
+  }
+
+  /**
+   * Consumes up to `count` values, while they are complete and their lead bytes determine their sizes. Never throws.
+   * @returns the rest of `count`
+   */
+  skipShort(count: number): number {
+    const { bytes } = this;
+    const end = this.#end;
+    let { offset } = this;
+    let left = count;
+    for (; left > 0 && offset < end; left -= 1) {
+      const sizeBytes = SIZES[bytes[offset] ?? 0] ?? 0;
+      if (sizeBytes === 0 || offset + sizeBytes > end) break;
+      offset += sizeBytes;
+    }
+    this.offset = offset;
+    return left;
   }
 
   /** Consumes the header of a list or a map, or another value. @returns the number of values inside */

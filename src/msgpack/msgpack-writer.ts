@@ -6,7 +6,7 @@
  */
 import { refused } from "../errors/index.ts";
 import { encodeGoText } from "./go-text.ts";
-import type { ByteArena } from "./byte-arena.ts";
+import { dataViewOf, type ByteArena } from "./byte-arena.ts";
 
 const INITIAL_BYTES = 512;
 /** Enough for a slice of a snapshot. A larger buffer is released after the message that needed it. */
@@ -14,6 +14,8 @@ const REUSED_MAX_BYTES = 131_072;
 /** Node encodes longer texts faster than a loop does. */
 const LOOP_MAX_CHARS = 512;
 const TWO_TO_32 = 0x1_0000_0000;
+/** Maximum for one call of `words`. */
+export const WORDS_BYTES = 12;
 
 interface WriterOptions {
   readonly extended?: boolean;
@@ -24,13 +26,13 @@ interface WriterOptions {
 export class MsgpackWriter {
   readonly #extended: boolean;
   readonly #maxBytes: number;
-  #buffer: Buffer;
+  #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
+  #view = dataViewOf(this.#buffer);
   #length = 0;
 
   constructor({ extended = false, maxBytes = Infinity }: WriterOptions = {}) {
     this.#extended = extended;
     this.#maxBytes = maxBytes;
-    this.#buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   }
 
   get lengthBytes(): number {
@@ -39,7 +41,7 @@ export class MsgpackWriter {
 
   reset(): this {
     this.#length = 0;
-    if (this.#buffer.length > REUSED_MAX_BYTES) this.#buffer = Buffer.allocUnsafe(INITIAL_BYTES);
+    if (this.#buffer.length > REUSED_MAX_BYTES) this.#resize(INITIAL_BYTES);
     return this;
   }
 
@@ -66,13 +68,14 @@ export class MsgpackWriter {
   }
 
   integer(value: number): void {
+    if (value === (value & 0x7f)) return this.byte(value);
     if (!Number.isSafeInteger(value)) throw new RangeError(`not an integer: ${value}`);
     if (value >= 0) this.#unsigned(value);
     else this.#negative(value);
   }
 
   wideInteger(value: bigint): void {
-    const number = Number(value);
+    const number = value === 0n ? 0 : Number(value);
     if (Number.isSafeInteger(number)) {
       this.integer(number);
       return;
@@ -154,15 +157,25 @@ export class MsgpackWriter {
     this.#length = start + length;
   }
 
+  /** Writes the first `lengthBytes` of three big-endian words of 32 bits. For a constant, this is faster than `bytes`. */
+  words(lengthBytes: number, first: number, second: number, third: number): void {
+    this.#reserve(WORDS_BYTES);
+    const view = this.#view;
+    const start = this.#length;
+    view.setInt32(start, first);
+    view.setInt32(start + 4, second);
+    view.setInt32(start + 8, third);
+    this.#length = start + lengthBytes;
+  }
+
   byte(value: number): void {
     this.#reserve(1);
-    this.#push(value);
+    this.#buffer[this.#length++] = value;
   }
 
   #unsigned(value: number): void {
     this.#reserve(9);
-    if (value < 0x80) this.#push(value);
-    else if (value < 0x100) this.#push(0xcc, value);
+    if (value < 0x100) this.#push(0xcc, value);
     else if (value < 0x1_0000) this.#push(0xcd, value >> 8, value & 0xff);
     else if (value < TWO_TO_32) this.#push32(0xce, value);
     else this.#push64(0xcf, value);
@@ -214,13 +227,22 @@ export class MsgpackWriter {
 
   #reserve(more: number): void {
     const needed = this.#length + more;
-    if (needed <= this.#buffer.length) return;
+    // V8 inlines only short functions.
+    if (needed > this.#buffer.length) this.#grow(needed);
+  }
+
+  #grow(needed: number): void {
     if (needed > this.#maxBytes) {
       throw refused(`the response exceeds ${this.#maxBytes} bytes: request a part of the data`);
     }
     const doubled = Math.min(2 * this.#buffer.length, this.#maxBytes);
-    const grown = Buffer.allocUnsafe(Math.max(needed, doubled));
-    this.#buffer.copy(grown, 0, 0, this.#length);
-    this.#buffer = grown;
+    this.#resize(Math.max(needed, doubled));
+  }
+
+  #resize(sizeBytes: number): void {
+    const buffer = Buffer.allocUnsafe(sizeBytes);
+    this.#buffer.copy(buffer, 0, 0, this.#length);
+    this.#buffer = buffer;
+    this.#view = dataViewOf(buffer);
   }
 }

@@ -7,6 +7,7 @@ import {
   any,
   bool,
   bytes,
+  duration,
   list,
   nullable,
   omitEmpty,
@@ -14,6 +15,7 @@ import {
   struct,
   text,
   uint8,
+  wideUint64,
   withNilValue,
 } from "./msgpack-schema.ts";
 import { arbitraryOf, hex } from "./testkit.ts";
@@ -24,6 +26,9 @@ const RECORD = struct({
   Value: nullable(bytes),
   'with "quotes"': omitEmpty(list(text)),
   Inner: withNilValue(struct({ B: bool, A: uint8 }), { B: true, A: 1 }),
+  ANameThatIsLongerThanTwoCallsOfWords: wideUint64,
+  Timeout: duration,
+  Free: any,
   Empty: struct({}),
   Hidden: sparse(uint8),
   Extension: sparse(omitEmpty(text)),
@@ -59,6 +64,13 @@ test("generated code writes the same bytes", () => {
     fc.property(records, (record) => hex(used.encode(record)) === hex(newCodec().encode(record))),
     { numRuns: 500 },
   );
+});
+
+test("generated code writes and reads zero values", () => {
+  const { zero } = newCodec();
+  const encoded = newCodec().encode(zero);
+  expect(hex(usedCodec().encode(zero))).toBe(hex(encoded));
+  expect(outcomeOf(usedCodec(), encoded)).toEqual(outcomeOf(newCodec(), encoded));
 });
 
 test("generated code reads the same values, also from unsorted, incomplete and damaged messages", () => {

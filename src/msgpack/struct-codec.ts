@@ -1,7 +1,7 @@
 /** The codec of a struct: a map from the names of its fields to their values, sorted by name. */
 import type { MsgpackReader } from "./msgpack-reader.ts";
 import type { Schema, Struct } from "./msgpack-schema.ts";
-import { MsgpackWriter } from "./msgpack-writer.ts";
+import { MsgpackWriter, WORDS_BYTES } from "./msgpack-writer.ts";
 import { numbered, specialize, type GeneratedCode } from "./specialize.ts";
 
 export interface ValueCodec<T> {
@@ -15,6 +15,8 @@ interface Field {
   /** The encoded name, with its header. */
   readonly key: Uint8Array;
   readonly codec: ValueCodec<unknown>;
+  /** The encoding of `codec.zero`, if it is one byte. Most fields are zero, and generated code handles those without their codec. */
+  readonly zeroByte: number | undefined;
   readonly isOmittedIfZero: boolean;
   readonly isSparse: boolean;
   readonly isOptional: boolean;
@@ -33,7 +35,15 @@ export function structCodec(
     const isSparse = schema.kind === "sparse";
     const isOptional = schema.kind === "sparse" && schema.of.kind === "omitEmpty";
     const codec = compile(schema);
-    return { name, key: key.finish(), codec, isOmittedIfZero, isSparse, isOptional };
+    return {
+      name,
+      key: key.finish(),
+      codec,
+      zeroByte: zeroByteOf(schema),
+      isOmittedIfZero,
+      isSparse,
+      isOptional,
+    };
   });
   const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1));
   const byName = new Map(declared.map((field) => [field.name, field]));
@@ -111,12 +121,21 @@ export function structCodec(
   };
 }
 
+const ZERO_BYTES: Partial<Record<Schema["kind"], number>> = {
+  bool: 0xc2,
+  integer: 0,
+  wide: 0,
+  duration: 0,
+  text: 0xa0,
+  nullable: 0xc0,
+  any: 0xc0,
+};
+
+const zeroByteOf = (schema: Schema): number | undefined =>
+  schema.kind === "sparse" ? zeroByteOf(schema.of) : ZERO_BYTES[schema.kind];
+
 const bindingsOf = (sorted: readonly Field[]): GeneratedCode["bindings"] => ({
   ...numbered("field", sorted),
-  ...numbered(
-    "key",
-    sorted.map(({ key }) => key),
-  ),
   ...numbered(
     "zero",
     sorted.map(({ codec }) => codec.zero),
@@ -138,10 +157,11 @@ function generateRead(
   parts: GeneratedCode["bindings"],
 ): GeneratedCode {
   const reads = sorted.map(
-    ({ key }, at) => `let value${at} = zero${at};
+    ({ key, zeroByte }, at) => `let value${at} = zero${at};
       offset = from.offset;
       if (left > 0 && ${Array.from(key, (byte, i) => `bytes[offset + ${i}] === ${byte}`).join(" && ")}) {
         from.offset = offset + ${key.length};
+        ${zeroByte === undefined ? "" : `if (bytes[offset + ${key.length}] === ${zeroByte}) from.offset += 1; else`}
         value${at} = read${at}(from);
         left -= 1;
       }`,
@@ -175,7 +195,12 @@ function generateWrite(sorted: readonly Field[]): GeneratedCode {
   const writes = sorted.map((field, at) => {
     const value = valueOf(field);
     const given = field.isSparse ? `${value} === undefined ? zero${at} : ${value}` : value;
-    return `if (has${at}) { into.bytes(key${at}); write${at}(into, ${given}); }`;
+    const write = `{ ${writeConstant(field.key)} write${at}(into, value); }`;
+    const shortcut =
+      field.zeroByte === undefined
+        ? ""
+        : `if (value === zero${at}) { ${writeConstant([...field.key, field.zeroByte])} } else`;
+    return `if (has${at}) { const value = ${given}; ${shortcut} ${write} }`;
   });
   const source = `(into, values) => {
     const hasOptional = false ${optional.map((field) => `|| ${valueOf(field)} !== undefined`).join(" ")};
@@ -184,6 +209,17 @@ function generateWrite(sorted: readonly Field[]): GeneratedCode {
     ${writes.join("\n")}
   }`;
   return { source, bindings: { ...bindingsOf(sorted), isOmitted } };
+}
+
+function writeConstant(bytes: ArrayLike<number>): string {
+  const padded = Buffer.alloc(bytes.length + WORDS_BYTES);
+  padded.set(bytes);
+  let source = "";
+  for (let at = 0; at < bytes.length; at += WORDS_BYTES) {
+    const words = [0, 4, 8].map((offset) => padded.readInt32BE(at + offset));
+    source += `into.words(${Math.min(WORDS_BYTES, bytes.length - at)}, ${words.join(", ")});`;
+  }
+  return source;
 }
 
 function readField(field: Field, from: MsgpackReader, values: Values): void {

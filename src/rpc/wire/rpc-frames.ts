@@ -158,7 +158,7 @@ export class RpcMessageReader<Header> {
     // An incomplete message is likely to grow; a complete one is usually one chunk.
     const size = lengthBytes === 0 ? needed : 2 * needed;
     const grown = Buffer.allocUnsafe(size);
-    this.#buffer.copy(grown, 0, this.#start, this.#end);
+    if (lengthBytes > 0) this.#buffer.copy(grown, 0, this.#start, this.#end);
     this.#buffer = grown;
     this.#start = 0;
     this.#end = lengthBytes;
@@ -195,7 +195,7 @@ function skipValues(bytes: Uint8Array, scan: ScanProgress, elementsMax: number):
   const from = new MsgpackReader(bytes, scan.offset, elementsMax - scan.elements);
   try {
     while (scan.valuesLeft > 0) {
-      scan.valuesLeft += from.skipOne() - 1;
+      scan.valuesLeft = from.skipShort(scan.valuesLeft + from.skipOne() - 1);
       scan.elements = elementsMax - from.elementsLeft;
       scan.offset = from.offset;
     }

@@ -46,7 +46,9 @@ export const txnHandlers: Handlers<"Txn"> = {
     requireFewOps(given);
     const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
-    const keysToLock = Ops.flatMap(({ KV }) => (KV?.Verb === "lock" ? [KV.DirEnt.Key] : []));
+    const keysToLock = Ops.filter(({ KV }) => KV?.Verb === "lock").map(
+      ({ KV }) => KV?.DirEnt.Key ?? "",
+    );
     // A lock must not overtake a command in flight that starts a lock delay.
     for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
     const Errors = validate(context, Ops, caller) ?? sizeFaults(context, Ops, caller);

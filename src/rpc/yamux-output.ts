@@ -1,6 +1,6 @@
 /**
- * The frames that a yamux session sends: those of one iteration of the event loop are written together, in as few
- * chunks as possible.
+ * The frames that a yamux session sends: those of one iteration of the event loop are written in at most two
+ * batches.
  *
  * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control frames accumulate,
  * the session must stop reading (`isFull`). A connection that accepts no data for `WRITE_TIMEOUT_MS` is closed.
@@ -18,6 +18,8 @@ const CONTROL_BYTES_MAX = 16_384;
 const FRAMES_MAX = 256;
 /** Longer payloads are written as they are, shorter ones are copied into one chunk. */
 const COPIED_BYTES_MAX = 16_384;
+/** The first frames of a longer iteration are written at once, so that both sides work at the same time. */
+const EARLY_FRAMES = 6;
 const WRITE_TIMEOUT_MS = 10_000;
 
 interface Frame {
@@ -46,6 +48,7 @@ export class YamuxOutput {
   /** Set while the connection accepts no more data. */
   #writeTimeout: Disposable | undefined;
   readonly #waiting = new Set<YamuxStream>();
+  #hasWrittenEarly = false;
   #isClosed = false;
 
   constructor(connection: Duplex, options: OutputOptions) {
@@ -76,6 +79,7 @@ export class YamuxOutput {
 
   send(header: YamuxHeader, payload?: Uint8Array): void {
     if (this.#isClosed) return;
+    if (this.#frames.length === EARLY_FRAMES) this.#writeEarly();
     this.#frames.push({ header, payload });
     this.#outBytes += YAMUX_HEADER_BYTES + (payload?.length ?? 0);
     if (this.#writeTimeout !== undefined) {
@@ -98,7 +102,16 @@ export class YamuxOutput {
     this.#chunks = [];
   }
 
+  /** Another frame must follow: only `#flushNow` notices that the connection accepts no more data. */
+  #writeEarly(): void {
+    if (this.#hasWrittenEarly || !this.hasRoom || this.#connection.destroyed) return;
+    this.#hasWrittenEarly = true;
+    this.#encode();
+    for (const chunk of this.#chunks.splice(0)) this.#connection.write(chunk);
+  }
+
   #flushNow(): void {
+    this.#hasWrittenEarly = false;
     this.#encode();
     const chunks = this.#chunks;
     this.#chunks = [];

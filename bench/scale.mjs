@@ -201,9 +201,9 @@ async function measure({ command, subnet }, [instances, keys]) {
     Number(JSON.parse(await send(host, "GET", "/v1/agent/self")).Stats.raft.term);
   /** Records the longest response times, and the elections, during `run`. */
   const phase = async (name, run) => {
+    const term = await termOf();
     await sleep(1000);
     await stalls();
-    const term = await termOf();
     await run();
     const longest = await stalls();
     results[`${name}: longest response, ms`] = longest.open;

@@ -2,13 +2,9 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   ApiTxnOps,
-  bool,
   DEFAULT_SERVICE,
   goQuote,
-  int,
   isTxnWrite,
-  struct,
-  text,
   TxnResponse,
   ZERO_CHECK,
   ZERO_CHECK_DEFINITION,
@@ -25,19 +21,12 @@ import {
 import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
+import { TxnReadResponse, txnReadBody } from "./txn-read-body.ts";
 
 const MAX_OPS = 128;
 const OLD_MAX_OPS = 64;
 
-const ReadResponse = struct("TxnReadResponse", {
-  ...TxnResponse.properties,
-  Index: int(),
-  LastContact: int(),
-  KnownLeader: bool(),
-  ConsistencyLevel: text(),
-});
 const writtenBody = jsonBody(TxnResponse);
-const readResultBody = jsonBody(ReadResponse);
 const readBody = jsonBodyReader(ApiTxnOps, {
   unknown: "refuse",
   errorPrefix: "Failed to parse body: ",
@@ -53,13 +42,7 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
   noteDenial(request, value);
-  const body = readResultBody({
-    ...value,
-    Index: 0,
-    LastContact: 0,
-    KnownLeader: meta.KnownLeader,
-    ConsistencyLevel: "",
-  });
+  const body = txnReadBody(value, meta.KnownLeader);
   const headers = [
     "X-Consul-Knownleader",
     String(meta.KnownLeader),
@@ -178,11 +161,11 @@ export const txnRoutes = [
         200: {
           description:
             "The results of the operations; transactions without writes have more fields",
-          alternatives: [TxnResponse, ReadResponse],
+          alternatives: [TxnResponse, TxnReadResponse],
         },
         409: {
           description: "The errors of all failed operations; nothing was changed",
-          alternatives: [TxnResponse, ReadResponse],
+          alternatives: [TxnResponse, TxnReadResponse],
         },
         413: { description: "Too many operations, or a value or body that is too large" },
       },

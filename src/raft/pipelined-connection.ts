@@ -5,12 +5,8 @@
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 import type { Clock } from "../platform/index.ts";
-import {
-  encodeRaftRequest,
-  RaftResponseDecoder,
-  type RaftRequest,
-  type RaftResponse,
-} from "./wire/index.ts";
+import type { EncodedRequest } from "./request-encoder.ts";
+import { RaftResponseDecoder, type RaftResponse } from "./wire/index.ts";
 
 /** Selects Raft on the shared RPC port. */
 const RAFT_BYTE = Uint8Array.of(1);
@@ -39,7 +35,7 @@ export class PipelinedConnection implements Disposable {
   }
 
   /** @throws {RollcallError} `net/dial` if the connection fails or the response is late */
-  send(request: RaftRequest, timeoutMs: number): Promise<RaftResponse> {
+  send(request: EncodedRequest, timeoutMs: number): Promise<RaftResponse> {
     if (this.#open === undefined || this.#open.isClosed)
       this.#open = new OpenConnection(this.#options);
     return this.#open.send(request, timeoutMs);
@@ -47,7 +43,7 @@ export class PipelinedConnection implements Disposable {
 
   /** Like `send`, followed by a body, which is written with back-pressure. */
   async sendWith(
-    request: RaftRequest,
+    request: EncodedRequest,
     body: AsyncIterable<Uint8Array>,
     timeoutMs: number,
   ): Promise<RaftResponse> {
@@ -117,7 +113,7 @@ class OpenConnection {
     return this.#closing.signal.aborted;
   }
 
-  send(request: RaftRequest, timeoutMs: number): Promise<RaftResponse> {
+  send(request: EncodedRequest, timeoutMs: number): Promise<RaftResponse> {
     return new Promise((resolve, reject) => {
       if (this.#pending.length >= PENDING_MAX) {
         reject(new RollcallError("net/dial", "too many pending requests"));
@@ -126,7 +122,7 @@ class OpenConnection {
       this.#decoder.expect(request.kind);
       this.#pending.push({ deadline: this.#clock.now() + timeoutMs, resolve, reject });
       this.#startTimer();
-      const bytes = encodeRaftRequest(request);
+      const { bytes } = request;
       if (this.#stream === undefined) this.#unsent.push(bytes);
       else this.#stream.write(bytes);
     });

@@ -17,12 +17,13 @@ import {
 } from "./messages.ts";
 import { PipelinedConnection } from "./pipelined-connection.ts";
 import { RefusalLog } from "./refusal-log.ts";
+import { RequestEncoder } from "./request-encoder.ts";
 import {
   serveConnection,
   SNAPSHOT_PART_BYTES,
   SNAPSHOT_PART_TIMEOUT_MS,
 } from "./serve-connection.ts";
-import { fromWireResponse, toWireRequest } from "./wire-messages.ts";
+import { fromWireResponse } from "./wire-messages.ts";
 
 /** hashicorp/raft's timeout for a command. */
 const COMMAND_TIMEOUT_MS = 10_000;
@@ -65,6 +66,7 @@ export class StreamTransport implements Transport, Disposable {
   /** Hosts that have sent a request of a known server. */
   readonly #identifiedHosts = new Set<string>();
   #handler: Handler | undefined;
+  readonly #encoder: RequestEncoder;
   readonly #refusals: RefusalLog;
   /** Schedules the requests of connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
   readonly #scheduler: RequestScheduler;
@@ -72,6 +74,7 @@ export class StreamTransport implements Transport, Disposable {
 
   constructor(options: TransportOptions) {
     this.#options = options;
+    this.#encoder = new RequestEncoder(options.self);
     this.#refusals = new RefusalLog(options.clock, options.logger);
     this.#scheduler = new RequestScheduler(options.clock);
   }
@@ -79,7 +82,7 @@ export class StreamTransport implements Transport, Disposable {
   async send(to: Peer, request: Request): Promise<Response> {
     const channel = channelOf(request);
     const timeoutMs = channel === "entries" ? COMMAND_TIMEOUT_MS : this.#options.shortTimeoutMs;
-    const wire = toWireRequest(request, this.#options.self);
+    const wire = this.#encoder.encode(request);
     return fromWireResponse(await this.#connection(to, channel).send(wire, timeoutMs));
   }
 
@@ -89,10 +92,10 @@ export class StreamTransport implements Transport, Disposable {
     body: AsyncIterable<Uint8Array>,
   ): Promise<InstallSnapshotResponse> {
     this.#requireOpen();
-    const { clock, dial, self } = this.#options;
+    const { clock, dial } = this.#options;
     const parts = Math.max(1, Math.ceil(request.sizeBytes / SNAPSHOT_PART_BYTES));
     using connection = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
-    const wire = toWireRequest(request, self);
+    const wire = this.#encoder.encode(request);
     const response = await connection.sendWith(wire, body, parts * SNAPSHOT_PART_TIMEOUT_MS);
     return fromWireResponse(response) as InstallSnapshotResponse;
   }

@@ -80,7 +80,7 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
   bytes: ({ shared }) =>
     valueCodec(
       EMPTY_BYTES,
-      shared ? (from) => from.raw() : (from) => from.rawCopy(),
+      (from) => (shared || from.sharesBytes ? from.raw() : from.rawCopy()),
       (into, value) => into.raw(value),
     ),
   time: () =>

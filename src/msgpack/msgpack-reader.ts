@@ -59,6 +59,8 @@ const SIZES = Uint8Array.from({ length: 256 }, (_, lead) => {
 export class MsgpackReader {
   readonly bytes: Uint8Array;
   offset: number;
+  /** Whether all binary fields are decoded like `sharedBytes`. Free-form values are always copies. */
+  sharesBytes = false;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;

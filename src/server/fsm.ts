@@ -3,7 +3,6 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
 import { noLogger, type Clock, type Logger, type Random } from "../platform/index.ts";
 import { forDecoding, type Entry, type StateMachine } from "../raft/index.ts";
-import { ByteArena } from "../msgpack/index.ts";
 import {
   ChunkCollector,
   decodeCommand,
@@ -61,7 +60,6 @@ export function createFsm({
   apply = (index, command) => store.apply(index, command),
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();
-  const arena = new ByteArena();
   const operations = random.fork("chunks");
 
   const commandData = ({ term, data, extensions }: Entry): Uint8Array | undefined =>
@@ -109,7 +107,7 @@ export function createFsm({
       apply: (entry) => {
         try {
           const data = commandData(entry);
-          const command = data === undefined ? undefined : decodeCommand(data, arena);
+          const command = data === undefined ? undefined : decodeCommand(data);
           return command === undefined ? NOTHING_DONE : apply(entry.index, command);
         } catch (error) {
           return skip(entry, error);

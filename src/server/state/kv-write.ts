@@ -81,7 +81,7 @@ function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session
   }
   const { kv } = tx.tables;
   const entry = compactEntry(wanted, {
-    Value: known === undefined ? tx.values.add(Value, kv.rows.size + 1) : Value,
+    Value: tx.values.copy(Value, known === undefined ? kv.rows.size + 1 : 0),
     Session,
     CreateIndex: known?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,

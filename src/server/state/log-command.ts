@@ -79,6 +79,7 @@ const TYPE_BY_CODE: ReadonlyMap<number, Command["type"]> = new Map(
 
 /** Raft keeps the encoded commands in memory and drops the oldest first. */
 const commandArena = new ByteArena(65_536);
+const decodedBytes = new ByteArena();
 /** Shared by all commands, so that its buffer grows only once. */
 const writer = new MsgpackWriter();
 
@@ -126,13 +127,15 @@ function typeOf(encoded: Uint8Array): Command["type"] | undefined {
 }
 
 /**
- * @param arena allocates the binary values that outlive `encoded`
+ * Decodes a command. The values of keys are views into `encoded`: the store copies those that it keeps.
+ *
  * @returns undefined for an unknown type that may be ignored
  * @throws {RollcallError} `wire/malformed`, also for an unknown type that may not be ignored
  */
-export function decodeCommand(encoded: Uint8Array, arena?: ByteArena): Command | undefined {
+export function decodeCommand(encoded: Uint8Array): Command | undefined {
   const type = typeOf(encoded);
   if (type === undefined) return undefined;
-  const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, arena);
+  const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, decodedBytes);
+  from.sharesBytes = type === "KVS" || type === "Txn";
   return { type, body: KINDS[type].codec.read(from) } as Command;
 }

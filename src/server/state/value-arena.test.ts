@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../model/index.ts";
 import { kvs } from "../endpoints/testkit.ts";
+import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { decodeSnapshot } from "./snapshot-decode.ts";
 import { encodeSnapshot } from "./snapshot-encode.ts";
 import { Store } from "./store.ts";
@@ -25,6 +26,17 @@ test("stores the values of new keys in few ArrayBuffers", () => {
   const store = storeWithKeys();
   expect(valuesOf(store)).toEqual(KEYS.map((_, i) => valueOf(i)));
   expect(buffersOf(store)).toHaveLength(4);
+});
+
+test.each([1, 1000, 100_000])("a value of %i bytes does not refer to its log entry", (length) => {
+  const store = new Store();
+  // Creates the key, and overwrites it.
+  for (const index of [1, 2]) {
+    const encoded = encodeCommand(kvs("set", "key", { Value: new Uint8Array(length).fill(index) }));
+    store.apply(index, decodeCommand(encoded) as Command);
+    encoded.fill(0);
+    expect(store.view().key("key")?.Value?.at(-1)).toBe(index);
+  }
 });
 
 test("stores the values of a snapshot in few ArrayBuffers", async () => {

@@ -8,22 +8,25 @@
 import { ByteArena } from "../../msgpack/index.ts";
 
 export const VALUE_CHUNK_BYTES = 65_536;
-/** Longer values are not copied: they need few ArrayBuffers for their size. */
+/** Longer values use no large chunks: they need few ArrayBuffers for their size. */
 const VALUE_MAX_BYTES = 4096;
 
 export class ValueArena {
-  readonly #arena = new ByteArena(VALUE_CHUNK_BYTES);
+  readonly #largeChunks = new ByteArena(VALUE_CHUNK_BYTES);
+  readonly #smallChunks = new ByteArena();
   #highestKeyCount = 0;
 
   /**
-   * Returns the value of a new key for the table: itself or a copy.
-   * @param keyCount includes the new key
+   * Returns a copy for the table. The value itself can be a view into a much larger request or log entry.
+   * @param keyCount includes the key if it is new; otherwise 0
    */
-  add(value: Uint8Array | null, keyCount: number): Uint8Array | null {
-    if (keyCount <= this.#highestKeyCount) return value;
-    this.#highestKeyCount = keyCount;
-    if (value === null || value.length > VALUE_MAX_BYTES) return value;
-    const copy = this.#arena.allocate(value.length);
+  copy(value: Uint8Array | null, keyCount: number): Uint8Array | null {
+    const isHighest = keyCount > this.#highestKeyCount;
+    if (isHighest) this.#highestKeyCount = keyCount;
+    if (value === null) return null;
+    const arena =
+      isHighest && value.length <= VALUE_MAX_BYTES ? this.#largeChunks : this.#smallChunks;
+    const copy = arena.allocate(value.length);
     copy.set(value);
     return copy;
   }

@@ -3,7 +3,7 @@
  *
  * Decoding is as tolerant as in Go: unknown keys are skipped, missing keys and nils give the zero value, a struct may be a
  * list in the order of its fields, the last of two equal keys applies, and bytes after the value are ignored. Decoded values
- * are copies (except `sharedBytes`). They must not be modified, since they share zero values.
+ * are copies (except with `sharedBytes` or `returnsViews`). They must not be modified, since they share zero values.
  */
 import { setEntry } from "./colliding-keys.ts";
 import { decodeGoTime, encodeGoTime, ZERO_TIME } from "./go-time.ts";
@@ -80,7 +80,7 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
   bytes: ({ shared }) =>
     valueCodec(
       EMPTY_BYTES,
-      (from) => (shared || from.sharesBytes ? from.raw() : from.rawCopy()),
+      (from) => (shared || from.returnsViews ? from.raw() : from.rawCopy()),
       (into, value) => into.raw(value),
     ),
   time: () =>

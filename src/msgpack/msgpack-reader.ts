@@ -60,7 +60,7 @@ export class MsgpackReader {
   readonly bytes: Uint8Array;
   offset: number;
   /** Whether all binary fields are decoded like `sharedBytes`. Free-form values are always copies. */
-  sharesBytes = false;
+  returnsViews = false;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;

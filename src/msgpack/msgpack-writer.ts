@@ -15,7 +15,7 @@ const REUSED_MAX_BYTES = 131_072;
 const LOOP_MAX_CHARS = 512;
 const TWO_TO_32 = 0x1_0000_0000;
 /** Maximum for one call of `words`. */
-export const WORDS_BYTES = 12;
+export const WORDS_MAX_BYTES = 12;
 
 interface WriterOptions {
   readonly extended?: boolean;
@@ -159,7 +159,7 @@ export class MsgpackWriter {
 
   /** Writes the first `lengthBytes` of three big-endian words of 32 bits. For a constant, this is faster than `bytes`. */
   words(lengthBytes: number, first: number, second: number, third: number): void {
-    this.#reserve(WORDS_BYTES);
+    this.#reserve(WORDS_MAX_BYTES);
     const view = this.#view;
     const start = this.#length;
     view.setInt32(start, first);

@@ -1,7 +1,7 @@
 /** The codec of a struct: a map from the names of its fields to their values, sorted by name. */
 import type { MsgpackReader } from "./msgpack-reader.ts";
 import type { Schema, Struct } from "./msgpack-schema.ts";
-import { MsgpackWriter, WORDS_BYTES } from "./msgpack-writer.ts";
+import { MsgpackWriter, WORDS_MAX_BYTES } from "./msgpack-writer.ts";
 import { numbered, specialize, type GeneratedCode } from "./specialize.ts";
 
 export interface ValueCodec<T> {
@@ -195,11 +195,11 @@ function generateWrite(sorted: readonly Field[]): GeneratedCode {
   const writes = sorted.map((field, at) => {
     const value = valueOf(field);
     const given = field.isSparse ? `${value} === undefined ? zero${at} : ${value}` : value;
-    const write = `{ ${writeConstant(field.key)} write${at}(into, value); }`;
+    const write = `{ ${generateConstantWrite(field.key)} write${at}(into, value); }`;
     const shortcut =
       field.zeroByte === undefined
         ? ""
-        : `if (value === zero${at}) { ${writeConstant([...field.key, field.zeroByte])} } else`;
+        : `if (value === zero${at}) { ${generateConstantWrite([...field.key, field.zeroByte])} } else`;
     return `if (has${at}) { const value = ${given}; ${shortcut} ${write} }`;
   });
   const source = `(into, values) => {
@@ -211,13 +211,13 @@ function generateWrite(sorted: readonly Field[]): GeneratedCode {
   return { source, bindings: { ...bindingsOf(sorted), isOmitted } };
 }
 
-function writeConstant(bytes: ArrayLike<number>): string {
-  const padded = Buffer.alloc(bytes.length + WORDS_BYTES);
+function generateConstantWrite(bytes: ArrayLike<number>): string {
+  const padded = Buffer.alloc(bytes.length + WORDS_MAX_BYTES);
   padded.set(bytes);
   let source = "";
-  for (let at = 0; at < bytes.length; at += WORDS_BYTES) {
+  for (let at = 0; at < bytes.length; at += WORDS_MAX_BYTES) {
     const words = [0, 4, 8].map((offset) => padded.readInt32BE(at + offset));
-    source += `into.words(${Math.min(WORDS_BYTES, bytes.length - at)}, ${words.join(", ")});`;
+    source += `into.words(${Math.min(WORDS_MAX_BYTES, bytes.length - at)}, ${words.join(", ")});`;
   }
   return source;
 }

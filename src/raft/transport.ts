@@ -82,8 +82,8 @@ export class StreamTransport implements Transport, Disposable {
   async send(to: Peer, request: Request): Promise<Response> {
     const channel = channelOf(request);
     const timeoutMs = channel === "entries" ? COMMAND_TIMEOUT_MS : this.#options.shortTimeoutMs;
-    const wire = this.#encoder.encode(request);
-    return fromWireResponse(await this.#connection(to, channel).send(wire, timeoutMs));
+    const encoded = this.#encoder.encode(request);
+    return fromWireResponse(await this.#connection(to, channel).send(encoded, timeoutMs));
   }
 
   async sendSnapshot(
@@ -95,8 +95,8 @@ export class StreamTransport implements Transport, Disposable {
     const { clock, dial } = this.#options;
     const parts = Math.max(1, Math.ceil(request.sizeBytes / SNAPSHOT_PART_BYTES));
     using connection = new PipelinedConnection({ clock, dial: (signal) => dial(to, signal) });
-    const wire = this.#encoder.encode(request);
-    const response = await connection.sendWith(wire, body, parts * SNAPSHOT_PART_TIMEOUT_MS);
+    const encoded = this.#encoder.encode(request);
+    const response = await connection.sendWith(encoded, body, parts * SNAPSHOT_PART_TIMEOUT_MS);
     return fromWireResponse(response) as InstallSnapshotResponse;
   }
 

@@ -29,7 +29,7 @@ function createOutput(peer: "reads" | "does not read") {
   return { clock, frameCounts, errors, send };
 }
 
-test("writes the first frames of each iteration at once, and all others together", async () => {
+test("writes the first frames of each iteration immediately, and all others together", async () => {
   const { clock, frameCounts, send } = createOutput("reads");
   send(100);
   expect(frameCounts).toEqual([6]);

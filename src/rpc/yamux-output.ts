@@ -1,6 +1,6 @@
 /**
- * The frames that a yamux session sends: those of one iteration of the event loop are written in at most two
- * batches.
+ * The frames that a yamux session sends: those of one iteration of the event loop are written together, except for
+ * the first few.
  *
  * Bounds: data stays in its streams while more than `OUT_BYTES_MAX` are being written. If control frames accumulate,
  * the session must stop reading (`isFull`). A connection that accepts no data for `WRITE_TIMEOUT_MS` is closed.
@@ -18,7 +18,7 @@ const CONTROL_BYTES_MAX = 16_384;
 const FRAMES_MAX = 256;
 /** Longer payloads are written as they are, shorter ones are copied into one chunk. */
 const COPIED_BYTES_MAX = 16_384;
-/** The first frames of a longer iteration are written at once, so that both sides work at the same time. */
+/** This number of frames is written before the iteration ends, so that the peer can start its work. */
 const EARLY_FRAMES = 6;
 const WRITE_TIMEOUT_MS = 10_000;
 
@@ -107,7 +107,9 @@ export class YamuxOutput {
     if (this.#hasWrittenEarly || !this.hasRoom || this.#connection.destroyed) return;
     this.#hasWrittenEarly = true;
     this.#encode();
+    this.#connection.cork();
     for (const chunk of this.#chunks.splice(0)) this.#connection.write(chunk);
+    this.#connection.uncork();
   }
 
   #flushNow(): void {

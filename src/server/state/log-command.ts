@@ -136,6 +136,6 @@ export function decodeCommand(encoded: Uint8Array): Command | undefined {
   const type = typeOf(encoded);
   if (type === undefined) return undefined;
   const from = new MsgpackReader(encoded, 1, ELEMENTS_MAX, decodedBytes);
-  from.sharesBytes = type === "KVS" || type === "Txn";
+  from.returnsViews = type === "KVS" || type === "Txn";
   return { type, body: KINDS[type].codec.read(from) } as Command;
 }

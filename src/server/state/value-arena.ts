@@ -18,7 +18,7 @@ export class ValueArena {
 
   /**
    * Returns a copy for the table. The value itself can be a view into a much larger request or log entry.
-   * @param keyCount includes the key if it is new; otherwise 0
+   * @param keyCount the number of keys after creating this key; 0 for an update
    */
   copy(value: Uint8Array | null, keyCount: number): Uint8Array | null {
     const isHighest = keyCount > this.#highestKeyCount;

@@ -90,7 +90,7 @@ export class ProxyConfiguration implements Disposable {
     const changed = (): void => options.queue.add(this.#rebuild);
     this.#dependencies = new Dependencies(options.sources, changed);
     this.#registration = options.state.onChange(options.id, changed);
-    this.#update();
+    changed();
   }
 
   subscribe(subscriber: ProxySubscriber): Disposable {
@@ -156,11 +156,14 @@ export class ProxyConfiguration implements Disposable {
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
     const { proxy, omitted } = omitLargeServices({ ...snapshot, checks });
     if (omitted.length > 0) {
-      logger.error("Omitting the largest services of a proxy: reduce their routes or subsets", {
-        proxy: id,
-        count: omitted.length,
-        largest: omitted.at(-1) ?? "",
-      });
+      logger.error(
+        "Omitting the largest services of a proxy: reduce their routes, subsets or instances",
+        {
+          proxy: id,
+          count: omitted.length,
+          largest: omitted.at(-1) ?? "",
+        },
+      );
     }
     const resources = this.#encode(proxy, resourcesOf);
     this.#resources = resources;

@@ -6,9 +6,9 @@ import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
-import type { NodeService } from "../../model/index.ts";
-import { noLogger, pause } from "../../platform/index.ts";
-import { DEFAULT_QUERY, type Delegate, type MethodName } from "../../rpc/index.ts";
+import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
+import { noLogger, pause, type Instant } from "../../platform/index.ts";
+import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../../server/access/testkit.ts";
 import { authorityUnderTest } from "../../server/ca/testkit.ts";
 import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
@@ -20,6 +20,7 @@ import { ProxyConfigurations } from "./proxy-configurations.ts";
 const TRANSPARENT = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });
 /** Long enough for all rebuilds that follow from a change. */
 const SETTLE_MS = 1000;
+const FILTER_MS = 100;
 
 /** An agent that has just started, with one proxy. The catalog has the services `api` and `db`. */
 async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
@@ -29,7 +30,7 @@ async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
   });
   const { clock } = servers.platform;
   await servers.delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
-  for (const name of ["api", "db"]) {
+  const register = (Service: NodeService) => {
     const node = { Datacenter: "dc1", ID: "", Node: "n", Address: "10.0.0.1", Locality: null };
     const rest = {
       TaggedAddresses: null,
@@ -38,15 +39,36 @@ async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
       Checks: null,
       SkipNodeUpdate: false,
     };
-    const Service = sidecarOf(name, {}, { Service: name, Port: 21_001 });
-    await servers.delegate.call("Catalog.Register", { ...node, ...rest, Service });
-  }
+    return servers.delegate.call("Catalog.Register", { ...node, ...rest, Service });
+  };
+  for (const name of ["api", "db"])
+    await register(sidecarOf(name, {}, { Service: name, Port: 21_001 }));
+  /** Each filter that reads the tags of an instance takes `FILTER_MS`. */
+  const filters = { count: 0, togetherMax: 0 };
+  let togetherCount = 0;
+  const countFilter = (): readonly string[] => {
+    if (togetherCount === 0) clock.after(0, () => (togetherCount = 0));
+    filters.count += 1;
+    filters.togetherMax = Math.max(filters.togetherMax, ++togetherCount);
+    return [];
+  };
   let stall = { method: "", name: "", ended: Promise.resolve() };
   const delegate: Delegate = {
     call: async (method, args, options) => {
       const isStalled = method === stall.method && JSON.stringify(args).includes(`"${stall.name}"`);
       if (isStalled) await stall.ended;
-      return servers.delegate.call(method, args, options);
+      if (JSON.stringify(args).includes("Service.Tags")) countFilter();
+      const reply = await servers.delegate.call(method, args, options);
+      if (method !== "Health.ServiceNodes") return reply;
+      const { value, meta } = reply as Methods["Health.ServiceNodes"]["reply"];
+      const Nodes = value.Nodes.map((one) => ({
+        ...one,
+        Service: Object.defineProperty({ ...one.Service }, "Tags", {
+          get: countFilter,
+          enumerable: false,
+        }),
+      }));
+      return { value: { Nodes }, meta } as never;
     },
   };
   const certificate = { ...(await Mesh.create(clock.wallMs())).leaf("web"), ModifyIndex: 1 };
@@ -59,7 +81,11 @@ async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
   state.putService(proxy, { token: "", origin: "api" });
   const roots = new CaRootsCache({ clock, delegate });
   const configurations = new ProxyConfigurations({
-    clock,
+    clock: {
+      after: clock.after.bind(clock),
+      now: () => (clock.now() + FILTER_MS * filters.count) as Instant,
+      wallMs: () => clock.wallMs(),
+    },
     logger: noLogger,
     delegate,
     roots,
@@ -75,6 +101,8 @@ async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
     state,
     received,
     refusals,
+    filters,
+    register,
     /** Returns the upstreams in each configuration, after all rebuilds. */
     upstreams: async (): Promise<readonly string[]> => {
       await clock.run(SETTLE_MS);
@@ -278,4 +306,61 @@ test("ends a stream within ten seconds after its token was deleted, but not whil
   failure = new RollcallError("request/forbidden", "ACL not found");
   await agent.clock.run(10_000);
   expect(agent.refusals).toEqual(["unauthenticated: ACL not found"]);
+});
+
+const KINDS = ["connect-proxy", "mesh-gateway", "terminating-gateway"] as const;
+
+/** An agent whose proxy leads to `api`, and to each subset of `db`. */
+async function agentWithSubsets(Kind: (typeof KINDS)[number], filters: readonly string[]) {
+  const proxy =
+    Kind === "connect-proxy"
+      ? sidecarOf("web", { Upstreams: [upstreamTo("api", 9000), upstreamTo("db", 9001)] })
+      : { ...DEFAULT_SERVICE, Kind, ID: "gateway", Service: "gateway", Port: 8443 };
+  const agent = await agentWith(proxy);
+  const Subsets = Object.fromEntries(filters.map((Filter, at) => [`s${at}`, { Filter }]));
+  const Routes = Object.keys(Subsets).map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
+  const Services = [{ Name: "api" }, { Name: "db" }];
+  await agent.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+  await agent.write({ Kind: "service-resolver", Name: "db", Subsets });
+  await agent.write({ Kind: "service-router", Name: "db", Routes });
+  await agent.write({ Kind: "terminating-gateway", Name: "gateway", Services });
+  agent.state.markConfigured(proxy.ID);
+  return agent;
+}
+
+test.each(KINDS)("the slow filters of subsets run in portions: %s", async (kind) => {
+  const filters = Array.from({ length: 30 }, (_, at) => `t${at} not in Service.Tags`);
+  using agent = await agentWithSubsets(kind, filters);
+  agent.connect();
+  expect((await agent.upstreams()).at(-1)?.split(" ")).toHaveLength(32);
+  expect(agent.filters.count).toBeGreaterThanOrEqual(30);
+  expect(agent.filters.togetherMax).toBeLessThanOrEqual(2);
+});
+
+test("a terminating gateway keeps a service while it applies new filters", async () => {
+  using agent = await agentWithSubsets("terminating-gateway", [""]);
+  agent.connect();
+  await agent.upstreams();
+  for (const name of ["a", "b"]) {
+    const Subsets = { s0: { Filter: "t in Service.Tags" }, [name]: {} };
+    await agent.write({ Kind: "service-resolver", Name: "db", Subsets });
+    await agent.clock.run(1);
+  }
+  const received = await agent.upstreams();
+  expect(received.filter((names) => !names.includes("s0.db"))).toEqual([]);
+  expect(received.at(-1)).toContain("b.db");
+});
+
+test.each(KINDS)("omits a service whose subsets have over 100,000 endpoints: %s", async (kind) => {
+  for (const [count, Address] of [
+    [350, ""],
+    [12, "a".repeat(8000)],
+  ] as const) {
+    using agent = await agentWithSubsets(kind, Array<string>(300).fill(""));
+    for (let Port = 1; Port <= count; Port += 1) {
+      await agent.register(sidecarOf("db", {}, { ID: `db-${Port}`, Service: "db", Address, Port }));
+    }
+    agent.connect();
+    expect(await agent.upstreams()).toEqual(["api"]);
+  }
 });

@@ -3,6 +3,7 @@ import type { PermissionSource } from "../../acl/index.ts";
 import type { ProxySource, ProxySubscriber } from "../../connect/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
+import { RequestScheduler } from "../../platform/index.ts";
 import type { LocalState } from "../local/local-state.ts";
 import {
   faultOf,
@@ -25,7 +26,7 @@ const identityOf = ({ Proxy, Service }: NodeService): string =>
 const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
   a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
 
-export interface ProxyConfigurationsOptions extends SnapshotContext {
+export interface ProxyConfigurationsOptions extends Omit<SnapshotContext, "scheduler"> {
   readonly state: Pick<
     LocalState,
     "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
@@ -39,11 +40,13 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #sources = new SharedSources();
   readonly #recent: ProxyConfigurationOptions["recent"] = {};
   readonly #queue: RebuildQueue;
+  readonly #scheduler: RequestScheduler;
   readonly #proxies = new Map<string, ProxyConfiguration>();
 
   constructor(options: ProxyConfigurationsOptions) {
     this.#options = options;
     this.#queue = new RebuildQueue(options.clock);
+    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   /** An Envoy of an unknown proxy waits until it is registered. */
@@ -127,6 +130,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       id,
       sources: this.#sources,
       queue: this.#queue,
+      scheduler: this.#scheduler,
       recent: this.#recent,
       onUnused: () => void this.#proxies.delete(id),
     });

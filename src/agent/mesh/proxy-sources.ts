@@ -1,7 +1,13 @@
 /** Sources of the values that the configuration of proxies depends on: queries of the servers, and certificates. */
 import type { CaRoots, IssuedCertificate } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { pause, type Clock, type Logger } from "../../platform/index.ts";
+import {
+  clientOfToken,
+  pause,
+  type Clock,
+  type Logger,
+  type RequestScheduler,
+} from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
   type Answer,
@@ -24,6 +30,8 @@ export interface SourceOptions {
   readonly delegate: Delegate;
   readonly roots: CaRootsCache;
   readonly leaves: LeafCertificates;
+  /** One proxy can need thousands of queries. A server runs its own at once, without the limits of its ports. */
+  readonly scheduler: RequestScheduler;
 }
 
 /** Methods that can block until their result changes. */
@@ -43,17 +51,23 @@ export const readQuery = <M extends QueryName>(
   args: Methods[M]["args"],
   read: Dependencies["read"],
 ): ValueOf<M> | undefined =>
-  read(JSON.stringify([method, args]), {
-    follow: (emit, signal) =>
-      repeat(options, method, signal, async (minIndex) => {
-        const query = { ...args, MinQueryIndex: minIndex } as Methods[M]["args"];
-        const answer = await options.delegate.call(method, query, { signal });
-        const { value, meta } = answer as Answer<ValueOf<M>>;
-        if (meta.Index !== minIndex) emit(value);
-        // A lower index: the servers have restored a snapshot.
-        return meta.Index < minIndex ? 0 : meta.Index;
-      }),
-  });
+  read(JSON.stringify([method, args]), querySource(options, method, args));
+
+export const querySource = <M extends QueryName>(
+  options: SourceOptions,
+  method: M,
+  args: Methods[M]["args"],
+): Source<ValueOf<M>> => ({
+  follow: (emit, signal) =>
+    repeat(options, { name: method, token: args.Token }, signal, async (minIndex) => {
+      const query = { ...args, MinQueryIndex: minIndex } as Methods[M]["args"];
+      const answer = await options.delegate.call(method, query, { signal });
+      const { value, meta } = answer as Answer<ValueOf<M>>;
+      if (meta.Index !== minIndex) emit(value);
+      // A lower index: the servers have restored a snapshot.
+      return meta.Index < minIndex ? 0 : meta.Index;
+    }),
+});
 
 /** Returns the names of all services that the token may read; undefined until they are known. */
 export function readServiceNames(
@@ -71,7 +85,7 @@ export const leafSource = (
   request: Pick<LeafRequest, "service" | "token" | "dnsNames">,
 ): Source<IssuedCertificate> => ({
   follow: (emit, signal) =>
-    repeat(options, "certificate", signal, async (minIndex) => {
+    repeat(options, { name: "certificate", token: request.token }, signal, async (minIndex) => {
       const { certificate } = await options.leaves.get(
         { ...request, minIndex, waitMs: WAIT_MS },
         signal,
@@ -96,7 +110,7 @@ const OLD_SERVER_RETRY_MS = 60_000;
 /** The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none. */
 export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> => ({
   follow: (emit, signal) =>
-    repeat(options, "mesh", signal, async (MinQueryIndex) => {
+    repeat(options, { name: "mesh" }, signal, async (MinQueryIndex) => {
       try {
         const query = { ...MESH, MinQueryIndex };
         const { value, meta } = await options.delegate.call("ConfigEntry.Get", query, { signal });
@@ -113,18 +127,20 @@ export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.
 
 /**
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value stays in use.
- * @param name of the value, for the log
+ * @param value its name for the log, and the token that reads it. Tokens and their methods are served round robin.
  */
 export async function repeat(
-  { clock, logger }: SourceOptions,
-  name: string,
+  { clock, logger, scheduler }: SourceOptions,
+  value: { readonly name: string; readonly token?: string | undefined },
   signal: AbortSignal,
   read: (minIndex: number) => Promise<number>,
 ): Promise<void> {
+  const { name, token = "" } = value;
   let index = 0;
   let retryMs = RETRY_MS;
   while (!signal.aborted) {
     try {
+      await scheduler.waitForStart(clientOfToken(token), name, signal);
       index = await read(index);
       retryMs = RETRY_MS;
     } catch (error) {

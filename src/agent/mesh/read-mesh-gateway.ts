@@ -14,7 +14,7 @@ const DATACENTERS_EVERY_MS = 30_000;
 const datacentersSource = (options: SourceOptions): Source<readonly string[]> => ({
   follow: (emit, signal) => {
     let last = "";
-    return repeat(options, "datacenters", signal, async () => {
+    return repeat(options, { name: "datacenters" }, signal, async () => {
       const names = await options.delegate.call("Catalog.ListDatacenters", {}, { signal });
       const text = JSON.stringify(names);
       if (text !== last) emit(names);
@@ -39,17 +39,17 @@ export function readMeshGateway(
     .filter((name) => name !== datacenter)
     .map((name): GatewayDestination => {
       const instances = readGateways(context, name, Token, read) ?? [];
-      return { name: nameOf(name), datacenter: name, instances, onlyPassing: false };
+      return { name: nameOf(name), service: "", datacenter: name, instances, onlyPassing: false };
     });
   const services = readServiceNames(context, Token, read) ?? [];
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
   const list = readQuery(context, "ConfigEntry.List", kind, read);
   const resolvers = (list?.Entries ?? []) as readonly ServiceResolver[];
+  const subsetsByService = new Map(resolvers.map(({ Name, Subsets }) => [Name, Subsets]));
   const local = services.flatMap((service) => {
-    const { Subsets = null } = resolvers.find(({ Name }) => Name === service) ?? {};
     const all = [
       ["", { Filter: "", OnlyPassing: false }] as const,
-      ...Object.entries(Subsets ?? {}),
+      ...Object.entries(subsetsByService.get(service) ?? {}),
     ];
     return all.flatMap(([subset, { Filter, OnlyPassing }]): readonly GatewayDestination[] => {
       const instances =
@@ -57,7 +57,7 @@ export function readMeshGateway(
       if (instances.length === 0) return [];
       const prefix = subset === "" ? service : `${subset}.${service}`;
       const name = `${prefix}.default.${nameOf(datacenter)}`;
-      return [{ name, datacenter, instances, onlyPassing: OnlyPassing }];
+      return [{ name, service, datacenter, instances, onlyPassing: OnlyPassing }];
     });
   });
   return [...remote, ...local];

@@ -23,17 +23,22 @@ const NONE: Result = { Service: "", Nodes: [], Datacenter: "" };
 
 const resultSource = (options: SourceOptions, query: PreparedQueryExecution): Source<Result> => ({
   follow: (emit, signal) =>
-    repeat(options, `prepared query ${query.QueryIDOrName}`, signal, async () => {
-      try {
-        emit((await options.delegate.call("PreparedQuery.Execute", query, { signal })).value);
-      } catch (error) {
-        const isMissing = error instanceof RollcallError && error.code === "request/not-found";
-        if (!isMissing) throw error;
-        emit(NONE);
-      }
-      await pause(options.clock, REPEAT_MS, signal);
-      return 0;
-    }),
+    repeat(
+      options,
+      { name: `prepared query ${query.QueryIDOrName}`, token: query.Token },
+      signal,
+      async () => {
+        try {
+          emit((await options.delegate.call("PreparedQuery.Execute", query, { signal })).value);
+        } catch (error) {
+          const isMissing = error instanceof RollcallError && error.code === "request/not-found";
+          if (!isMissing) throw error;
+          emit(NONE);
+        }
+        await pause(options.clock, REPEAT_MS, signal);
+        return 0;
+      },
+    ),
 });
 
 /** Returns undefined until the query has a result. */

@@ -8,11 +8,20 @@ import {
   type ServiceResolver,
   type TerminatingGateway,
 } from "../../model/index.ts";
+import { clientOfToken } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { readQuery, readServiceNames } from "./proxy-sources.ts";
-import { readChain, readServices, type Read, type SnapshotContext } from "./read-upstream.ts";
+import { querySource, readQuery, readServiceNames, repeat } from "./proxy-sources.ts";
+import {
+  INSTANCES,
+  readChain,
+  readServices,
+  type Read,
+  type SnapshotContext,
+} from "./read-upstream.ts";
+import type { Source } from "./shared-sources.ts";
 
 type Entry = NonNullable<TerminatingGateway["Services"]>[number];
+type Subsets = Pick<LinkedService, "instances" | "resolver" | "subsets">;
 
 const ALL = "*";
 
@@ -38,30 +47,60 @@ export function readTerminating(
   // A service without a certificate, or that the token may not read, does not affect the others.
   return [...named, ...others].flatMap((entry): readonly LinkedService[] => {
     const proxy = identify(entry.Name);
-    const instances = readServices(context, { Name: entry.Name, Token }, read);
     const chain = readChain(context, { Name: entry.Name, Token }, read);
-    const ofResolver = { ...query, Kind: "service-resolver", Name: entry.Name };
-    const resolver = readQuery(context, "ConfigEntry.Get", ofResolver, read)?.Entry as
-      | ServiceResolver
-      | null
-      | undefined;
-    if (proxy === undefined || instances === undefined) return [];
-    if (chain === undefined || resolver === undefined) return [];
-    const subsets = new Map(
-      Object.entries(resolver?.Subsets ?? {}).map(([name, { Filter }]) => [
-        name,
-        filterInstances(instances, Filter),
-      ]),
-    );
-    return [{ proxy, chain, instances, resolver, subsets, settings: entry }];
+    const key = JSON.stringify(["subsets", entry.Name, Token]);
+    const subsets = read(key, subsetsSource(context, entry.Name, Token));
+    if (proxy === undefined || chain === undefined || subsets === undefined) return [];
+    return [{ proxy, chain, ...subsets, settings: entry }];
   });
 }
 
-/** Runs on the agent, so that a changed filter applies without a new query. A filter that fails matches no instance. */
+/**
+ * The instances of a service and of its subsets. The agent filters them, so that a changed filter applies without a new query.
+ * A resolver can have thousands of slow filters, so they run in portions. Until the last has run, the previous result stays in use.
+ */
+const subsetsSource = (context: SnapshotContext, Name: string, Token: string): Source<Subsets> => ({
+  follow: (emit, signal) => {
+    let latest: Partial<Subsets> = {};
+    let notify = (): void => {};
+    const update = (part: Partial<Subsets>): void => {
+      latest = { ...latest, ...part };
+      notify();
+    };
+    signal.addEventListener("abort", () => notify());
+    const ofInstances = { ...INSTANCES, Token, ServiceName: Name };
+    const ofResolver = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name };
+    void querySource(context, "Health.ServiceNodes", ofInstances).follow(
+      ({ Nodes }) => update({ instances: Nodes }),
+      signal,
+    );
+    void querySource(context, "ConfigEntry.Get", ofResolver).follow(
+      ({ Entry }) => update({ resolver: Entry as ServiceResolver | null }),
+      signal,
+    );
+    return repeat(context, { name: "subsets", token: Token }, signal, async () => {
+      const changed = new Promise<void>((resolve) => (notify = resolve));
+      const { instances, resolver } = latest;
+      if (instances !== undefined && resolver !== undefined) {
+        const subsets = new Map<string, readonly CheckServiceNode[]>();
+        for (const [name, { Filter }] of Object.entries(resolver?.Subsets ?? {})) {
+          await context.scheduler.waitForStart(clientOfToken(Token), "subsets", signal);
+          subsets.set(name, filterInstances(instances, Filter));
+        }
+        emit({ instances, resolver, subsets });
+      }
+      await changed;
+      return 0;
+    });
+  },
+});
+
+/** A filter that fails matches no instance. */
 function filterInstances(
   instances: readonly CheckServiceNode[],
   filter: string,
 ): readonly CheckServiceNode[] {
+  if (filter === "") return instances;
   try {
     return instances.filter(compileFilter(filter, CheckServiceNode));
   } catch (error) {

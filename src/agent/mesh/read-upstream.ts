@@ -149,7 +149,8 @@ export function readProxies(
   return instances && (instances.some(isHealthy) ? gateways : []);
 }
 
-const INSTANCES = {
+/** The arguments of a query for all instances of a service, without its name. */
+export const INSTANCES = {
   ...DEFAULT_QUERY,
   ServiceTags: [],
   NodeMetaFilters: {},

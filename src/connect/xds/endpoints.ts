@@ -42,6 +42,25 @@ export function endpointOf(
   };
 }
 
+/** So many characters of an address, or checks, take as long to translate as the rest of an endpoint. */
+const CHARS_PER_ENDPOINT = 256;
+const CHECKS_PER_ENDPOINT = 256;
+const counts = new WeakMap<readonly CheckServiceNode[], number>();
+
+/** Returns the number of endpoints. An instance with a long address or hundreds of checks counts several times. */
+export function countEndpoints(instances: readonly CheckServiceNode[]): number {
+  const count =
+    counts.get(instances) ??
+    instances.reduce((sum, { Node, Service, Checks }) => {
+      const lengthOf = (isRemote: boolean): number =>
+        addressOf(Node, Service, isRemote).Address.length;
+      const ofAddress = Math.floor(Math.max(lengthOf(false), lengthOf(true)) / CHARS_PER_ENDPOINT);
+      return sum + 1 + ofAddress + Math.floor((Checks?.length ?? 0) / CHECKS_PER_ENDPOINT);
+    }, 0);
+  counts.set(instances, count);
+  return count;
+}
+
 /** Returns the address at which an instance is reached, from another datacenter if `isRemote`. */
 function addressOf(
   node: CheckServiceNode["Node"],

@@ -4,12 +4,29 @@
  */
 import { expandedSize, type DiscoveryChain } from "../../model/index.ts";
 import { CHAIN_SIZE_MAX, chainSize } from "../discovery-chain/index.ts";
-import type { LinkedService, ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
+import { targetClusters } from "./clusters.ts";
+import { countEndpoints } from "./endpoints.ts";
+import type {
+  GatewayDestination,
+  LinkedService,
+  ProxySnapshot,
+  UpstreamSnapshot,
+} from "./proxy-snapshot.ts";
 
 /** For all services of a proxy together, in the unit of `expandedSize`. */
 const SIZE_MAX = 2 * CHAIN_SIZE_MAX;
 /** Size of the cluster and the filters for one subset behind a terminating gateway. */
 const SUBSET_SIZE = 4096;
+/** For all services of a proxy together. Each subset and each failover can repeat all instances of a service. */
+const ENDPOINTS_MAX = 100_000;
+/** A cluster of a mesh gateway counts as this many endpoints. */
+const CLUSTER_ENDPOINTS = 3;
+
+interface LimitedProxy {
+  readonly proxy: ProxySnapshot;
+  /** Names of services; the last is the largest. */
+  readonly omitted: readonly string[];
+}
 
 /** Proxies share their chains, and most changes leave them as they are. */
 const chainSizes = new WeakMap<DiscoveryChain, number>();
@@ -24,11 +41,26 @@ function sizeOf(service: UpstreamSnapshot | LinkedService): number {
   return size;
 }
 
-/** Omits the largest upstreams, or services behind a terminating gateway, until the others fit. Returns their names too. */
-export function omitLargeServices(proxy: ProxySnapshot): {
-  readonly proxy: ProxySnapshot;
-  readonly omitted: readonly string[];
-} {
+function endpointsOf(service: UpstreamSnapshot | LinkedService): number {
+  const lists =
+    "subsets" in service
+      ? [service.instances, ...service.subsets.values()]
+      : targetClusters(service).map(({ target }) => service.instances.get(target.ID) ?? []);
+  return lists.reduce((sum, instances) => sum + countEndpoints(instances), 0);
+}
+
+/** Returns the largest items, without which the sum of the sizes is at most `max`. */
+function largestAbove<T>(max: number, sized: ReadonlyArray<readonly [T, number]>): readonly T[] {
+  let total = 0;
+  return sized
+    .toSorted((a, b) => a[1] - b[1])
+    .filter(([, size]) => (total += size) > max)
+    .map(([item]) => item);
+}
+
+/** Omits the largest upstreams, or services behind a gateway, until the others fit. */
+export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
+  if (proxy.service.Kind === "mesh-gateway") return omitLargeDestinations(proxy);
   const { upstreams, dialed, ingress, linked } = proxy;
   const all = new Set([
     ...upstreams,
@@ -36,13 +68,18 @@ export function omitLargeServices(proxy: ProxySnapshot): {
     ...(ingress ?? []).flatMap(({ services }) => services.map(({ upstream }) => upstream)),
     ...(linked ?? []),
   ]);
-  const sized = [...all].map((service) => ({ service, size: sizeOf(service) }));
-  const large = new Set<UpstreamSnapshot | LinkedService>();
-  let total = 0;
-  for (const { service, size } of sized.toSorted((a, b) => a.size - b.size)) {
-    total += size;
-    if (total > SIZE_MAX) large.add(service);
-  }
+  const withLargeSettings = largestAbove(
+    SIZE_MAX,
+    [...all].map((one) => [one, sizeOf(one)]),
+  );
+  for (const service of withLargeSettings) all.delete(service);
+  const large = new Set([
+    ...largestAbove(
+      ENDPOINTS_MAX,
+      [...all].map((one) => [one, endpointsOf(one)]),
+    ),
+    ...withLargeSettings,
+  ]);
   if (large.size === 0) return { proxy, omitted: [] };
   const fits = ({ upstream }: { readonly upstream: UpstreamSnapshot }): boolean =>
     !large.has(upstream);
@@ -57,5 +94,21 @@ export function omitLargeServices(proxy: ProxySnapshot): {
       ...(linked && { linked: linked.filter((one) => !large.has(one)) }),
     },
     omitted: [...large].map(({ chain }) => chain.ServiceName),
+  };
+}
+
+function omitLargeDestinations(proxy: ProxySnapshot): LimitedProxy {
+  const { destinations = [] } = proxy;
+  const nameOf = ({ service, name }: GatewayDestination): string => service || name;
+  const counts = new Map<string, number>();
+  for (const one of destinations) {
+    const count = CLUSTER_ENDPOINTS + countEndpoints(one.instances);
+    counts.set(nameOf(one), (counts.get(nameOf(one)) ?? 0) + count);
+  }
+  const large = new Set(largestAbove(ENDPOINTS_MAX, [...counts]));
+  if (large.size === 0) return { proxy, omitted: [] };
+  return {
+    proxy: { ...proxy, destinations: destinations.filter((one) => !large.has(nameOf(one))) },
+    omitted: [...large],
   };
 }

@@ -70,6 +70,8 @@ type LinkedServiceEntry = NonNullable<TerminatingGateway["Services"]>[number];
 export interface GatewayDestination {
   /** Clients name it in the TLS handshake: this name, or one that ends with the name of a datacenter. */
   readonly name: string;
+  /** "" for another datacenter. */
+  readonly service: string;
   readonly datacenter: string;
   readonly instances: readonly CheckServiceNode[];
   readonly onlyPassing: boolean;

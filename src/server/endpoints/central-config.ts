@@ -13,6 +13,8 @@ type Options = Pick<ServiceQuery, "MergeCentralConfig">;
 
 /** Each proxy repeats the settings, so a small entry can cause a large result. */
 const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;
+/** The merge takes some microseconds for each upstream, also without settings. */
+const UPSTREAM_CHARS = 256;
 
 /** @throws {RollcallError} `request/refused` if the settings of all instances together are too large */
 export function withCentralConfig(
@@ -25,8 +27,13 @@ export function withCentralConfig(
   return instances.map((record) => {
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
+    const { Config, Upstreams } = Service.Proxy;
     const settings = resolveServiceConfig(find, serviceConfigRequest(Service));
-    totalChars += expandedSize(settings);
+    // The merge also copies the settings of the registration.
+    totalChars += expandedSize(settings) + expandedSize(Config);
+    for (const one of Upstreams ?? []) {
+      totalChars += UPSTREAM_CHARS + one.DestinationName.length + expandedSize(one.Config);
+    }
     if (totalChars > SETTINGS_MAX_CHARS) {
       throw refused(
         `the merged settings of the proxies have more than ${SETTINGS_MAX_CHARS} characters`,

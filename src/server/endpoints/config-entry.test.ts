@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { upstreamTo } from "../../connect/xds/testkit.ts";
 import { DEFAULT_SERVICE } from "../../model/index.ts";
 import { caContextOf } from "../ca/testkit.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
@@ -140,6 +141,29 @@ test("bounds the settings that are merged into hundreds of proxies", async () =>
   };
   expect((await registerAndRead(0, 50)).value.ServiceNodes).toHaveLength(50);
   await expect(registerAndRead(50, 200)).rejects.toThrow("the merged settings of the proxies");
+});
+
+const MANY_SETTINGS = Object.fromEntries(
+  Array.from({ length: 2000 }, (_, at) => [`k${at}`, "x".repeat(200)]),
+);
+
+test.each([
+  [
+    "upstreams",
+    { Upstreams: Array.from({ length: 2000 }, (_, at) => upstreamTo(`u${at}`, at + 2)) },
+  ],
+  ["settings", { Config: MANY_SETTINGS }],
+  ["settings of an upstream", { Upstreams: [upstreamTo("db", 2, { Config: MANY_SETTINGS })] }],
+])("bounds the merge for proxies that each have thousands of %s", async (_, settings) => {
+  const { delegate } = server();
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", ...settings };
+  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
+  for (let i = 0; i < 90; i += 1) {
+    await delegate.call("Catalog.Register", registration(`n${i}`, { service }));
+  }
+  const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
+  const read = delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
+  await expect(read.then(() => "merged")).rejects.toThrow("the merged settings of the proxies");
 });
 
 test("refuses what a server of Consul 1.8 in the cluster does not know", async () => {

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   DEFAULT_SERVICE,
   virtualIpFor,
@@ -7,6 +7,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { ReadView } from "../state/index.ts";
 import { endpointsUnderTest } from "./testkit.ts";
 import { missingVirtualIps } from "./virtual-ip.ts";
 
@@ -127,4 +128,17 @@ test("a proxy does not get an address that a gateway has for another service", a
   expect(await register(proxyOf("db", "1"))).not.toBe(first);
   await register(gatewayWith("lan", "10.0.0.1"));
   expect(virtualIpFor("web", stored())).toBe(first);
+});
+
+test("a transaction with many proxies of a service reads its instances once", async () => {
+  const { delegate, register, addressOf } = catalog();
+  const address = await register(proxyOf("web", "first"));
+  const Ops = Array.from({ length: 100 }, (_, at) => {
+    const Service = { Verb: "set", Node: "n", Service: proxyOf("web", `${at}`) } as const;
+    return { KV: null, Node: null, Service, Check: null, Intention: null };
+  });
+  using reads = vi.spyOn(ReadView.prototype, "instancesAt");
+  await delegate.call("Txn.Apply", { Datacenter: "dc1", Ops });
+  expect(reads).toHaveBeenCalledOnce();
+  expect(addressOf("99")).toBe(address);
 });

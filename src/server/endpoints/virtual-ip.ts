@@ -37,15 +37,17 @@ function meshNameOf({ Kind, Service, Connect, Proxy }: NodeService): string | un
 const isGateway = ({ Kind }: NodeService): boolean => Kind === "terminating-gateway";
 
 /** Returns an instance with the virtual IPs of its services. Replaces those that the caller has set: they could belong to other services. */
-export function withVirtualIp(
-  store: Pick<Store, "view" | "read">,
-  given: NodeService,
-): NodeService {
+export function withVirtualIp(store: Pick<Store, "read">, given: NodeService): NodeService {
   const service = isGateway(given) ? withLinkedAddresses(store, given) : given;
   const name = meshNameOf(service);
   if (name === undefined) return service;
   const { [VIRTUAL_IP_TAG]: _given, ...others } = service.TaggedAddresses ?? {};
-  const Address = chooseAddress(store.view(), name, undefined, new Set());
+  // The choice reads all instances of the service, and a transaction can register hundreds more.
+  const { Address } = store.read(
+    cacheKeyOf("virtual IP", name),
+    (view) => ({ Address: chooseAddress(view, name, undefined, new Set()) }),
+    () => 1,
+  ).value;
   const own = Address === undefined ? {} : { [VIRTUAL_IP_TAG]: { Address, Port: service.Port } };
   return { ...service, TaggedAddresses: { ...others, ...own } };
 }

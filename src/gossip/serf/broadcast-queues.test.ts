@@ -78,3 +78,9 @@ test("drops a message that exceeds the packet size", () => {
   queues.add("event", new Uint8Array(1401), () => (done += 1));
   expect([queues.depth("event"), done]).toEqual([0, 1]);
 });
+
+test("a queued message does not keep its packet in memory", () => {
+  const queues = broadcasts();
+  queues.add("event", Buffer.alloc(65_000).subarray(0, 100));
+  expect(queues.take(3, 1000).map(({ buffer }) => buffer.byteLength)).toEqual([100]);
+});

@@ -59,7 +59,8 @@ export class BroadcastQueues {
       return;
     }
     const queue = this.#queues[name];
-    queue.messages.add(message, onDone === undefined ? {} : { onDone });
+    // A received message is a view, which would keep its whole packet in memory.
+    queue.messages.add(new Uint8Array(message), onDone === undefined ? {} : { onDone });
     this.#options.onAdded?.();
     const excess = queue.messages.length - this.#depthMax();
     if (excess <= 0) return;

@@ -294,3 +294,14 @@ test("yields to the event loop while it reconciles a thousand members", async ()
   await clock.until(started);
   expect(nodes()).toHaveLength(1000);
 });
+
+test("leaves changes to the periodic reconcile while thousands wait", async () => {
+  const { clock, reconciler, change, nodes } = setup();
+  await reconciler.start();
+  const join = (name: string) => change(member({ name, tags: { ...CLIENT, id: "" } }));
+  await Promise.all([...Array.from({ length: 8192 }, () => join("c1")), join("c2")]);
+  await join("c3");
+  expect(nodes()).toEqual(["c1", "c3"]);
+  await clock.run(60_000);
+  expect(nodes()).toEqual(["c1", "c2", "c3"]);
+});

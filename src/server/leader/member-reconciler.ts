@@ -43,6 +43,8 @@ const RECONCILE_INTERVAL_MS = 60_000;
 const MEMBERS_PER_ITERATION = 250;
 /** Periodic reconciles during which a server that is alone in its pool deregisters no nodes. */
 const ALONE_RECONCILES_MAX = 10;
+/** Members can change faster than Raft commits. Further changes are left to the periodic reconcile, as in Consul. */
+const WAITING_MAX = 8192;
 
 export class MemberReconciler implements Disposable {
   readonly #options: MemberReconcilerOptions;
@@ -51,6 +53,7 @@ export class MemberReconciler implements Disposable {
   /** Nodes of the catalog that were missing in the pool at the last reconcile. */
   #missing: ReadonlySet<string> = new Set();
   #reconcileCount = 0;
+  #waitingCount = 0;
   #isClosed = false;
 
   constructor(options: MemberReconcilerOptions) {
@@ -65,7 +68,10 @@ export class MemberReconciler implements Disposable {
 
   /** Writes a changed member to the catalog. Resolves also after a failure, which is logged. */
   async memberChanged(member: PoolMember): Promise<void> {
+    if (this.#waitingCount === WAITING_MAX) return;
+    this.#waitingCount += 1;
     await this.#enqueue(() => this.#reconcile(member));
+    this.#waitingCount -= 1;
   }
 
   [Symbol.dispose](): void {

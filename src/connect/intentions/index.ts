@@ -2,7 +2,7 @@
 export {
   byPrecedence,
   decidingIntention,
-  matchIntentions,
+  intentionMatcher,
   precedenceOf,
   WILDCARD,
   type IntentionSide,

@@ -55,13 +55,15 @@ function toEntry(intentions: readonly Intention[]): ServiceIntentions | undefine
       LegacyUpdateTime: null,
     })),
     Meta: isShared ? first.Meta : null,
-    CreateIndex: Math.min(...found.map(({ CreateIndex }) => CreateIndex)),
-    ModifyIndex: Math.max(...found.map(({ ModifyIndex }) => ModifyIndex)),
+    CreateIndex: found.reduce((min, { CreateIndex }) => Math.min(min, CreateIndex), Infinity),
+    ModifyIndex: found.reduce((max, { ModifyIndex }) => Math.max(max, ModifyIndex), 0),
   };
 }
 
-const forDestination = (intentions: readonly Intention[], name: string): readonly Intention[] =>
-  intentions.filter(({ DestinationName }) => foldCase(DestinationName) === foldCase(name));
+function forDestination(intentions: readonly Intention[], name: string): readonly Intention[] {
+  const folded = foldCase(name);
+  return intentions.filter(({ DestinationName }) => foldCase(DestinationName) === folded);
+}
 
 /**
  * Returns the intentions that replace those of the entry's destination. Intentions for the same sources keep their IDs.

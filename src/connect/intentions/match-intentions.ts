@@ -14,16 +14,22 @@ export type IntentionSide = "source" | "destination";
 const nameOf = (intention: Intention, side: IntentionSide): string =>
   side === "source" ? intention.SourceName : intention.DestinationName;
 
-const isMatch = (pattern: string, name: string): boolean =>
-  pattern === WILDCARD || foldCase(pattern) === foldCase(name);
-
-/** Returns the intentions that can apply to connections from or to a service; the one that decides comes first. */
-export const matchIntentions = (
+/**
+ * Reads the intentions once, for any number of services.
+ * @returns a function that returns the intentions that can apply to one of `names`; the one that decides comes first
+ */
+export function intentionMatcher(
   intentions: readonly Intention[],
   side: IntentionSide,
-  name: string,
-): readonly Intention[] =>
-  intentions.filter((one) => isMatch(nameOf(one, side), name)).toSorted(byPrecedence);
+  names: readonly string[],
+): (name: string) => readonly Intention[] {
+  const byName = new Map([WILDCARD, ...names].map((name) => [foldCase(name), [] as Intention[]]));
+  for (const one of intentions) byName.get(foldCase(nameOf(one, side)))?.push(one);
+  return (name) =>
+    [...new Set([foldCase(name), WILDCARD])]
+      .flatMap((key) => byName.get(key) ?? [])
+      .toSorted(byPrecedence);
+}
 
 /** As in Consul, intentions with the same precedence are sorted by their names. */
 export function byPrecedence(a: Intention, b: Intention): number {
@@ -35,11 +41,11 @@ export function byPrecedence(a: Intention, b: Intention): number {
 }
 
 /** Returns the intention that decides about a connection; undefined: the default applies. */
-export const decidingIntention = (
+export function decidingIntention(
   intentions: readonly Intention[],
   source: string,
   destination: string,
-): Intention | undefined =>
-  matchIntentions(intentions, "destination", destination).find(({ SourceName }) =>
-    isMatch(SourceName, source),
-  );
+): Intention | undefined {
+  const ofDestination = intentionMatcher(intentions, "destination", [destination])(destination);
+  return intentionMatcher(ofDestination, "source", [source])(source)[0];
+}

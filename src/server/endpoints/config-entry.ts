@@ -52,7 +52,7 @@ type WriteContext = Pick<EndpointContext, "apply" | "consulServer" | "platform" 
  * @returns false if the entry has another index than the caller expects
  */
 const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
-  afterOtherWrites(context.store, async () => {
+  afterOtherWrites(context, async () => {
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;

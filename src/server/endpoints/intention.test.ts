@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ZERO_INTENTION, type Intention } from "../../model/index.ts";
+import type { Instant } from "../../platform/index.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
 
 const UNKNOWN = "11111111-2222-3333-4444-555555555555";
@@ -76,4 +77,40 @@ test("compares the intentions with a few names in one query", async () => {
   };
   expect((await match(100)).value.Matches).toHaveLength(100);
   await expect(match(101)).rejects.toThrow("more than 100 names");
+});
+
+test("compares the names of a query with all intentions in linear time", async () => {
+  const server = endpointsUnderTest();
+  const Names = Array.from({ length: 100 }, (_, at) => `s${at}`);
+  for (const name of Names) await apply(server, "create", allow(name, "db"));
+  using folds = vi.spyOn(String.prototype, "toLowerCase");
+  const { value } = await server.delegate.call(
+    "Intention.Match",
+    query({ By: "source" as const, Names }),
+  );
+  expect(folds.mock.calls.length).toBeLessThan(1000);
+  expect(value.Matches.flat().map(({ SourceName }) => SourceName)).toEqual(Names);
+  // A name can have thousands of characters.
+  await server.delegate.call("Intention.Check", query({ Source: "long", Destination: "db" }));
+  await server.delegate.call(
+    "ConfigEntry.Get",
+    query({ Kind: "service-intentions", Name: "long" }),
+  );
+  expect(folds.mock.contexts.filter((text) => text === "long").length).toBeLessThan(10);
+});
+
+test("slow writes that wait for each other and are refused run in portions", async () => {
+  const server = endpointsUnderTest();
+  const { clock } = server.platform;
+  let nowMs = 0;
+  let refusedCount = 0;
+  using slow = vi.spyOn(clock, "now").mockImplementation(() => (nowMs += 20) as Instant);
+  const writes = Array.from({ length: 50 }, () =>
+    apply(server, "delete", { ID: UNKNOWN }).catch(() => (refusedCount += 1)),
+  );
+  await clock.settle();
+  expect(refusedCount).toBeLessThanOrEqual(2);
+  slow.mockRestore();
+  await clock.until(Promise.all(writes));
+  expect(refusedCount).toBe(50);
 });

@@ -4,7 +4,7 @@ import {
   byPrecedence,
   decidingIntention,
   entryOf,
-  matchIntentions,
+  intentionMatcher,
   normalizeIntention,
 } from "../../connect/intentions/index.ts";
 import { timeAt, validateUuidPrefix, type Intention } from "../../model/index.ts";
@@ -51,7 +51,7 @@ function prepare(
 export const intentionHandlers: Handlers<"Intention"> = {
   "Intention.Apply": (context, args, _, caller) => {
     const authorizedIndex = context.store.lastIndex;
-    return afterOtherWrites(context.store, async () => {
+    return afterOtherWrites(context, async () => {
       // The other writes can have given the intention another destination.
       if (caller !== undefined && context.store.lastIndex !== authorizedIndex) {
         requireIntentionWrite(caller, args, context.store.view());
@@ -98,11 +98,11 @@ export const intentionHandlers: Handlers<"Intention"> = {
     return {
       cacheKey: cacheKeyOf("Intention.Match", By, ...Names),
       evaluate: ({ intentions }) => {
-        const all = intentions.all();
+        const matchesOf = intentionMatcher(intentions.all(), By, Names);
         const found = new Set<Intention>();
         let count = 0;
         const Matches = Names.map((name) => {
-          const matches = matchIntentions(all, By, name);
+          const matches = matchesOf(name);
           for (const intention of matches) found.add(intention);
           count += matches.length;
           if (count - found.size <= REPEATED_MAX) return matches;

@@ -106,8 +106,9 @@ function withChange(
   entries: ConfigEntries,
   { kind: changedKind, name: changedName, next }: ConfigEntryChange,
 ): ConfigEntries {
+  const folded = foldCase(changedName);
   const isChanged = (kind: string, name: string): boolean =>
-    kind === changedKind && foldCase(name) === foldCase(changedName);
+    kind === changedKind && foldCase(name) === folded;
   return {
     find: <K extends ConfigEntryKind>(kind: K, name: string) =>
       isChanged(kind, name) ? (next as ConfigEntryOf<K> | undefined) : entries.find(kind, name),

@@ -28,9 +28,11 @@ const trueBody = jsonBody(bool())(true);
 async function find(request: HttpRequest, { SourceName, DestinationName }: Pair) {
   const query = { ...queryOptions(request), MinQueryIndex: 0 };
   const { value, meta } = await request.context.delegate.call("Intention.List", query);
-  const isSame = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+  const source = SourceName.toLowerCase();
+  const destination = DestinationName.toLowerCase();
   const intention = value.Intentions.find(
-    (one) => isSame(one.SourceName, SourceName) && isSame(one.DestinationName, DestinationName),
+    (one) =>
+      one.SourceName.toLowerCase() === source && one.DestinationName.toLowerCase() === destination,
   );
   return { intention, meta };
 }

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { upstreamTo } from "../../connect/xds/testkit.ts";
 import { DEFAULT_SERVICE } from "../../model/index.ts";
@@ -175,4 +175,16 @@ test("refuses what a server of Consul 1.8 in the cluster does not know", async (
   expect(await put(endpoints, DEFAULTS)).toBe(true);
   endpoints.others.consulServer = undefined;
   expect(await put(endpoints, { Kind: "mesh" })).toBe(true);
+});
+
+test("does not convert the name in a request again for each entry or service of a gateway", async () => {
+  const endpoints = server();
+  const Services = Array.from({ length: 100 }, (_, at) => ({ Name: `s${at}` }));
+  await put(endpoints, { Kind: "terminating-gateway", Name: "exit", Services });
+  for (const { Name } of Services) await put(endpoints, { Kind: "service-resolver", Name });
+  using folds = vi.spyOn(String.prototype, "toLowerCase");
+  await put(endpoints, { Kind: "service-resolver", Name: "long" });
+  const args = { ServiceName: "long", ServiceTags: [], NodeMetaFilters: {} };
+  await endpoints.delegate.call("Health.ConnectNodes", query({ ...args, Status: "any" as const }));
+  expect(folds.mock.contexts.filter((text) => text === "long").length).toBeLessThan(50);
 });

@@ -98,10 +98,9 @@ const SERVICES_MAX = 100_000;
 export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): ServiceRecord[] {
   view.dependOnCatalog();
   const coversService = oncePerProtocol((wildcard) => isCovered(view, wildcard, service));
+  const folded = foldCase(service);
   const leadsToService = (one: GatewayService): boolean =>
-    one.Service.Name === ALL
-      ? coversService(one)
-      : foldCase(one.Service.Name) === foldCase(service);
+    one.Service.Name === ALL ? coversService(one) : foldCase(one.Service.Name) === folded;
   return view.configEntries
     .list(kind)
     .filter((entry) => declaredServices(entry).some(leadsToService))

@@ -1,5 +1,6 @@
 /** Connects the HTTP API to the components of an agent. */
 import type { LocalAgent } from "../http/index.ts";
+import { RequestScheduler } from "../platform/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
 import { waitForServiceChange } from "./local/local-state.ts";
 import type { Registrations } from "./local/registrations.ts";
@@ -22,6 +23,16 @@ export function createLocalAgent(
   }: Pick<LocalAgent, "reload" | "setToken" | "leave"> & MeshCertificates,
 ): LocalAgent {
   const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
+  const scheduler = new RequestScheduler(platform.clock);
+  /** One change can end thousands of blocking queries, and each encodes its own response. */
+  const inPortions = async (
+    kind: string,
+    wait: Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> => {
+    await wait;
+    await scheduler.stagger(kind, "", signal);
+  };
   return {
     services: () => state.services,
     checks: () => new Map([...state.checks].map(([id, { check }]) => [id, check])),
@@ -37,10 +48,15 @@ export function createLocalAgent(
     setNodeMaintenance: (options) => services.setNodeMaintenance(options),
     setServiceMaintenance: (id, options) => services.setServiceMaintenance(id, options),
     waitForServiceChange: (id, hash, waitMs, signal) =>
-      waitForServiceChange(state, platform.clock, { id, hash, waitMs, signal }),
+      inPortions(
+        "service",
+        waitForServiceChange(state, platform.clock, { id, hash, waitMs, signal }),
+        signal,
+      ),
     fireEvent: (event, target) => userEvents.fire(event, target),
     events: () => userEvents.events,
-    waitForEventChange: (seen, waitMs, signal) => userEvents.waitForChange(seen, waitMs, signal),
+    waitForEventChange: (seen, waitMs, signal) =>
+      inPortions("events", userEvents.waitForChange(seen, waitMs, signal), signal),
     caRoots: (blocking, signal) => roots.wait(blocking, signal),
     leafCertificate: (request, signal) => leaves.get(request, signal),
     metrics: () => metrics.measured(),

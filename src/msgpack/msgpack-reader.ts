@@ -61,6 +61,8 @@ export class MsgpackReader {
   offset: number;
   /** Whether all binary fields are decoded like `sharedBytes`. Free-form values are always copies. */
   returnsViews = false;
+  /** Limit of `mapCount`. */
+  mapsMax = Infinity;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;
@@ -93,6 +95,7 @@ export class MsgpackReader {
   /** Returns an object for the entries of a map. It has no prototype, and so needs much more memory than a record. */
   createMap<V>(): Record<string, V> {
     this.#mapCount += 1;
+    if (this.#mapCount > this.mapsMax) throw malformed("too many maps");
     return Object.create(null) as Record<string, V>;
   }
 
@@ -216,6 +219,7 @@ export class MsgpackReader {
   /** Reads values that are encoded inside of a raw of this message. Their elements count as those of the message. */
   readEmbedded<T>(bytes: Uint8Array, shape: { read(from: MsgpackReader): T }): T {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
+    inner.mapsMax = this.mapsMax - this.#mapCount;
     const value = shape.read(inner);
     this.#elementsLeft = inner.#elementsLeft;
     this.#mapCount += inner.#mapCount;

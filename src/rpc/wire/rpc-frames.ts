@@ -64,6 +64,8 @@ export const RPC_RESPONSE_BOUNDS: RpcBounds = {
   messageBytes: 512 * 1024 * 1024,
   elements: 16 * 1_048_576,
 };
+/** For each message. An empty map has one byte, and needs 200 bytes and a microsecond when it is decoded. */
+const MAPS_MAX = 2 * 1_048_576;
 
 /**
  * Decodes the messages of one direction of a stream.
@@ -124,6 +126,7 @@ export class RpcMessageReader<Header> {
     this.#scan.elements = 0;
     this.#neededBytes = 1;
     const body = new MsgpackReader(bytes, 0, this.#bounds.elements, decodedBytes);
+    body.mapsMax = MAPS_MAX;
     return { header: this.#header.read(body), body, elementCount };
   }
 

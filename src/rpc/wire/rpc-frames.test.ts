@@ -1,0 +1,21 @@
+import { expect, test } from "vitest";
+import { any, codecOf } from "../../msgpack/index.ts";
+import { RPC_RESPONSE_BOUNDS, RpcMessageReader } from "./rpc-frames.ts";
+
+const ANY = codecOf(any);
+
+/** Decodes a reply that is a list of empty maps, and returns its length. */
+function decodeMaps(count: number): number {
+  const bytes = Buffer.alloc(6 + count, 0x80);
+  bytes[1] = 0xdd;
+  bytes.writeUInt32BE(count, 2);
+  const reader = new RpcMessageReader(ANY, RPC_RESPONSE_BOUNDS);
+  reader.add(bytes);
+  const message = reader.take();
+  return message === undefined ? 0 : (ANY.read(message.body) as readonly unknown[]).length;
+}
+
+test("refuses a reply with millions of maps", () => {
+  expect(decodeMaps(100_000)).toBe(100_000);
+  expect(() => decodeMaps(2_100_000)).toThrow("too many maps");
+}, 60_000);

@@ -3,6 +3,7 @@ import {
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
+  encodeValidResources,
   ingressResources,
   meshGatewayResources,
   omitLargeServices,
@@ -200,10 +201,18 @@ export class ProxyConfiguration implements Disposable {
     const { id: proxy, logger } = this.#options;
     const previous = this.#snapshot;
     this.#snapshot = undefined;
+    const logInvalid = (resource: string, error: unknown): void =>
+      logger.error("Cannot update an upstream of a proxy: correct its settings", {
+        proxy,
+        resource,
+        error: messageOf(error),
+      });
+    const encode = (used: ProxySnapshot): ResourceSet =>
+      this.#resources === undefined
+        ? encodeResources(resourcesOf(used))
+        : encodeValidResources(resourcesOf(used), this.#resources, logInvalid);
     try {
-      const resources =
-        this.#withNewEndpoints(previous, snapshot) ??
-        encodeResources(resourcesOf(snapshot), this.#resources);
+      const resources = this.#withNewEndpoints(previous, snapshot) ?? encode(snapshot);
       this.#snapshot = snapshot;
       return resources;
     } catch (error) {
@@ -213,6 +222,6 @@ export class ProxyConfiguration implements Disposable {
         error: messageOf(error),
       });
     }
-    return encodeResources(resourcesOf(withoutCustomMessages(snapshot)), this.#resources);
+    return encode(withoutCustomMessages(snapshot));
   }
 }

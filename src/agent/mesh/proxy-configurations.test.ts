@@ -364,3 +364,17 @@ test.each(KINDS)("omits a service whose subsets have over 100,000 endpoints: %s"
     expect(await agent.upstreams()).toEqual(["api"]);
   }
 });
+
+test("a proxy gets new intentions while a route of its upstream is invalid for Envoy", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""]);
+  agent.connect();
+  await agent.upstreams();
+  const Routes = [{ Destination: { RetryOnStatusCodes: [2 ** 40] } }];
+  await agent.write({ Kind: "service-router", Name: "db", Routes });
+  const Sources = [{ Name: "db", Action: "deny" }];
+  await agent.write({ Kind: "service-intentions", Name: "web", Sources });
+  await agent.upstreams();
+  const [first, last] = [agent.received[0], agent.received.at(-1)];
+  expect(last?.extension).not.toEqual(first?.extension);
+  expect(last?.routes).toEqual(first?.routes);
+});

@@ -9,6 +9,7 @@ export {
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
+  encodeValidResources,
   sidecarResources,
   withoutCustomMessages,
 } from "./proxy-resources.ts";

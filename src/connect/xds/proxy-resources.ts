@@ -74,15 +74,47 @@ export function withoutCustomMessages(proxy: ProxySnapshot): ProxySnapshot {
 const withoutJson = (config: ProxySnapshot["service"]["Proxy"]["Config"]): typeof config =>
   Object.fromEntries(Object.entries(config ?? {}).filter(([key]) => !key.endsWith("_json")));
 
-/**
- * @param previous the last resources of the same proxy: those that have not changed are used again
- * @throws {RollcallError} `request/refused` if a setting contains an invalid message
- */
-export function encodeResources(messages: ResourceMessages, previous?: ResourceSet): ResourceSet {
+/** @throws {RollcallError} `request/refused` if a setting contains an invalid message */
+export function encodeResources(messages: ResourceMessages): ResourceSet {
   const types = Object.keys(messages) as readonly ResourceType[];
-  const entries = types.map((type) => [type, encodeAll(type, messages[type], [previous?.[type]])]);
+  const entries = types.map((type) => [type, encodeAll(type, messages[type], [])]);
   return Object.fromEntries(entries) as ResourceSet;
 }
+
+/** The owners of upstreams choose values in these resources. None of them decides who may connect to the proxy. */
+const OF_UPSTREAMS: ReadonlySet<ResourceType> = new Set(["cluster", "endpoints", "routes"]);
+
+/**
+ * Like `encodeResources`, but an invalid cluster, route or list of endpoints keeps its previous version, or is omitted.
+ * @param previous the last resources of the same proxy: those that have not changed are used again
+ * @param onInvalid is called for each of these
+ */
+export function encodeValidResources(
+  messages: ResourceMessages,
+  previous: ResourceSet,
+  onInvalid: (name: string, error: unknown) => void,
+): ResourceSet {
+  const encode = (type: ResourceType, message: TypedMessage): ReadonlyArray<[string, Resource]> => {
+    try {
+      return [...encodeAll(type, [message], [previous[type]])];
+    } catch (error) {
+      if (!OF_UPSTREAMS.has(type)) throw error;
+      const name = nameOf(message);
+      onInvalid(name, error);
+      const known = previous[type].get(name);
+      return known === undefined ? [] : [[name, known]];
+    }
+  };
+  const types = Object.keys(messages) as readonly ResourceType[];
+  const entries = types.map((type) => [
+    type,
+    new Map(messages[type].flatMap((one) => encode(type, one))),
+  ]);
+  return Object.fromEntries(entries) as ResourceSet;
+}
+
+const nameOf = (message: TypedMessage): string =>
+  String(message["cluster_name"] ?? message["name"]);
 
 /** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
 export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
@@ -112,7 +144,7 @@ function encodeAll(
 ): Resources {
   return new Map(
     messages.map((message): [string, Resource] => {
-      const name = String(message["cluster_name"] ?? message["name"]);
+      const name = nameOf(message);
       const hash = createHash("sha256").update(JSON.stringify(message));
       const version = hash.digest("hex").slice(0, 16);
       const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);

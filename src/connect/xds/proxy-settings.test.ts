@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { numberIn } from "./proxy-settings.ts";
+import { milliseconds, numberIn } from "./proxy-settings.ts";
 
 test.each([
   [7, 7],
@@ -10,4 +10,13 @@ test.each([
   [{}, undefined],
 ])("reads the setting %j as the number %s", (limit, expected) => {
   expect(numberIn({ limit }, "limit")).toBe(expected);
+});
+
+test("formats durations without an exponent", () => {
+  expect([0, 1e-6, 1500, 100_000].map(milliseconds)).toEqual([
+    "0s",
+    "0.000000001s",
+    "1.5s",
+    "100s",
+  ]);
 });

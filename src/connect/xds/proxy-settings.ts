@@ -29,7 +29,8 @@ export function blockIn(config: Config, key: string): Config {
 }
 
 /** Returns a number of milliseconds as the duration of a protobuf message. */
-export const milliseconds = (ms: number): string => `${Number((ms / 1000).toFixed(9))}s`;
+export const milliseconds = (ms: number): string =>
+  `${(ms / 1000).toFixed(9).replace(/\.?0+$/, "")}s`;
 
 /** Returns a duration in nanoseconds, or as Go's text, as that of a protobuf message. */
 export function durationIn(config: Config, key: string): string | undefined {

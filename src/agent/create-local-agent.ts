@@ -24,8 +24,8 @@ export function createLocalAgent(
 ): LocalAgent {
   const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
   const scheduler = new RequestScheduler(platform.clock);
-  /** One change can end thousands of blocking queries, and each encodes its own response. */
-  const inPortions = async (
+  /** Staggers the responses of blocking queries: one change can end thousands, and each encodes its own. */
+  const staggerAfter = async (
     kind: string,
     wait: Promise<void>,
     signal: AbortSignal,
@@ -48,7 +48,7 @@ export function createLocalAgent(
     setNodeMaintenance: (options) => services.setNodeMaintenance(options),
     setServiceMaintenance: (id, options) => services.setServiceMaintenance(id, options),
     waitForServiceChange: (id, hash, waitMs, signal) =>
-      inPortions(
+      staggerAfter(
         "service",
         waitForServiceChange(state, platform.clock, { id, hash, waitMs, signal }),
         signal,
@@ -56,7 +56,7 @@ export function createLocalAgent(
     fireEvent: (event, target) => userEvents.fire(event, target),
     events: () => userEvents.events,
     waitForEventChange: (seen, waitMs, signal) =>
-      inPortions("events", userEvents.waitForChange(seen, waitMs, signal), signal),
+      staggerAfter("events", userEvents.waitForChange(seen, waitMs, signal), signal),
     caRoots: (blocking, signal) => roots.wait(blocking, signal),
     leafCertificate: (request, signal) => leaves.get(request, signal),
     metrics: () => metrics.measured(),

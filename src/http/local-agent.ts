@@ -107,7 +107,7 @@ export interface LocalAgent {
   setNodeMaintenance(options: MaintenanceOptions): Promise<void>;
   /** @throws {RollcallError} 404 `No service registered with ID "x"` */
   setServiceMaintenance(serviceId: string, options: MaintenanceOptions): Promise<void>;
-  /** Resolves when the definition's hash differs from `hash`, after `waitMs`, or when `signal` aborts. */
+  /** Resolves when the definition's hash differs from `hash`, or after `waitMs`. When `signal` aborts, it resolves or rejects with the reason. */
   waitForServiceChange(
     serviceId: string,
     hash: string,
@@ -122,7 +122,7 @@ export interface LocalAgent {
   ): Promise<UserEvent>;
   /** Returns the latest events for this agent, oldest first; a new array after each event. */
   events(): readonly UserEvent[];
-  /** Resolves when `events()` is no longer `seen`, after `waitMs`, or when `signal` aborts. */
+  /** Resolves when `events()` is no longer `seen`, or after `waitMs`. When `signal` aborts, it resolves or rejects with the reason. */
   waitForEventChange(
     seen: readonly UserEvent[],
     waitMs: number,

@@ -3,7 +3,7 @@ import {
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
-  encodeValidResources,
+  encodeNextResources,
   ingressResources,
   meshGatewayResources,
   omitLargeServices,
@@ -201,19 +201,21 @@ export class ProxyConfiguration implements Disposable {
     const { id: proxy, logger } = this.#options;
     const previous = this.#snapshot;
     this.#snapshot = undefined;
-    const logInvalid = (resource: string, error: unknown): void =>
-      logger.error("Cannot update an upstream of a proxy: correct its settings", {
+    let isComplete = true;
+    const onInvalid = (error: unknown): void => {
+      isComplete = false;
+      logger.error("A proxy keeps its clusters and routes: correct the settings of its upstreams", {
         proxy,
-        resource,
         error: messageOf(error),
       });
+    };
     const encode = (used: ProxySnapshot): ResourceSet =>
       this.#resources === undefined
         ? encodeResources(resourcesOf(used))
-        : encodeValidResources(resourcesOf(used), this.#resources, logInvalid);
+        : encodeNextResources(resourcesOf(used), this.#resources, onInvalid);
     try {
       const resources = this.#withNewEndpoints(previous, snapshot) ?? encode(snapshot);
-      this.#snapshot = snapshot;
+      if (isComplete) this.#snapshot = snapshot;
       return resources;
     } catch (error) {
       // The proxy must still get new intentions and certificates.

@@ -377,4 +377,17 @@ test("a proxy gets new intentions while a route of its upstream is invalid for E
   const [first, last] = [agent.received[0], agent.received.at(-1)];
   expect(last?.extension).not.toEqual(first?.extension);
   expect(last?.routes).toEqual(first?.routes);
+  expect(last?.cluster).toEqual(first?.cluster);
+  await agent.register(sidecarOf("db", {}, { ID: "db-2", Service: "db", Port: 2 }));
+  expect(new Set(await agent.upstreams())).toEqual(new Set(["api s0.db db"]));
+  expect(agent.received.at(-1)?.endpoints).not.toEqual(first?.endpoints);
+});
+
+test("ignores a custom cluster that is not valid JSON", async () => {
+  const Config = { envoy_cluster_json: "{" };
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });
+  using agent = await agentWith(proxy);
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["db"]);
 });

@@ -30,7 +30,7 @@ export interface SourceOptions {
   readonly delegate: Delegate;
   readonly roots: CaRootsCache;
   readonly leaves: LeafCertificates;
-  /** One proxy can need thousands of queries. A server runs its own at once, without the limits of its ports. */
+  /** Starts queries in portions. One proxy can need thousands, and on a server they pass no other scheduler. */
   readonly scheduler: RequestScheduler;
 }
 

@@ -42,7 +42,7 @@ export function endpointOf(
   };
 }
 
-/** So many characters of an address, or checks, take as long to translate as the rest of an endpoint. */
+/** The characters of an address, and the checks, that count as one more endpoint. */
 const CHARS_PER_ENDPOINT = 256;
 const CHECKS_PER_ENDPOINT = 256;
 const counts = new WeakMap<readonly CheckServiceNode[], number>();

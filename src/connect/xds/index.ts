@@ -9,7 +9,7 @@ export {
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
-  encodeValidResources,
+  encodeNextResources,
   sidecarResources,
   withoutCustomMessages,
 } from "./proxy-resources.ts";

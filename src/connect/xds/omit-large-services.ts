@@ -4,7 +4,6 @@
  */
 import { expandedSize, type DiscoveryChain } from "../../model/index.ts";
 import { CHAIN_SIZE_MAX, chainSize } from "../discovery-chain/index.ts";
-import { targetClusters } from "./clusters.ts";
 import { countEndpoints } from "./endpoints.ts";
 import type {
   GatewayDestination,
@@ -41,16 +40,22 @@ function sizeOf(service: UpstreamSnapshot | LinkedService): number {
   return size;
 }
 
-function endpointsOf(service: UpstreamSnapshot | LinkedService): number {
+/** Returns the target of each cluster. Unlike `targetClusters`, it does not parse settings, which can be invalid. */
+const targetIdsOf = ({ Nodes }: DiscoveryChain): readonly string[] =>
+  Object.values(Nodes ?? {}).flatMap(({ Resolver }) =>
+    Resolver ? [Resolver.Target, ...(Resolver.Failover?.Targets ?? [])] : [],
+  );
+
+function endpointCountOf(service: UpstreamSnapshot | LinkedService): number {
   const lists =
     "subsets" in service
       ? [service.instances, ...service.subsets.values()]
-      : targetClusters(service).map(({ target }) => service.instances.get(target.ID) ?? []);
+      : targetIdsOf(service.chain).map((id) => service.instances.get(id) ?? []);
   return lists.reduce((sum, instances) => sum + countEndpoints(instances), 0);
 }
 
 /** Returns the largest items, without which the sum of the sizes is at most `max`. */
-function largestAbove<T>(max: number, sized: ReadonlyArray<readonly [T, number]>): readonly T[] {
+function selectLargest<T>(max: number, sized: ReadonlyArray<readonly [T, number]>): readonly T[] {
   let total = 0;
   return sized
     .toSorted((a, b) => a[1] - b[1])
@@ -68,15 +73,15 @@ export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
     ...(ingress ?? []).flatMap(({ services }) => services.map(({ upstream }) => upstream)),
     ...(linked ?? []),
   ]);
-  const withLargeSettings = largestAbove(
+  const withLargeSettings = selectLargest(
     SIZE_MAX,
     [...all].map((one) => [one, sizeOf(one)]),
   );
   for (const service of withLargeSettings) all.delete(service);
   const large = new Set([
-    ...largestAbove(
+    ...selectLargest(
       ENDPOINTS_MAX,
-      [...all].map((one) => [one, endpointsOf(one)]),
+      [...all].map((one) => [one, endpointCountOf(one)]),
     ),
     ...withLargeSettings,
   ]);
@@ -99,16 +104,16 @@ export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
 
 function omitLargeDestinations(proxy: ProxySnapshot): LimitedProxy {
   const { destinations = [] } = proxy;
-  const nameOf = ({ service, name }: GatewayDestination): string => service || name;
+  const groupOf = ({ service, name }: GatewayDestination): string => service || name;
   const counts = new Map<string, number>();
   for (const one of destinations) {
     const count = CLUSTER_ENDPOINTS + countEndpoints(one.instances);
-    counts.set(nameOf(one), (counts.get(nameOf(one)) ?? 0) + count);
+    counts.set(groupOf(one), (counts.get(groupOf(one)) ?? 0) + count);
   }
-  const large = new Set(largestAbove(ENDPOINTS_MAX, [...counts]));
+  const large = new Set(selectLargest(ENDPOINTS_MAX, [...counts]));
   if (large.size === 0) return { proxy, omitted: [] };
   return {
-    proxy: { ...proxy, destinations: destinations.filter((one) => !large.has(nameOf(one))) },
+    proxy: { ...proxy, destinations: destinations.filter((one) => !large.has(groupOf(one))) },
     omitted: [...large],
   };
 }

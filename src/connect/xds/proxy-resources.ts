@@ -81,40 +81,37 @@ export function encodeResources(messages: ResourceMessages): ResourceSet {
   return Object.fromEntries(entries) as ResourceSet;
 }
 
-/** The owners of upstreams choose values in these resources. None of them decides who may connect to the proxy. */
-const OF_UPSTREAMS: ReadonlySet<ResourceType> = new Set(["cluster", "endpoints", "routes"]);
-
 /**
- * Like `encodeResources`, but an invalid cluster, route or list of endpoints keeps its previous version, or is omitted.
+ * Encodes the next resources of a proxy. The owners of its upstreams choose values in clusters and routes, and must not delay intentions
+ * and certificates. So if one is invalid, all previous clusters and routes stay in use: they refer to each other.
+ *
  * @param previous the last resources of the same proxy: those that have not changed are used again
- * @param onInvalid is called for each of these
+ * @param onInvalid is called if a cluster or route is invalid
+ * @throws {RollcallError} `request/refused` if another message is invalid
  */
-export function encodeValidResources(
+export function encodeNextResources(
   messages: ResourceMessages,
   previous: ResourceSet,
-  onInvalid: (name: string, error: unknown) => void,
+  onInvalid: (error: unknown) => void,
 ): ResourceSet {
-  const encode = (type: ResourceType, message: TypedMessage): ReadonlyArray<[string, Resource]> => {
-    try {
-      return [...encodeAll(type, [message], [previous[type]])];
-    } catch (error) {
-      if (!OF_UPSTREAMS.has(type)) throw error;
-      const name = nameOf(message);
-      onInvalid(name, error);
-      const known = previous[type].get(name);
-      return known === undefined ? [] : [[name, known]];
-    }
+  const encode = (type: ResourceType): Resources =>
+    encodeAll(type, messages[type], [previous[type]]);
+  const own = {
+    secret: encode("secret"),
+    extension: encode("extension"),
+    listener: encode("listener"),
   };
-  const types = Object.keys(messages) as readonly ResourceType[];
-  const entries = types.map((type) => [
-    type,
-    new Map(messages[type].flatMap((one) => encode(type, one))),
-  ]);
-  return Object.fromEntries(entries) as ResourceSet;
+  const endpoints = encode("endpoints");
+  try {
+    return { ...own, endpoints, cluster: encode("cluster"), routes: encode("routes") };
+  } catch (error) {
+    onInvalid(error);
+    const kept = [...previous.endpoints].map(
+      ([name, old]) => [name, endpoints.get(name) ?? old] as const,
+    );
+    return { ...previous, ...own, endpoints: new Map(kept) };
+  }
 }
-
-const nameOf = (message: TypedMessage): string =>
-  String(message["cluster_name"] ?? message["name"]);
 
 /** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
 export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
@@ -144,7 +141,7 @@ function encodeAll(
 ): Resources {
   return new Map(
     messages.map((message): [string, Resource] => {
-      const name = nameOf(message);
+      const name = String(message["cluster_name"] ?? message["name"]);
       const hash = createHash("sha256").update(JSON.stringify(message));
       const version = hash.digest("hex").slice(0, 16);
       const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);

@@ -64,7 +64,7 @@ export const RPC_RESPONSE_BOUNDS: RpcBounds = {
   messageBytes: 512 * 1024 * 1024,
   elements: 16 * 1_048_576,
 };
-/** For each message. An empty map has one byte, and needs 200 bytes and a microsecond when it is decoded. */
+/** Limit for each message. An empty map has one byte, and needs 200 bytes and a microsecond when it is decoded. */
 const MAPS_MAX = 2 * 1_048_576;
 
 /**

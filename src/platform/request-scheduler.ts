@@ -83,8 +83,8 @@ export class RequestScheduler {
    * Calls `start` later, in this or another iteration. Requests of the same kind and client start in the order of the calls. The caller limits the
    * memory of waiting requests.
    *
-   * @param kind one of a limited set of names, such as an RPC method
-   * @param client its IP address
+   * @param kind the first level of the round robin, such as an RPC method
+   * @param client the second level, such as an IP address
    * @returns a handle that removes the request. Clients can abort requests faster than they start, and these must not stay in memory.
    */
   wait(start: () => void, kind = "", client = ""): Disposable {

@@ -414,3 +414,9 @@ test("random messages: incarnations never decrease, and dead members return only
     { numRuns: 500 },
   );
 });
+
+test("a member does not keep the message with its metadata in memory", () => {
+  const a = membership();
+  a.apply(alive("b", 1, { Meta: new Uint8Array(10_000).subarray(0, 100) }), at(START));
+  expect(a.table.get("b")?.member.meta.buffer.byteLength).toBe(100);
+});

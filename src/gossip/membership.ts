@@ -335,10 +335,12 @@ function isValidAlive({ Node, Addr, Port, Meta, Vsn }: Alive, local: GossipMembe
   );
 }
 
-/** Returns `current` if the bytes are equal: thousands of members share the same versions. */
+/** Returns `current` if the bytes are equal: thousands of members share the same versions. Otherwise, returns a copy: a view keeps its message in memory. */
 function reuseBytes(bytes: Uint8Array, current: Uint8Array | undefined): Uint8Array {
   if (bytes.length === 0) return NO_BYTES;
-  return current !== undefined && Buffer.compare(bytes, current) === 0 ? current : bytes;
+  return current !== undefined && Buffer.compare(bytes, current) === 0
+    ? current
+    : new Uint8Array(bytes);
 }
 
 /** @param memberName the string from the member table, so that the one decoded from the message can be freed */

@@ -105,7 +105,8 @@ export const PUSH_PULL_NODE_SCHEMA = struct({
   Name: text,
   Addr: bytes,
   Port: uint16,
-  Meta: bytes,
+  /** A view. With thousands of new ArrayBuffers, V8 marks the whole heap without a pause if a garbage collection has started. */
+  Meta: sharedBytes,
   Incarnation: uint32,
   /** Index into `NODE_STATES`. */
   State: uint8,

@@ -88,6 +88,14 @@ test("does not decode a push/pull again for every chunk", () => {
   expect(readHeader).toHaveBeenCalledOnce();
 });
 
+test("allocates no ArrayBuffer for each node of a push/pull", () => {
+  const nodes = Array.from({ length: 100 }, () => ({ ...NODE, Meta: new Uint8Array(200) }));
+  const body = { Join: true, nodes, userState: new Uint8Array(0) };
+  const received = new StreamDecoder(PLAIN).read(encodeStreamMessage({ kind: "pushPull", body }));
+  const decoded = received?.kind === "pushPull" ? received.body.nodes : [];
+  expect(new Set(decoded.map(({ Meta }) => Meta.buffer)).size).toBe(1);
+});
+
 test("does not reference the chunks after decoding", () => {
   const stream = encodeStreamMessage({ kind: "user", body: Uint8Array.of(1, 2, 3) });
   const received = new StreamDecoder(PLAIN).read(stream);

@@ -43,7 +43,9 @@ export function compress(plain: Uint8Array): Uint8Array {
     return true;
   };
 
-  for (const byte of plain) {
+  // An iterator allocates for each byte when V8 optimizes the loop while it runs.
+  for (let at = 0; at < plain.length; at += 1) {
+    const byte = plain[at] as number;
     if (prefix < 0) {
       prefix = byte;
       continue;

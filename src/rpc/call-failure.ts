@@ -4,24 +4,39 @@
  */
 import { RollcallError, type ErrorCode } from "../errors/index.ts";
 
-/** Each forwarding server adds this prefix, so texts are searched for and not compared. */
+/** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
 
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
 
-/** The first match applies. */
-const CODES: readonly (readonly [text: string, code: ErrorCode])[] = [
+/** The prefixes of forwarding servers, and those of Consul for errors of Raft. */
+const PREFIXES =
+  /^(?:rpc error making call: |(?:raft )?apply failed: |[Ff]ailed to [A-Za-z ]{1,60}: ){0,16}/;
+
+/** Errors quote names and IDs that clients choose, so only the start of a text can be trusted. */
+const startsWithCause = (text: string, cause: string): boolean =>
+  text.replace(PREFIXES, "").startsWith(cause);
+const hasCause = (error: unknown, cause: string): boolean =>
+  error instanceof RollcallError && startsWithCause(error.message, cause);
+
+type CodesByText = readonly (readonly [text: string, code: ErrorCode])[];
+
+/** Errors that concern other calls too, by the start of their texts. */
+const CLUSTER_CODES: CodesByText = [
   ["No cluster leader", "raft/no-leader"],
   // Sent by a leader that transfers its leadership: it has not accepted the command.
   ["leadership transfer in progress", "raft/no-leader"],
   // Sent by a former leader: it has not accepted the command either.
   ["node is not the leader", "raft/no-leader"],
+  ["ACL support disabled", "feature/disabled"],
+];
+/** Other errors, by any part of their texts. The first match applies. */
+const CODES: CodesByText = [
   ["No path to datacenter", "dc/unknown"],
   ["Query not found", "request/not-found"],
   ["Permission denied", "request/forbidden"],
   ["ACL not found", "request/forbidden"],
-  ["ACL support disabled", "feature/disabled"],
   ["Rate limit reached, try again later", "request/rate-limited"],
   ["rate limit exceeded, try again later or against a different server", "request/rate-limited"],
   ["rate limit exceeded for operation that can only be performed by", "request/overloaded"],
@@ -40,7 +55,10 @@ export function plainErrorOfText(text: string): RollcallError {
 }
 
 function codeOf(text: string): ErrorCode {
-  return CODES.find(([part]) => text.includes(part))?.[1] ?? "request/refused";
+  const found =
+    CLUSTER_CODES.find(([cause]) => startsWithCause(text, cause)) ??
+    CODES.find(([part]) => text.includes(part));
+  return found?.[1] ?? "request/refused";
 }
 
 /** Whether the server did not know a leader: nothing was done. */
@@ -66,14 +84,12 @@ export function isOutage(error: unknown): boolean {
 
 /** Whether the server lost leadership during the call: a write may have been committed, or may still be. */
 export function isLeadershipLost(error: unknown): boolean {
-  return error instanceof RollcallError && error.message.includes("leadership lost while ");
+  return hasCause(error, "leadership lost while ");
 }
 
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {
-  return (
-    error instanceof RollcallError && /rpc: can't find (?:method|service) /.test(error.message)
-  );
+  return hasCause(error, "rpc: can't find method ") || hasCause(error, "rpc: can't find service ");
 }
 
 /**

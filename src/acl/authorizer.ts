@@ -117,6 +117,8 @@ function addDerivedIntentions({ service, intention }: Tables): void {
 }
 
 class RuleAuthorizer implements Authorizer {
+  /** The rules for the intentions of `*`, after their first use. */
+  #wildcardRules: Readonly<Record<"read" | "write", SourcedRule | undefined>> | undefined;
   readonly #rules: RulesByResource;
   /** The lowest rank of any name. */
   readonly #lowestRanks: Readonly<Record<AclResource, number>>;
@@ -173,6 +175,7 @@ class RuleAuthorizer implements Authorizer {
   #find(resource: AclResource, name: string, access: AclAccess): SourcedRule | undefined {
     const rules = this.#rules[resource];
     if (resource !== "intention" || name !== "*") return rules.find(name);
-    return access === "write" ? rules.findWeakest("") : rules.findStrongest();
+    this.#wildcardRules ??= { write: rules.findWeakest(""), read: rules.findStrongest() };
+    return this.#wildcardRules[access === "write" ? "write" : "read"];
   }
 }

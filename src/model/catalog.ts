@@ -1,4 +1,5 @@
 /** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
+import { cacheRecentTexts } from "./repeated-inputs.ts";
 import {
   alias,
   any,
@@ -310,15 +311,23 @@ export type DeregisterRequest = Static<typeof DeregisterRequest>;
  * they ignore case. As in Go, a final Σ is not special: otherwise, the result for a prefix would not be a prefix of that for the name.
  */
 export const foldCase = (name: string): string =>
+  name.length > SHORT_NAME_CHARS ? foldLongName(name) : foldName(name);
+
+const SHORT_NAME_CHARS = 128;
+const foldName = (name: string): string =>
   (name.includes("Σ") ? name.replaceAll("Σ", "σ") : name).toLowerCase();
+const foldLongName = cacheRecentTexts(foldName);
 
 /** The service of each server, and the check with the gossip state of each node. */
 export const CONSUL_SERVICE = "consul";
 export const SERF_HEALTH = "serfHealth";
+export const EXTERNAL_NODE_HEALTH = "externalNodeHealth";
 export const NODE_MAINTENANCE = "_node_maintenance";
 export const SERVICE_MAINTENANCE_PREFIX = "_service_maintenance:";
 
-const CHECKS_OF_NODES: ReadonlySet<string> = new Set([SERF_HEALTH, NODE_MAINTENANCE].map(foldCase));
+const CHECKS_OF_NODES: ReadonlySet<string> = new Set(
+  [SERF_HEALTH, NODE_MAINTENANCE, EXTERNAL_NODE_HEALTH].map(foldCase),
+);
 
 /** Whether a check with this ID always belongs to the node, even if it names a service. */
 export const isCheckOfNode = (checkId: string): boolean => CHECKS_OF_NODES.has(foldCase(checkId));

@@ -27,6 +27,7 @@ export * from "./json-encode.ts";
 export * from "./json-parse.ts";
 export * from "./json-pretty.ts";
 export * from "./long-names.ts";
+export * from "./repeated-inputs.ts";
 export * from "./key-path.ts";
 export * from "./index-of-text.ts";
 export * from "./key-text.ts";

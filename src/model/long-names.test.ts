@@ -10,6 +10,7 @@ test.each([
   ["TaggedAddresses.config.Address", { TaggedAddresses: { config: { Address: LONG } } }],
   ["Auth.Code", { Auth: { Code: LONG } }],
   ["Auth.State", { Auth: { State: LONG } }],
+  ["Requests.Segment", { Requests: [{ Resource: "key", Segment: "x".repeat(8193) }] }],
   ["the request", [LONG]],
 ])("refuses a long text in %s", (path, args) => {
   expect(() => refuseLongNames(args)).toThrow(`${path} has a text with more than 8000 characters`);
@@ -20,6 +21,10 @@ test.each([
   ["the output of a check", { Checks: [{ Output: LONG }] }],
   ["the settings of a sidecar", { sidecar_service: { proxy: { config: { a: [{ b: LONG }] } } } }],
   ["the filter of a subset", { Subsets: { v1: { Filter: LONG } } }],
+  [
+    "the longest key in a request of the KV replication",
+    { Requests: [{ Resource: "key", Segment: "x".repeat(8192) }] },
+  ],
   ["bytes", { Payload: Buffer.from(LONG) }],
 ])("accepts %s", (_, args) => {
   expect(() => refuseLongNames(args)).not.toThrow();

@@ -18,6 +18,9 @@ const UNLIMITED = fieldSet(
   "Key Prefix After Search Value Filter Selector Rules Rule",
   "Token BearerToken JWT CSR",
 );
+/** Every comparison with a long key takes time. Keys of other programs have a hundred characters, or a few more. */
+export const KEY_MAX_CHARS = 8192;
+
 /** Maps whose keys the client chooses, and so can choose from `UNLIMITED`. */
 const MAPS = fieldSet("TaggedAddresses Failover Subsets");
 
@@ -44,9 +47,21 @@ function findLongText(value: unknown, field: string): readonly string[] | undefi
     return undefined;
   }
   for (const key of Object.keys(value)) {
+    if (key === "Segment" && isKeyPermission(value)) continue;
     const path = findLongText((value as Record<string, unknown>)[key], key);
     if (path === undefined) continue;
     if (MAPS.has(normalize(field)) || !UNLIMITED.has(normalize(key))) return [key, ...path];
   }
   return undefined;
+}
+
+/** Reports whether a value is a request of `ACL.Authorize` for a valid key, which can be longer than a name. */
+function isKeyPermission({
+  Resource,
+  Segment,
+}: {
+  Resource?: unknown;
+  Segment?: unknown;
+}): boolean {
+  return Resource === "key" && typeof Segment === "string" && Segment.length <= KEY_MAX_CHARS;
 }

@@ -130,3 +130,10 @@ test.each<[given: Partial<ServiceDefinition>, aspect: string | undefined, text: 
   expect(problem?.aspect).toBe(aspect);
   expect(problem?.text ?? "").toBe(text);
 });
+
+test("refuses a check with the ID of another service's maintenance mode", () => {
+  const ofService = (ServiceID: string) =>
+    check({ Name: "_SERVICE_maintenance:db", ServiceID, TTL: S });
+  expect(validateCheckDefinition(ofService("web"))).toContain("the ID is reserved");
+  expect(validateCheckDefinition(ofService("db"))).toBeUndefined();
+});

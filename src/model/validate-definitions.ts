@@ -3,7 +3,12 @@
  * the HTTP API and for configuration files. Callers add their own prefix (`Invalid check: …`).
  */
 import { formatErrorList } from "../errors/index.ts";
-import type { ConnectProxyConfig, Weights } from "./catalog.ts";
+import {
+  foldCase,
+  serviceOfMaintenance,
+  type ConnectProxyConfig,
+  type Weights,
+} from "./catalog.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateMetadata } from "./metadata.ts";
 import { validateServiceLengths } from "./repeated-records.ts";
@@ -37,11 +42,19 @@ export function checkTypeOf(def: CheckDefinition): CheckType | undefined {
   return def.OSService !== "" && isScheduled ? "os_service" : undefined;
 }
 
+/** Each check of a service repeats its token, also on the disk. */
+const TOKEN_MAX_CHARS = 1024;
+
 /** @returns an error text, or undefined */
 export function validateCheckDefinition(def: CheckDefinition): string | undefined {
   const hasNewerType = def.UDP !== "" || def.H2PING !== "" || def.OSService !== "";
   const hasConsul18Type = hasScript(def) || def.HTTP !== "" || def.TCP !== "" || def.GRPC !== "";
   const isScheduled = hasConsul18Type || hasNewerType;
+  if (def.Token.length > TOKEN_MAX_CHARS)
+    return `Token is longer than ${TOKEN_MAX_CHARS} characters`;
+  const maintained = serviceOfMaintenance(def.CheckID || def.Name) ?? def.ServiceID;
+  if (foldCase(maintained) !== foldCase(def.ServiceID))
+    return "the ID is reserved for the maintenance mode of another service";
   if (def.Interval > 0 && def.TTL > 0) return "Interval and TTL cannot both be specified";
   if (isScheduled && def.Interval <= 0) {
     return hasNewerType
@@ -96,13 +109,24 @@ type MeshFields = Pick<ServiceDefinition, "Kind" | "Port" | "SocketPath"> & {
 
 /** Also used by the catalog. @returns a text with all errors, or undefined */
 export function validateMeshFields(def: MeshFields): string | undefined {
+  const ofMode = validateGatewayMode(def.Proxy?.MeshGateway.Mode ?? "");
   const problems = [
     ...(def.Kind === "connect-proxy" ? proxyProblems(def) : []),
     ...(GATEWAY_KINDS.has(def.Kind) ? gatewayProblems(def) : []),
+    ...(ofMode === undefined ? [] : [ofMode]),
     ...sidecarProblems(def.Connect?.SidecarService),
   ];
   return problems.length === 0 ? undefined : formatErrorList(problems);
 }
+
+/** Consul accepts unknown modes. Each upstream of a proxy repeats the mode. */
+const GATEWAY_MODE_MAX_CHARS = 32;
+
+/** @returns an error text, or undefined */
+export const validateGatewayMode = (mode: string): string | undefined =>
+  mode.length > GATEWAY_MODE_MAX_CHARS
+    ? "MeshGateway.Mode must be none, local or remote"
+    : undefined;
 
 function* proxyProblems({ Port, SocketPath, Proxy, Connect }: MeshFields): Iterable<string> {
   if ((Proxy?.DestinationServiceName ?? "").trim() === "") {

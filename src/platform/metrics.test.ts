@@ -120,6 +120,17 @@ describe("memory is limited", () => {
     expect(metrics.measured().counters.at(-1)?.name).toBe("other");
   });
 
+  test("by the number of labels of one measurement", () => {
+    const { metrics } = underTest();
+    for (const length of [16, 17])
+      metrics.count(
+        `n${length}`,
+        1,
+        Array.from({ length }, () => ["tag", "a"] as const),
+      );
+    expect(metrics.measured().counters).toMatchObject([{ name: "n16" }]);
+  });
+
   test("by the number of names and sample values", () => {
     const { metrics } = underTest();
     for (let i = 0; i < 10_000; i++) metrics.count(`name-${i}`);

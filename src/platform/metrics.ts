@@ -10,8 +10,9 @@ import type { Clock } from "./platform.ts";
 export const METRICS_INTERVAL_MS = 10_000;
 const MAX_NAMES = 4096;
 const MAX_LABELLED = 2048;
-/** Measurements with a longer label are ignored. */
+/** Measurements with a longer label, or with more labels, are ignored. */
 const LABEL_MAX_CHARS = 512;
+const LABELS_MAX = 16;
 /** Samples per name and interval that are kept for quantiles. */
 const MAX_SAMPLE_VALUES = 256;
 
@@ -141,7 +142,8 @@ export class Metrics implements Meter {
 
   #measure(kind: "counter" | "sample", internalName: string, value: number, labels: Labels): void {
     const name = this.#publishedName(internalName);
-    if (name === undefined || labels.some(([, text]) => text.length > LABEL_MAX_CHARS)) return;
+    if (name === undefined || labels.length > LABELS_MAX) return;
+    if (labels.some(([, text]) => text.length > LABEL_MAX_CHARS)) return;
     const list = kind === "counter" ? "counters" : "samples";
     this.#currentInterval()[list].add(name, labels, value);
     if (!this.#sinceStart[list].add(name, labels, value)) return;

@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import {
   ZERO_CHECK,
   ZERO_PROXY,
@@ -457,3 +457,17 @@ test.each(["x in Notes", "Notes matches x"])(
     expect(() => filter(5)).toThrow("too many operators for these records");
   },
 );
+
+test("counts selectors that lead to no value", () => {
+  const matches = compileFilter(Array(3000).fill("Meta.x == a").join(" or "), NodeService);
+  expect(() => Array(5000).fill(DEFAULT_SERVICE).filter(matches)).toThrow("too many operators");
+});
+
+test("reads the keys of a large map once for all operators", () => {
+  const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
+  const ownKeys = vi.fn<() => string[]>(() => keys);
+  const Meta = new Proxy(Object.fromEntries(keys.map((key) => [key, ""])), { ownKeys });
+  const matches = compileFilter(Array(100).fill("Meta is empty").join(" or "), NodeService);
+  expect(matches({ ...DEFAULT_SERVICE, Meta })).toBe(false);
+  expect(ownKeys).toHaveBeenCalledTimes(1);
+});

@@ -13,6 +13,7 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   fieldKind,
   goQuote,
+  hasKeys,
   indexOfText,
   parseBool,
   parseInt64,
@@ -49,7 +50,8 @@ interface Budget {
 export function compileFilter(expression: string, schema: TSchema): (record: object) => boolean {
   if (expression === "") return () => true;
   try {
-    const budget = { regex: new RegexBudget(), work: new WorkBudget() };
+    const work = new WorkBudget();
+    const budget = { regex: new RegexBudget((count) => work.take(count)), work };
     const test = compile(parseExpression(expression), schema, budget);
     return (record) => {
       budget.regex.nextRecord();
@@ -67,7 +69,10 @@ function compile(expression: Expression, schema: FieldSchema, budget: Budget): T
       return compileMatch(expression, 0, schema, budget);
     case "not": {
       const operand = compile(expression.operand, schema, budget);
-      return (record) => !operand(record);
+      return (record) => {
+        budget.work.take(1);
+        return !operand(record);
+      };
     }
     case "and": {
       const operands = expression.operands.map((operand) => compile(operand, schema, budget));
@@ -89,7 +94,12 @@ function compileMatch(match: Match, depth: number, schema: FieldSchema, budget: 
   if (kind === "map") return compileKey(match, depth, step, schema, budget);
   if (kind !== "list") throw invalidSelector(match, depth);
   const test = compileMatch(match, depth, schema.items ?? {}, budget);
-  return (list) => list !== null && (list as readonly unknown[]).some((item) => test(item));
+  return (value) => {
+    const list = value as readonly unknown[] | null;
+    return list === null || list.length === 0
+      ? budget.work.takeMissing(false)
+      : list.some((item) => test(item));
+  };
 }
 
 function compileField(
@@ -102,7 +112,10 @@ function compileField(
   const field = selectableField(schema, name);
   if (field === undefined) throw invalidSelector(match, depth);
   const test = compileMatch(match, depth + 1, field, budget);
-  return (record) => record !== null && test((record as Readonly<Record<string, unknown>>)[name]);
+  return (record) =>
+    record === null
+      ? budget.work.takeMissing(false)
+      : test((record as Readonly<Record<string, unknown>>)[name]);
 }
 
 const FALSE_FOR_MISSING_KEY: ReadonlySet<MatchOperator> = new Set(["Equal", "In", "Is Not Empty"]);
@@ -119,7 +132,7 @@ function compileKey(
   return (map) =>
     map !== null && Object.hasOwn(map as object, key)
       ? test((map as Readonly<Record<string, unknown>>)[key])
-      : ifAbsent;
+      : budget.work.takeMissing(ifAbsent);
 }
 
 /** Go's text has the part of the selector up to the first invalid step. */
@@ -148,14 +161,19 @@ class WorkBudget {
     return this.#searchCount > USUAL_SEARCHES_MAX ? SLOWEST_CHARS : USUAL_CHARS;
   }
 
+  /** Counts a selector that leads to no value, and returns its result. */
+  takeMissing(result: boolean): boolean {
+    this.take(1);
+    return result;
+  }
+
   /** @throws {RollcallError} `request/refused` */
-  take(value: unknown, chars: number): void {
+  take(count: number): void {
     // All records are filtered in one turn: it ends before the microtask runs.
     if (this.#left === WORK_MAX) queueMicrotask(() => (this.#left = WORK_MAX));
-    const length = typeof value === "string" ? Math.floor(value.length / chars) : 0;
-    this.#left -= 1 + (Array.isArray(value) ? value.length : length);
+    this.#left -= count;
     if (this.#left >= 0) return;
-    const text = "Filter takes too long: it has too many operators for these records";
+    const text = "Filter takes too long: it has too many operators for these records, or slow ones";
     throw new RollcallError("request/refused", text);
   }
 }
@@ -165,7 +183,8 @@ function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Tes
   const test = operatorTest(match, schema, budget.regex);
   const chars = work.charsOf(match.operator);
   return (value) => {
-    work.take(value, chars);
+    const length = typeof value === "string" ? Math.floor(value.length / chars) : 0;
+    work.take(1 + (Array.isArray(value) ? value.length : length));
     return test(value);
   };
 }
@@ -231,7 +250,7 @@ function contains(wanted: string, schema: FieldSchema): Test {
 
 function isEmpty(value: unknown): boolean {
   if (value === null) return true;
-  return Array.isArray(value) ? value.length === 0 : Object.keys(value as object).length === 0;
+  return Array.isArray(value) ? value.length === 0 : !hasKeys(value as object);
 }
 
 function matches(pattern: string, budget: RegexBudget): Test {

@@ -373,3 +373,29 @@ test("an unused pattern keeps no compiled program in memory", async () => {
     ["b7"],
   ]);
 });
+
+test.each([
+  ["an infinite count", `{0${"9".repeat(400)}}`],
+  ["an infinite product", `a${"{0999}".repeat(200)}{01}`],
+])("counts the rest of a pattern after %s", (_, start) => {
+  const pattern = `${start}(?i)[${"B-\u{1E942}".repeat(20)}]`;
+  expect(() => new RegexBudget().takeInstructions(pattern)).toThrow("expression too large");
+});
+
+test("counts repetitions that are literals", () => {
+  expect(() => new RegexBudget().takeInstructions("{01}".repeat(5000) + "(")).toThrow(
+    "expression too large",
+  );
+});
+
+test("counts the transitions between a few large states", () => {
+  const characters = (length: number, step: number): string =>
+    Array.from({ length }, (_, i) => String.fromCodePoint(0x4e00 + step * i)).join("");
+  const matches = compileRegex(`${"x?".repeat(2500)}![${characters(2000, 2)}]`);
+  expect(() => matches(characters(4000, 1))).toThrow("Filter takes too long");
+});
+
+test("matches thousands of IDs with a list of 50", () => {
+  const ids = fc.sample(fc.uuid(), { numRuns: 3000, seed: 1, unbiased: true });
+  expect(ids.filter(regexMatcher(ids.slice(0, 50).join("|")))).toHaveLength(50);
+});

@@ -4,7 +4,7 @@
  *
  * re2js matches most patterns with a DFA that it builds while it reads: a few nanoseconds a character. Some patterns
  * need more states than fit into the DFA's cache. Matching them takes up to one step for each instruction of the program
- * at each character. The budget limits these steps:
+ * at each character. The budget limits these steps, and separately those that build the DFA:
  *
  *     steps for n records  ≤  MAX_STEPS + n * STEPS_PER_RECORD
  */
@@ -20,12 +20,19 @@ const MAX_INSTRUCTIONS = 10_000;
 const MAX_GROUPS = 100;
 /** Copying the positions of this many groups counts as one more step. */
 const GROUPS_PER_STEP = 32;
+/** A new transition compares its character with each instruction of its state. */
+const COMPARISONS_PER_STEP = 8;
 const MAX_DFA_BYTES = 1 << 20;
-const STEPS_PER_FULL_DFA = MAX_DFA_BYTES / 8;
 
 export class RegexBudget {
   #instructionsLeft = MAX_INSTRUCTIONS;
-  #stepsLeft = MAX_STEPS;
+  readonly #stepsLeft = { search: MAX_STEPS, transition: MAX_STEPS };
+  readonly #onSteps: (count: number) => void;
+
+  /** @param onSteps can limit the steps of all records together, by throwing */
+  constructor(onSteps: (count: number) => void = () => {}) {
+    this.#onSteps = onSteps;
+  }
 
   /**
    * @returns the estimated size of the pattern
@@ -42,14 +49,16 @@ export class RegexBudget {
 
   /** Allows more steps, for the next record. */
   nextRecord(): void {
-    this.#stepsLeft = Math.min(MAX_STEPS, this.#stepsLeft + STEPS_PER_RECORD);
+    const left = this.#stepsLeft;
+    left.search = Math.min(MAX_STEPS, left.search + STEPS_PER_RECORD);
+    left.transition = Math.min(MAX_STEPS, left.transition + STEPS_PER_RECORD);
   }
 
   /** @throws {RollcallError} `request/refused` */
-  takeSteps(count: number): void {
-    this.#stepsLeft -= count;
-    if (this.#stepsLeft >= 0) return;
-    this.#stepsLeft = 0;
+  takeSteps(count: number, kind: "search" | "transition" = "search"): void {
+    this.#stepsLeft[kind] -= count;
+    if (this.#stepsLeft[kind] >= 0) return this.#onSteps(count);
+    this.#stepsLeft[kind] = 0;
     throw refuse("Filter takes too long: its regular expressions are too complex for these texts");
   }
 }
@@ -72,14 +81,33 @@ export function compileRegex(pattern: string, budget: RegexBudget): (text: strin
     dfa.memBudget = MAX_DFA_BYTES;
     const clearCache = dfa.clearCache.bind(dfa);
     dfa.clearCache = () => {
-      budget.takeSteps(STEPS_PER_FULL_DFA + regex.programSize() * lengthChars);
+      budget.takeSteps(regex.programSize() * lengthChars);
       clearCache();
     };
+    countTransitions(dfa, budget);
     return regex;
   });
   return (text) => {
     lengthChars = text.length;
     return compiled().test(text);
+  };
+}
+
+/** A new transition takes time, even between states that are in the cache. */
+function countTransitions(dfa: ReturnType<RE2JS["re2"]>["dfa"], budget: RegexBudget): void {
+  const [step, closure] = [dfa.step.bind(dfa), dfa.closure.bind(dfa)];
+  let comparedCount = 0;
+  dfa.step = (state, characterClass, character, anchor) => {
+    comparedCount = state.nfaStates.length;
+    return step(state, characterClass, character, anchor);
+  };
+  dfa.closure = (instructions, flags) => {
+    const reached = closure(instructions, flags);
+    budget.takeSteps(
+      reached.pcs.length + Math.ceil(comparedCount / COMPARISONS_PER_STEP),
+      "transition",
+    );
+    return reached;
   };
 }
 
@@ -191,8 +219,9 @@ function estimateInstructions(pattern: string): number {
   let termSize = 0;
   for (const [token, min, max] of pattern.matchAll(TOKEN)) {
     if (min !== undefined) {
-      const copies = Math.max(1, Number(min), Number(max ?? 0));
-      total += termSize * (copies - 1);
+      const copies = Math.min(Math.max(1, Number(min), Number(max ?? 0)), 2 * MAX_INSTRUCTIONS);
+      // re2js reads some of these tokens as literals.
+      total += Math.max(token.length, termSize * (copies - 1));
       termSize *= copies;
     } else if (token === ")") {
       total += 1;
@@ -202,6 +231,8 @@ function estimateInstructions(pattern: string): number {
       termSize = token.length + NAMED_CLASS_COST * (token.match(NAMED_CLASS)?.length ?? 0);
       total += termSize;
     }
+    // Infinity would lead to NaN, which exceeds no limit.
+    if (total > MAX_INSTRUCTIONS) return total;
   }
   // Ranges are compiled once, however often they are repeated.
   return total + (IGNORE_CASE_FLAG.test(pattern) ? estimateRanges(pattern) : 0);

@@ -1,0 +1,28 @@
+/** Caches for work that one request can repeat thousands of times with the same large input. */
+
+const LARGE_MAP_KEYS = 16;
+const largeMaps = new WeakSet<object>();
+
+/** Reports whether an immutable map has any key. V8 collects all keys even for the first one, so a large map is read only once. */
+export function hasKeys(map: object | null): boolean {
+  if (map === null) return false;
+  if (largeMaps.has(map)) return true;
+  const { length } = Object.keys(map);
+  if (length >= LARGE_MAP_KEYS) largeMaps.add(map);
+  return length > 0;
+}
+
+const RECENT_TEXTS_MAX = 32;
+
+/** Returns `convert` with a cache of its last results. The keys of all checks of a node repeat the same names. */
+export function cacheRecentTexts(convert: (text: string) => string): (text: string) => string {
+  const recent = new Map<string, string>();
+  return (text) => {
+    const known = recent.get(text);
+    if (known !== undefined) return known;
+    if (recent.size === RECENT_TEXTS_MAX) recent.clear();
+    const converted = convert(text);
+    recent.set(text, converted);
+    return converted;
+  };
+}

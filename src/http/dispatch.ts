@@ -126,6 +126,7 @@ export class Dispatcher {
         config: settings.config,
         cache: this.#cache,
         watches: this.#watches,
+        largeResponses: this.#largeResponses,
         path: target.path,
         pathParameter: target.path.slice(route.prefix.length),
         query,

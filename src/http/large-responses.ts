@@ -5,7 +5,7 @@
  * replies of servers then: each waiting response keeps a decoded reply in memory.
  */
 import { pause, yieldToEvents, type Clock } from "../platform/index.ts";
-import type { Encoded, LargeEncoding } from "./response.ts";
+import type { Pause } from "./response.ts";
 
 /** Number of waiting responses above which encoding slows down. */
 const MANY = 4;
@@ -25,7 +25,7 @@ export class LargeResponses {
   }
 
   /** @throws the signal's reason if the client disconnects, or the error of the encoding */
-  encode(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {
+  encode<T>(encoding: (pause: Pause) => Promise<T>, signal: AbortSignal): Promise<T> {
     this.#addCount(1);
     const encoded = this.#last.then(() => this.#run(encoding, signal));
     const done = (): void => this.#addCount(-1);
@@ -43,7 +43,7 @@ export class LargeResponses {
     this.#paused = undefined;
   }
 
-  async #run(encoding: LargeEncoding, signal: AbortSignal): Promise<Encoded> {
+  async #run<T>(encoding: (pause: Pause) => Promise<T>, signal: AbortSignal): Promise<T> {
     const clock = this.#clock;
     signal.throwIfAborted();
     await yieldToEvents(clock);

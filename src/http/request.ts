@@ -21,6 +21,7 @@ import type { HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
 import type { ResponseCache } from "./response-cache.ts";
+import type { LargeResponses } from "./large-responses.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
 
 export class HttpRequest {
@@ -32,6 +33,7 @@ export class HttpRequest {
   readonly query: Query;
   readonly cache: ResponseCache;
   readonly watches: SharedWatches;
+  readonly largeResponses: LargeResponses;
   /** IP address of the client; empty on a Unix socket. */
   readonly peerHost: string;
   readonly #exchange: Exchange;
@@ -48,7 +50,14 @@ export class HttpRequest {
     memory: HandlerMemory,
     parts: Pick<
       HttpRequest,
-      "context" | "config" | "path" | "pathParameter" | "query" | "cache" | "watches"
+      | "context"
+      | "config"
+      | "path"
+      | "pathParameter"
+      | "query"
+      | "cache"
+      | "watches"
+      | "largeResponses"
     >,
   ) {
     this.context = parts.context;
@@ -58,6 +67,7 @@ export class HttpRequest {
     this.query = parts.query;
     this.cache = parts.cache;
     this.watches = parts.watches;
+    this.largeResponses = parts.largeResponses;
     this.peerHost = exchange.peer.host;
     this.#exchange = exchange;
     this.#memory = memory;

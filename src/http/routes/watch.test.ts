@@ -170,3 +170,24 @@ test("sends a slow client the whole state again, and disconnects one that stops 
   expect(eventsIn(text).at(-1)).toMatchObject({ Event: "heartbeat", Index: 37 });
   slow.destroy();
 });
+
+test.each([
+  [5, '"Key":"a/4"'],
+  [300, "the watched data exceeds 134217728 characters"],
+])(
+  "encodes a watch of %i large values in the queue of large responses",
+  async (length, expected) => {
+    const entry = anEntry("", "x".repeat(500_000));
+    const store = fakeStore(...Array.from({ length }, (_, i) => ({ ...entry, Key: `a/${i}` })));
+    const platform = simPlatform({ seed: 1 });
+    await using server = await startTestServer({ platform, handlers: store.handlers });
+    let received = "";
+    void server
+      .exchange(requestText(), (text) => text.includes(expected) || text.length > 4e6)
+      .then((text) => (received = text));
+    await expect
+      .poll(() => platform.clock.run(1).then(() => received !== ""), { timeout: 20_000 })
+      .toBe(true);
+    expect(received.includes(expected)).toBe(true);
+  },
+);

@@ -2,6 +2,7 @@
  * `/v1/watch`: streams the current state and then each change in one response. Consul has no such endpoints; the data
  * is that of its blocking queries.
  */
+import { refused } from "../../errors/index.ts";
 import {
   entriesOf,
   CheckServiceNode,
@@ -12,6 +13,7 @@ import {
   text,
 } from "../../model/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
+import type { LargeResponses } from "../large-responses.ts";
 import {
   DATACENTERS_PARAMETERS,
   DC_PARAMETERS,
@@ -30,7 +32,7 @@ import {
   instanceWithWanAddress,
   translateAddresses,
 } from "../response-records.ts";
-import type { HttpResponse } from "../response.ts";
+import type { HttpResponse, Pause } from "../response.ts";
 import { defineRoute, type Operation, type Parameters } from "../route.ts";
 import { wantsPassing } from "./health.ts";
 import { CONTENT_TYPES, type Items, type WatchFormat, type WatchResult } from "./watch-stream.ts";
@@ -51,19 +53,63 @@ type Value<M extends MethodName> = Methods[M]["reply"] extends { readonly value:
   ? V
   : never;
 
-const servicesOf = ({ Services }: Value<"Catalog.ListServices">): Items =>
-  new Map(
-    entriesOf(Services).map(([Name, Tags]) => [nameJson({ Name }), serviceJson({ Name, Tags })]),
-  );
-const instancesOf = ({ Nodes }: Value<"Health.ServiceNodes">): Items =>
-  new Map(
-    Nodes.map((instance) => [
+/** The entries of `Items`. Each is encoded when it is read. */
+type LazyItems = Generator<readonly [key: string, item: string], undefined>;
+
+function* servicesOf({ Services }: Value<"Catalog.ListServices">): LazyItems {
+  for (const [Name, Tags] of entriesOf(Services))
+    yield [nameJson({ Name }), serviceJson({ Name, Tags })];
+}
+function* instancesOf({ Nodes }: Value<"Health.ServiceNodes">): LazyItems {
+  for (const instance of Nodes) {
+    yield [
       instanceIdJson({ Node: instance.Node.Node, ServiceID: instance.Service.ID }),
       instanceJson(instanceWithNonNullLists(instance)),
-    ]),
-  );
-const keysOf = ({ Entries }: Value<"KVS.List">): Items =>
-  new Map(Entries.map((entry) => [keyJson({ Key: entry.Key }), entryJson(entry)]));
+    ];
+  }
+}
+function* keysOf({ Entries }: Value<"KVS.List">): LazyItems {
+  for (const entry of Entries) yield [keyJson({ Key: entry.Key }), entryJson(entry)];
+}
+
+const AT_ONCE_MAX_CHARS = 1024 * 1024;
+/** The items of an event are joined without a pause. */
+const ITEMS_MAX_CHARS = 128 * 1024 * 1024;
+
+/**
+ * Encodes a small result at once, and a large one in portions.
+ * @throws {RollcallError} `request/refused` above `ITEMS_MAX_CHARS`
+ */
+function encodeItems(
+  queue: LargeResponses,
+  start: () => LazyItems,
+  signal: AbortSignal,
+): Items | Promise<Items> {
+  const items = new Map<string, string>();
+  let sizeChars = 0;
+  for (const [key, item] of start()) {
+    sizeChars += item.length;
+    // Starts again, so that a waiting result keeps no text in memory.
+    if (sizeChars > AT_ONCE_MAX_CHARS)
+      return queue.encode((pause) => encodeLargeItems(start(), pause), signal);
+    items.set(key, item);
+  }
+  return items;
+}
+
+async function encodeLargeItems(lazy: LazyItems, pause: Pause): Promise<Items> {
+  const items = new Map<string, string>();
+  let sizeChars = 0;
+  for (const [key, item] of lazy) {
+    sizeChars += item.length;
+    if (sizeChars > ITEMS_MAX_CHARS) {
+      throw refused(`the watched data exceeds ${ITEMS_MAX_CHARS} characters: watch a part of it`);
+    }
+    items.set(key, item);
+    await pause();
+  }
+  return items;
+}
 
 function watchServices(request: HttpRequest): Promise<HttpResponse> {
   const args = { ...watchOptions(request), NodeMetaFilters: nodeMetaFilters(request) };
@@ -108,7 +154,7 @@ async function watch<M extends ListMethod>(
   request: HttpRequest,
   method: M,
   args: Methods[M]["args"] & QueryOptions,
-  itemsOf: (value: Value<M>) => Items,
+  itemsOf: (value: Value<M>) => LazyItems,
 ): Promise<HttpResponse> {
   const { delegate } = request.context;
   const knownIndex = knownIndexOf(request);
@@ -119,7 +165,8 @@ async function watch<M extends ListMethod>(
       value: Value<M>;
       meta: { readonly Index: number };
     };
-    return { index: meta.Index, items: itemsOf(value) };
+    const items = await encodeItems(request.largeResponses, () => itemsOf(value), signal);
+    return { index: meta.Index, items };
   };
   const key = JSON.stringify([method, args]);
   request.errorHeaders = FAILED_READ_HEADERS;

@@ -166,3 +166,17 @@ test("refuses long names before it stores them", async () => {
     await expect(agent.get(request)).rejects.toThrow("the names of the certificate are too long");
   }
 });
+
+test("limits the certificates that wait, for each token and in total", async () => {
+  using agent = await agentUnderTest();
+  agent.state.failure = new RollcallError("raft/no-leader");
+  const countRefused = async (tokenCount: number, length: number): Promise<number> => {
+    const requests = Array.from({ length }, (_, i) =>
+      agent.get({ service: `s${i}`, token: `t${i % tokenCount}` }).then(() => "", String),
+    );
+    const errors = await agent.clock.until(Promise.all(requests));
+    return errors.filter((text) => text.includes("Too many pending")).length;
+  };
+  expect(await countRefused(2, 4100)).toBe(4);
+  expect(await countRefused(10, 8200)).toBe(8);
+});

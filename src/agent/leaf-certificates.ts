@@ -31,6 +31,8 @@ const NAMES_MAX_CHARS = 12_288;
  * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
  */
 const SIGNING_MAX = 8;
+/** Certificates that are being issued. Their requests continue after the client has disconnected. */
+const PENDING_MAX = { ofToken: 2048, total: 8192 } as const;
 
 export interface LeafCertificatesOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -68,6 +70,8 @@ export class LeafCertificates implements Disposable {
   readonly #subscription: Disposable;
   /** By token and service. */
   readonly #entries = new Map<string, Entry>();
+  readonly #pendingCountByToken = new Map<string, number>();
+  #pendingCount = 0;
   #signingCount = 0;
   /** Requests that wait until a running one has ended, oldest first. */
   readonly #queued: { resolve: () => void; reject: (error: unknown) => void }[] = [];
@@ -133,7 +137,7 @@ export class LeafCertificates implements Disposable {
   /** Concurrent requests share one renewal. */
   async #renew(entry: Entry, request: LeafRequest): Promise<Leaf> {
     const { clock, random } = this.#options.platform;
-    entry.issuing ??= this.#issue(request).finally(() => (entry.issuing = undefined));
+    entry.issuing ??= this.#issueWithinLimits(request).finally(() => (entry.issuing = undefined));
     try {
       return (entry.leaf = await entry.issuing);
     } catch (error) {
@@ -147,6 +151,24 @@ export class LeafCertificates implements Disposable {
       leaf.renewAt = clock.now() + RETRY_MS * (0.5 + random.float());
       return leaf;
     }
+  }
+
+  async #issueWithinLimits(request: LeafRequest): Promise<Leaf> {
+    const { token } = request;
+    const counts = this.#pendingCountByToken;
+    const addCount = (step: 1 | -1): void => {
+      this.#pendingCount += step;
+      counts.set(token, (counts.get(token) ?? 0) + step);
+      if (counts.get(token) === 0) counts.delete(token);
+    };
+    if (counts.get(token) === PENDING_MAX.ofToken || this.#pendingCount === PENDING_MAX.total) {
+      throw new RollcallError(
+        "request/rate-limited",
+        "Too many pending certificate requests: try again later",
+      );
+    }
+    addCount(1);
+    return this.#issue(request).finally(() => addCount(-1));
   }
 
   async #issue({ service, token, dnsNames = [] }: LeafRequest): Promise<Leaf> {

@@ -35,6 +35,9 @@ const TRANSLATORS: Readonly<Record<string, typeof sidecarResources>> = {
 /** The agent needs about a second for the configuration of so many, after each change that concerns one of them. */
 const LISTENERS_MAX = 1000;
 
+/** Streams of one proxy, which are updated without a pause. A proxy has one Envoy, or two during a hot restart. */
+const SUBSCRIBERS_MAX = 32;
+
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
 const FIRST_WAIT_MS = 10_000;
 
@@ -71,9 +74,12 @@ export interface ProxyConfigurationOptions extends SnapshotContext {
   readonly onUnused: () => void;
 }
 
+/** `refuse` must dispose of the subscription. */
+type AcceptedSubscriber = Omit<ProxySubscriber, "accept">;
+
 export class ProxyConfiguration implements Disposable {
   readonly #options: ProxyConfigurationOptions;
-  readonly #subscribers = new Set<ProxySubscriber>();
+  readonly #subscribers = new Set<AcceptedSubscriber>();
   readonly #dependencies: Dependencies;
   readonly #registration: Disposable;
   readonly #rebuild = (): void => this.#update();
@@ -94,8 +100,16 @@ export class ProxyConfiguration implements Disposable {
     changed();
   }
 
-  subscribe(subscriber: ProxySubscriber): Disposable {
+  subscribe(subscriber: AcceptedSubscriber): Disposable {
     this.#subscribers.add(subscriber);
+    if (this.#subscribers.size > SUBSCRIBERS_MAX) {
+      // The oldest stream is the most likely one to belong to an Envoy that no longer runs.
+      const [oldest] = this.#subscribers;
+      oldest?.refuse(
+        "resourceExhausted",
+        `the proxy has more than ${SUBSCRIBERS_MAX} streams: register a separate proxy for each Envoy`,
+      );
+    }
     if (this.#resources !== undefined) subscriber.update(this.#resources);
     return {
       [Symbol.dispose]: () => {

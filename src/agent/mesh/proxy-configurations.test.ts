@@ -12,6 +12,7 @@ import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../
 import { aclUnderTest, MANAGEMENT_SECRET } from "../../server/access/testkit.ts";
 import { authorityUnderTest } from "../../server/ca/testkit.ts";
 import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
+import { configEntryCommand } from "../../server/state/index.ts";
 import { CaRootsCache } from "../ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
 import { LocalState } from "../local/local-state.ts";
@@ -125,6 +126,9 @@ async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
         Op: "upsert",
         Entry: decodeConfigEntry(JSON.stringify(entry)),
       }),
+    /** Writes like a server of Consul, which accepts more. */
+    writeUnchecked: (entry: object) =>
+      servers.apply(configEntryCommand("upsert", decodeConfigEntry(JSON.stringify(entry)))),
     /** Delays new queries for a service, until the returned function is called. */
     stall: (method: MethodName, name: string): (() => void) => {
       let resume = (): void => {};
@@ -370,7 +374,7 @@ test("a proxy gets new intentions while a route of its upstream is invalid for E
   agent.connect();
   await agent.upstreams();
   const Routes = [{ Destination: { RetryOnStatusCodes: [2 ** 40] } }];
-  await agent.write({ Kind: "service-router", Name: "db", Routes });
+  agent.writeUnchecked({ Kind: "service-router", Name: "db", Routes });
   const Sources = [{ Name: "db", Action: "deny" }];
   await agent.write({ Kind: "service-intentions", Name: "web", Sources });
   await agent.upstreams();
@@ -390,4 +394,11 @@ test("ignores a custom cluster that is not valid JSON", async () => {
   agent.state.markConfigured(proxy.ID);
   agent.connect();
   expect(await agent.upstreams()).toEqual(["db"]);
+});
+
+test("ends the oldest streams of a proxy that has more than 32", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""]);
+  for (let i = 0; i < 40; i += 1) agent.connect();
+  expect(await agent.upstreams()).toHaveLength(32);
+  expect(agent.refusals).toEqual(Array(8).fill(expect.stringContaining("more than 32 streams")));
 });

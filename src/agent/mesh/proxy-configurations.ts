@@ -79,7 +79,10 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       else if (subscription === undefined) {
         accepted = entry.service;
         subscriber.accept();
-        subscription = this.#configurationOf(proxy.id).subscribe(subscriber);
+        subscription = this.#configurationOf(proxy.id).subscribe({
+          update: (resources) => subscriber.update(resources),
+          refuse,
+        });
       }
     };
     const registration = state.onChange(proxy.id, () => {

@@ -97,7 +97,7 @@ test.each<[name: string, entries: readonly object[], text: string]>([
         Routes: names(10_000, "r").map(() => routesTo({ PrefixRewrite: "" })),
       },
     ],
-    "the discovery chain has more than 16777216 characters",
+    "has too many routes",
   ],
   [
     "thousands of routes that repeat thousands of hash policies",

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import { laterFieldOf } from "./later-fields.ts";
 import { EntryList } from "./testkit.ts";
+import { normalizeConfigEntry } from "./validate-entry.ts";
 
 const HTTP = { Kind: "service-defaults", Name: "web", Protocol: "http" };
 const intentions = (...Sources: object[]) => ({ Kind: "service-intentions", Name: "web", Sources });
@@ -112,7 +113,7 @@ test.each([
   ],
   [routed({ RetryOn: ["5xx", "reset"], IdleTimeout: "1s" }), "true"],
   [routed({ RetryOn: ["4xx"] }), 'Route[0] contains an invalid retry condition: "4xx"'],
-  [routed({ IdleTimeout: "-1s" }), "Route[0] IdleTimeout cannot be negative"],
+  [routed({ IdleTimeout: "-1s" }), "true"],
   [setting("100%% %HOSTNAME% %REQ(:path?x):9% %START_TIME(%s.%3f)%"), "true"],
   [
     setting("100%"),
@@ -223,4 +224,27 @@ test.each([
   [resolver({ Failover: { "*": { Targets: [{ Service: "a" }] } } }), "Targets"],
 ])("finds what Consul 1.8 does not know in %j: %s", (entry, field) => {
   expect(laterFieldOf(decodeConfigEntry(JSON.stringify(entry)))).toBe(field);
+});
+
+test.each([
+  ["NumRetries -1 is out of range", routed({ NumRetries: -1 })],
+  ["RetryOnStatusCodes 4294967296 is out of range", routed({ RetryOnStatusCodes: [503, 2 ** 32] })],
+  [
+    "MinimumRingSize must be",
+    balanced({ Policy: "ring_hash", RingHashConfig: { MinimumRingSize: -1 } }),
+  ],
+  [
+    "MaximumRingSize must be",
+    balanced({ Policy: "ring_hash", RingHashConfig: { MaximumRingSize: 2 ** 40 } }),
+  ],
+  [
+    "ChoiceCount must be",
+    balanced({ Policy: "least_request", LeastRequestConfig: { ChoiceCount: 2 ** 32 } }),
+  ],
+  [
+    "exceeds MaximumRingSize",
+    balanced({ Policy: "ring_hash", RingHashConfig: { MaximumRingSize: 100 } }),
+  ],
+])("refuses a number that Envoy cannot use: %s", (error, entry) => {
+  expect(() => normalizeConfigEntry(decodeConfigEntry(JSON.stringify(entry)))).toThrow(error);
 });

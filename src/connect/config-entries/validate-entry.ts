@@ -1,6 +1,11 @@
 /** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
-import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
+import {
+  validateGatewayMode,
+  type ConfigEntry,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
+} from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
 import { validateAccessLogs } from "./validate-access-logs.ts";
 import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
@@ -18,7 +23,10 @@ interface Rules<E> {
 }
 
 const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
-  "service-defaults": { normalize: normalizeDefaults, validate: validateDefaults },
+  "service-defaults": {
+    normalize: normalizeDefaults,
+    validate: (entry) => validateDefaults(entry) ?? validateGatewayMode(entry.MeshGateway.Mode),
+  },
   "proxy-defaults": {
     normalize: (entry) => ({ ...entry, Name: GLOBAL }),
     validate: (entry) => validateProxyMode(entry) ?? validateAccessLogs(entry),

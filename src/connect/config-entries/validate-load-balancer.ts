@@ -4,6 +4,9 @@ import { isHashBased } from "../discovery-chain/index.ts";
 
 const POLICIES = new Set(["", "random", "round_robin", "least_request", "ring_hash", "maglev"]);
 const FIELDS = new Set(["header", "cookie", "query_parameter"]);
+/** Envoy refuses a cluster with a larger ring. */
+const RING_SIZE_MAX = 8 * 1024 * 1024;
+const DEFAULT_MINIMUM_RING_SIZE = 1024;
 
 export function validateLoadBalancer(balancer: LoadBalancer): string | undefined {
   const { Policy, RingHashConfig, LeastRequestConfig, HashPolicies } = balancer;
@@ -14,6 +17,18 @@ export function validateLoadBalancer(balancer: LoadBalancer): string | undefined
   ] as const) {
     if (config === null || Policy === wanted) continue;
     return `Bad LoadBalancer configuration. ${name} specified for incompatible load balancing policy "${Policy}"`;
+  }
+  for (const [name, value = 0, min, max] of [
+    ["MinimumRingSize", RingHashConfig?.MinimumRingSize, 1, RING_SIZE_MAX],
+    ["MaximumRingSize", RingHashConfig?.MaximumRingSize, 1, RING_SIZE_MAX],
+    ["ChoiceCount", LeastRequestConfig?.ChoiceCount, 2, 2 ** 32 - 1],
+  ] as const) {
+    if (value === 0 || (value >= min && value <= max)) continue;
+    return `Bad LoadBalancer configuration: ${name} must be between ${min} and ${max}`;
+  }
+  const ringSizeMin = RingHashConfig?.MinimumRingSize || DEFAULT_MINIMUM_RING_SIZE;
+  if (ringSizeMin > (RingHashConfig?.MaximumRingSize || RING_SIZE_MAX)) {
+    return `Bad LoadBalancer configuration: MinimumRingSize ${ringSizeMin} exceeds MaximumRingSize`;
   }
   if (!isHashBased(balancer) && HashPolicies?.length) {
     return `Bad LoadBalancer configuration: HashPolicies specified for non-hash-based Policy: "${Policy}"`;

@@ -1,5 +1,5 @@
 /** Normalizes and validates a `service-splitter`: its weights add up to 100. */
-import type { ServiceSplitter } from "../../model/index.ts";
+import { HASHED_CHARS_MAX, type ServiceSplitter } from "../../model/index.ts";
 import { roundWeight } from "../discovery-chain/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
@@ -16,11 +16,14 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     const { Weight, Service, ServiceSubset, Namespace } = split;
     const error = validateHeaderChanges(split);
     if (error !== undefined) return `Splits[${i}] ${error}`;
-    const destination = `service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}"`;
-    if (destinations.has(destination)) {
-      return `split destination occurs more than once: ${destination}`;
+    // Does not repeat the name of the entry, which can be long.
+    const key = JSON.stringify([Service === Name ? "" : Service, ServiceSubset, Namespace]);
+    if (key.length > HASHED_CHARS_MAX)
+      return `Splits[${i}] has a destination whose names are too long`;
+    if (destinations.has(key)) {
+      return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}"`;
     }
-    destinations.add(destination);
+    destinations.add(key);
     hundredths += Math.round(Weight * 100);
   }
   if (hundredths === 10_000) return undefined;

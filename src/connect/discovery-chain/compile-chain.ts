@@ -6,6 +6,7 @@
  */
 import { refused } from "../../errors/index.ts";
 import {
+  hasKeys,
   SECOND,
   type DiscoveryChain,
   type DiscoveryNode,
@@ -38,7 +39,7 @@ export interface ChainRequest {
 const NAMESPACE = "default";
 /** Limits the time and the depth of the recursion, also for targets and redirects. */
 const NODES_MAX = 1000;
-/** Limits the time for failover targets and redirects. Each subset repeats them, also those that add no node. */
+/** Limits the time for routes, splits, failover targets and redirects. They can repeat without adding a node. */
 const STEPS_MAX = 100_000;
 /** A longer ID counts as several steps. */
 const CHARS_PER_STEP = 256;
@@ -129,11 +130,14 @@ class ChainCompiler {
   /** Counts the step to a destination, and returns its ID. */
   #visit(destination: Destination): string {
     const id = targetId(destination);
-    this.#stepCount += Math.ceil(id.length / CHARS_PER_STEP);
-    if (this.#stepCount <= STEPS_MAX) return id;
-    throw refused(
-      `discovery chain "${this.#request.service}" has too many failover targets and redirects`,
-    );
+    this.#countStep(id.length, "failover targets and redirects");
+    return id;
+  }
+
+  #countStep(lengthChars: number, what: string): void {
+    this.#stepCount += Math.ceil(lengthChars / CHARS_PER_STEP);
+    if (this.#stepCount <= STEPS_MAX) return;
+    throw refused(`discovery chain "${this.#request.service}" has too many ${what}`);
   }
 
   /** An override with another protocol disables routers and splitters, which changes the chain. */
@@ -163,6 +167,7 @@ class ChainCompiler {
           ServiceSubset === ""
             ? this.#splitterOrResolver(name)
             : this.#resolver(this.#local(name, ServiceSubset));
+        this.#countStep(name.length + NextNode.length, "routes");
         return { Definition, NextNode };
       }),
     });
@@ -196,6 +201,7 @@ class ChainCompiler {
           name !== Name && ServiceSubset === ""
             ? this.#splitterOrResolver(name)
             : this.#resolver(this.#local(name, ServiceSubset));
+        this.#countStep(name.length + NextNode.length, "splits");
         const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
         return { Definition: changesHeaders ? split : null, Weight, NextNode };
       }),
@@ -388,7 +394,8 @@ const isEmpty = (entry: ServiceResolver): boolean =>
   entry.RequestTimeout === 0 &&
   entry.LoadBalancer === null &&
   entry.Redirect === null &&
-  Object.keys(entry.Subsets ?? {}).length + Object.keys(entry.Failover ?? {}).length === 0;
+  !hasKeys(entry.Subsets) &&
+  !hasKeys(entry.Failover);
 
 /** Proxies do not resolve services outside the mesh. */
 function requireNoSettings(service: string, entry: ServiceResolver | undefined): void {

@@ -119,11 +119,11 @@ function overridesByName<C extends { readonly Name: string }>(
 /** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. Each proxy writes the result to the catalog. */
 const SETTINGS_MAX_CHARS = 2 * 1024 * 1024;
 
-const textLength = (settings: Settings): number =>
-  Object.values(settings).reduce<number>(
-    (sum, value) => sum + (typeof value === "string" ? value.length : 0),
-    0,
-  );
+function textLength(value: unknown): number {
+  if (typeof value === "string") return value.length;
+  const parts: readonly unknown[] = Object.values(value ?? {});
+  return parts.reduce<number>((sum, part) => sum + textLength(part), 0);
+}
 
 /** Without Go's zero values, which would replace the settings of other entries. */
 const withoutZeros = (settings: Settings): Settings =>

@@ -15,6 +15,7 @@ let grpc: GrpcServer;
 let listener: Server;
 const clients: ClientHttp2Session[] = [];
 let closedCount = 0;
+const LARGE_MESSAGE = Buffer.alloc(30 * 1024 * 1024);
 
 beforeEach(async () => {
   // Repeats each message, and accepts a caller with its first one.
@@ -23,6 +24,7 @@ beforeEach(async () => {
       const text = Buffer.from(message).toString();
       if (text === "refuse me") return call.end("permissionDenied", "permission denied");
       call.accept();
+      if (text === "large") return call.send(LARGE_MESSAGE);
       call.send(Buffer.from(text));
     },
     closed: () => {
@@ -109,6 +111,15 @@ test("disconnects a client that requests messages and does not read them", async
   const request = frame("x".repeat(1_000_000));
   for (let i = 0; i < 40; i++) stream.write(request);
   await expect.poll(() => closedCount, { timeout: 30_000 }).toBe(1);
+});
+
+test("limits the messages that all clients together do not read", async () => {
+  for (let i = 0; i < 12; i++) call().write(frame("large"));
+  await expect.poll(() => closedCount, { timeout: 10_000 }).toBe(4);
+  const other = call();
+  other.write(frame("hello"));
+  await once(other, "data");
+  expect(closedCount).toBe(4);
 });
 
 const closed = (one: ClientHttp2Session | ClientHttp2Stream): Promise<void> =>

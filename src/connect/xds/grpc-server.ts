@@ -6,7 +6,7 @@
  */
 import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import { protectSession, yieldToEvents, type Clock } from "../../platform/index.ts";
+import { largestOf, protectSession, yieldToEvents, type Clock } from "../../platform/index.ts";
 
 const HEADER_BYTES = 5;
 /** The first message of an Envoy lists its extensions and resources. */
@@ -15,6 +15,8 @@ const MESSAGE_MAX_BYTES = 1024 * 1024;
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
 /** Limit of the messages that a client has not read. Beyond it, its call ends. */
 const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
+/** Limit of the unread messages of all calls. Beyond it, the call with the most unread bytes loses its connection. */
+const UNSENT_TOTAL_MAX_BYTES = 256 * 1024 * 1024;
 /** Messages of one call in one iteration of the event loop. A small message can take milliseconds. */
 const MESSAGES_PER_ITERATION = 16;
 /** Time until the caller of a connection must be accepted. */
@@ -73,6 +75,8 @@ export class GrpcServer implements Disposable {
   readonly #pending = new Map<Duplex, Connection>();
   #server: Http2Server | undefined;
   #incompleteBytes = 0;
+  readonly #unsentBytes = new Map<ServerHttp2Stream, number>();
+  #unsentTotalBytes = 0;
   #isClosed = false;
 
   constructor(options: GrpcServerOptions) {
@@ -140,22 +144,36 @@ export class GrpcServer implements Disposable {
       method: header(":path"),
       header,
       accept: () => this.#removePending(connection),
-      send: (message) => {
-        if (stream.writableLength > UNSENT_MAX_BYTES) {
-          stream.destroy();
-          return;
-        }
-        if (stream.closed || stream.destroyed) return;
-        if (!stream.headersSent) respond(stream);
-        const head = Buffer.alloc(HEADER_BYTES);
-        head.writeUInt32BE(message.length, 1);
-        stream.write(head);
-        stream.write(message);
-      },
+      send: (message) => this.#send(stream, message),
       end: (status, message) => endCall(this.#options.clock, stream, status, message),
     });
-    stream.once("close", () => handler.closed());
+    stream.once("close", () => {
+      this.#countUnsent(stream);
+      handler.closed();
+    });
     this.#readMessages(stream, handler);
+  }
+
+  #send(stream: ServerHttp2Stream, message: Uint8Array): void {
+    if (stream.writableLength > UNSENT_MAX_BYTES) stream.destroy();
+    if (stream.closed || stream.destroyed) return;
+    if (!stream.headersSent) respond(stream);
+    const head = Buffer.alloc(HEADER_BYTES);
+    head.writeUInt32BE(message.length, 1);
+    stream.write(head);
+    stream.write(message, () => this.#countUnsent(stream));
+    this.#countUnsent(stream);
+    if (this.#unsentTotalBytes <= UNSENT_TOTAL_MAX_BYTES) return;
+    const [largest] = largestOf(this.#unsentBytes, (sizeBytes) => sizeBytes);
+    largest.session?.destroy();
+    this.#countUnsent(largest.destroy());
+  }
+
+  #countUnsent(stream: ServerHttp2Stream): void {
+    const sizeBytes = stream.destroyed ? 0 : stream.writableLength;
+    this.#unsentTotalBytes += sizeBytes - (this.#unsentBytes.get(stream) ?? 0);
+    if (sizeBytes === 0) this.#unsentBytes.delete(stream);
+    else this.#unsentBytes.set(stream, sizeBytes);
   }
 
   #readMessages(stream: ServerHttp2Stream, handler: CallHandler): void {

@@ -54,3 +54,26 @@ test("only a change of instances leaves all resources but the endpoints as they 
   mesh.entries.put({ Kind: "service-resolver", Name: "db", ConnectTimeout: "1s" });
   expect(differsOnlyInInstances(before, { ...before, upstreams: [mesh.upstream(db)] })).toBe(false);
 });
+
+test("negative timeouts and weights become 0", async () => {
+  const mesh = await Mesh.create(1_767_225_600_000);
+  const put = (entry: object) => expect(mesh.entries.put(entry)).toMatchObject({ status: 200 });
+  put({ Kind: "proxy-defaults", Config: { protocol: "http" } });
+  put({
+    Kind: "service-splitter",
+    Name: "db",
+    Splits: [{ Weight: 150 }, { Weight: -50, Service: "api" }],
+  });
+  put({
+    Kind: "service-router",
+    Name: "db",
+    Routes: [{ Destination: { RequestTimeout: "-1s", IdleTimeout: "-1s" } }],
+  });
+  const messages = sidecarResources(
+    mesh.snapshot(sidecarOf("web", { Upstreams: [upstreamTo("db", 9000)] })),
+  );
+  expect(JSON.stringify(messages.routes)).toMatch(
+    /"weight":10000.*"weight":0.*"timeout":"0s","idle_timeout":"0s"/,
+  );
+  expect(encodeResources(messages).routes.size).toBe(1);
+});

@@ -46,7 +46,8 @@ function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Message {
   }
   const clusters = (node.Splits ?? []).map(({ Definition, Weight, NextNode }) => ({
     ...destinationName(upstream, NextNode),
-    weight: Math.round(Weight * WEIGHT_UNIT),
+    // Consul accepts weights such as 150 and -50.
+    weight: Math.round(Math.min(Math.max(0, Weight), 100) * WEIGHT_UNIT),
     ...headerFields(Definition),
   }));
   return { weighted_clusters: { clusters }, ...settings };
@@ -87,6 +88,9 @@ function matchOf(http: HttpMatch | null | undefined): Message {
   };
 }
 
+/** A negative duration disables the timeout, as in Consul 1.18. Envoy needs 0 for that. */
+const toTimeout = (nanoseconds: number): string => milliseconds(Math.max(0, nanoseconds) / 1e6);
+
 function settingsOf(definition: Route["Definition"]): Message {
   const { PrefixRewrite, RequestTimeout, NumRetries, RetryOnConnectFailure, RetryOnStatusCodes } =
     definition?.Destination ?? {};
@@ -104,8 +108,8 @@ function settingsOf(definition: Route["Definition"]): Message {
   };
   return {
     ...(PrefixRewrite ? { prefix_rewrite: PrefixRewrite } : {}),
-    ...(RequestTimeout ? { timeout: milliseconds(RequestTimeout / 1e6) } : {}),
-    ...(IdleTimeout ? { idle_timeout: milliseconds(IdleTimeout / 1e6) } : {}),
+    ...(RequestTimeout ? { timeout: toTimeout(RequestTimeout) } : {}),
+    ...(IdleTimeout ? { idle_timeout: toTimeout(IdleTimeout) } : {}),
     ...(Object.keys(retries).length === 0 ? {} : { retry_policy: retries }),
   };
 }

@@ -69,7 +69,13 @@ test.each([
 test("a token cannot register a check with the ID of another one", async () => {
   const register = (path: string, body: object) => send("PUT", `/v1/agent/${path}`, LOW, body);
   expect(await register("service/register", { Name: "web" })).toMatchObject({ status: 200 });
-  for (const Name of ["DB-check", "SerfHealth", "_Node_maintenance", "_service_maintenance:db-1"]) {
+  for (const Name of [
+    "DB-check",
+    "SerfHealth",
+    "externalNodeHealth",
+    "_Node_maintenance",
+    "_service_maintenance:db-1",
+  ]) {
     const check = { Name, ServiceID: "web", TTL: "1h" };
     expect([Name, (await register("check/register", check)).status]).toEqual([Name, 403]);
   }
@@ -151,3 +157,26 @@ test.each(["monitor", "metrics/stream"])(
     expect(stream.readable).toBe(false);
   },
 );
+
+test("a full sync replaces records of another service that have taken the IDs of local ones", async () => {
+  const Service = { ID: "web-9", Service: "other" };
+  const Check = { CheckID: "web-9-check", ServiceID: "db-1" };
+  const taken = { Node: "n1", SkipNodeUpdate: true, Service, Check };
+  await agent.platform.clock.run(10_000);
+  expect(await send("PUT", "/v1/catalog/register", ROOT, taken)).toMatchObject({ status: 200 });
+  const own = { ID: "web-9", Name: "web", Check: { CheckID: "web-9-check", TTL: "1h" } };
+  await send("PUT", "/v1/agent/service/register", LOW, own);
+  const readChecks = async () => (await send("GET", "/v1/health/checks/web", ROOT)).body;
+  expect(await readChecks()).not.toContain("web-9-check");
+  await agent.platform.clock.run(180_000);
+  expect(await readChecks()).toContain("web-9-check");
+});
+
+test("two services whose IDs differ only in case share one record of the catalog", async () => {
+  for (const ID of ["twin", "TWIN"]) {
+    expect(
+      await send("PUT", "/v1/agent/service/register", ROOT, { ID, Name: "twin" }),
+    ).toMatchObject({ status: 200 });
+  }
+  expect(JSON.parse((await send("GET", "/v1/catalog/service/twin", ROOT)).body)).toHaveLength(1);
+});

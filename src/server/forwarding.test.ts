@@ -162,3 +162,12 @@ test("long consistent reads that one heartbeat confirms start in portions, round
   await clock.until(Promise.all(replies));
   expect(started.join("")).toBe("aaabaa");
 });
+
+test("an index that a client has chosen does not make a follower forward later queries", async () => {
+  const { clock, state, delegate, query } = follower();
+  await clock.until(
+    delegate.call("Internal.RecentChanges", { ...DEFAULT_QUERY, Consistency: "stale", After: 10 }),
+  );
+  state.lastContactMs = 0;
+  expect(await query()).toEqual(["own"]);
+});

@@ -189,7 +189,7 @@ test("a vote of a server in the Raft configuration is answered, if it comes from
 test("a request whose log entry would be too long is refused before it reaches the log", async () => {
   const { platform, server } = await start();
   const { lastIndex } = server.consensus;
-  const checks = Array.from({ length: 40_000 }, () => ZERO_CHECK);
+  const checks = Array.from({ length: 40_000 }, () => ({ ...ZERO_CHECK, CheckID: "c" }));
   const request = server.delegate.call("Catalog.Register", registration("n9", { checks }));
   const error = await platform.clock.until(request.catch((reason: unknown) => reason));
   expect(error).toMatchObject({ status: 413 });

@@ -91,6 +91,7 @@ function groupChecks(all: readonly HealthCheck[], index: number): NodeChecks {
     if (known === undefined) byService.set(check.ServiceID, [check]);
     else known.push(check);
   }
+  const ofNode = decisiveChecks(byService.get("") ?? []);
   const decisive = new Map<string, readonly HealthCheck[]>();
   return {
     index,
@@ -99,7 +100,7 @@ function groupChecks(all: readonly HealthCheck[], index: number): NodeChecks {
       let checks = decisive.get(id);
       if (checks === undefined) {
         const own = id === "" ? [] : (byService.get(id) ?? []);
-        checks = decisiveChecks([...(byService.get("") ?? []), ...own]);
+        checks = decisiveChecks([...ofNode, ...own]);
         decisive.set(id, checks);
       }
       return checks;

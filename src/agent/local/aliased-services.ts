@@ -11,7 +11,7 @@ import type { LocalState } from "./local-state.ts";
 
 interface AliasedService {
   readonly listeners: Set<() => void>;
-  readonly subscription: Disposable;
+  readonly subscriptions: readonly Disposable[];
   /** undefined until an alias reads them. */
   checks: readonly HealthCheck[] | undefined;
   /** Set after a change, until the aliases are notified. */
@@ -22,19 +22,23 @@ export class AliasedServices {
   readonly #state: LocalState;
   readonly #clock: Clock;
   readonly #services = new Map<string, AliasedService>();
+  /** The decisive checks of the node; undefined after a change. */
+  #nodeChecks: readonly HealthCheck[] | undefined;
 
   constructor(state: LocalState, clock: Clock) {
     this.#state = state;
     this.#clock = clock;
+    state.onCheckChange("", () => (this.#nodeChecks = undefined));
   }
 
   /** Returns the checks that decide the status of the service's aliases, as of the last notification. */
   decisiveChecks(serviceId: string): readonly HealthCheck[] {
     const service = this.#services.get(serviceId);
     if (service?.checks !== undefined) return service.checks;
-    const ofNode = this.#state.checksOfService("");
-    const entries = [...ofNode, ...this.#state.checksOfService(serviceId)];
-    const checks = decisiveChecks(entries.map(({ check }) => check));
+    const checksOf = (id: string): readonly HealthCheck[] =>
+      this.#state.checksOfService(id).map(({ check }) => check);
+    this.#nodeChecks ??= decisiveChecks(checksOf(""));
+    const checks = decisiveChecks([...this.#nodeChecks, ...checksOf(serviceId)]);
     if (service !== undefined) service.checks = checks;
     return checks;
   }
@@ -48,7 +52,7 @@ export class AliasedServices {
         service.listeners.delete(listener);
         if (service.listeners.size > 0 || this.#services.get(serviceId) !== service) return;
         this.#services.delete(serviceId);
-        service.subscription[Symbol.dispose]();
+        for (const one of service.subscriptions) one[Symbol.dispose]();
         service.timer?.[Symbol.dispose]();
       },
     };
@@ -61,10 +65,14 @@ export class AliasedServices {
       for (const listener of service.listeners) listener();
     };
     const changed = (): void => void (service.timer ??= this.#clock.after(0, notify));
-    const subscription = this.#state.onChange(serviceId, changed);
+    const subscriptions = [
+      this.#state.onChange(serviceId, changed),
+      this.#state.onCheckChange(serviceId, changed),
+      this.#state.onCheckChange("", changed),
+    ];
     const service: AliasedService = {
       listeners: new Set(),
-      subscription,
+      subscriptions,
       checks: undefined,
       timer: undefined,
     };

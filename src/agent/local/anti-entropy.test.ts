@@ -14,7 +14,15 @@ import type { Delegate } from "../../rpc/index.ts";
 import { unknownOutcome } from "../../rpc/call-failure.ts";
 import type { NodeInfo } from "../node-info.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
+import { markChecks, markServices } from "./catalog-differences.ts";
 import { LocalState } from "./local-state.ts";
+
+test("does not deregister its node because of a record with an empty ID", () => {
+  const state = new LocalState(simPlatform({ seed: 1 }).clock);
+  markServices(state, { "": DEFAULT_SERVICE, old: DEFAULT_SERVICE }, new Map());
+  markChecks(state, [{ ...ZERO_CHECK, ServiceID: "OLD" }], new Map());
+  expect([...state.removedServices.keys(), ...state.removedChecks.keys()]).toEqual(["old"]);
+});
 
 // An unhandled rejection would end the process.
 test("handles and retries a call that fails while an earlier one is pending", async () => {

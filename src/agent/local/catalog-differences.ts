@@ -4,6 +4,7 @@
  */
 import {
   CONSUL_SERVICE,
+  entriesOf,
   SERF_HEALTH,
   HealthCheck,
   Node,
@@ -27,7 +28,7 @@ export function markServices(
   refused: Removals,
 ): void {
   for (const [id, entry] of state.services) {
-    const remote = remoteServices[id];
+    const remote = Object.hasOwn(remoteServices, id) ? remoteServices[id] : undefined;
     if (remote !== undefined && entry.service.EnableTagOverride) {
       adoptTags(state, entry, remote.Tags);
     }
@@ -35,8 +36,11 @@ export function markServices(
     const isSame = remote !== undefined && sameService(remote, current.service);
     mark(state.unsyncedServices, id, !isSame);
   }
-  for (const id of Object.keys(remoteServices)) {
-    if (state.services.has(id) || id === CONSUL_SERVICE) continue;
+  for (const [id, { Service }] of entriesOf(remoteServices)) {
+    const local = state.services.get(id);
+    // The token of the local service may not replace a service with another name.
+    const isConflict = state.refusedServices.has(id) && local?.service.Service !== Service;
+    if ((local !== undefined && !isConflict) || id === CONSUL_SERVICE) continue;
     markRemoved(state.removedServices, id, refused.get(id) ?? { token: "", serviceId: "" });
   }
 }
@@ -53,7 +57,8 @@ export function markChecks(
     present.add(id);
     const local = state.checks.get(id);
     if (local !== undefined) mark(state.unsyncedChecks, id, !sameCheck(remote, local));
-    else if (id !== SERF_HEALTH) {
+    const isConflict = state.refusedChecks.has(id) && local?.check.ServiceID !== serviceId;
+    if ((local === undefined || isConflict) && id !== SERF_HEALTH) {
       markRemoved(state.removedChecks, id, refused.get(id) ?? { token: "", serviceId });
     }
   }
@@ -67,7 +72,8 @@ export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): vo
 
 /** Marks a record of the catalog that does not exist locally. A removal that is already marked keeps its token. */
 function markRemoved(removed: Removals, id: string, removal: Removal): void {
-  if (!removed.has(id)) removed.set(id, removal);
+  // A deregistration with an empty ID would remove the whole node.
+  if (id !== "" && !removed.has(id)) removed.set(id, removal);
 }
 
 function adoptTags(state: LocalState, entry: ServiceEntry, tags: NodeService["Tags"]): void {

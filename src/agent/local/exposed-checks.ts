@@ -123,7 +123,7 @@ export class ExposedChecks {
       if (exposed.has(DestinationServiceID)) continue;
       exposed.add(DestinationServiceID);
       for (const { check, definition } of state.checksOfService(DestinationServiceID)) {
-        const target = definition && targetOf(definition);
+        const target = definition && cachedTargetOf(definition);
         if (target) wanted.set(check.CheckID, { proxy, target });
       }
     }
@@ -136,6 +136,14 @@ export class ExposedChecks {
       if (!used.has(port)) yield port;
     }
   }
+}
+
+/** Each sync needs the targets of all checks, whose URLs can be long. */
+const targets = new WeakMap<CheckDefinition, Target | undefined>();
+
+function cachedTargetOf(definition: CheckDefinition): Target | undefined {
+  if (!targets.has(definition)) targets.set(definition, targetOf(definition));
+  return targets.get(definition);
 }
 
 /** Returns undefined for other types, and for checks with TLS: a proxy cannot see their paths. */

@@ -75,16 +75,17 @@ export class LocalState {
   readonly removedChecks = new Map<string, Removal>();
 
   /** IDs of the checks of each service; those of the node have the key "". */
-  readonly #checksByService = new IdGroups();
-  readonly #servicesByFoldedId = new IdGroups();
-  readonly #checksByFoldedId = new IdGroups();
+  readonly #checksByService = new Groups<string>();
+  readonly #servicesByFoldedId = new Groups<string>();
+  readonly #checksByFoldedId = new Groups<string>();
   readonly #clock: Clock;
   /** Functions that add the settings of config entries to proxies, by service ID. */
   readonly #settings = new Map<string, AddSettings>();
   /** By the ID of the proxy. */
   readonly #checkPaths = new Map<string, readonly CheckPath[]>();
   /** By service ID. */
-  readonly #listeners = new Map<string, Set<() => void>>();
+  readonly #serviceListeners = new Groups<() => void>();
+  readonly #checkListeners = new Groups<() => void>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -190,7 +191,9 @@ export class LocalState {
     });
     this.#checksByService.add(check.ServiceID, check.CheckID);
     this.#checksByFoldedId.add(foldCase(check.CheckID), check.CheckID);
-    this.#notify(check.ServiceID);
+    this.#notifyOfCheck(check.ServiceID);
+    if (entry !== undefined && entry.check.ServiceID !== check.ServiceID)
+      this.#notifyOfCheck(entry.check.ServiceID);
   }
 
   removeCheck(id: string): void {
@@ -203,7 +206,7 @@ export class LocalState {
     this.unsyncedChecks.delete(id);
     this.refusedChecks.delete(id);
     this.removedChecks.set(id, { token: entry.token, serviceId });
-    this.#notify(serviceId);
+    this.#notifyOfCheck(serviceId);
   }
 
   /** @returns what changed. A changed output is marked later. */
@@ -221,7 +224,7 @@ export class LocalState {
       isOutputDeferred: !isStatusNew,
     });
     if (isStatusNew) this.unsyncedChecks.add(id);
-    this.#notify(check.ServiceID);
+    this.#notifyOfCheck(check.ServiceID);
     return isStatusNew ? "status" : "output";
   }
 
@@ -258,45 +261,51 @@ export class LocalState {
     }
   }
 
-  /** Calls `listener` after every change of this service, its checks, or the checks of the node, until disposed. */
+  /** Calls `listener` after every change of this service, until disposed. Its checks do not count. */
   onChange(serviceId: string, listener: () => void): Disposable {
-    const listeners = this.#listeners.get(serviceId) ?? new Set();
-    this.#listeners.set(serviceId, listeners.add(listener));
-    return {
-      [Symbol.dispose]: () => {
-        listeners.delete(listener);
-        if (listeners.size === 0 && this.#listeners.get(serviceId) === listeners) {
-          this.#listeners.delete(serviceId);
-        }
-      },
-    };
+    return this.#serviceListeners.addUntilDisposed(serviceId, listener);
   }
 
-  /** @param serviceId "" for a check of the node, which concerns all services */
+  /** Calls `listener` after every change of a check of this service, until disposed. @param serviceId "": the checks of the node */
+  onCheckChange(serviceId: string, listener: () => void): Disposable {
+    return this.#checkListeners.addUntilDisposed(serviceId, listener);
+  }
+
   #notify(serviceId: string): void {
-    const concerned =
-      serviceId === "" ? [...this.#listeners.values()] : [this.#listeners.get(serviceId) ?? []];
-    for (const listeners of concerned) for (const listener of listeners) listener();
+    for (const listener of this.#serviceListeners.values(serviceId)) listener();
+  }
+
+  #notifyOfCheck(serviceId: string): void {
+    for (const listener of this.#checkListeners.values(serviceId)) listener();
   }
 }
 
-/** Sets of IDs by key. */
-class IdGroups {
-  readonly #groups = new Map<string, Set<string>>();
+/** Sets of values by key. */
+class Groups<T> {
+  readonly #groups = new Map<string, Set<T>>();
 
-  get(key: string): readonly string[] {
-    return [...(this.#groups.get(key) ?? [])];
+  get(key: string): readonly T[] {
+    return [...this.values(key)];
   }
 
-  add(key: string, id: string): void {
-    const group = this.#groups.get(key);
-    if (group === undefined) this.#groups.set(key, new Set([id]));
-    else group.add(id);
+  values(key: string): Iterable<T> {
+    return this.#groups.get(key) ?? [];
   }
 
-  delete(key: string, id: string): void {
+  add(key: string, value: T): void {
     const group = this.#groups.get(key);
-    if (group?.delete(id) === true && group.size === 0) this.#groups.delete(key);
+    if (group === undefined) this.#groups.set(key, new Set([value]));
+    else group.add(value);
+  }
+
+  addUntilDisposed(key: string, value: T): Disposable {
+    this.add(key, value);
+    return { [Symbol.dispose]: () => this.delete(key, value) };
+  }
+
+  delete(key: string, value: T): void {
+    const group = this.#groups.get(key);
+    if (group?.delete(value) === true && group.size === 0) this.#groups.delete(key);
   }
 }
 

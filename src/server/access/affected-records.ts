@@ -6,6 +6,7 @@
 import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
+  CONSUL_SERVICE,
   foldCase,
   isCheckOfNode,
   sameRecord,
@@ -101,6 +102,10 @@ function affectedByService(node: string, service: NodeService, records: Records)
   const isProxy = service.Kind === "connect-proxy" && destination !== "";
   return [
     given("service", service.Service),
+    // Agents never deregister this ID.
+    ...(foldCase(idOfService(service)) === CONSUL_SERVICE
+      ? [given("service", CONSUL_SERVICE)]
+      : []),
     ...(isProxy ? [given("service", destination)] : []),
     ...ownersOfService(node, idOfService(service), records),
   ];

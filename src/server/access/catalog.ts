@@ -197,23 +197,27 @@ export const readablePart = (caller: ResolvedToken, info: NodeInfo): NodeInfo | 
       }
     : undefined;
 
-/** A cut name, and the common prefix of several keys, stand for all keys that start with it. */
+/** A cut name, and the common prefix of several keys, stand for all names that start with it. */
 function canSeeChange(
   caller: ResolvedToken,
   { Kind, Name, Node, Service, Count }: StateChange,
 ): boolean {
   const { authorizer } = caller;
+  const canRead = (resource: "node" | "service" | "session", name: string): boolean =>
+    name.length >= NAME_MAX_LENGTH
+      ? authorizer.allowsAll(resource, "read")
+      : authorizer.allows(resource, name, "read");
   switch (Kind) {
     case "key":
       return Count > 0 || Name.length >= NAME_MAX_LENGTH
         ? authorizer.allowsPrefix("key", Name, "read")
         : canReadKey(caller, Name);
     case "session":
-      return authorizer.allows("session", Node, "read");
+      return canRead("session", Node);
     case "node":
     case "service":
     case "check":
-      return canReadNode(caller, Node) && (Service === "" || canReadService(caller, Service));
+      return canRead("node", Node) && (Service === "" || canRead("service", Service));
     case "leader":
     case "snapshot":
       return true;

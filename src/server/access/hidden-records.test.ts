@@ -334,3 +334,52 @@ test("a filter does not fail because it took too long for the records of another
   await expect(call("Health.ChecksInState", args)).rejects.toThrow("Filter takes too long");
   await expect(delegate.call("Health.ChecksInState", { ...args, Token })).resolves.toBeDefined();
 });
+
+test.each(["Catalog.ServiceNodes", "Health.ServiceNodes"] as const)(
+  "%s does not merge the settings of a hidden service into its readable proxy",
+  async (method) => {
+    const { call, delegate, token: Token } = await setUp(`${NODE} ${WEB}`);
+    const Expose = { Paths: [{ Path: "/s3cret", LocalPathPort: 1, ListenerPort: 2 }] };
+    const Entry = decodeConfigEntry(
+      JSON.stringify({ Kind: "service-defaults", Name: "payroll", Expose }),
+    );
+    await call("ConfigEntry.Apply", { Op: "upsert", Entry });
+    const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "payroll" };
+    const service = { Kind: "connect-proxy", ID: "proxy", Service: "web", Port: 1, Proxy } as const;
+    await call("Catalog.Register", registration("vault", { service }));
+    const args = query({
+      ...SERVICE,
+      ServiceName: "web",
+      Status: "any" as const,
+      MergeCentralConfig: true,
+    });
+    expect(JSON.stringify(await call(method, args))).toContain("/s3cret");
+    const limited = JSON.stringify(await delegate.call(method, { ...args, Token }));
+    expect(limited).toContain("connect-proxy");
+    expect(limited).not.toContain("/s3cret");
+  },
+);
+
+test("another service cannot have the ID of the servers' service", async () => {
+  const { delegate, token: Token } = await setUp('service "web" { policy = "write" }');
+  const register = (ID: string) =>
+    delegate.call("Catalog.Register", {
+      ...registration("vault", { service: { ID, Service: "web" } }),
+      SkipNodeUpdate: true,
+      Token,
+    });
+  await register("w2");
+  await expect(register("consul")).rejects.toThrow("Permission denied");
+});
+
+test("recent changes omit a hidden node whose name is cut", async () => {
+  const name = "x".repeat(600);
+  const {
+    apply,
+    delegate,
+    token: Token,
+  } = await setUp(`node_prefix "" { policy = "read" } node "${name}" { policy = "deny" }`);
+  apply({ type: "Register", body: registration(name) });
+  const { value } = await delegate.call("Internal.RecentChanges", query({ After: 0, Token }));
+  expect(value.Changes?.filter(({ Kind }) => Kind === "node")).toMatchObject([{ Node: "vault" }]);
+});

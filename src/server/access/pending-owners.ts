@@ -28,7 +28,7 @@ type Claim = readonly [record: string, owner: string];
 
 /** The length separates the parts, which can contain any character. */
 const recordKey = (kind: string, name: string, id = ""): string =>
-  `${kind} ${name.length} ${foldCase(name)}${foldCase(id)}`;
+  `${kind} ${foldCase(name).length} ${foldCase(name)}${foldCase(id)}`;
 
 export class PendingOwners implements PendingRecords {
   readonly #store: Pick<Store, "view">;

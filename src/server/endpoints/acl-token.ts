@@ -91,10 +91,13 @@ function stubOf(token: AclToken): AclTokenListStub {
 export const aclTokenHandlers: Handlers<"ACL.Token"> &
   Pick<Handlers<"ACL">, "ACL.Get" | "ACL.List"> = {
   "ACL.TokenRead": async (context, args, signal) => {
-    if (args.TokenIDType === "accessor") {
+    const isByAccessor = args.TokenIDType === "accessor";
+    const authorize = async (): Promise<void> =>
       requireAccess(await aclOf(context).tokens.resolve(args.Token), "acl", "", "read");
-    }
+    if (isByAccessor) await authorize();
     const answer = await readToken(context, args, signal);
+    // The caller can have lost its permission while the query waited.
+    if (isByAccessor && args.MinQueryIndex > 0) await authorize();
     const { Token } = answer.value;
     if (Token === null) return answer;
     if (isExpired(Token, context.platform.clock.wallMs())) {

@@ -211,3 +211,38 @@ test("refuses every method while access control is disabled", async () => {
     delegate.call("ACL.PolicyDelete", { Datacenter: "", PolicyID: GLOBAL_MANAGEMENT_ID }),
   ).rejects.toThrow("ACL support disabled");
 });
+
+test("an update does not restore a token, policy or role that is being deleted", async () => {
+  const acl = await aclUnderTest();
+  const ACLToken = await createToken(acl, {});
+  const Policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p" } });
+  const Role = await acl.call("ACL.RoleSet", { Role: { ...zeroValue(AclRole), Name: "r" } });
+  acl.others.commitMs = 10;
+  const deletions = [
+    acl.call("ACL.TokenDelete", { TokenID: ACLToken.AccessorID }),
+    acl.call("ACL.PolicyDelete", { PolicyID: Policy.ID }),
+    acl.call("ACL.RoleDelete", { RoleID: Role.ID }),
+  ];
+  await acl.platform.clock.run(1);
+  const updates = Promise.allSettled([
+    acl.call("ACL.TokenSet", { ACLToken, Create: false }),
+    acl.call("ACL.PolicySet", { Policy }),
+    acl.call("ACL.RoleSet", { Role }),
+  ]);
+  const [results] = await acl.platform.clock.until(Promise.all([updates, ...deletions]));
+  expect(results.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
+  expect(acl.store.view().acl.token(ACLToken.AccessorID)).toBeUndefined();
+});
+
+test("a blocking query for a token fails if its caller has lost acl:read", async () => {
+  const acl = await aclUnderTest();
+  const reader = await createToken(acl, {
+    Policies: link(await createPolicy(acl, "reader", 'acl = "read"')),
+  });
+  const { AccessorID: TokenID, SecretID: Token, ModifyIndex: MinQueryIndex } = reader;
+  const args = query({ TokenID, TokenIDType: "accessor" as const, Token, MinQueryIndex });
+  const waiting = acl.delegate.call("ACL.TokenRead", args).then(() => "read", String);
+  await acl.platform.clock.run(1);
+  await acl.call("ACL.TokenSet", { ACLToken: { ...reader, Policies: null }, Create: false });
+  expect(await acl.platform.clock.until(waiting)).toContain("Permission denied");
+});

@@ -235,3 +235,27 @@ test("sorts by the distance of nodes that have 50,000 segments", async () => {
   expect(value.Nodes.map(({ Node }) => Node)).toEqual(["b", "a"]);
   expect(cpuSeconds()).toBeLessThan(2);
 });
+
+test.each([
+  ["service", { service: { ID: "", Service: "" } }],
+  ["check", { checks: [{ CheckID: "", Name: "" }] }],
+])(
+  "refuses a %s without an ID, whose deregistration would remove the node",
+  async (kind, records) => {
+    await expect(
+      endpointsUnderTest().delegate.call("Catalog.Register", registration("n", records)),
+    ).rejects.toThrow(`failed inserting ${kind}: object missing primary index`);
+  },
+);
+
+test("refuses an intention that would be too large to delete", async () => {
+  const names = { SourceName: "a", DestinationName: "b", Action: "allow" } as const;
+  const Intention = { ...ZERO_INTENTION, ...names, Meta: { a: "x".repeat(4_500_000) } };
+  await expect(
+    endpointsUnderTest().delegate.call("Intention.Apply", {
+      Datacenter: "",
+      Op: "create",
+      Intention,
+    }),
+  ).rejects.toThrow("The intention is larger than");
+});

@@ -10,6 +10,7 @@ import {
   validateNodeLengths,
   validatePorts,
   validateServiceLengths,
+  goQuote,
   validateUuid,
   withDefaultPort,
   withoutMetadata,
@@ -22,7 +23,7 @@ import {
 } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
-import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
+import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
@@ -60,6 +61,12 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     const tooLong = validateNodeLengths(request);
     if (tooLong !== undefined) throw refused(tooLong);
     const service = request.Service && serviceWithDefaults(request.Service);
+    const Checks = checksWithDefaults(request);
+    // A deregistration with an empty ID would remove the whole node.
+    if (service?.ID === "") throw refused(describeMissingId("service"));
+    if (Checks.some(({ CheckID }) => CheckID === "")) {
+      throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
+    }
     const result = await context.apply({
       type: "Register",
       body: {
@@ -74,7 +81,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
             ? withVirtualIp(context.store, service)
             : service,
         Check: null,
-        Checks: checksWithDefaults(request),
+        Checks,
         Locality: request.Locality,
         SkipNodeUpdate: request.SkipNodeUpdate,
       },
@@ -220,6 +227,9 @@ export const catalogHandlers: Handlers<"Catalog"> = {
 export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 
+const describeMissingId = (kind: "service" | "check"): string =>
+  `failed inserting ${kind}: failed inserting ${kind}: object missing primary index`;
+
 function serviceWithDefaults(given: NodeService): NodeService {
   const fault = validateServiceLengths(given) ?? validateMeshFields(given) ?? validatePorts(given);
   if (fault !== undefined) throw refused(fault);
@@ -285,11 +295,11 @@ function instancesQuery(
       metaCacheKey(NodeMetaFilters),
       filterKey,
       nearNodeOf(args),
-      String(args.MergeCentralConfig ?? false),
+      centralConfigKeyOf(args, caller),
     ),
     evaluate: (view) => {
       const repeated = new RepeatedRecords();
-      const found = withCentralConfig(view, args, instances(view))
+      const found = withCentralConfig(view, args, caller, instances(view))
         .filter(({ Service }) => missingTag(Service.Tags, ServiceTags) === undefined)
         .flatMap((record) => {
           const node = view.nodeOf(record);

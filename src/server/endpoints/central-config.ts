@@ -1,4 +1,5 @@
 /** `?merge-central-config`: instances that are proxies, with the settings of config entries. */
+import type { ResolvedToken } from "../../acl/index.ts";
 import {
   mergeServiceConfig,
   resolveServiceConfig,
@@ -8,6 +9,8 @@ import { refused } from "../../errors/index.ts";
 import { expandedSize, isProxyKind } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
+import { permissionKeyOf } from "./blocking-query.ts";
+import { partialReader } from "./list-options.ts";
 
 type Options = Pick<ServiceQuery, "MergeCentralConfig">;
 
@@ -16,10 +19,24 @@ const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;
 /** The merge takes some microseconds for each upstream, also without settings. */
 const UPSTREAM_CHARS = 256;
 
-/** @throws {RollcallError} `request/refused` if the settings of all instances together are too large */
+/** Returns the part of a cache key that identifies the merge. */
+export function centralConfigKeyOf(
+  { MergeCentralConfig = false }: Options,
+  caller: ResolvedToken | undefined,
+): string {
+  if (!MergeCentralConfig) return "";
+  const reader = partialReader(caller);
+  return reader === undefined ? "all" : permissionKeyOf(reader);
+}
+
+/**
+ * Merges the settings of the services that the caller may read. The proxies of others stay as they were registered.
+ * @throws {RollcallError} `request/refused` if the settings of all instances together are too large
+ */
 export function withCentralConfig(
   { configEntries: { find } }: ReadView,
   { MergeCentralConfig = false }: Options,
+  caller: ResolvedToken | undefined,
   instances: readonly ServiceRecord[],
 ): readonly ServiceRecord[] {
   if (!MergeCentralConfig) return instances;
@@ -28,7 +45,9 @@ export function withCentralConfig(
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
     const { Config, Upstreams } = Service.Proxy;
-    const settings = resolveServiceConfig(find, serviceConfigRequest(Service));
+    const request = serviceConfigRequest(Service);
+    if (caller?.authorizer.allows("service", request.service, "read") === false) return record;
+    const settings = resolveServiceConfig(find, request);
     // The merge also copies the settings of the registration.
     totalChars += expandedSize(settings) + expandedSize(Config);
     for (const one of Upstreams ?? []) {

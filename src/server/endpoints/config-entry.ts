@@ -25,10 +25,12 @@ import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts"
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { caOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
-import { afterOtherWrites, applyIntentions } from "./intention-writes.ts";
+import { afterOtherWrites } from "./after-other-writes.ts";
+import { applyIntentions } from "./intention-writes.ts";
 
 /** Chains that are compiled in one turn of the event loop. */
 const CHAINS_PER_TURN = 16;
+const YIELD_AFTER_MS = 20;
 
 const UPSTREAMS_MAX = 10_000;
 
@@ -52,7 +54,7 @@ type WriteContext = Pick<EndpointContext, "apply" | "consulServer" | "platform" 
  * @returns false if the entry has another index than the caller expects
  */
 const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
-  afterOtherWrites(context, async () => {
+  afterOtherWrites(context, "mesh", async () => {
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
@@ -110,9 +112,13 @@ async function requireValidChange(
   change: ConfigEntryChange,
 ): Promise<void> {
   let chainCount = 0;
+  let startedAt = platform.clock.now();
   for (const _ of validateConfigEntryChange(store.view().configEntries, change)) {
     chainCount += 1;
-    if (chainCount % CHAINS_PER_TURN === 0) await yieldToEvents(platform.clock);
+    if (chainCount % CHAINS_PER_TURN !== 0 && platform.clock.now() - startedAt < YIELD_AFTER_MS)
+      continue;
+    await yieldToEvents(platform.clock);
+    startedAt = platform.clock.now();
   }
 }
 

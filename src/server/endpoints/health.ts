@@ -16,7 +16,7 @@ import type {
 } from "../../rpc/index.ts";
 import { canReadCheck, canReadInstance } from "../access/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
-import { withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
+import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
@@ -111,13 +111,13 @@ function instancesQuery(
       metaCacheKey(args.NodeMetaFilters),
       filterKey,
       nearNodeOf(args),
-      String(args.MergeCentralConfig ?? false),
+      centralConfigKeyOf(args, caller),
     ),
     evaluate: (view) => {
       const Nodes: CheckServiceNode[] = [];
       const Excluded: ExcludedInstance[] = [];
       const join = new InstanceJoin(view, withNonNullServiceTags);
-      for (const record of withCentralConfig(view, args, instances(view))) {
+      for (const record of withCentralConfig(view, args, caller, instances(view))) {
         const found = join.get(record);
         if (found === undefined) continue;
         const instance = { ...found, Service: withNonNullTags(found.Service) };

@@ -9,11 +9,12 @@ import {
 } from "../../connect/intentions/index.ts";
 import { timeAt, validateUuidPrefix, type Intention } from "../../model/index.ts";
 import { requireIntentionWrite } from "../access/index.ts";
-import { indexRow, intentionCommand, type IndexView } from "../state/index.ts";
+import { indexRow, encodeCommand, intentionCommand, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
-import { afterOtherWrites, applyIntentions } from "./intention-writes.ts";
+import { afterOtherWrites } from "./after-other-writes.ts";
+import { applyIntentions } from "./intention-writes.ts";
 
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.intentions),
@@ -48,10 +49,13 @@ function prepare(
   return { ...normalizeIntention(given), CreatedAt: known.CreatedAt, UpdatedAt: now };
 }
 
+/** The log entry that deletes an intention contains two intentions. */
+const INTENTION_MAX_BYTES = 2_500_000;
+
 export const intentionHandlers: Handlers<"Intention"> = {
   "Intention.Apply": (context, args, _, caller) => {
     const authorizedIndex = context.store.lastIndex;
-    return afterOtherWrites(context, async () => {
+    return afterOtherWrites(context, "mesh", async () => {
       // The other writes can have given the intention another destination.
       if (caller !== undefined && context.store.lastIndex !== authorizedIndex) {
         requireIntentionWrite(caller, args, context.store.view());
@@ -70,7 +74,10 @@ export const intentionHandlers: Handlers<"Intention"> = {
       }
       const entry = entryOf([intention], intention.DestinationName);
       if (entry !== undefined) requireHttpForPermissions(configEntries.find, entry);
-      valueOf(await context.apply(intentionCommand(args.Op, intention)));
+      const command = intentionCommand(args.Op, intention);
+      if (encodeCommand(command).length > INTENTION_MAX_BYTES)
+        throw refused(`The intention is larger than ${INTENTION_MAX_BYTES} bytes`);
+      valueOf(await context.apply(command));
       return intention.ID;
     });
   },

@@ -9,7 +9,7 @@ const [ANN, BOB] = [sessionId(1), sessionId(2)];
 
 function setUp({ sessions = 2 } = {}) {
   const endpoints = endpointsUnderTest();
-  const { apply, delegate, store, platform } = endpoints;
+  const { apply, delegate, store, platform, others } = endpoints;
   apply({ type: "Register", body: registration("n1") });
   for (let at = 1; at <= sessions; at += 1) {
     apply(session("create", { ID: sessionId(at), Node: "n1" }));
@@ -29,7 +29,7 @@ function setUp({ sessions = 2 } = {}) {
       signal === undefined ? {} : { signal },
     );
   const release = (Session: string) => apply(kvs("unlock", "lock", { Session }));
-  return { store, platform, apply, write, acquire, release };
+  return { store, platform, others, apply, write, acquire, release };
 }
 
 test("a fenced write succeeds only while the session that got the number holds the lock", async () => {
@@ -169,4 +169,12 @@ test("requests beyond 10,000 places do not wait, until places are free again", a
   wait(last);
   await clock.run(999);
   expect(endedCount).toBe(10_002);
+});
+
+test("a request that is repeated while its session acquires the lock reports the lock", async () => {
+  const { acquire, others, platform } = setUp();
+  others.commitMs = 10;
+  void acquire(ANN, 60_000);
+  await platform.clock.run(1);
+  expect(await platform.clock.until(acquire(ANN, 60_000))).toMatchObject({ IsAcquired: true });
 });

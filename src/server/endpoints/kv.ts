@@ -11,6 +11,7 @@ import {
   type KvsOp,
   type TxnOp,
   type TxnResponse,
+  KEY_MAX_CHARS,
   startsWith,
 } from "../../model/index.ts";
 import type { LockReply, Methods } from "../../rpc/index.ts";
@@ -176,9 +177,6 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
     },
   };
 }
-
-/** Every comparison with a long key takes time. Keys of other programs have a hundred characters, or a few more. */
-const KEY_MAX_CHARS = 8192;
 
 /** The state machine increments it, and snapshots contain only safe integers. No lock is acquired that often. */
 const LOCK_INDEX_MAX = 2 ** 48;

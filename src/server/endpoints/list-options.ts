@@ -89,7 +89,7 @@ export function readableFilter<R extends object>(
 /**
  * Computes a value once for each key. Clients send lists of any length, so a list must not be read again for each record.
  */
-function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+export function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();
   return (key) => {
     const known = values.get(key);
@@ -107,14 +107,20 @@ const tagsOf = oncePer(
   (wanted: readonly string[]) => new Map(wanted.map((tag) => [tag.toLowerCase(), tag])),
 );
 
+type Pair = readonly [key: string, value: string];
+
+const findMissing = (meta: Metadata, wanted: Metadata): Pair | undefined =>
+  pairsOf(wanted).find(([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value);
+/** Thousands of checks and instances can belong to the same node. */
+const findMissingOnce = oncePer((wanted: Metadata) =>
+  oncePer((meta: Metadata) => findMissing(meta, wanted) ?? null),
+);
+
 /** Returns the first wanted pair that the metadata does not contain. */
-export function missingMeta(
-  meta: Metadata | null,
-  wanted: Metadata,
-): readonly [key: string, value: string] | undefined {
-  return pairsOf(wanted).find(
-    ([key, value]) => meta === null || !Object.hasOwn(meta, key) || meta[key] !== value,
-  );
+export function missingMeta(meta: Metadata | null, wanted: Metadata): Pair | undefined {
+  const [first] = pairsOf(wanted);
+  if (meta === null || first === undefined) return first;
+  return findMissingOnce(wanted)(meta) ?? undefined;
 }
 export const metaCacheKey = (wanted: Metadata): string => JSON.stringify(entriesOf(wanted));
 

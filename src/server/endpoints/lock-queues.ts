@@ -4,13 +4,13 @@
  *
  * A new leader starts with empty queues: the waiting requests of the previous one end without the lock.
  */
+import { KEY_MAX_CHARS } from "../../model/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import type { LockReply } from "../../rpc/index.ts";
 import { escapeKeyPart, type ResultWaiter, type Store } from "../state/index.ts";
 
-/** Places in all queues together, and the length of a key. Beyond these limits, requests do not wait. */
+/** Places in all queues together. Beyond this limit, requests do not wait. */
 const PLACES_MAX = 10_000;
-const KEY_MAX_CHARS = 8192;
 
 /** A session keeps its place for this time after its request has ended, so that the client can send the next one. */
 const KEPT_MS = 10_000;
@@ -195,7 +195,12 @@ class LockQueue {
       () => true,
     );
     if (isDecided) request.settle(acquiring);
-    if (this.#places.get(session) !== place || place.request !== request) return;
+    if (this.#places.get(session) !== place) return;
+    if (place.request !== request) {
+      // A repeated request must not wait for the lock that its own session holds now.
+      if (isDecided) await this.#offer(session);
+      return;
+    }
     if (isDecided) this.#delete(session);
     else {
       const leftMs = Math.max(0, request.untilMs - clock.now());

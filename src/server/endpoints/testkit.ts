@@ -14,6 +14,7 @@ import {
   type RegisterRequest,
   type Session,
 } from "../../model/index.ts";
+import { pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, type Delegate, type QueryOptions } from "../../rpc/index.ts";
 import { ChangeLog } from "../change-log.ts";
@@ -32,8 +33,8 @@ export interface EndpointsUnderTest {
   readonly delegate: Delegate;
   readonly platform: ReturnType<typeof simPlatform>;
   apply(command: Command): ApplyResult;
-  /** The other servers of the cluster. */
-  readonly others: { consulServer: string | undefined };
+  /** The other servers of the cluster, and the time until they have stored a command. */
+  readonly others: { consulServer: string | undefined; commitMs: number };
 }
 
 type Parts = Pick<EndpointsUnderTest, "platform" | "store">;
@@ -51,7 +52,7 @@ export function endpointsUnderTest(
   autoConfig?: AutoConfigContext,
 ): EndpointsUnderTest {
   const platform = simPlatform({ seed });
-  const others: EndpointsUnderTest["others"] = { consulServer: undefined };
+  const others: EndpointsUnderTest["others"] = { consulServer: undefined, commitMs: 0 };
   const changes = new ChangeLog({ clock: platform.clock, server: "s1" });
   const versions = new KeyVersions({ maxPerKey: 20, timeOf: (index) => changes.timeOf(index) });
   store.observe(changes);
@@ -71,7 +72,11 @@ export function endpointsUnderTest(
     store,
     datacenter: "dc1",
     limits: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000, sessionTtlMinMs: 10_000 },
-    apply: async (command) => apply(command),
+    apply: async (command) => {
+      if (others.commitMs > 0)
+        await pause(platform.clock, others.commitMs, new AbortController().signal);
+      return apply(command);
+    },
     leadership: {
       leader: () => "127.0.0.1:8300",
       peers: () => ["127.0.0.1:8300"],

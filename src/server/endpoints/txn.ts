@@ -18,6 +18,7 @@ import {
   type TxnOp,
   type TxnResponse,
   startsWith,
+  foldCase,
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -61,6 +62,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       return read(context, Ops, caller);
     }
     const applied = withoutIgnored(caller, Ops);
+    requireFewRespellings(applied);
     const assigned = applied.map((op) => withAssignedAddress(context, op));
     const exists = expectedKeys(context.store.view(), applied);
     for (let attempt = 1; ; attempt += 1) {
@@ -329,4 +331,21 @@ function withDefaults(op: TxnOp): TxnOp {
 function withAssignedAddress({ hasVirtualIps, store }: EndpointContext, op: TxnOp): TxnOp {
   if (!hasVirtualIps || (op.Service?.Verb !== "set" && op.Service?.Verb !== "cas")) return op;
   return { ...op, Service: { ...op.Service, Service: withVirtualIp(store, op.Service.Service) } };
+}
+
+/** Each change of the case in a node's name rewrites all its services and checks. */
+const RESPELLINGS_MAX = 2;
+
+/** @throws {RollcallError} `request/refused` */
+function requireFewRespellings(ops: readonly TxnOp[]): void {
+  const spellings = new Map<string, string>();
+  let count = 0;
+  for (const { Node: op } of ops) {
+    if (op?.Verb !== "set" && op?.Verb !== "cas") continue;
+    const name = op.Node.Node;
+    if ((spellings.get(foldCase(name)) ?? name) !== name) count += 1;
+    spellings.set(foldCase(name), name);
+  }
+  if (count > RESPELLINGS_MAX)
+    throw refused("the transaction changes the case of node names too often");
 }

@@ -22,6 +22,7 @@ import {
 } from "../../model/index.ts";
 import type { ReadView, ServiceRecord, Store } from "../state/index.ts";
 import { cacheKeyOf } from "./blocking-query.ts";
+import { oncePer } from "./list-options.ts";
 
 const ATTEMPTS_MAX = 64;
 /** Each adds about 60 bytes to every instance of the gateway. */
@@ -110,10 +111,16 @@ function chooseAddress(
 function usesForOther(instance: NodeService, address: string, name: string): boolean {
   if (virtualIpOf(instance) === address && (meshNameOf(instance) ?? name) !== name) return true;
   if (!isGateway(instance) || virtualIpFor(name, instance) === address) return false;
-  return Object.entries(instance.TaggedAddresses ?? {}).some(
-    ([tag, { Address }]) => Address === address && isGatewayVirtualIpTag(tag),
-  );
+  return linkedAddressesOf(instance).has(address);
 }
+
+/** A gateway can have thousands of tagged addresses, and each operation of a transaction can look for one. */
+const linkedAddressesOf = oncePer(({ TaggedAddresses }: NodeService): ReadonlySet<string> => {
+  const linked = Object.entries(TaggedAddresses ?? {}).filter(([tag]) =>
+    isGatewayVirtualIpTag(tag),
+  );
+  return new Set(linked.map(([, { Address }]) => Address));
+});
 
 function* candidates(
   name: string,

@@ -11,6 +11,7 @@ import {
   type Timetable,
 } from "../../checks/index.ts";
 import {
+  EXTERNAL_NODE_HEALTH,
   ZERO_CHECK,
   DEFAULT_SERVICE,
   CheckDefinition,
@@ -33,7 +34,7 @@ import { DEFAULT_QUERY, type Answer, type Delegate, type QueryOptions } from "..
 
 /** Names, texts and intervals of consul-esm, so that nodes registered for it work unchanged. */
 const PROBE_META = "external-probe";
-const NODE_HEALTH = { CheckID: "externalNodeHealth", Name: "External Node Status" } as const;
+const NODE_HEALTH = { CheckID: EXTERNAL_NODE_HEALTH, Name: "External Node Status" } as const;
 const OUTPUTS = {
   passing: "Node alive or reachable",
   critical: "Node not live or unreachable",

@@ -3,7 +3,13 @@ import { expect, test } from "vitest";
 import { ZERO_KV_ENTRY } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { endpointsUnderTest, kvs, query } from "../endpoints/testkit.ts";
-import { ChunkCollector, decodeSnapshot, encodeSnapshot } from "../state/index.ts";
+import {
+  ChunkCollector,
+  decodeSnapshot,
+  encodeCommand,
+  encodeSnapshot,
+  splitCommand,
+} from "../state/index.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 
 function setUp() {
@@ -21,6 +27,7 @@ function setUp() {
     apply: async (command) => {
       commands.push(command.type);
       beforeApply();
+      splitCommand(encodeCommand(command), () => 0n);
       apply(command);
     },
   });
@@ -139,5 +146,16 @@ test("a snapshot contains the TTL", async () => {
   expect(keys()).toEqual(["a"]);
   await clock.run(1300);
   expect(keys()).toEqual([]);
+  expiry[Symbol.dispose]();
+});
+
+test("deletes expired keys whose names do not fit into one log entry", async () => {
+  const { clock, put, keys, apply, expiry } = setUp();
+  for (let i = 1000; i < 1600; i += 1) {
+    await put(`${i}a${"€".repeat(8180)}`, 1000);
+    apply(kvs("set", `${i}b`));
+  }
+  await clock.run(2000);
+  expect(keys().length).toBe(600);
   expiry[Symbol.dispose]();
 });

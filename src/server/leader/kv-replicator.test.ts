@@ -12,7 +12,8 @@ import {
 } from "../../model/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
-import { KvReplicator } from "./kv-replicator.ts";
+import { encodeCommand, splitCommand } from "../state/index.ts";
+import { KvReplicator, toReplicationCommand } from "./kv-replicator.ts";
 
 const WAN_DELAY_MS = 50;
 /** Time until a dead connection is detected. */
@@ -63,7 +64,9 @@ function setup(source = endpointsUnderTest(1), token = "") {
         }
         batches.push(ops);
         await pause(clock, 2, never);
-        target.apply({ type: "Txn", body: { Datacenter: "dc2", Ops: ops } });
+        const command = toReplicationCommand("dc2", ops);
+        splitCommand(encodeCommand(command), () => 0n);
+        target.apply(command);
       },
     });
   const contentOf = ({ store }: typeof source): string =>
@@ -247,4 +250,12 @@ test("keeps keys that the token can no longer read at the source", async () => {
   acl.apply(kvs("delete", "config/b"));
   await clock.run(60_000);
   expect([contentOf(target), replicator.state.LastError]).toEqual(["config/a=1", ""]);
+});
+
+test("copies a value that is too large for a transaction", async () => {
+  const { source, target, clock, start, contentOf, set } = setup();
+  for (const key of ["a", "b", "c"]) set(`config/${key}`, "x".repeat(key === "b" ? 9_000_000 : 1));
+  using _replicator = start();
+  await clock.run(5000);
+  expect(contentOf(target) === contentOf(source)).toBe(true);
 });

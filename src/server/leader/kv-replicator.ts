@@ -13,6 +13,7 @@ import {
   goQuote,
   MILLISECOND,
   sameBytes,
+  type Command,
   type DirEntry,
   type KvReplication,
   type KvReplicationState,
@@ -272,4 +273,11 @@ const NO_ENTRY: DirEntry = {
 
 function kvOp(Verb: "set" | "delete", DirEnt: DirEntry): TxnOp {
   return { KV: { Verb, DirEnt, HasEmptyResult: false }, Node: null, Service: null, Check: null };
+}
+
+/** Returns the log command for a batch. A large value is alone in its batch, and only a `KVS` command can be split into chunks. */
+export function toReplicationCommand(Datacenter: string, Ops: readonly TxnOp[]): Command {
+  const only = Ops.length === 1 ? Ops[0]?.KV : undefined;
+  if (only?.Verb !== "set") return { type: "Txn", body: { Datacenter, Ops } };
+  return { type: "KVS", body: { Datacenter, Op: "set", DirEnt: only.DirEnt } };
 }

@@ -24,7 +24,7 @@ import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import { KeyExpiry } from "./key-expiry.ts";
-import { KvReplicator } from "./kv-replicator.ts";
+import { toReplicationCommand, KvReplicator } from "./kv-replicator.ts";
 import { maintainGatewayIps } from "./maintain-gateway-ips.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
@@ -230,10 +230,9 @@ export class LeaderRoutines {
     const { clock, random } = platform;
     const logger = this.#options.logger.named("replication");
     const token = (): string => tokens().replication;
-    const body = { Datacenter: config.datacenter };
     return config.replicate.map((rule) => {
       const write = (Ops: readonly TxnOp[]): Promise<void> =>
-        apply({ type: "Txn", body: { ...body, Ops } });
+        apply(toReplicationCommand(config.datacenter, Ops));
       return new KvReplicator({ clock, random, logger, rule, store, delegate, token, write });
     });
   }

@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import { ZERO_INTENTION, ZERO_TOKEN, type Intention } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
-import { Store } from "../state/index.ts";
+import { encodeCommand, Store } from "../state/index.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 
 test("keeps config entries and intentions equal, and deletes nothing that the token may not read", async () => {
@@ -20,6 +21,8 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
     needsToken: true,
     delegate: primary.delegate,
     apply: async (command) => {
+      if (Buffer.from(encodeCommand(command)).includes("a-large-one"))
+        throw new RollcallError("request/too-large");
       const result = store.apply(store.lastIndex + 1, command);
       if (result.kind === "refused") throw result.error;
     },
@@ -67,6 +70,20 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
   await clock.run(2000);
   expect(content(store)).toEqual(content(primary.store));
   expect(store.view().intentions.find(first.ID)?.SourceName).toBe(second.SourceName);
+
+  // A new intention has got the services of one that has changed only its namespace.
+  await allow("starts-a-round");
+  await clock.run(1);
+  await rename({ ...first, SourceNS: "*" }, second.SourceName);
+  await allow(second.SourceName);
+  await clock.run(2000);
+  expect(content(store)).toEqual(content(primary.store));
+
+  // A record that cannot be written does not stop the others.
+  await allow("a-large-one");
+  const laterId = await allow("later");
+  await clock.run(60_000);
+  expect(store.view().intentions.find(laterId)).toBeDefined();
 
   const { SecretID } = await primary.call("ACL.TokenSet", { ACLToken: ZERO_TOKEN, Create: true });
   for (const token of ["", SecretID]) {

@@ -2,7 +2,7 @@
  * Replication of config entries and intentions: the leader of a secondary datacenter keeps them equal to those of the primary
  * one, where all of them are written (Consul: agent/consul/config_replication.go, intention_endpoint.go).
  */
-import { messageOf, refused } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
   foldCase,
   CONFIG_ENTRIES,
@@ -74,11 +74,19 @@ const CONFIG_ENTRY = {
 };
 const INTENTION = {
   keyOf: ({ ID }: Intention): string => ID,
-  subjectOf: ({ SourceName, DestinationName }: Intention): string =>
-    foldCase(JSON.stringify([SourceName, DestinationName])),
+  subjectOf: ({ SourceNS, SourceName, DestinationNS, DestinationName }: Intention): string =>
+    JSON.stringify(
+      [SourceNS, SourceName, DestinationNS, DestinationName].map((name) => foldCase(name)),
+    ),
   put: (intention: Intention): Command => intentionCommand("update", intention),
   remove: (intention: Intention): Command => intentionCommand("delete", intention),
 };
+
+/** Errors of Raft have a cause, and concern all commands. */
+const isRefusal = (error: unknown): error is RollcallError =>
+  error instanceof RollcallError &&
+  error.cause === undefined &&
+  (error.code === "request/refused" || error.code === "request/too-large");
 
 export class MeshReplicator implements Disposable {
   readonly #options: MeshReplicatorOptions;
@@ -123,10 +131,16 @@ export class MeshReplicator implements Disposable {
       const { commands, meta } = await read(call, query);
       // Otherwise, what the token may not read would be deleted here.
       if (meta.IsFilteredByAcls === true) throw refused("the replication token may not read all");
+      // The owner of one record must not stop the replication of the others.
+      let refusal: RollcallError | undefined;
       for (const command of commands) {
         signal.throwIfAborted();
-        await apply(command);
+        await apply(command).catch((error: unknown) => {
+          if (!isRefusal(error)) throw error;
+          refusal ??= error;
+        });
       }
+      if (refusal !== undefined) throw refusal;
       since = meta.Index;
     };
     const onFailure = (failure: unknown): void =>

@@ -16,6 +16,8 @@ import {
   MsgpackReader,
   MsgpackWriter,
   nullable,
+  omitEmpty,
+  sparse,
   struct,
   text,
   wideUint64,
@@ -87,6 +89,7 @@ const requestOf = (entry: Schema): Codec<OpaqueRecord> =>
 
 const PLAIN_REQUEST = requestOf(any);
 const WRAPPED_REQUEST = requestOf(nullable(bytes));
+const OPTIONAL = sparse(omitEmpty(any));
 const SPLITTER_REQUEST = requestOf(
   nullable(
     struct({
@@ -94,7 +97,16 @@ const SPLITTER_REQUEST = requestOf(
       Meta: any,
       Name: text,
       Splits: nullable(
-        list(struct({ Namespace: text, Service: text, ServiceSubset: text, Weight: float32 })),
+        list(
+          struct({
+            Namespace: text,
+            RequestHeaders: OPTIONAL,
+            ResponseHeaders: OPTIONAL,
+            Service: text,
+            ServiceSubset: text,
+            Weight: float32,
+          }),
+        ),
       ),
       CreateIndex: wideUint64,
       ModifyIndex: wideUint64,

@@ -30,6 +30,8 @@ import { dependency, isOfNode } from "./watch-registry.ts";
 const QUERY_NAME_MAX_CHARS = 8192;
 
 const RANGE_WORK = 8;
+/** Expired ranges must fit into one log entry. */
+const RANGES_MAX_CHARS = 256 * 1024;
 const ID_PREFIX = /^[0-9a-f]{2}[0-9a-f-]*$/i;
 
 /** Reads of the index table. They are not recorded as dependencies: an index is the version of a result, not part of it. */
@@ -246,8 +248,9 @@ export class ReadView extends IndexView {
     const isExpired = ({ ExpiresAt = Infinity }: DirEntry): boolean => ExpiresAt <= untilMs;
     const ranges: KeyRange[] = [];
     const found = new Set<string>();
+    let sizeChars = 0;
     for (const entry of kv.queue) {
-      if (!isExpired(entry)) break;
+      if (!isExpired(entry) || sizeChars >= RANGES_MAX_CHARS) break;
       const First = entry.Key;
       if (found.has(First)) continue;
       let Last = First;
@@ -261,6 +264,7 @@ export class ReadView extends IndexView {
         Last = key;
       }
       ranges.push({ First, Last });
+      sizeChars += First.length + Last.length;
     }
     return ranges.toSorted((a, b) => compareKeys(a.First, b.First));
   }

@@ -14,7 +14,7 @@ import {
   type PreparedQuery,
   type Session,
 } from "../../model/index.ts";
-import { foldCase, joinKey } from "./keys.ts";
+import { foldCase, joinKey, shortenKey } from "./keys.ts";
 import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { Table, type Property } from "./table.ts";
@@ -46,10 +46,12 @@ const serviceTable = (): Table<ServiceRecord, "byName" | "byMesh" | "byAddress">
         meshNames(Service).map((name) =>
           joinKey(foldCase(name), foldCase(Node), foldCase(Service.ID)),
         ),
-      byAddress: ({ Node, Service }) =>
-        addressesOf(Service).map((address) =>
-          joinKey(address, foldCase(Node), foldCase(Service.ID)),
-        ),
+      byAddress: ({ Node, Service }) => {
+        const addresses = addressesOf(Service);
+        if (addresses.length === 0) return addresses;
+        const instance = shortenKey(joinKey(foldCase(Node), foldCase(Service.ID)));
+        return addresses.map((address) => `${joinKey(address, "")}${instance}`);
+      },
     },
     counted: ({ Service: { Service, Kind, Connect, Tags } }) => [
       [counted.kind, Service, Connect.Native ? CONNECT_NATIVE : Kind],

@@ -1,0 +1,159 @@
+/** The time of a request does not grow with the product of two sizes that a client chooses. Each case took many seconds. */
+import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { DEFAULT_SERVICE, Node, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import { zeroValue } from "../../model/zero-value.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
+import { aclUnderTest } from "../access/testkit.ts";
+import { endpointsUnderTest, query, registration } from "./testkit.ts";
+import { withVirtualIp } from "./virtual-ip.ts";
+
+const CPU_MAX_MS = 4000;
+const listOf = <T>(length: number, create: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => create(at));
+const mapOf = <T>(length: number, create: (at: number) => T): Record<string, T> =>
+  Object.fromEntries(listOf(length, (at) => [`k${at}`, create(at)]));
+const writeOf = (entry: object) =>
+  ({ Datacenter: "dc1", Op: "upsert", Entry: decodeConfigEntry(JSON.stringify(entry)) }) as const;
+
+test.each([
+  ["routes", { Kind: "service-router", Routes: listOf(5000, () => ({})) }],
+  [
+    "splits",
+    {
+      Kind: "service-splitter",
+      Splits: listOf(5000, (at) => ({ Namespace: `n${at}`, Weight: 0.02 })),
+    },
+  ],
+])("refuses thousands of %s that repeat a long name", async (what, entry) => {
+  const write = writeOf({ ...entry, Name: "x".repeat(8000) });
+  await expect(endpointsUnderTest().delegate.call("ConfigEntry.Apply", write)).rejects.toThrow(
+    `has too many ${what}`,
+  );
+});
+
+test("compiles hundreds of routes to a resolver with thousands of subsets", async () => {
+  const { delegate } = endpointsUnderTest();
+  const write = (entry: object) =>
+    delegate.call("ConfigEntry.Apply", writeOf({ Name: "web", ...entry }));
+  await write({ Kind: "service-defaults", Protocol: "http" });
+  await write({ Kind: "service-resolver", Subsets: mapOf(50_000, () => ({})) });
+  const Routes = listOf(990, (at) => ({ Destination: { ServiceSubset: `k${at}` } }));
+  const cpuMs = startCpuTimer();
+  expect(await write({ Kind: "service-router", Routes })).toBe(true);
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+});
+
+test("indexes thousands of addresses of an instance with long names", () => {
+  const { apply, store } = endpointsUnderTest();
+  const name = `σ${"\x01".repeat(1000)}`;
+  const TaggedAddresses = mapOf(60_000, (at) => ({ Address: `a${at}`, Port: 1 }));
+  const cpuMs = startCpuTimer();
+  for (const ID of [`${name}a`, `${name}b`]) {
+    apply({
+      type: "Register",
+      body: registration(name, { service: { ID, Service: "web", TaggedAddresses } }),
+    });
+  }
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(store.view().instancesAt("a7")).toHaveLength(2);
+});
+
+test("assigns virtual IPs beside a gateway with thousands of addresses", () => {
+  const { apply, store } = endpointsUnderTest();
+  const Connect = { ...DEFAULT_SERVICE.Connect, Native: true };
+  const assign = (at: number) =>
+    withVirtualIp(store, { ...DEFAULT_SERVICE, Service: `s${at}`, Connect }).TaggedAddresses?.[
+      "consul-virtual"
+    ];
+  const assigned = listOf(500, assign);
+  const TaggedAddresses = mapOf(60_000, (at) => assigned[at] ?? { Address: "a", Port: 1 });
+  const service = { Kind: "terminating-gateway", ID: "g", Service: "g", TaggedAddresses } as const;
+  apply({ type: "Register", body: registration("n", { service }) });
+  const cpuMs = startCpuTimer();
+  expect(listOf(500, assign)).toEqual(assigned);
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+});
+
+test("compares the metadata of a node once for all its checks", async () => {
+  const { apply, delegate } = endpointsUnderTest();
+  const meta = mapOf(15_000, () => "");
+  const checks = listOf(15_000, (at) => ({ CheckID: `c${at}` }));
+  apply({ type: "Register", body: registration("n", { meta, checks }) });
+  const cpuMs = startCpuTimer();
+  const { value } = await delegate.call(
+    "Health.ChecksInState",
+    query({ State: "any", NodeMetaFilters: meta }),
+  );
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(value.HealthChecks).toHaveLength(15_000);
+});
+
+test("authorizes thousands of wildcard intentions for a token with thousands of rules", async () => {
+  const { call, delegate } = await aclUnderTest();
+  const Rules = listOf(3000, (at) => `service "s${at}" { policy = "read" }`).join("\n");
+  const policy = await call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
+  const token = await call("ACL.TokenSet", {
+    ACLToken: { ...ZERO_TOKEN, Policies: [policy] },
+    Create: true,
+  });
+  const Requests = listOf(50_000, () => ({ Resource: "intention", Segment: "*", Access: "read" }));
+  const cpuMs = startCpuTimer();
+  const responses = await delegate.call(
+    "ACL.Authorize",
+    query({ Requests, Token: token.SecretID }),
+  );
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(responses.every(({ Allow }) => Allow)).toBe(true);
+});
+
+test("refuses a transaction that changes the case of a node's name again and again", async () => {
+  const Ops = listOf(10, (at) => ({
+    KV: null,
+    Service: null,
+    Check: null,
+    Node: {
+      Verb: "set",
+      Node: { ...zeroValue(Node), Node: at % 2 === 0 ? "n" : "N", Address: "a" },
+    },
+  }));
+  await expect(
+    endpointsUnderTest().delegate.call("Txn.Apply", { Datacenter: "", Ops }),
+  ).rejects.toThrow("too often");
+});
+
+test("refuses a long gateway mode, which each upstream would repeat", async () => {
+  const { delegate } = endpointsUnderTest();
+  const MeshGateway = { Mode: "x".repeat(8000) };
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", MeshGateway };
+  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
+  await expect(delegate.call("Catalog.Register", registration("n", { service }))).rejects.toThrow(
+    "MeshGateway.Mode",
+  );
+  await expect(
+    delegate.call(
+      "ConfigEntry.Apply",
+      writeOf({ Kind: "service-defaults", Name: "web", MeshGateway }),
+    ),
+  ).rejects.toThrow("MeshGateway.Mode");
+  const UpstreamIDs = listOf(1000, (at) => ({ ID: `s${at}` }));
+  await expect(
+    delegate.call(
+      "ConfigEntry.ResolveServiceConfig",
+      query({ Name: "web", UpstreamIDs, Upstreams: null, MeshGateway }),
+    ),
+  ).rejects.toThrow("the settings of the upstreams have more than");
+});
+
+test.each(["\0", "Σ"])(
+  "writes thousands of checks of a node whose name repeats %j",
+  (character) => {
+    const { apply } = endpointsUnderTest();
+    const body = registration(character.repeat(1020), {
+      checks: listOf(15_000, (at) => ({ CheckID: `c${at}` })),
+    });
+    const cpuMs = startCpuTimer();
+    expect(apply({ type: "Register", body }).kind).not.toBe("refused");
+    expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  },
+);

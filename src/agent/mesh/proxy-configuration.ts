@@ -4,6 +4,7 @@ import {
   encodeEndpoints,
   encodeResources,
   encodeNextResources,
+  faultOfGatewayAddresses,
   ingressResources,
   meshGatewayResources,
   omitLargeServices,
@@ -42,10 +43,17 @@ const SUBSCRIBERS_MAX = 32;
 const FIRST_WAIT_MS = 10_000;
 
 /** Returns why a service cannot have an Envoy. */
-export function faultOf({
-  Kind,
-  Proxy,
-}: NodeService): Parameters<ProxySubscriber["refuse"]> | undefined {
+export function faultOf(service: NodeService): Fault | undefined {
+  if (!faults.has(service)) faults.set(service, findFault(service));
+  return faults.get(service);
+}
+
+type Fault = Parameters<ProxySubscriber["refuse"]>;
+/** Thousands of streams without a token can wait for the same large registration. */
+const faults = new WeakMap<NodeService, Fault | undefined>();
+
+function findFault(service: NodeService): Fault | undefined {
+  const { Kind, Proxy } = service;
   if (!Object.hasOwn(TRANSLATORS, Kind)) {
     return ["unimplemented", `services of kind "${Kind}" have no configuration`];
   }
@@ -53,8 +61,8 @@ export function faultOf({
   if (field !== undefined) {
     return ["unimplemented", `${field} is not supported: remove it from the registration`];
   }
-  const logsFault = faultOfAccessLogs(Proxy.AccessLogs);
-  if (logsFault !== undefined) return ["resourceExhausted", logsFault];
+  const sizeFault = faultOfAccessLogs(Proxy.AccessLogs) ?? faultOfGatewayAddresses(service);
+  if (sizeFault !== undefined) return ["resourceExhausted", sizeFault];
   const count = (Proxy.Upstreams?.length ?? 0) + (Proxy.Expose.Paths?.length ?? 0);
   if (count <= LISTENERS_MAX) return undefined;
   return ["resourceExhausted", `more than ${LISTENERS_MAX} upstreams and exposed paths`];

@@ -402,3 +402,12 @@ test("ends the oldest streams of a proxy that has more than 32", async () => {
   expect(await agent.upstreams()).toHaveLength(32);
   expect(agent.refusals).toEqual(Array(8).fill(expect.stringContaining("more than 32 streams")));
 });
+
+test("refuses a gateway that binds hundreds of addresses", async () => {
+  const addresses = Array.from({ length: 200 }, (_, port) => [`a${port}`, { port }] as const);
+  const Config = { envoy_gateway_bind_addresses: Object.fromEntries(addresses) };
+  using agent = await agentWith(sidecarOf("", { Config }, { Kind: "mesh-gateway" }));
+  agent.connect();
+  expect(await agent.upstreams()).toEqual([]);
+  expect(agent.refusals).toEqual(["the gateway binds more than 16 addresses"]);
+});

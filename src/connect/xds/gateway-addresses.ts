@@ -1,4 +1,5 @@
 /** The listeners of terminating and mesh gateways, one for each address (Consul docs: "Gateway Options"). */
+import { HASHED_CHARS_MAX } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
@@ -13,7 +14,7 @@ interface BoundAddress {
   readonly port: number;
 }
 
-function boundAddresses({ service }: ProxySnapshot): readonly BoundAddress[] {
+function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
   const { Address, Port, Proxy, TaggedAddresses } = service;
   const { Config } = Proxy;
   const additional = Object.keys(blockIn(Config, "envoy_gateway_bind_addresses") ?? {}).map(
@@ -35,10 +36,22 @@ function boundAddresses({ service }: ProxySnapshot): readonly BoundAddress[] {
   const hasOwn = Config?.["envoy_gateway_no_default_bind"] !== true;
   const all = [...(hasOwn ? [own] : []), ...tagged, ...additional];
   // A tagged address is often the default one.
+  const seen = new Set<string>();
   return all.filter(
-    (one, at) =>
-      all.findIndex(({ address, port }) => address === one.address && port === one.port) === at,
+    ({ address, port }) =>
+      seen.size < seen.add(`${port} ${address.slice(0, HASHED_CHARS_MAX)}`).size,
   );
+}
+
+/** Each listener repeats the filter chains of all services. */
+const ADDRESSES_MAX = 16;
+
+/** @returns an error text if a mesh or terminating gateway has too many addresses */
+export function faultOfGatewayAddresses(service: ProxySnapshot["service"]): string | undefined {
+  if (service.Kind !== "mesh-gateway" && service.Kind !== "terminating-gateway") return undefined;
+  return boundAddresses(service).length > ADDRESSES_MAX
+    ? `the gateway binds more than ${ADDRESSES_MAX} addresses`
+    : undefined;
 }
 
 /** Returns a listener for each address. They choose a filter chain by the name in the TLS handshake. */
@@ -46,7 +59,7 @@ export const gatewayListeners = (
   gateway: ProxySnapshot,
   chains: Message,
 ): readonly TypedMessage[] =>
-  boundAddresses(gateway).map(({ name, address, port }) =>
+  boundAddresses(gateway.service).map(({ name, address, port }) =>
     typed(LISTENER, {
       name: `${name}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),

@@ -26,3 +26,4 @@ export type {
   SourceIntention,
   UpstreamSnapshot,
 } from "./proxy-snapshot.ts";
+export { faultOfGatewayAddresses } from "./gateway-addresses.ts";

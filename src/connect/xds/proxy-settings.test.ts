@@ -7,6 +7,7 @@ test.each([
   [1e30, 0xffff_ffff],
   [-1, undefined],
   ["", undefined],
+  ["0".repeat(65), undefined],
   [{}, undefined],
 ])("reads the setting %j as the number %s", (limit, expected) => {
   expect(numberIn({ limit }, "limit")).toBe(expected);

@@ -9,9 +9,14 @@ type Config = Readonly<Record<string, unknown>> | null | undefined;
 /** Envoy's limits have 32 bits. */
 const UINT32_MAX = 0xffff_ffff;
 
+/** Each of thousands of clusters can parse the same number or duration. */
+const NUMBER_MAX_CHARS = 64;
+const isShortText = (value: unknown): value is string =>
+  typeof value === "string" && value.length <= NUMBER_MAX_CHARS;
+
 export function numberIn(config: Config, key: string): number | undefined {
   const value = config?.[key];
-  const number = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
+  const number = isShortText(value) && value.trim() !== "" ? Number(value) : value;
   const isValid = typeof number === "number" && Number.isFinite(number) && number >= 0;
   return isValid ? Math.min(number, UINT32_MAX) : undefined;
 }
@@ -35,7 +40,7 @@ export const milliseconds = (ms: number): string =>
 /** Returns a duration in nanoseconds, or as Go's text, as that of a protobuf message. */
 export function durationIn(config: Config, key: string): string | undefined {
   const value = config?.[key];
-  const nanoseconds = typeof value === "string" ? parseDuration(value) : value;
+  const nanoseconds = isShortText(value) ? parseDuration(value) : value;
   return typeof nanoseconds === "number" ? milliseconds(nanoseconds / 1e6) : undefined;
 }
 

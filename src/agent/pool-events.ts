@@ -44,6 +44,13 @@ export function handlePoolEvents(
   const tasks = scope.use(new AgentTasks({ ...core, ...registrations, delegate }));
   const { datacenter } = core.config();
   const external = startExternalNodes(core);
+  // Thousands of servers can be reaped together.
+  let rebalancing: Disposable | undefined;
+  const rebalance = (): void => {
+    rebalancing = undefined;
+    external?.rebalance();
+  };
+  scope.use({ [Symbol.dispose]: () => rebalancing?.[Symbol.dispose]() });
   const floodJoin = scope.use(new FloodJoin({ clock: platform.clock, logger, datacenter, pools }));
   scope.use(
     pools.lan.subscribe((event) => {
@@ -54,7 +61,7 @@ export function handlePoolEvents(
         if (hasServers && event.kind === "join") antiEntropy.serversChanged();
         if (!hasServers) return;
         floodJoin.update();
-        external?.rebalance();
+        if (external !== undefined) rebalancing ??= platform.clock.after(0, rebalance);
       } else if (event.name === NEW_LEADER_EVENT) {
         logger.info("New leader elected", { payload: new TextDecoder().decode(event.payload) });
         antiEntropy.serversChanged();

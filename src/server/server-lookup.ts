@@ -18,6 +18,7 @@ export class ServerLookup {
   readonly #datacenter: string;
   readonly #byName = new Map<string, ServerEntry>();
   readonly #byId = new Map<string, ServerEntry>();
+  readonly #aliveById = new Map<string, Set<ServerEntry>>();
   /**
    * Also contains servers that left, until they are reaped: the leader must still send them the configuration without
    * them.
@@ -86,15 +87,22 @@ export class ServerLookup {
     const since = previous?.status === server.status ? previous.since : this.#clock.now();
     const entry = { ...server, since };
     this.#byName.set(server.name, entry);
+    if (entry.status === "alive")
+      this.#aliveById.set(
+        entry.id,
+        (this.#aliveById.get(entry.id) ?? new Set<ServerEntry>()).add(entry),
+      );
     if (!isSuperseded) this.#byId.set(server.id, entry);
   }
 
   #remove(server: ServerEntry): void {
     this.#byName.delete(server.name);
+    const alive = this.#aliveById.get(server.id);
+    if (alive?.delete(server) === true && alive.size === 0) this.#aliveById.delete(server.id);
     if (this.#byId.get(server.id) !== server) return;
     this.#byId.delete(server.id);
     // A forged message can give a server the ID of another one, which has no event when that is corrected.
-    const owner = this.all.find(({ id, status }) => id === server.id && status === "alive");
+    const [owner] = alive ?? [];
     if (owner === undefined) return;
     this.#byId.set(owner.id, owner);
     this.#addresses.set(owner.id, owner.address);

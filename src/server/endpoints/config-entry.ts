@@ -204,11 +204,14 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
   /** Without the entries that follow from intentions. */
   "ConfigEntry.ListAll": queryHandler(({ Kinds }) => ({
     cacheKey: cacheKeyOf("ConfigEntry.ListAll", ...(Kinds ?? [])),
-    evaluate: ({ configEntries }) => ({
-      Entries: configEntries
-        .stored()
-        .filter(({ Kind }) => Kinds?.includes(Kind) ?? isKindOfConsul18(Kind)),
-    }),
+    evaluate: ({ configEntries }) => {
+      const wanted = Kinds && new Set(Kinds);
+      return {
+        Entries: configEntries
+          .stored()
+          .filter(({ Kind }) => wanted?.has(Kind) ?? isKindOfConsul18(Kind)),
+      };
+    },
     ...RESULT,
     weight: ({ Entries }) => 1 + Entries.length,
   })),

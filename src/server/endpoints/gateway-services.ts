@@ -71,9 +71,13 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const declared = entries.flatMap((entry) => (entry === undefined ? [] : declaredServices(entry)));
   const keyOf = (name: string, port: number): string => `${port} ${foldCase(name)}`;
   const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
-  const coveredBy = oncePerProtocol((wildcard) =>
-    view.serviceNames().filter((name) => isCovered(view, wildcard, name)),
-  );
+  const coveredBy = oncePerProtocol((wildcard) => {
+    // All spellings of a name have the same instances.
+    const names = view.serviceNames();
+    const folded = new Set(names.map(foldCase));
+    const covered = new Set([...folded].filter((name) => isCovered(view, wildcard, name)));
+    return names.filter((name) => covered.has(foldCase(name)));
+  });
   const expand = (one: GatewayService): readonly GatewayService[] =>
     one.Service.Name !== ALL
       ? [one]

@@ -157,3 +157,46 @@ test.each(["\0", "Σ"])(
     expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
   },
 );
+
+test("limits the reads of a large record that the same transaction writes", async () => {
+  const node = { ...zeroValue(Node), Node: "n", Address: "a" };
+  const Ops = listOf(100, (at) => ({
+    KV: null,
+    Service: null,
+    Check: null,
+    Node:
+      at === 0
+        ? { Verb: "set", Node: { ...node, Meta: { a: "x".repeat(1_000_000) } } }
+        : { Verb: "get", Node: node },
+  }));
+  const { Errors } = await endpointsUnderTest().delegate.call("Txn.Apply", { Datacenter: "", Ops });
+  expect(Errors?.[0]?.What).toContain("the records that the transaction reads are larger");
+});
+
+test("records thousands of changes of one check whose last output is long", () => {
+  const { apply } = endpointsUnderTest();
+  const last = { CheckID: "c", Status: "critical", Output: " ".repeat(4_000_000) };
+  const checks = [
+    ...listOf(4000, (at) => ({ CheckID: "c", Status: at % 2 === 0 ? "passing" : "warning" })),
+    last,
+  ];
+  const cpuMs = startCpuTimer();
+  expect(apply({ type: "Register", body: registration("n", { checks }) }).kind).not.toBe("refused");
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+});
+
+test("expands the wildcard of a gateway for thousands of spellings of one name", async () => {
+  const { apply, delegate } = endpointsUnderTest();
+  await delegate.call(
+    "ConfigEntry.Apply",
+    writeOf({ Kind: "terminating-gateway", Name: "g", Services: [{ Name: "*" }] }),
+  );
+  for (let at = 0; at < 16_000; at += 1) {
+    const Service = at.toString(2).padStart(14, "0").replaceAll("0", "a").replaceAll("1", "A");
+    apply({ type: "Register", body: registration("n", { service: { ID: `s${at}`, Service } }) });
+  }
+  const cpuMs = startCpuTimer();
+  const { value } = await delegate.call("Catalog.GatewayServices", query({ ServiceName: "g" }));
+  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(value.Services).toHaveLength(16_000);
+});

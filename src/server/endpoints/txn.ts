@@ -197,6 +197,7 @@ function sizeFaults(
     sizes.set(record, known);
     return known;
   };
+  const ownWrites = new OwnWrites();
   let totalBytes = 0;
   for (const [OpIndex, op] of ops.entries()) {
     if (caller !== undefined && isIgnored(caller, op)) continue;
@@ -205,12 +206,29 @@ function sizeFaults(
     }
     const record = catalogRecordReadBy(view, op);
     if (record !== undefined) totalBytes += sizeOf(record);
+    totalBytes += ownWrites.bytesReadBy(op, sizeOf);
     if (totalBytes > READ_MAX_BYTES) {
       const What = `the records that the transaction reads are larger than ${READ_MAX_BYTES} bytes`;
       return [{ OpIndex, What }];
     }
   }
   return undefined;
+}
+
+/** The catalog records that a transaction writes, and that its later operations can read. */
+class OwnWrites {
+  /** Measured only if a read follows. */
+  readonly #unmeasured: object[] = [];
+  #largestBytes = 0;
+
+  /** Returns the size of the largest earlier write for a read of the catalog, and 0 for other operations. */
+  bytesReadBy({ Node, Service, Check }: TxnOp, sizeOf: (record: object) => number): number {
+    const part = Node ?? Service ?? Check;
+    if (part?.Verb === "set" || part?.Verb === "cas") this.#unmeasured.push(part);
+    if (part?.Verb !== "get") return 0;
+    this.#largestBytes = Math.max(this.#largestBytes, ...this.#unmeasured.splice(0).map(sizeOf));
+    return this.#largestBytes;
+  }
 }
 
 /** Returns the index of a `get-tree` whose keys too many operations read, although the caller may not see all of them. */

@@ -28,6 +28,9 @@ export interface ExternalNodesOptions extends Omit<ExternalNodeOptions, "timetab
   readonly servers: () => readonly string[];
 }
 
+/** Each node needs a hash for each server, and a gossip member can announce thousands of false ones. */
+const SERVERS_MAX = 32;
+
 export class ExternalNodes implements Disposable {
   readonly #options: ExternalNodesOptions;
   readonly #timetable: Timetable;
@@ -53,7 +56,7 @@ export class ExternalNodes implements Disposable {
   rebalance(): void {
     const { servers, ownName, logger } = this.#options;
     // Searches all members of the pool.
-    const names = this.#nodes.length === 0 ? [] : servers();
+    const names = this.#nodes.length === 0 ? [] : servers().toSorted().slice(0, SERVERS_MAX);
     const own =
       this.#hasEsm === false
         ? this.#nodes.filter(({ Node }) => responsibleServer(Node, names) === ownName)

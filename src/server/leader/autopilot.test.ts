@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { DEFAULT_AUTOPILOT } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { startCpuTimer } from "../../platform/testkit.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import { Autopilot } from "./autopilot.ts";
 import type { Consensus } from "../consensus.ts";
@@ -108,5 +109,16 @@ test("a server that is back under another name counts as alive", async () => {
   await clock.run(30_000);
   expect(healthy()).toEqual(["a", "new", "c"]);
   expect(removed).toEqual([]);
+  autopilot[Symbol.dispose]();
+});
+
+test("checks thousands of failed servers in linear time", async () => {
+  const others = Array.from({ length: 20_000 }, (_, i) => failed(`f${i}`));
+  const { clock, autopilot, removed } = setup(["a", "N"], [alive("a"), ...others, failed("N")]);
+  const cpuMs = startCpuTimer();
+  await clock.until(autopilot.start());
+  await clock.run(9000);
+  expect(cpuMs()).toBeLessThan(3000);
+  expect(removed).toEqual(["N"]);
   autopilot[Symbol.dispose]();
 });

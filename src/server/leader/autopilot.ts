@@ -88,7 +88,8 @@ export class Autopilot implements Disposable {
     const states = statesOf(consensus, known, clock);
     // Read before the requests: waiting for an unresponsive server would make the others look late.
     const leader = { term: consensus.lastTerm, index: consensus.lastIndex };
-    const stats = await Promise.all(states.map(({ ID }) => this.#statsOf(serverById(known, ID))));
+    const byId = indexById(known);
+    const stats = await Promise.all(states.map(({ ID }) => this.#statsOf(byId.get(ID))));
     const settings = config();
     const health = new Map<string, ServerState>();
     for (const [i, state] of states.entries()) {
@@ -158,17 +159,17 @@ export class Autopilot implements Disposable {
     const known = servers();
     const { members } = consensus;
     const voterCount = members.filter(({ isVoter }) => isVoter).length;
-    const isNonvoter = ({ id }: KnownServer): boolean =>
-      members.some((member) => member.id === id && !member.isVoter);
+    const nonvoters = new Set(members.filter(({ isVoter }) => !isVoter).map(({ id }) => id));
+    const isNonvoter = ({ id }: KnownServer): boolean => nonvoters.has(id);
+    const byId = indexById(known);
     const failed = known.filter((server) => {
-      const isNewest = serverById(known, server.id) === server;
+      const isNewest = byId.get(server.id) === server;
       return server.status === "failed" && isNewest && !this.#isResponsive(server, known);
     });
     for (const server of failed) if (isNonvoter(server)) await this.#removeFailed(server);
     const failedVoters = failed.filter((server) => !isNonvoter(server));
-    const ids = new Set(known.map(({ id }) => id));
     const staleMembers = members.filter(
-      (member) => !ids.has(member.id) && !this.#isResponsive(member, known),
+      (member) => !byId.has(member.id) && !this.#isResponsive(member, known),
     );
     const deadCount = failedVoters.length + staleMembers.length;
     if (deadCount === 0) return;
@@ -192,11 +193,11 @@ export class Autopilot implements Disposable {
   }
 
   #isResponsive({ id, address }: Peer, servers: readonly KnownServer[]): boolean {
+    if (this.#options.consensus.lastResponseMs(id) >= RESPONSIVE_MS) return false;
     // The responses can be those of a new server at the same address.
-    const isReplaced = servers.some(
+    return !servers.some(
       (other) => other.address === address && other.id !== id && other.status === "alive",
     );
-    return !isReplaced && this.#options.consensus.lastResponseMs(id) < RESPONSIVE_MS;
   }
 
   async #removeFailed({ name }: KnownServer): Promise<void> {
@@ -205,10 +206,15 @@ export class Autopilot implements Disposable {
   }
 }
 
-/** Returns the server with this ID; the one that is alive, if an old name is still known. */
-function serverById(servers: readonly KnownServer[], id: string): KnownServer | undefined {
-  const known = servers.filter((server) => server.id === id);
-  return known.find(({ status }) => status === "alive") ?? known[0];
+/** Of several servers with one ID, selects the one that is alive: an old name can still be known. */
+function indexById(servers: readonly KnownServer[]): ReadonlyMap<string, KnownServer> {
+  const byId = new Map<string, KnownServer>();
+  for (const server of servers) {
+    const known = byId.get(server.id);
+    if (known === undefined || (known.status !== "alive" && server.status === "alive"))
+      byId.set(server.id, server);
+  }
+  return byId;
 }
 
 /** Returns the state of all Raft peers before a health check. */
@@ -217,8 +223,9 @@ export function statesOf(
   servers: readonly KnownServer[],
   clock: Clock,
 ): readonly ServerState[] {
+  const byId = indexById(servers);
   return members.map(({ id, address, isVoter }) => {
-    const server = serverById(servers, id);
+    const server = byId.get(id);
     return {
       ID: id,
       Name: server?.name ?? "(unknown)",

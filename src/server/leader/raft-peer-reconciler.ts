@@ -70,10 +70,11 @@ export class RaftPeerReconciler implements Disposable {
     const { consensus, logger, servers } = this.#options;
     if (tags.Bootstrap && this.#isSecondBootstrap(id)) return;
     for (const other of consensus.members) {
-      if (other.id === id && other.address === address) return;
+      if (other.address !== address) continue;
+      if (other.id === id) return;
       // The previous server at this address is gone, unless the pool knows it at another address.
       const hasMoved = servers().some((one) => one.id === other.id && one.address !== address);
-      if (other.address === address && other.id !== id && !hasMoved) {
+      if (!hasMoved) {
         logger.info("removed server with duplicate address", { address });
         await consensus.change({ kind: "remove", id: other.id });
       }
@@ -97,11 +98,11 @@ export class RaftPeerReconciler implements Disposable {
    */
   #isSecondBootstrap(id: string): boolean {
     const { servers, logger, ownId } = this.#options;
-    const others = servers().filter((server) => server.id !== id && server.tags.Bootstrap);
-    if (others.length === 0 || id === ownId) return false;
+    const other = servers().find((server) => server.id !== id && server.tags.Bootstrap);
+    if (other === undefined || id === ownId) return false;
     logger.error(
       "Two nodes are in bootstrap mode. Only one node should be in bootstrap mode, not adding Raft peer.",
-      { node_to_add: id, other: others.map(({ name }) => name).join(",") },
+      { node_to_add: id, other: other.name },
     );
     return true;
   }

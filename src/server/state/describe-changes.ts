@@ -108,7 +108,9 @@ function keyAction({ previous, next }: RecordChange): string {
   return after.Session === "" ? "unlocked" : "locked";
 }
 
-const outputOf = ({ Output, Notes }: HealthCheck): string => (Output || Notes).trim();
+/** One command can change the same check thousands of times, and its output can be megabytes of spaces. */
+const outputOf = ({ Output, Notes }: HealthCheck): string =>
+  (Output || Notes).slice(0, 4 * OUTPUT_MAX_LENGTH).trim();
 
 /** @returns undefined for a new output of the same status, and for a check that changed with its service or node */
 function describeCheck(

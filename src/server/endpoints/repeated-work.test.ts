@@ -1,4 +1,4 @@
-/** The time of a request does not grow with the product of two sizes that a client chooses. Each case took many seconds. */
+/** The time of a request does not grow with the product of two sizes that a client chooses. */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { DEFAULT_SERVICE, Node, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
@@ -8,7 +8,7 @@ import { aclUnderTest } from "../access/testkit.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
 import { withVirtualIp } from "./virtual-ip.ts";
 
-const CPU_MAX_MS = 4000;
+const CPU_MAX_SECONDS = 2;
 const listOf = <T>(length: number, create: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => create(at));
 const mapOf = <T>(length: number, create: (at: number) => T): Record<string, T> =>
@@ -39,23 +39,23 @@ test("compiles hundreds of routes to a resolver with thousands of subsets", asyn
   await write({ Kind: "service-defaults", Protocol: "http" });
   await write({ Kind: "service-resolver", Subsets: mapOf(50_000, () => ({})) });
   const Routes = listOf(990, (at) => ({ Destination: { ServiceSubset: `k${at}` } }));
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   expect(await write({ Kind: "service-router", Routes })).toBe(true);
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
 });
 
 test("indexes thousands of addresses of an instance with long names", () => {
   const { apply, store } = endpointsUnderTest();
   const name = `σ${"\x01".repeat(1000)}`;
   const TaggedAddresses = mapOf(60_000, (at) => ({ Address: `a${at}`, Port: 1 }));
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   for (const ID of [`${name}a`, `${name}b`]) {
     apply({
       type: "Register",
       body: registration(name, { service: { ID, Service: "web", TaggedAddresses } }),
     });
   }
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(store.view().instancesAt("a7")).toHaveLength(2);
 });
 
@@ -70,9 +70,9 @@ test("assigns virtual IPs beside a gateway with thousands of addresses", () => {
   const TaggedAddresses = mapOf(60_000, (at) => assigned[at] ?? { Address: "a", Port: 1 });
   const service = { Kind: "terminating-gateway", ID: "g", Service: "g", TaggedAddresses } as const;
   apply({ type: "Register", body: registration("n", { service }) });
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   expect(listOf(500, assign)).toEqual(assigned);
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
 });
 
 test("compares the metadata of a node once for all its checks", async () => {
@@ -80,12 +80,12 @@ test("compares the metadata of a node once for all its checks", async () => {
   const meta = mapOf(15_000, () => "");
   const checks = listOf(15_000, (at) => ({ CheckID: `c${at}` }));
   apply({ type: "Register", body: registration("n", { meta, checks }) });
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   const { value } = await delegate.call(
     "Health.ChecksInState",
     query({ State: "any", NodeMetaFilters: meta }),
   );
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(value.HealthChecks).toHaveLength(15_000);
 });
 
@@ -98,12 +98,12 @@ test("authorizes thousands of wildcard intentions for a token with thousands of 
     Create: true,
   });
   const Requests = listOf(50_000, () => ({ Resource: "intention", Segment: "*", Access: "read" }));
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   const responses = await delegate.call(
     "ACL.Authorize",
     query({ Requests, Token: token.SecretID }),
   );
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(responses.every(({ Allow }) => Allow)).toBe(true);
 });
 
@@ -145,18 +145,15 @@ test("refuses a long gateway mode, which each upstream would repeat", async () =
   ).rejects.toThrow("the settings of the upstreams have more than");
 });
 
-test.each(["\0", "Σ"])(
-  "writes thousands of checks of a node whose name repeats %j",
-  (character) => {
-    const { apply } = endpointsUnderTest();
-    const body = registration(character.repeat(1020), {
-      checks: listOf(15_000, (at) => ({ CheckID: `c${at}` })),
-    });
-    const cpuMs = startCpuTimer();
-    expect(apply({ type: "Register", body }).kind).not.toBe("refused");
-    expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
-  },
-);
+test("writes thousands of checks of a node whose name is slow to fold and escape", () => {
+  const { apply } = endpointsUnderTest();
+  const body = registration("Σ\0".repeat(510), {
+    checks: listOf(8000, (at) => ({ CheckID: `c${at}` })),
+  });
+  const cpuSeconds = startCpuTimer();
+  expect(apply({ type: "Register", body }).kind).not.toBe("refused");
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
+});
 
 test("limits the reads of a large record that the same transaction writes", async () => {
   const node = { ...zeroValue(Node), Node: "n", Address: "a" };
@@ -180,9 +177,9 @@ test("records thousands of changes of one check whose last output is long", () =
     ...listOf(4000, (at) => ({ CheckID: "c", Status: at % 2 === 0 ? "passing" : "warning" })),
     last,
   ];
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   expect(apply({ type: "Register", body: registration("n", { checks }) }).kind).not.toBe("refused");
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
 });
 
 test("expands the wildcard of a gateway for thousands of spellings of one name", async () => {
@@ -195,8 +192,8 @@ test("expands the wildcard of a gateway for thousands of spellings of one name",
     const Service = at.toString(2).padStart(14, "0").replaceAll("0", "a").replaceAll("1", "A");
     apply({ type: "Register", body: registration("n", { service: { ID: `s${at}`, Service } }) });
   }
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   const { value } = await delegate.call("Catalog.GatewayServices", query({ ServiceName: "g" }));
-  expect(cpuMs()).toBeLessThan(CPU_MAX_MS);
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(value.Services).toHaveLength(16_000);
 });

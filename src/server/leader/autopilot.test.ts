@@ -115,10 +115,10 @@ test("a server that is back under another name counts as alive", async () => {
 test("checks thousands of failed servers in linear time", async () => {
   const others = Array.from({ length: 20_000 }, (_, i) => failed(`f${i}`));
   const { clock, autopilot, removed } = setup(["a", "N"], [alive("a"), ...others, failed("N")]);
-  const cpuMs = startCpuTimer();
+  const cpuSeconds = startCpuTimer();
   await clock.until(autopilot.start());
   await clock.run(9000);
-  expect(cpuMs()).toBeLessThan(3000);
+  expect(cpuSeconds()).toBeLessThan(2);
   expect(removed).toEqual(["N"]);
   autopilot[Symbol.dispose]();
 });

@@ -1,6 +1,7 @@
 /** A request on a stream of an HTTP/2 connection. */
 import type { IncomingHttpHeaders } from "node:http";
 import type { IncomingHttpHeaders as Http2Headers, ServerHttp2Stream } from "node:http2";
+import { RollcallError } from "../../errors/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import type { BodyBudget } from "./body-budget.ts";
@@ -60,7 +61,13 @@ export class Http2Exchange implements Exchange {
     const declaredBytes = Number(this.headers["content-length"] ?? 0);
     this.#continue();
     const { budget, onRequestBody: onComplete } = this.#options;
-    return readBody(this.#stream, { declaredBytes, limit, budget, onComplete });
+    const body = await readBody(this.#stream, { declaredBytes, limit, budget, onComplete });
+    // Node also emits "end" after a reset of the stream, or the loss of the connection.
+    if (this.#isClosed) throw new RollcallError("request/aborted");
+    return body;
+  }
+  get #isClosed(): boolean {
+    return this.#stream.closed || this.#stream.destroyed;
   }
   bodyChunks(): AsyncIterable<Uint8Array> {
     this.#continue();
@@ -69,7 +76,7 @@ export class Http2Exchange implements Exchange {
   /** Requests the body from clients that wait for it. */
   #continue(): void {
     const waits = this.headers.expect?.toLowerCase() === "100-continue";
-    if (waits && !this.#stream.destroyed) this.#stream.additionalHeaders({ ":status": 100 });
+    if (waits && !this.#isClosed) this.#stream.additionalHeaders({ ":status": 100 });
   }
   onAborted(listener: () => void): void {
     const stream = this.#stream;
@@ -134,7 +141,7 @@ export class Http2Exchange implements Exchange {
   }
   /** @returns false if the stream has closed */
   #writeHead(status: number, headers: readonly string[]): boolean {
-    if (this.#stream.destroyed || this.#stream.headersSent) return false;
+    if (this.#isClosed || this.#stream.headersSent) return false;
     const all: Record<string, string> = {};
     for (let i = 0; i + 1 < headers.length; i += 2) {
       const name = (headers[i] as string).toLowerCase();

@@ -255,3 +255,20 @@ test("the streams of all clients share a limit, beyond which each has a few", ()
   for (let i = 0; i < 100; i += 1) counts.remove("10.0.0.0");
   expect(open("10.0.1.1")).toBe(100 - 2 * 4);
 });
+
+test.each([
+  ["stream", { "content-length": "1000" }],
+  ["stream", {}],
+  ["connection", {}],
+])("does not store a part of a value after its %s was closed (%j)", async (closed, headers) => {
+  const other = connect(`http://127.0.0.1:${server.address.port}`).on("error", () => {});
+  const stream = other.request({ ...headers, ":method": "PUT", ":path": "/v1/kv/a" });
+  stream.on("error", () => {}).write("part");
+  await once(other.request({ ":path": "/v1/kv/a" }).resume(), "end");
+  (closed === "stream" ? stream : other).destroy();
+  await once(stream, "close");
+  await responseTo({ path: "/v1/kv/a" });
+  await responseTo({ method: "PUT", path: "/v1/kv/a", body: "whole" });
+  other.destroy();
+  expect(written).toEqual(["whole"]);
+});

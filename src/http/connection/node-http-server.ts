@@ -23,6 +23,8 @@ import { drainBody, readBody } from "./read-body.ts";
 
 /** Maximum number of request heads that Node's parser receives at a time. Bounds the pipelined requests that wait. */
 const HEADS_MAX = 16;
+/** Node omits further headers without an error, and one of them can be the token. */
+const HEADERS_MAX = 1000;
 
 export interface NodeHttpServerOptions {
   readonly connections: Connections;
@@ -39,6 +41,11 @@ export class NodeHttpServer {
   readonly #latest = new WeakMap<Duplex, IncomingMessage>();
   /** The bytes that the parser has received for the next head of each connection. */
   readonly #headBytes = new WeakMap<Duplex, number>();
+  /**
+   * Connections that close after their latest request. Node drops some of the bytes after a request with an Upgrade header, and could
+   * then parse a body as a request.
+   */
+  readonly #closing = new WeakSet<Duplex>();
 
   constructor(options: NodeHttpServerOptions) {
     this.#options = options;
@@ -58,6 +65,7 @@ export class NodeHttpServer {
 
   #parse(stream: Duplex, received: Buffer, parse: (bytes: Buffer) => void): void {
     const isBody = this.#latest.get(stream)?.complete === false;
+    if (!isBody && this.#closing.has(stream)) return;
     const bytes = isBody ? received : escapeTarget(received);
     const end = this.#hasWaiting(stream) ? 0 : endOfHeads(bytes, HEADS_MAX);
     if (!isBody) {
@@ -81,7 +89,7 @@ export class NodeHttpServer {
   }
 
   #createServer(): Server {
-    const { connections, maxHeaderBytes, handle } = this.#options;
+    const { connections, maxHeaderBytes } = this.#options;
     const server = createServer({
       maxHeaderSize: maxHeaderBytes,
       requireHostHeader: false,
@@ -94,6 +102,7 @@ export class NodeHttpServer {
     server.keepAliveTimeout = 0;
     server.headersTimeout = 0;
     server.requestTimeout = 0;
+    server.maxHeadersCount = HEADERS_MAX + 1;
     server.on("clientError", (error: NodeJS.ErrnoException, stream: Duplex) => {
       // Ignores the bytes after a request with `Connection: close`, so that it gets its response.
       if (error.code === "HPE_CLOSED_CONNECTION") return;
@@ -108,35 +117,55 @@ export class NodeHttpServer {
       stream.end(malformedRequestResponse("CONNECT"));
     });
     server.on("request", (request, response) => {
-      const { socket } = request;
-      this.#latest.set(socket, request);
-      const inFlight = connections.requestStarted(socket, {
-        isComplete: () => request.complete,
-        hasResponse: () => response.headersSent,
-      });
-      let sizeBytes = this.#headBytes.get(socket) ?? 0;
-      this.#headBytes.delete(socket);
-      const onBody = (bodyBytes: number): void => {
-        if (response.closed) return;
-        sizeBytes += bodyBytes;
-        this.#countBytes(socket, bodyBytes);
-      };
-      response.once("close", () => {
-        // The rest of a body that no handler has read follows later, and its request counts until then.
-        const release = (): void => {
-          if (this.#latest.get(socket) === request) this.#latest.delete(socket);
-          this.#countBytes(socket, -sizeBytes);
-        };
-        if (request.complete) release();
-        else request.once("end", release);
-        connections.requestFinished(socket);
-        this.#handleNext(socket);
-      });
-      const start = (): void => handle(new NodeExchange(request, response, connections, onBody));
-      if (inFlight <= 1) start();
-      else this.#wait(socket, start);
+      this.#receive(
+        request,
+        response,
+        request.rawHeaders.length > 2 * HEADERS_MAX ? 431 : undefined,
+      );
     });
+    server.on("checkExpectation", (request, response) => this.#receive(request, response, 417));
     return server;
+  }
+
+  /** @param refusal the status of a request that no handler gets */
+  #receive(request: IncomingMessage, response: ServerResponse, refusal: number | undefined): void {
+    const { connections, handle } = this.#options;
+    const { socket } = request;
+    if (this.#closing.has(socket)) return;
+    this.#latest.set(socket, request);
+    if (refusal !== undefined || request.headers.upgrade !== undefined) {
+      this.#closing.add(socket);
+      response.shouldKeepAlive = false;
+    }
+    const inFlight = connections.requestStarted(socket, {
+      isComplete: () => request.complete,
+      hasResponse: () => response.headersSent,
+    });
+    let sizeBytes = this.#headBytes.get(socket) ?? 0;
+    this.#headBytes.delete(socket);
+    const onBody = (bodyBytes: number): void => {
+      if (response.closed) return;
+      sizeBytes += bodyBytes;
+      this.#countBytes(socket, bodyBytes);
+    };
+    response.once("close", () => {
+      // The rest of a body that no handler has read follows later, and its request counts until then.
+      const release = (): void => {
+        if (this.#latest.get(socket) === request) this.#latest.delete(socket);
+        this.#countBytes(socket, -sizeBytes);
+      };
+      if (request.complete) release();
+      else request.once("end", release);
+      connections.requestFinished(socket);
+      this.#handleNext(socket);
+    });
+    const isLast = (): boolean => socket.readableEnded && !this.#hasWaiting(socket);
+    const start = (): void => {
+      if (refusal !== undefined) response.writeHead(refusal, { "Content-Length": 0 }).end();
+      else handle(new NodeExchange(request, response, connections, onBody, isLast));
+    };
+    if (inFlight <= 1) start();
+    else this.#wait(socket, start);
   }
 
   #hasWaiting(socket: Duplex): boolean {
@@ -150,7 +179,7 @@ export class NodeHttpServer {
   }
 
   #handleNext(socket: Duplex): void {
-    const start = socket.destroyed ? undefined : this.#waiting.get(socket)?.shift();
+    const start = socket.writable ? this.#waiting.get(socket)?.shift() : undefined;
     if (start === undefined) return;
     this.#options.connections.runLater(() => {
       start();
@@ -180,6 +209,8 @@ class NodeExchange implements Exchange {
   readonly #response: ServerResponse;
   readonly #connections: Connections;
   readonly #onBody: (sizeBytes: number) => void;
+  /** Reports whether the client has closed its side after this request. */
+  readonly #isLast: () => boolean;
   /** Whether the handler iterated over the body, which may leave a part unread. */
   #isBodyIterated = false;
 
@@ -188,7 +219,9 @@ class NodeExchange implements Exchange {
     response: ServerResponse,
     connections: Connections,
     onBody: (sizeBytes: number) => void,
+    isLast: () => boolean,
   ) {
+    this.#isLast = isLast;
     this.#request = request;
     this.#onBody = onBody;
     this.#response = response;
@@ -287,7 +320,7 @@ class NodeExchange implements Exchange {
   #writeHead(status: number, headers: readonly string[]): void {
     const response = this.#response;
     // Node would do this itself, but not after the Connection header was removed.
-    if (this.#request.socket.readableEnded) response.shouldKeepAlive = false;
+    if (this.#isLast()) response.shouldKeepAlive = false;
     // HTTP/1.1 connections are persistent by default; Node would add Connection and Keep-Alive headers.
     if (response.shouldKeepAlive && this.#request.httpVersionMinor === 1) {
       response.removeHeader("connection");

@@ -46,7 +46,6 @@ test.each([
   ["a control character", `GET / HTTP/1.1\r\n${HOST}A: \x01\r\n\r\n`],
   ["a chunked body", `PUT / HTTP/1.1\r\n${HOST}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`],
   ["Expect", `PUT / HTTP/1.1\r\n${HOST}Expect: 100-continue\r\nContent-Length: 0\r\n\r\n`],
-  ["Upgrade", `GET / HTTP/1.1\r\n${HOST}Upgrade: h2c\r\n\r\n`],
   ["Connection: close", `GET / HTTP/1.1\r\n${HOST}Connection: close\r\n\r\n`],
   ["an invalid length", `PUT / HTTP/1.1\r\n${HOST}Content-Length: +1\r\n\r\na`],
   ["a long head", `GET / HTTP/1.1\r\n${HOST}A: ${"x".repeat(9000)}\r\n\r\n`],

@@ -23,14 +23,9 @@ const METHODS = ["GET ", "PUT ", "POST ", "DELETE "] as const;
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) ([!-~\x80-\xff]+) HTTP\/1\.1$/;
 const FIELD = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):([\t -~\x80-\xff]*)$/;
 /** Headers that change how a connection or a body is read, except for those that `parseHeaders` handles. */
-const NOT_PLAIN_HEADERS = new Set([
-  "transfer-encoding",
-  "upgrade",
-  "expect",
-  "te",
-  "trailer",
-  "http2-settings",
-]);
+const NOT_PLAIN_HEADERS = new Set(["transfer-encoding", "expect", "te", "trailer"]);
+/** Values of Connection. The HTTP client of Java offers an upgrade with each request, which servers may ignore. */
+const PERSISTENT = new Set(["keep-alive", "upgrade", "upgrade, http2-settings"]);
 const LENGTH = /^\d{1,5}$/;
 const NO_BODY = new Uint8Array();
 
@@ -96,7 +91,7 @@ function parseHeaders(block: string): IncomingHttpHeaders | undefined {
     const name = (field[1] ?? "").toLowerCase();
     const value = trimBlanks(field[2] ?? "");
     if (NOT_PLAIN_HEADERS.has(name) || Object.hasOwn(headers, name)) return undefined;
-    if (name === "connection" && value.toLowerCase() !== "keep-alive") return undefined;
+    if (name === "connection" && !PERSISTENT.has(value.toLowerCase())) return undefined;
     if (name === "content-length" && !LENGTH.test(value)) return undefined;
     headers[name] = value;
   }

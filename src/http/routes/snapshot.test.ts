@@ -1,4 +1,5 @@
 import type { Duplex } from "node:stream";
+import { gzipSync } from "node:zlib";
 import { afterEach, expect, test, vi } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
@@ -23,7 +24,7 @@ async function startServer(
   const snapshots: Snapshots = {
     save: async (options) => {
       received.options.push(options);
-      const archive = slices(ARCHIVE);
+      const archive = slices(COMPRESSED);
       return { index: 357, knownLeader: true, lastContactMs: 0, archive };
     },
     restore: async (archive, options) => {
@@ -38,6 +39,7 @@ async function startServer(
   return { ...received, platform, server };
 }
 const ARCHIVE = Buffer.alloc(100_000, "archive");
+const COMPRESSED = gzipSync(ARCHIVE, { level: 0 });
 
 /** Decodes the chunked transfer coding (RFC 9112 §7.1). @returns undefined if the last chunk is missing */
 function decodeChunks(body: string): string | undefined {
@@ -71,7 +73,7 @@ test.each([
   ] as const) {
     expect([name, headerOf(response, name)]).toEqual([name, value]);
   }
-  expect(decodeChunks(response.body)).toBe(ARCHIVE.toString());
+  expect(decodeChunks(response.body)).toBe(COMPRESSED.toString("latin1"));
   expect(options).toEqual([{ datacenter: "dc1", consistency: "stale", token: "" }]);
 });
 
@@ -128,7 +130,12 @@ test("keeps the connection open after the archive", async () => {
   const { server: running, platform } = await startServer();
   const request = "GET /v1/snapshot HTTP/1.1\r\nHost: a\r\n\r\n";
   const isAll = (text: string): boolean => text.split("\r\n0\r\n\r\n").length > 2;
-  const twice = await platform.clock.until(running.exchange(request + request, isAll));
+  let twice = "";
+  void running.exchange(request + request, isAll).then((text) => (twice = text));
+  // Another thread decompresses the archive, in real time.
+  await expect
+    .poll(() => platform.clock.run(1).then(() => twice), { timeout: 30_000 })
+    .not.toBe("");
   expect(twice.split("HTTP/1.1 200 OK")).toHaveLength(3);
 });
 
@@ -160,4 +167,13 @@ test("sends an error to a client that reads only after it has sent the whole bod
     status: 500,
     body: "failed to decompress snapshot: gzip: invalid header",
   });
+});
+
+test("does not end the response normally if the archive of another server is incomplete", async () => {
+  const archive = slices(COMPRESSED.subarray(0, 50_000));
+  const save = async () => ({ index: 1, knownLeader: true, lastContactMs: 0, archive });
+  const { server: running } = await startServer({ save });
+  const { body } = await running.send({ path: "/v1/snapshot" });
+  expect(body).toContain("archive");
+  expect(body.endsWith("\r\n0\r\n\r\n")).toBe(false);
 });

@@ -1,5 +1,9 @@
 /** `/v1/snapshot`: saves and restores the state of the servers (Consul HTTP API, "Snapshot"). */
+import { finished } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
+import { RollcallError } from "../../errors/index.ts";
 import type { SnapshotOptions } from "../../rpc/index.ts";
+import { drained } from "../connection/exchange.ts";
 import { DC_PARAMETERS, tokenOf } from "../query-options.ts";
 import { indexHeaders } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
@@ -12,12 +16,42 @@ async function save(request: HttpRequest): Promise<HttpResponse> {
   const saved = await request.context.snapshots.save(optionsOf(request));
   const { index: Index, knownLeader: KnownLeader, lastContactMs: LastContactMs } = saved;
   const headers = indexHeaders({ Index, KnownLeader, LastContactMs });
+  const chunks = requireComplete(saved.archive);
+  // Only a started generator runs its `finally`.
+  await chunks.next();
   return {
     status: 200,
     headers: [...headers, "Content-Type", ARCHIVE_TYPE],
     body: undefined,
-    chunks: saved.archive,
+    chunks,
   };
+}
+
+/**
+ * Yields an empty chunk, and then the archive. A remote archive ends with its connection, even if the remote server crashes.
+ * @throws {RollcallError} `wire/malformed` at the end of an incomplete archive
+ */
+async function* requireComplete(
+  archive: AsyncGenerator<Uint8Array, void>,
+): AsyncGenerator<Uint8Array, void> {
+  const gunzip = createGunzip().resume();
+  const isComplete = finished(gunzip).then(
+    () => true,
+    () => false,
+  );
+  try {
+    yield new Uint8Array();
+    for await (const bytes of archive) {
+      if (!gunzip.write(bytes) && !gunzip.destroyed) await drained(gunzip);
+      yield bytes;
+    }
+    gunzip.end();
+    if (!(await isComplete))
+      throw new RollcallError("wire/malformed", "the snapshot is incomplete");
+  } finally {
+    gunzip.destroy();
+    await archive.return();
+  }
 }
 
 async function restore(request: HttpRequest): Promise<HttpResponse> {

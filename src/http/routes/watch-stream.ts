@@ -19,7 +19,7 @@ const BACKLOG_MAX_BYTES = 256 * 1024;
  */
 const WATCHED_MAX_BYTES = 64 * 1024 * 1024;
 
-/** The JSON of each item by the JSON of its key. */
+/** The JSON of each item by its key. V8 cannot hash keys of more than 16,383 characters. */
 export type Items = ReadonlyMap<string, string>;
 
 /** Server-sent events (WHATWG HTML, "Server-sent events"), or lines of JSON. The JSON is the same in both. */
@@ -48,11 +48,16 @@ export class WatchEvent {
   }
 
   /** @returns undefined if both are the same */
-  static change(index: number, before: Items, after: Items): WatchEvent | undefined {
+  static change(
+    index: number,
+    before: Items,
+    after: Items,
+    keyJson = (key: string): string => key,
+  ): WatchEvent | undefined {
     const set = [...after]
       .filter(([key, item]) => before.get(key) !== item)
       .map(([, item]) => item);
-    const removed = [...before.keys()].filter((key) => !after.has(key));
+    const removed = [...before.keys()].filter((key) => !after.has(key)).map(keyJson);
     if (set.length === 0 && removed.length === 0) return undefined;
     return new WatchEvent("change", index, `,"Set":[${set.join()}],"Removed":[${removed.join()}]`);
   }
@@ -147,6 +152,8 @@ export interface WatchResult {
   /** Never 0. */
   readonly index: number;
   readonly items: Items;
+  /** Returns the JSON of an item's key; default: the key is JSON. */
+  readonly keyJson?: ((key: string) => string) | undefined;
 }
 export interface SharedWatchOptions {
   readonly clock: Clock;
@@ -291,13 +298,13 @@ export class SharedWatch {
   #update(next: WatchResult): void {
     const before = this.#last;
     this.#last = next;
-    if (next.index === before.index) return;
+    // The items can differ at the same index, after a change of permissions.
     this.#state = undefined;
     // A lower index means that an older snapshot was restored: changes from the known state could be wrong.
     const event =
       next.index < before.index
         ? this.#stateEvent()
-        : WatchEvent.change(next.index, before.items, next.items);
+        : WatchEvent.change(next.index, before.items, next.items, next.keyJson);
     if (event === undefined) return;
     for (const subscriber of this.#subscribers) {
       this.#send(subscriber, () => subscriber.send(event));

@@ -46,7 +46,7 @@ const instanceIdJson = jsonEncoder(
   struct("InstanceID", { Node: text(), ServiceID: text() }),
   "compact",
 );
-const keyJson = jsonEncoder(struct("Key", { Key: text() }), "compact");
+const kvKeyJson = jsonEncoder(struct("Key", { Key: text() }), "compact");
 
 type ListMethod = "Catalog.ListServices" | "Health.ServiceNodes" | "KVS.List";
 type Value<M extends MethodName> = Methods[M]["reply"] extends { readonly value: infer V }
@@ -69,7 +69,7 @@ function* instancesOf({ Nodes }: Value<"Health.ServiceNodes">): LazyItems {
   }
 }
 function* keysOf({ Entries }: Value<"KVS.List">): LazyItems {
-  for (const entry of Entries) yield [keyJson({ Key: entry.Key }), entryJson(entry)];
+  for (const entry of Entries) yield [entry.Key, entryJson(entry)];
 }
 
 const AT_ONCE_MAX_CHARS = 1024 * 1024;
@@ -141,6 +141,7 @@ function watchKeys(request: HttpRequest): Promise<HttpResponse> {
     // Filters have no effect on keys.
     { ...watchOptions(request), Key: request.pathParameter, Filter: "" },
     keysOf,
+    (Key) => kvKeyJson({ Key }),
   );
 }
 
@@ -155,6 +156,7 @@ async function watch<M extends ListMethod>(
   method: M,
   args: Methods[M]["args"] & QueryOptions,
   itemsOf: (value: Value<M>) => LazyItems,
+  keyJson?: WatchResult["keyJson"],
 ): Promise<HttpResponse> {
   const { delegate } = request.context;
   const knownIndex = knownIndexOf(request);
@@ -166,7 +168,7 @@ async function watch<M extends ListMethod>(
       meta: { readonly Index: number };
     };
     const items = await encodeItems(request.largeResponses, () => itemsOf(value), signal);
-    return { index: meta.Index, items };
+    return { index: meta.Index, items, keyJson };
   };
   const key = JSON.stringify([method, args]);
   request.errorHeaders = FAILED_READ_HEADERS;

@@ -25,3 +25,25 @@ test("pipelined queries of many connections share the time of one iteration of t
   await clock.run(1000);
   expect(busyMs).toBe(1000);
 });
+
+test("replies to a client that has closed its side, and then closes the connection", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const sent: number[] = [];
+  const stream = new Duplex({
+    allowHalfOpen: false,
+    read: () => {},
+    write: (chunk: Buffer, _encoding, done) => {
+      sent.push(...chunk);
+      done();
+    },
+  });
+  const handle = (message: Uint8Array): Promise<Uint8Array> =>
+    new Promise((resolve) => clock.after(100, () => resolve(message)));
+  const scheduler = new RequestScheduler(clock);
+  serveConnection({ stream, clock, handle, scheduler, client: "10.0.0.2", onClose: () => {} });
+  stream.push(Uint8Array.of(0, 1, 7));
+  stream.push(null);
+  await clock.run(1000);
+  expect(sent).toEqual([7]);
+  expect(stream.writableEnded).toBe(true);
+});

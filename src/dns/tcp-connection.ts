@@ -86,6 +86,7 @@ export function serveConnection({
     const isBusy = isWaiting || outstanding >= OUTSTANDING_MAX || stream.writableNeedDrain;
     if (isBusy && !stream.isPaused()) stream.pause();
     else if (!isBusy && stream.isPaused()) stream.resume();
+    if (stream.readableEnded && stream.writable && !isBusy && outstanding === 0) stream.end();
   }
 
   function handleMessage(message: Uint8Array): void {
@@ -116,6 +117,9 @@ export function serveConnection({
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
     handleMessages();
   });
+  // A client can close its side before it has all replies.
+  stream.allowHalfOpen = true;
+  stream.once("end", () => handleMessages());
   stream.on("drain", () => {
     lastActiveAt = clock.now();
     handleMessages();

@@ -53,14 +53,13 @@ export async function nodeReply(
 /** For keys with this prefix, the record contains only the value. */
 const PLAIN_KEY_PREFIX = "rfc1035-";
 
-/** Longer metadata is omitted, because a record is limited to 64 KiB. */
+/** Longer metadata is omitted, because a record is limited to 64 KiB. Escapes can double the length. */
 const TEXT_MAX_CHARACTERS = 8192;
 
 export function metaRecords(node: Node, name: Name, ttlS: number): RecordOf<"TXT">[] {
   return Object.entries(node.Meta ?? {})
-    .map(([key, value]) => metaText(key, value))
-    .filter((text) => text.length <= TEXT_MAX_CHARACTERS)
-    .map((data) => ({ name, type: "TXT", ttlS, data }));
+    .filter(([key, value]) => key.length + value.length < TEXT_MAX_CHARACTERS)
+    .map(([key, value]) => ({ name, type: "TXT", ttlS, data: metaText(key, value) }));
 }
 
 /** Returns `key=value`. A backtick escapes "=" and outer spaces in the key; backticks are doubled in both. */

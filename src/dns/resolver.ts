@@ -55,6 +55,11 @@ import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
 
 /** Maximum number of records for an instance whose address is a name, if the query has no EDNS. */
 const RESOLVED_RECORDS_PLAIN_MAX = 5;
+const CACHE_MAX_BYTES = 128 * 1024 * 1024;
+
+/** Returns approximate bytes. A record of about 32 bytes needs 16 times as many with its objects. */
+const memoryOf = ({ total, additional }: CompiledReply): number =>
+  1024 + 16 * (total.sizeBytes + additional.sizeBytes);
 /** Maximum number of cached replies for each catalog value. Questions differ in record type, and in upper and lower case. */
 const REPLIES_PER_VALUE_MAX = 32;
 
@@ -183,6 +188,8 @@ export class Resolver {
   readonly #datacenters: KnownDatacenters;
   /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
   #cache = new WeakMap<object, Map<string, CompiledReply>>();
+  /** Approximate memory of all replies that were added to `#cache`. */
+  #cachedBytes = 0;
   #cacheSettings: DnsSettings | undefined;
   #zones:
     | {
@@ -217,8 +224,9 @@ export class Resolver {
     answerMax: number,
   ): Promise<Resolution> {
     const result = await this.#read(question.read, client);
-    if (this.#cacheSettings !== settings) {
+    if (this.#cacheSettings !== settings || this.#cachedBytes > CACHE_MAX_BYTES) {
       this.#cache = new WeakMap();
+      this.#cachedBytes = 0;
       this.#cacheSettings = settings;
     }
     // Fast path for the most frequent negative reply.
@@ -243,6 +251,7 @@ export class Resolver {
       const replies = cached ?? new Map<string, CompiledReply>();
       if (replies.size >= REPLIES_PER_VALUE_MAX) replies.clear();
       this.#cache.set(value, replies.set(question.cacheKey, compiled));
+      this.#cachedBytes += memoryOf(compiled);
     }
     return compiled;
   }

@@ -7,6 +7,8 @@ import {
   hasLongKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
+  LIST_MAX,
+  refuseLargeCollections,
   refuseLongNames,
   decodeKeyText,
   hasMoreValues,
@@ -153,8 +155,6 @@ export class HttpRequest {
   }
 }
 
-/** Elements of a list in a JSON body. */
-const LIST_MAX = 16_384;
 /** Values in a JSON body. A registration with 10,000 checks has fewer. Decoding each takes a microsecond or more. */
 const VALUES_MAX = 262_144;
 /** Memory of a decoded object, with the default values of its fields. */
@@ -199,7 +199,10 @@ function requireFewValues(body: Uint8Array): void {
 /** The caller has counted the values. */
 function decodeUnusual<T>(body: Uint8Array, decode: (text: string) => T): T {
   const value = decode(textWithSafeKeys(body));
-  if (body.length > HASHED_CHARS_MAX) refuseLongNames(value);
+  if (body.length > HASHED_CHARS_MAX) {
+    refuseLongNames(value);
+    refuseLargeCollections(value);
+  }
   return value;
 }
 

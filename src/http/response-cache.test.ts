@@ -203,3 +203,12 @@ test("keeps fewer results if they are large", async () => {
   for (let key = 0; key < 6; key += 1) await get(key);
   expect([await get(1), await get(0)]).toEqual(["HIT", "MISS"]);
 });
+
+test("counts the size of results that were not decoded", async () => {
+  const cache = new ResponseCache(simPlatform({ seed: 1 }).clock);
+  const large = { Notes: "x".repeat(8_000_000) };
+  const get = async (key: string) => (await cache.fetch(key, NO_LIMITS, async () => large)).headers;
+  for (let i = 0; i < 40; i += 1) await get(`k${i}`);
+  expect(await get("k39")).toContain("HIT");
+  expect(await get("k0")).toContain("MISS");
+});

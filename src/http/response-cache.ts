@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import type { Authorizer } from "../acl/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { atoi } from "../model/index.ts";
+import { atoi, sizeUpTo } from "../model/index.ts";
 import type { Clock, Instant } from "../platform/index.ts";
 import { decodedSizeOf, type QueryOptions } from "../rpc/index.ts";
 
@@ -83,7 +83,7 @@ export class ResponseCache {
     if (entry !== undefined && maxAgeMs > 0 && ageMs <= maxAgeMs) return hit();
     try {
       const result = await fetch();
-      const weight = RESULT_WEIGHT + Math.floor(decodedSizeOf(result) / BYTES_PER_WEIGHT);
+      const weight = RESULT_WEIGHT + Math.floor(memoryOf(result) / BYTES_PER_WEIGHT);
       this.#store(hash, { result, authorizer, weight });
       return { result, headers: MISS };
     } catch (error) {
@@ -109,6 +109,7 @@ export class ResponseCache {
     const now = this.#clock.now();
     const replaced = this.#entries.get(hash);
     if (replaced !== undefined) this.#delete(hash, replaced);
+    if (stored.weight > MAX_WEIGHT) return;
     this.#add(hash, { ...stored, fetchedAt: now, usedAt: now });
     for (const [oldest, entry] of this.#entries) {
       if (this.#weight <= MAX_WEIGHT) return;
@@ -125,6 +126,14 @@ export class ResponseCache {
     this.#weight -= entry.weight;
   }
 }
+
+/** Bytes of memory for each byte of a result as JSON. */
+const MEMORY_PER_BYTE = 8;
+
+/** Returns approximate bytes. The results of a server count too: they keep records in memory that its state store has replaced. */
+const memoryOf = (result: unknown): number =>
+  decodedSizeOf(result) ||
+  MEMORY_PER_BYTE * sizeUpTo(result, (MAX_WEIGHT * BYTES_PER_WEIGHT) / MEMORY_PER_BYTE);
 
 function hashOf(key: string): string {
   return createHash("sha256").update(key).digest("base64");

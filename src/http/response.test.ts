@@ -36,3 +36,12 @@ test("refuses a body above 512 MB", async () => {
   const encoding = bodyOf({ Names, Numbers: [] }).encode(0) as LargeEncoding;
   await expect(encoding(async () => {})).rejects.toThrow("the response exceeds 536870912 bytes");
 }, 60_000);
+
+test("caches a limited size of bodies, although their values are still in use", () => {
+  const Names = ["x".repeat(1_000_000)];
+  const first = bodyOf({ Names, Numbers: [] });
+  const encoded = first.encode(0);
+  expect(first.encode(0) === encoded).toBe(true);
+  for (let i = 0; i < 300; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0);
+  expect(first.encode(0) === encoded).toBe(false);
+});

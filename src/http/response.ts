@@ -209,7 +209,7 @@ export function plainJsonBody(value: Readonly<Record<string, unknown>>): Body {
 }
 
 /**
- * Returns a function that makes JSON bodies, whose bytes are cached until `value` is garbage-collected.
+ * Returns a function that makes JSON bodies, whose bytes are cached at most until `value` is garbage-collected.
  *
  * @param select returns the part of the value that is encoded; must be a pure function of the value
  */
@@ -224,22 +224,67 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
     const known = (value as { readonly [cached]?: Body })[cached];
     if (known !== undefined) return known;
     const json: Json = (variant) => encode(select(value), variant);
-    const body = cachedBody(json);
+    const body = new CachedBody(json);
     // Has no effect on a frozen value.
     Reflect.defineProperty(value, cached, { value: body });
     return body;
   };
 }
 
+/**
+ * Limit of all cached encodings that are longer than `TEXT_MAX_BYTES`. Thousands of cached results can share one large record, and each
+ * has an encoding of its own.
+ */
+const CACHED_MAX_BYTES = 256 * 1024 * 1024;
+
+/** A cache of long encodings. It clears itself after `CACHED_MAX_BYTES` were added. */
+class EncodingCache {
+  #variants = new WeakMap<Body, Array<Encoded | undefined>>();
+  #addedBytes = 0;
+
+  get(body: Body, variant: Variant): Encoded | undefined {
+    return this.#variants.get(body)?.[variant];
+  }
+  add(body: Body, variant: Variant, encoded: Encoded): void {
+    if (this.#addedBytes > CACHED_MAX_BYTES) {
+      this.#variants = new WeakMap();
+      this.#addedBytes = 0;
+    }
+    this.#addedBytes += encoded.sizeBytes;
+    const variants = this.#variants.get(body) ?? [];
+    variants[variant] = encoded;
+    this.#variants.set(body, variants);
+  }
+}
+const longEncodings = new EncodingCache();
+
 /** Caches each variant's bytes, but not the JSON text: most bodies are requested in only one variant. */
-function cachedBody(json: Json): Body {
-  const variants: Array<Encoding | undefined> = [];
-  const encode = (variant: Variant): Encoding => {
-    const encoding = encodeVariant(json, variant);
-    if (typeof encoding !== "function") return encoding;
+class CachedBody implements Body {
+  readonly contentType = JSON_TYPE;
+  readonly #json: Json;
+  /** Short encodings, and those that are not complete. */
+  readonly #variants: Array<Encoding | undefined> = [];
+
+  constructor(json: Json) {
+    this.#json = json;
+  }
+  encode(variant: Variant): Encoding {
+    const known = this.#variants[variant] ?? longEncodings.get(this, variant);
+    if (known !== undefined) return known;
+    const encoding = encodeVariant(this.#json, variant);
+    if (encoding instanceof Promise) {
+      return (this.#variants[variant] = encoding.then((done) => this.#store(variant, done)));
+    }
+    if (typeof encoding !== "function") return this.#store(variant, encoding);
     let encoded: Encoded | undefined;
     // Several clients can wait for it. If the first one disconnects, the next one starts again.
-    return async (pause) => (variants[variant] = encoded ??= await encoding(pause));
-  };
-  return { contentType: JSON_TYPE, encode: (variant) => (variants[variant] ??= encode(variant)) };
+    return (this.#variants[variant] = async (pause: Pause) =>
+      (encoded ??= this.#store(variant, await encoding(pause))));
+  }
+  #store(variant: Variant, encoded: Encoded): Encoded {
+    const isShort = encoded.sizeBytes <= TEXT_MAX_BYTES;
+    this.#variants[variant] = isShort ? encoded : undefined;
+    if (!isShort) longEncodings.add(this, variant, encoded);
+    return encoded;
+  }
 }

@@ -8,6 +8,7 @@ import {
   type NodeInfo,
   type NodeService,
 } from "./catalog.ts";
+import { DistinctTags } from "./distinct-tags.ts";
 import { bool, int, list, nullableTime, omitEmpty, struct, text, type Static } from "./schema.ts";
 import type { GoTime } from "../msgpack/index.ts";
 
@@ -97,6 +98,7 @@ export function summarizeCatalog(
 /** Summarizes one node after the other, so that a large catalog can be summarized in portions. */
 export class CatalogSummarizer {
   readonly #services = new Map<string, MutableServiceState>();
+  readonly #tags = new DistinctTags();
   readonly #nodes: NodeState[] = [];
   readonly #failing: HealthCheck[] = [];
 
@@ -142,7 +144,7 @@ export class CatalogSummarizer {
       if (Services.length > 0 && Services.length % SERVICES_PER_STEP === 0) yield;
       Services.push({
         ...service,
-        Tags: nonEmpty(service.Tags),
+        Tags: nonEmpty(this.#tags.of(name)),
         ProxyFor: nonEmpty(service.ProxyFor),
         ExternalSources: nonEmpty(service.ExternalSources),
       });
@@ -164,7 +166,7 @@ export class CatalogSummarizer {
   #stateOf({ Service: name, Kind, Tags, Proxy, Meta }: NodeService): MutableServiceState {
     let service = this.#services.get(name);
     if (service === undefined) this.#services.set(name, (service = newService(name, Kind)));
-    for (const tag of Tags ?? []) service.Tags.add(tag);
+    this.#tags.add(name, Tags);
     service.ProxyFor.add(Proxy.DestinationServiceName);
     service.ExternalSources.add(Meta?.[EXTERNAL_SOURCE] ?? "");
     return service;
@@ -174,14 +176,12 @@ export class CatalogSummarizer {
 type MutableServiceState = Record<InstanceStatus | "Unreachable", number> & {
   readonly Name: string;
   readonly Kind: string;
-  readonly Tags: Set<string>;
   readonly ProxyFor: Set<string>;
   readonly ExternalSources: Set<string>;
 };
 const newService = (Name: string, Kind: string): MutableServiceState => ({
   Name,
   Kind,
-  Tags: new Set(),
   ProxyFor: new Set(),
   ExternalSources: new Set(),
   Critical: 0,
@@ -192,7 +192,7 @@ const newService = (Name: string, Kind: string): MutableServiceState => ({
   Unchecked: 0,
 });
 
-const nonEmpty = (texts: ReadonlySet<string>): readonly string[] =>
+const nonEmpty = (texts: Iterable<string>): readonly string[] =>
   [...texts].filter((text) => text !== "");
 
 const isMaintenance = ({ CheckID }: HealthCheck): boolean =>

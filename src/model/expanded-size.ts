@@ -25,3 +25,27 @@ export function expandedSize(value: unknown, known = new WeakMap<object, number>
   known.set(value, size);
   return size;
 }
+
+/** Two quotes, and a comma or colon. */
+const PUNCTUATION_BYTES = 3;
+
+/** Returns the approximate length of a value as JSON, without escapes. Stops as soon as it exceeds `maxBytes`. */
+export function sizeUpTo(value: unknown, maxBytes: number): number {
+  if (typeof value === "string" || value instanceof Uint8Array)
+    return value.length + PUNCTUATION_BYTES;
+  let sizeBytes = PUNCTUATION_BYTES;
+  if (typeof value !== "object" || value === null) return sizeBytes;
+  if (Array.isArray(value)) {
+    for (const item of value) {
+      sizeBytes += sizeUpTo(item, maxBytes - sizeBytes);
+      if (sizeBytes > maxBytes) break;
+    }
+    return sizeBytes;
+  }
+  for (const key in value) {
+    const item = (value as Record<string, unknown>)[key];
+    sizeBytes += key.length + PUNCTUATION_BYTES + sizeUpTo(item, maxBytes - sizeBytes);
+    if (sizeBytes > maxBytes) break;
+  }
+  return sizeBytes;
+}

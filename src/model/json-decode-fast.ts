@@ -6,6 +6,7 @@
 import { isIntegerKey, numbered, specialize, type GeneratedCode } from "../msgpack/index.ts";
 import { parseDuration } from "./duration.ts";
 import { JsonReader, NOT_DECODED } from "./json-reader.ts";
+import { MAP_KEYS_MAX } from "./large-collections.ts";
 import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "./schema.ts";
 import { parseTime } from "./time.ts";
 import { zeroFactory, zeroRecordFactory } from "./zero-value.ts";
@@ -96,11 +97,12 @@ function mapDecoder(decode: Decode): Decode {
     if (!from.take(OPEN_OBJECT)) return NOT_DECODED;
     const map = Object.create(null) as Record<string, unknown>;
     if (from.take(CLOSE_OBJECT)) return map;
+    let count = 0;
     do {
       const key = from.text();
       if (key === NOT_DECODED || isIntegerKey(key) || !from.take(COLON)) return NOT_DECODED;
       const item = decode(from);
-      if (item === NOT_DECODED) return NOT_DECODED;
+      if (item === NOT_DECODED || count++ === MAP_KEYS_MAX) return NOT_DECODED;
       map[key] = item;
     } while (from.take(COMMA));
     return from.take(CLOSE_OBJECT) ? map : NOT_DECODED;

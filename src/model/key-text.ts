@@ -78,6 +78,9 @@ export function compareKeys(a: string, b: string): number {
   const right = b.charCodeAt(at);
   if (!isSurrogate(left) && !isSurrogate(right)) return left - right;
   const start = at > 0 && isHighSurrogate(a.charCodeAt(at - 1)) ? at - 1 : at;
+  const [first = 0, second = 0] = [a.codePointAt(start), b.codePointAt(start)];
+  const areCharacters = !isSurrogate(first) && !isSurrogate(second);
+  if (areCharacters || (isOneByte(first) && isOneByte(second))) return first - second;
   return compareBytes(encodeKeyText(a.slice(start, at + 4)), encodeKeyText(b.slice(start, at + 4)));
 }
 
@@ -104,6 +107,10 @@ export class KeyComparator {
 
 function isSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdfff;
+}
+/** Reports whether a code point is ASCII, or stands for a byte that is not valid UTF-8. */
+function isOneByte(point: number): boolean {
+  return point < 0x80 || (point >= 0xdc80 && point <= 0xdcff);
 }
 function isHighSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdbff;

@@ -1,5 +1,17 @@
 /** Caches for work that one request can repeat thousands of times with the same large input. */
 
+/** Returns `compute` with a cache of its result for each immutable key, until the key is garbage-collected. */
+export function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+  const values = new WeakMap<K, V>();
+  return (key) => {
+    const known = values.get(key);
+    if (known !== undefined || values.has(key)) return known as V;
+    const value = compute(key);
+    values.set(key, value);
+    return value;
+  };
+}
+
 const LARGE_MAP_KEYS = 16;
 const largeMaps = new WeakSet<object>();
 

@@ -4,6 +4,7 @@
  * summary of them, and all others are complete.
  */
 import { ZERO_CHECK, type HealthCheck, type Node, type NodeService } from "./catalog.ts";
+import { sizeUpTo } from "./expanded-size.ts";
 
 /** Each check repeats the names of its node and service, and each instance the name, address and locality of its node. */
 const NAME_MAX_CHARS = 1024;
@@ -69,11 +70,15 @@ const SMALL_BYTES = 4096;
 /** Limits for the repetitions of one record and of all, without the first `SMALL_BYTES` of each. */
 const RECORD_MAX_BYTES = 16 * 1024 * 1024;
 const TOTAL_MAX_BYTES = 4 * RECORD_MAX_BYTES;
+/** After so many bytes were measured, only records up to `ORDINARY_BYTES` can be repeated. */
+const MEASURED_MAX_BYTES = 2 * RECORD_MAX_BYTES;
+const ORDINARY_BYTES = 16 * 1024;
 
 export class RepeatedRecords {
   /** The size of each record without `SMALL_BYTES`, unknown until it is repeated, and that of its repetitions. */
   readonly #sizes = new Map<object, { ownBytes: number | undefined; repeatedBytes: number }>();
   #totalBytes = 0;
+  #measuredBytes = 0;
 
   /** Reports whether the result can contain the record once more, and counts it. */
   fits(record: object): boolean {
@@ -82,13 +87,25 @@ export class RepeatedRecords {
       this.#sizes.set(record, { ownBytes: undefined, repeatedBytes: 0 });
       return true;
     }
-    size.ownBytes ??= Math.max(0, JSON.stringify(record).length - SMALL_BYTES);
+    size.ownBytes ??= this.#measure(record);
     const { ownBytes, repeatedBytes } = size;
     if (repeatedBytes + ownBytes > RECORD_MAX_BYTES) return false;
     if (this.#totalBytes + ownBytes > TOTAL_MAX_BYTES) return false;
     size.repeatedBytes += ownBytes;
     this.#totalBytes += ownBytes;
     return true;
+  }
+
+  /** Returns the size of a record without `SMALL_BYTES`; Infinity if it is too large, or not ordinary after `MEASURED_MAX_BYTES`. */
+  #measure(record: object): number {
+    const maxBytes = this.#measuredBytes < MEASURED_MAX_BYTES ? RECORD_MAX_BYTES : ORDINARY_BYTES;
+    const plainBytes = sizeUpTo(record, SMALL_BYTES + maxBytes);
+    // Escapes can make the JSON six times as long.
+    const sizeBytes =
+      plainBytes > SMALL_BYTES + maxBytes ? plainBytes : JSON.stringify(record).length;
+    const ownBytes = Math.max(0, sizeBytes - SMALL_BYTES);
+    this.#measuredBytes += ownBytes;
+    return ownBytes > maxBytes ? Infinity : ownBytes;
   }
 }
 

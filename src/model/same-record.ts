@@ -57,7 +57,7 @@ function sameValue(a: unknown, b: unknown): boolean {
   if (Array.isArray(a)) {
     return Array.isArray(b) && a.length === b.length && a.every((item, i) => sameValue(item, b[i]));
   }
-  return sameFields(a, b, NONE);
+  return !Array.isArray(b) && !(b instanceof Uint8Array) && sameFields(a, b, NONE);
 }
 
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {

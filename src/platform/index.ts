@@ -33,7 +33,7 @@ export { FairReading } from "./fair-reading.ts";
 export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
-export { every, pause, yieldToEvents } from "./timers.ts";
+export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./repeat-limit.ts";
 export { clientOfToken } from "./round-robin.ts";

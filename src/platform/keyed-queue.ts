@@ -2,12 +2,12 @@
  * Runs the jobs of each key one after another. At most one job per key waits: later callers share it. A job must
  * therefore read its input when it runs, not when it is queued.
  */
-export class KeyedQueue implements AsyncDisposable {
-  readonly #running = new Map<string, Promise<void>>();
-  readonly #waiting = new Map<string, Promise<void>>();
+export class KeyedQueue<T = void> implements AsyncDisposable {
+  readonly #running = new Map<string, Promise<T>>();
+  readonly #waiting = new Map<string, Promise<T>>();
 
   /** Resolves or rejects with a run of `job` that starts after this call. */
-  run(key: string, job: () => Promise<void>): Promise<void> {
+  run(key: string, job: () => Promise<T>): Promise<T> {
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) return waiting;
     const previous = this.#running.get(key) ?? Promise.resolve();
@@ -17,7 +17,7 @@ export class KeyedQueue implements AsyncDisposable {
     return next;
   }
 
-  #start(key: string, job: () => Promise<void>): Promise<void> {
+  #start(key: string, job: () => Promise<T>): Promise<T> {
     this.#waiting.delete(key);
     const running = job().finally(() => {
       if (this.#running.get(key) === running) this.#running.delete(key);

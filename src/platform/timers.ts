@@ -37,6 +37,24 @@ export async function yieldToEvents(clock: Clock): Promise<void> {
   }
 }
 
+const PORTION_MS = 20;
+
+/** Calls `run` for one item after the other, and yields to the event loop every `PORTION_MS`. */
+export async function runInPortions<T>(
+  clock: Clock,
+  items: Iterable<T>,
+  run: (item: T) => Promise<void> | void,
+): Promise<void> {
+  let startedAt = clock.now();
+  for (const item of items) {
+    const running = run(item);
+    if (running !== undefined) await running;
+    if (clock.now() - startedAt < PORTION_MS) continue;
+    await yieldToEvents(clock);
+    startedAt = clock.now();
+  }
+}
+
 /** Resolves after `durationMs`, or when `signal` aborts. */
 export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

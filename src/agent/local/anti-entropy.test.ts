@@ -17,10 +17,11 @@ import { AntiEntropy } from "./anti-entropy.ts";
 import { markChecks, markServices } from "./catalog-differences.ts";
 import { LocalState } from "./local-state.ts";
 
-test("does not deregister its node because of a record with an empty ID", () => {
-  const state = new LocalState(simPlatform({ seed: 1 }).clock);
-  markServices(state, { "": DEFAULT_SERVICE, old: DEFAULT_SERVICE }, new Map());
-  markChecks(state, [{ ...ZERO_CHECK, ServiceID: "OLD" }], new Map());
+test("does not deregister its node because of a record with an empty ID", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const state = new LocalState(clock);
+  await markServices(clock, state, { "": DEFAULT_SERVICE, old: DEFAULT_SERVICE }, new Map());
+  await markChecks(clock, state, [{ ...ZERO_CHECK, ServiceID: "OLD" }], new Map());
   expect([...state.removedServices.keys(), ...state.removedChecks.keys()]).toEqual(["old"]);
 });
 

@@ -182,7 +182,7 @@ export class AntiEntropy implements Disposable {
 
   /** Compares the catalog with the local state, and marks every difference. */
   async #compareWithCatalog(): Promise<void> {
-    const { delegate, state, node } = this.#options;
+    const { delegate, state, node, platform } = this.#options;
     const { name } = node();
     // A restarted server, possibly this one, may not have applied its log yet: the first read goes to the leader.
     const Consistency = this.#hasCompared ? "stale" : "default";
@@ -193,8 +193,8 @@ export class AntiEntropy implements Disposable {
     const remoteNode = services.value.NodeServices;
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());
     const refused = this.#refusedRemovals;
-    markServices(state, remoteNode?.Services ?? {}, refused.service);
-    markChecks(state, checks.value.HealthChecks, refused.check);
+    await markServices(platform.clock, state, remoteNode?.Services ?? {}, refused.service);
+    await markChecks(platform.clock, state, checks.value.HealthChecks, refused.check);
     refused.service.clear();
     refused.check.clear();
     this.#hasCompared = true;

@@ -15,6 +15,7 @@ import {
   withStoredExtensions,
   ZERO_CHECK,
 } from "../../model/index.ts";
+import { runInPortions, type Clock } from "../../platform/index.ts";
 import type { NodeInfo } from "../node-info.ts";
 import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-state.ts";
 
@@ -22,12 +23,15 @@ import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-stat
 export type Removals = Map<string, Removal>;
 
 /** @param refused removals that the servers refused earlier: they are marked again, with their tokens */
-export function markServices(
+export async function markServices(
+  clock: Clock,
   state: LocalState,
   remoteServices: Readonly<Record<string, NodeService>>,
   refused: Removals,
-): void {
-  for (const [id, entry] of state.services) {
+): Promise<void> {
+  await runInPortions(clock, [...state.services.keys()], (id) => {
+    const entry = state.services.get(id);
+    if (entry === undefined) return;
     const remote = Object.hasOwn(remoteServices, id) ? remoteServices[id] : undefined;
     if (remote !== undefined && entry.service.EnableTagOverride) {
       adoptTags(state, entry, remote.Tags);
@@ -35,7 +39,7 @@ export function markServices(
     const current = state.services.get(id) ?? entry;
     const isSame = remote !== undefined && sameService(remote, current.service);
     mark(state.unsyncedServices, id, !isSame);
-  }
+  });
   for (const [id, { Service }] of entriesOf(remoteServices)) {
     const local = state.services.get(id);
     // The token of the local service may not replace a service with another name.
@@ -46,13 +50,14 @@ export function markServices(
 }
 
 /** @param refused see `markServices` */
-export function markChecks(
+export async function markChecks(
+  clock: Clock,
   state: LocalState,
   remoteChecks: readonly HealthCheck[],
   refused: Removals,
-): void {
+): Promise<void> {
   const present = new Set<string>();
-  for (const remote of remoteChecks) {
+  await runInPortions(clock, remoteChecks, (remote) => {
     const { CheckID: id, ServiceID: serviceId } = remote;
     present.add(id);
     const local = state.checks.get(id);
@@ -61,7 +66,7 @@ export function markChecks(
     if ((local === undefined || isConflict) && id !== SERF_HEALTH) {
       markRemoved(state.removedChecks, id, refused.get(id) ?? { token: "", serviceId });
     }
-  }
+  });
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
 }
 

@@ -5,7 +5,7 @@
  */
 import { GRPC_HEALTH_PATH } from "../../checks/index.ts";
 import { endpointOf, parseDialAddress, parseUrl } from "../../http-client/index.ts";
-import { sameRecord, type CheckDefinition, type NodeService } from "../../model/index.ts";
+import { oncePer, sameRecord, type CheckDefinition, type NodeService } from "../../model/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 import type { CheckPath } from "./local-state.ts";
 import type { RegistrationContext } from "./registration-context.ts";
@@ -139,12 +139,7 @@ export class ExposedChecks {
 }
 
 /** Each sync needs the targets of all checks, whose URLs can be long. */
-const targets = new WeakMap<CheckDefinition, Target | undefined>();
-
-function cachedTargetOf(definition: CheckDefinition): Target | undefined {
-  if (!targets.has(definition)) targets.set(definition, targetOf(definition));
-  return targets.get(definition);
-}
+const cachedTargetOf = oncePer(targetOf);
 
 /** Returns undefined for other types, and for checks with TLS: a proxy cannot see their paths. */
 function targetOf({ HTTP, GRPC, GRPCUseTLS }: CheckDefinition): Target | undefined {

@@ -158,10 +158,12 @@ export class LocalServices {
     if (setTtl === undefined) {
       throw refuse(`CheckID "${checkId}" does not have associated TTL`);
     }
+    const { state, store } = this.#options;
     setTtl({ status, output });
-    const ttlNs = this.#options.state.checks.get(checkId)?.definition?.TTL ?? 0;
-    this.#options.store.saveTtlState(checkId, ttlNs / MILLISECOND);
+    const ttlNs = state.checks.get(checkId)?.definition?.TTL ?? 0;
+    const saved = store.saveTtlState(checkId, ttlNs / MILLISECOND);
     await this.#options.sync();
+    await saved;
   }
 
   /** Restores a registration of the API after a restart. The first full sync writes it to the catalog. */

@@ -1,8 +1,8 @@
 /** Registrations across restarts, on a simulated disk. */
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { HOUR, MINUTE, SECOND } from "../../model/index.ts";
-import { noLogger } from "../../platform/index.ts";
+import { noLogger, pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import {
   check,
@@ -333,4 +333,60 @@ test("stores nothing without a data directory", async () => {
   });
   await store.save({ services: ["a"], checks: ["b"] });
   expect(await machine.disk.list("/")).toEqual([]);
+});
+
+const NEVER = new AbortController().signal;
+
+test("stores a new status of a TTL check before it confirms the update", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const { clock, disk } = machine;
+  const agent = await startRegistrations(machine);
+  await agent.services.registerCheck(check({ Name: "mem", TTL: MINUTE }), "api");
+  const replace = disk.replace.bind(disk);
+  vi.spyOn(disk, "replace").mockImplementation((...args) =>
+    pause(clock, 1000, NEVER).then(() => replace(...args)),
+  );
+  const stored = agent.services
+    .updateTtl("mem", "warning", "")
+    .then(() => readText(machine, `${CHECKS}/state/${fileNameOf("mem")}`));
+  expect(await clock.until(stored)).toContain("warning");
+  await agent.stop();
+});
+
+test("keeps the file of a check that is registered for another service while it is deregistered", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const { clock, disk } = machine;
+  const { services, stop } = await startRegistrations(machine);
+  const registerFor = (ServiceID: string) =>
+    services.registerCheck(check({ Name: "c", TTL: MINUTE, ServiceID }), "api");
+  for (const Name of ["a", "b"]) await services.registerService(service({ Name }), API);
+  await registerFor("a");
+  const remove = disk.remove.bind(disk);
+  vi.spyOn(disk, "remove").mockImplementationOnce((path) =>
+    pause(clock, 1000, NEVER).then(() => remove(path)),
+  );
+  const removed = services.deregisterCheck("c");
+  await clock.run(10);
+  await clock.until(Promise.all([removed, registerFor("b")]));
+  expect(await listFiles(machine, CHECKS)).toHaveLength(1);
+  await services.deregisterCheck("c");
+  expect(await listFiles(machine, CHECKS)).toEqual([]);
+  await stop();
+});
+
+test("does not start with a configured check whose service was deregistered", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const first = await startRegistrations(machine);
+  await first.services.registerService(service({ Name: "web" }), API);
+  await first.stop();
+  const configured = {
+    services: [],
+    checks: [check({ Name: "c", TTL: MINUTE, ServiceID: "web" })],
+  };
+  const second = await startRegistrations(machine, { configured });
+  await second.services.deregisterService("web");
+  await second.stop();
+  await expect(startRegistrations(machine, { configured })).rejects.toThrow(
+    'ServiceID "web" does not exist',
+  );
 });

@@ -5,7 +5,6 @@
  * Checks are written before their service and removed after it: after a crash, a service without its checks would
  * count as healthy. Invalid files are moved to `broken/` beside them.
  */
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import { int, jsonDecoder, map, type CheckStatus } from "../../model/index.ts";
@@ -24,6 +23,7 @@ import {
   type PersistedTtlState,
 } from "./registration-codec.ts";
 import { runInBatches } from "./run-in-batches.ts";
+import { TrackedFiles } from "./tracked-files.ts";
 
 export interface RegistrationIds {
   readonly services: readonly string[];
@@ -46,8 +46,11 @@ export interface RegistrationStore extends AsyncDisposable {
    * @throws {RollcallError} `disk/failed`
    */
   save(ids: RegistrationIds): Promise<void>;
-  /** Saves the status of a TTL check in the background. Failures are only logged. */
-  saveTtlState(checkId: string, ttlMs: number): void;
+  /**
+   * Saves the state of a TTL check. Resolves when the file has this status, so that a crash does not restore an earlier one. The output
+   * and the expiry can follow later. Failures are only logged.
+   */
+  saveTtlState(checkId: string, ttlMs: number): Promise<void>;
   /** Returns the status that a TTL check had before the restart, once, unless the TTL has expired. */
   takeTtlState(checkId: string): TtlResult | undefined;
   /** The ports of exposed checks before the restart, by check ID. */
@@ -109,7 +112,7 @@ export const EMPTY_STORE: RegistrationStore = {
   exposedPorts: new Map(),
   save: async () => {},
   saveExposedPorts: () => {},
-  saveTtlState: () => {},
+  saveTtlState: async () => {},
   takeTtlState: () => undefined,
   moveToBroken: async () => {},
   finishRestore: async () => {},
@@ -152,6 +155,8 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #restoredTtlStates = new Map<string, TtlResult>();
   /** The latest TTL states, written or to be written. */
   readonly #ttlStates = new Map<string, PersistedTtlState>();
+  /** Incomplete writes that change a status, by check ID. */
+  readonly #statusWrites = new Map<string, Promise<void>>();
 
   constructor(options: RegistrationStoreOptions) {
     this.#options = options;
@@ -264,7 +269,7 @@ class DiskRegistrationStore implements RegistrationStore {
     await runInBatches(platform.clock, stale, async (id) => {
       if (this.#owners.get(id) !== owner) return; // It has moved to another service.
       await this.#files.remove(this.#checkPath(id));
-      this.#disown(id);
+      if (this.#owners.get(id) === owner) this.#disown(id);
     });
   }
 
@@ -304,16 +309,20 @@ class DiskRegistrationStore implements RegistrationStore {
     return join(this.#directories.states, fileNameOf(checkId));
   }
 
-  saveTtlState(checkId: string, ttlMs: number): void {
+  async saveTtlState(checkId: string, ttlMs: number): Promise<void> {
     const { state, platform } = this.#options;
     const check = state.checks.get(checkId)?.check;
     if (check === undefined) return;
     const expiresS = Math.floor((platform.clock.wallMs() + ttlMs) / 1_000);
     const status = check.Status as CheckStatus;
+    const isChange = this.#ttlStates.get(checkId)?.status !== status;
     this.#ttlStates.set(checkId, { checkId, status, output: check.Output, expiresS });
-    void this.#tryOrLog("Failed persisting state for check", checkId, () =>
+    const written = this.#tryOrLog("Failed persisting state for check", checkId, () =>
       this.#writeTtlState(checkId),
     );
+    if (isChange) this.#statusWrites.set(checkId, written);
+    await this.#statusWrites.get(checkId);
+    if (this.#statusWrites.get(checkId) === written) this.#statusWrites.delete(checkId);
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {
@@ -393,40 +402,4 @@ class DiskRegistrationStore implements RegistrationStore {
   [Symbol.asyncDispose](): Promise<void> {
     return this.#queue[Symbol.asyncDispose]();
   }
-}
-
-/** Files with known content, so that an unchanged file is not written again. */
-class TrackedFiles {
-  readonly #disk: Disk;
-  readonly #digests = new Map<string, string>();
-
-  constructor(disk: Disk) {
-    this.#disk = disk;
-  }
-
-  /** Records the content of an existing file. */
-  setContent(path: string, text: string): void {
-    this.#digests.set(path, digestOf(text));
-  }
-
-  /** @throws {RollcallError} `disk/failed` */
-  async write(path: string, text: string): Promise<void> {
-    const digest = digestOf(text);
-    if (this.#digests.get(path) === digest) return;
-    // After a failed write the content is unknown, but the file may exist.
-    this.#digests.set(path, "");
-    await this.#disk.replace(path, new TextEncoder().encode(text));
-    this.#digests.set(path, digest);
-  }
-
-  /** @throws {RollcallError} `disk/failed` */
-  async remove(path: string): Promise<void> {
-    if (!this.#digests.has(path)) return;
-    await this.#disk.remove(path);
-    this.#digests.delete(path);
-  }
-}
-
-function digestOf(text: string): string {
-  return createHash("md5").update(text).digest("base64");
 }

@@ -18,7 +18,12 @@ import {
   type ResourceSet,
 } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { faultOfAccessLogs, unsupportedFieldOf, type NodeService } from "../../model/index.ts";
+import {
+  faultOfAccessLogs,
+  oncePer,
+  unsupportedFieldOf,
+  type NodeService,
+} from "../../model/index.ts";
 import type { LocalState } from "../local/local-state.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
@@ -42,15 +47,10 @@ const SUBSCRIBERS_MAX = 32;
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
 const FIRST_WAIT_MS = 10_000;
 
-/** Returns why a service cannot have an Envoy. */
-export function faultOf(service: NodeService): Fault | undefined {
-  if (!faults.has(service)) faults.set(service, findFault(service));
-  return faults.get(service);
-}
+/** Returns why a service cannot have an Envoy. Thousands of streams without a token can wait for the same large registration. */
+export const faultOf = oncePer(findFault);
 
 type Fault = Parameters<ProxySubscriber["refuse"]>;
-/** Thousands of streams without a token can wait for the same large registration. */
-const faults = new WeakMap<NodeService, Fault | undefined>();
 
 function findFault(service: NodeService): Fault | undefined {
   const { Kind, Proxy } = service;

@@ -35,6 +35,7 @@ export interface ConfigEntryChange {
 
 /** The kinds that give a service a discovery chain which differs from the default one. */
 const CHAIN_KINDS = ["service-router", "service-splitter", "service-resolver"] as const;
+const REFERENCES_PER_STEP = 10_000;
 
 /**
  * A generator that continues after each compiled chain, so that the caller can do other work between them.
@@ -57,7 +58,7 @@ export function* validateConfigEntryChange(
     return;
   }
   const isGlobal = name === GLOBAL && kind === "proxy-defaults";
-  const affected = affectedServices(changed, isGlobal, name);
+  const affected = yield* affectedServices(changed, isGlobal, name);
   for (const service of affected) {
     compileChain(changed.find, service);
     yield;
@@ -120,25 +121,30 @@ function withChange(
 }
 
 /** Returns the services whose chains can contain the changed service; the changed one first. */
-function affectedServices(
+function* affectedServices(
   entries: ConfigEntries,
   isGlobal: boolean,
   changed: string,
-): ReadonlySet<string> {
+): Generator<void, ReadonlySet<string>> {
   const chains = CHAIN_KINDS.flatMap((kind): readonly ConfigEntry[] => entries.list(kind));
-  if (isGlobal) return new Set(chains.map(({ Name }) => Name));
-  const referrers = new Map<string, Set<string>>();
+  const names = new Set(chains.map(({ Name }) => Name));
+  if (isGlobal) return names;
+  // A service without such an entry refers to no other service.
+  const referrers = new Map([changed, ...names].map((name) => [name, [] as string[]]));
+  let count = 0;
   for (const entry of chains) {
     for (const service of referencesOf(entry)) {
-      const known = referrers.get(service);
-      if (known === undefined) referrers.set(service, new Set([entry.Name]));
-      else known.add(entry.Name);
+      referrers.get(service)?.push(entry.Name);
+      if (++count % REFERENCES_PER_STEP === 0) yield;
     }
   }
   const affected = new Set([changed]);
   // Also the services that refer to it through others: the set grows during the loop.
   for (const service of affected) {
-    for (const referrer of referrers.get(service) ?? []) affected.add(referrer);
+    for (const referrer of referrers.get(service) ?? []) {
+      affected.add(referrer);
+      if (++count % REFERENCES_PER_STEP === 0) yield;
+    }
   }
   return affected;
 }

@@ -17,10 +17,16 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
   ConnectTimeoutMs: Math.max(0, config.ConnectTimeoutMs),
 });
 
+/** Each proxy of the service repeats the paths, and has a listener for each. */
+const EXPOSED_PATHS_MAX = 256;
+
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
   if (entry.Name === "") return "serviceName is required";
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
+  if ((entry.Expose.Paths?.length ?? 0) > EXPOSED_PATHS_MAX) {
+    return `Expose.Paths has more than ${EXPOSED_PATHS_MAX} elements`;
+  }
   if (!isBalance(entry.BalanceInboundConnections))
     return `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`;
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};

@@ -2,6 +2,7 @@
 export {
   byPrecedence,
   decidingIntention,
+  foldedNamesOf,
   intentionMatcher,
   precedenceOf,
   WILDCARD,

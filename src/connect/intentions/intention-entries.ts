@@ -10,13 +10,13 @@ import {
   type Intention,
   type ServiceIntentions,
 } from "../../model/index.ts";
-import { byPrecedence } from "./match-intentions.ts";
+import { byPrecedence, foldedNamesOf } from "./match-intentions.ts";
 
 /** Returns the entries of all destinations, sorted by name. */
 export function entriesOf(intentions: readonly Intention[]): readonly ServiceIntentions[] {
   const groups = new Map<string, Intention[]>();
   for (const intention of intentions) {
-    const name = foldCase(intention.DestinationName);
+    const name = foldedNamesOf(intention).destination;
     const group = groups.get(name);
     if (group === undefined) groups.set(name, [intention]);
     else group.push(intention);
@@ -62,7 +62,7 @@ function toEntry(intentions: readonly Intention[]): ServiceIntentions | undefine
 
 function forDestination(intentions: readonly Intention[], name: string): readonly Intention[] {
   const folded = foldCase(name);
-  return intentions.filter(({ DestinationName }) => foldCase(DestinationName) === folded);
+  return intentions.filter((one) => foldedNamesOf(one).destination === folded);
 }
 
 /**
@@ -75,7 +75,7 @@ export function intentionsOf(
   { now, newId }: { readonly now: Intention["CreatedAt"]; readonly newId: () => string },
 ): { readonly current: readonly Intention[]; readonly removed: readonly Intention[] } {
   const old = new Map(
-    forDestination(known, entry.Name).map((one) => [foldCase(one.SourceName), one] as const),
+    forDestination(known, entry.Name).map((one) => [foldedNamesOf(one).source, one] as const),
   );
   const current = (entry.Sources ?? []).map((source): Intention => {
     const { ID = newId(), CreatedAt = now } = old.get(foldCase(source.Name)) ?? {};

@@ -1,5 +1,5 @@
 /** Selects the intentions that apply to connections. */
-import { foldCase, compareKeys, type Intention } from "../../model/index.ts";
+import { foldCase, compareKeys, oncePer, type Intention } from "../../model/index.ts";
 
 /** Matches every service. */
 export const WILDCARD = "*";
@@ -11,8 +11,13 @@ export const precedenceOf = (source: string, destination: string): number =>
 /** The end of a connection by which intentions are selected. */
 export type IntentionSide = "source" | "destination";
 
-const nameOf = (intention: Intention, side: IntentionSide): string =>
-  side === "source" ? intention.SourceName : intention.DestinationName;
+/** Returns the names of an intention with folded case. Each match reads all intentions, and folding a long name can take a millisecond. */
+export const foldedNamesOf = oncePer(
+  ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
+    source: foldCase(SourceName),
+    destination: foldCase(DestinationName),
+  }),
+);
 
 /**
  * Reads the intentions once, for any number of services.
@@ -24,7 +29,7 @@ export function intentionMatcher(
   names: readonly string[],
 ): (name: string) => readonly Intention[] {
   const byName = new Map([WILDCARD, ...names].map((name) => [foldCase(name), [] as Intention[]]));
-  for (const one of intentions) byName.get(foldCase(nameOf(one, side)))?.push(one);
+  for (const one of intentions) byName.get(foldedNamesOf(one)[side])?.push(one);
   return (name) =>
     [...new Set([foldCase(name), WILDCARD])]
       .flatMap((key) => byName.get(key) ?? [])

@@ -13,6 +13,7 @@ import {
   map,
   MeshGatewayConfig,
   parseUint,
+  refuseLargeCollections,
   refuseLongNames,
   struct,
   text,
@@ -85,6 +86,7 @@ function decodeBody(body: Uint8Array): ConfigEntry {
   try {
     const entry = decodeConfigEntry(jsonText(body));
     refuseLongNames(entry);
+    refuseLargeCollections(entry);
     return entry;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;

@@ -27,11 +27,10 @@ async function fire(request: HttpRequest): Promise<HttpResponse> {
   const isHere = datacenter === "" || datacenter === config.datacenter;
   // Another datacenter checks the token itself.
   if (isHere) requireAccess(await callerOf(request), "event", Name, "write");
-  const hasPayload = (request.contentLength ?? 0) > 0;
-  const Payload = hasPayload ? await request.readBody() : null;
+  const body = await request.readBody();
   const fields = {
     Name,
-    Payload,
+    Payload: body.length === 0 ? null : body,
     NodeFilter: query.get("node"),
     ServiceFilter: query.get("service"),
     TagFilter: query.get("tag"),

@@ -3,6 +3,7 @@ import {
   AgentChange,
   bool,
   CatalogSummary,
+  DistinctTags,
   int,
   list,
   NodeInfo,
@@ -96,10 +97,12 @@ function summarize(instances: readonly CheckServiceNode[]): readonly ServiceSumm
     instances.filter(({ Service }) => Service.Kind === "connect-proxy"),
     ({ Service }) => Service.Proxy.DestinationServiceName,
   );
+  const tags = new DistinctTags();
+  for (const { Service } of instances) tags.add(Service.Service, Service.Tags);
   return [...byName]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, instancesOfService]) =>
-      summaryOf(name, instancesOfService, proxies.get(name) ?? []),
+      summaryOf(name, instancesOfService, proxies.get(name) ?? [], tags.of(name)),
     );
 }
 
@@ -122,13 +125,14 @@ function summaryOf(
   Name: string,
   instances: readonly CheckServiceNode[],
   proxies: readonly CheckServiceNode[],
+  tags: readonly string[],
 ): ServiceSummary {
   const statuses = instances.flatMap(({ Checks }) => (Checks ?? []).map(({ Status }) => Status));
   const count = (status: string): number => statuses.filter((each) => each === status).length;
   return {
     Kind: instances[0]?.Service.Kind ?? "",
     Name,
-    Tags: distinct(instances.flatMap(({ Service }) => Service.Tags ?? [])),
+    Tags: distinct(tags),
     Nodes: instances.map(({ Node }) => Node.Node).toSorted(),
     InstanceCount: instances.length,
     ProxyFor: distinct(instances.map(({ Service }) => Service.Proxy.DestinationServiceName)),
@@ -161,7 +165,7 @@ async function summarizeAll(request: HttpRequest): Promise<HttpResponse> {
 
 async function listChanges(request: HttpRequest): Promise<HttpResponse> {
   const after = request.query.get("after");
-  if (!/^\d*$/.test(after)) throw badRequest("Invalid after");
+  if (!/^\d{0,15}$/.test(after)) throw badRequest("Invalid after");
   const args = { ...queryOptions(request), After: Number(after) };
   const { value, meta } = await read(request, "Internal.RecentChanges", args);
   return respond(changesBody(value), indexHeaders(meta));

@@ -46,3 +46,16 @@ test("counts a nil like the record that it stands for", async () => {
   const Checks = Array.from({ length: 100_000 }, () => null);
   await expect(call("Catalog.Register", { Checks })).rejects.toThrow("too many elements");
 });
+
+test("refuses large maps and lists before any handler uses them", async () => {
+  const keys = Array.from({ length: 16_385 }, (_, at) => `key${at}`);
+  const NodeMeta = Object.fromEntries(keys.slice(0, 2049).map((key) => [key, ""]));
+  await expect(call("Catalog.Register", { NodeMeta })).rejects.toThrow(
+    "NodeMeta has more than 2048 keys",
+  );
+  const router = configEntry({ Kind: "service-router", Routes: keys.map(() => ({})) });
+  await expect(call("ConfigEntry.Apply", router)).rejects.toThrow(
+    "Routes has more than 16384 elements",
+  );
+  await expect(call("ACL.TokenBatchRead", { AccessorIDs: keys })).rejects.toThrow(TypeError);
+});

@@ -1,6 +1,6 @@
 /** The methods that a server decodes and responds to, by their names in Consul's protocol. */
 import { RollcallError } from "../../errors/index.ts";
-import { HASHED_CHARS_MAX, refuseLongNames } from "../../model/index.ts";
+import { HASHED_CHARS_MAX, refuseLargeCollections, refuseLongNames } from "../../model/index.ts";
 import type { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 import { withDecodedSizeOf } from "../decoded-size.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
@@ -65,9 +65,12 @@ export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<
 /** @throws {RollcallError} `wire/malformed` for arguments of another method */
 export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall {
   const args = codec.args.read(from);
-  const mayHaveLongText = from.offset > HASHED_CHARS_MAX;
+  const isLarge = from.offset > HASHED_CHARS_MAX;
   return async (server, signal) => {
-    if (mayHaveLongText) refuseLongNames(args);
+    if (isLarge) {
+      refuseLongNames(args);
+      refuseLargeCollections(args);
+    }
     const reply = await codec.respond(server, args, signal);
     return withDecodedSizeOf<WriteReply>(reply, (into) => codec.reply.write(into, reply));
   };

@@ -62,6 +62,7 @@ const listTokens = queryHandler((args: TokenListQuery) => {
     cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod),
     evaluate: ({ acl }) => ({ Tokens: acl.tokens().filter(isListed).map(stubOf) }),
     ...TOKEN_RESULT,
+    weight: ({ Tokens }) => Tokens.length / 4,
   };
 });
 

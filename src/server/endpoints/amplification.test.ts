@@ -259,3 +259,27 @@ test("refuses an intention that would be too large to delete", async () => {
     }),
   ).rejects.toThrow("The intention is larger than");
 });
+
+test("counts the keys that a transaction writes and then reads", async () => {
+  const DirEnt = { ...ZERO_KV_ENTRY, Key: "a" };
+  const Ops = [
+    {
+      ...NO_OP,
+      KV: {
+        Verb: "set",
+        HasEmptyResult: false,
+        DirEnt: { ...DirEnt, Value: new Uint8Array(500_000) },
+      },
+    },
+    ...Array.from({ length: 100 }, () => ({
+      ...NO_OP,
+      KV: { Verb: "get", HasEmptyResult: false, DirEnt },
+    })),
+  ];
+  const { Errors } = await endpointsUnderTest().delegate.call("Txn.Apply", {
+    Datacenter: "dc1",
+    Token: "",
+    Ops,
+  });
+  expect(Errors?.[0]?.What).toContain("the records that the transaction reads are larger");
+});

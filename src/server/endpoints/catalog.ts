@@ -2,6 +2,7 @@
 import type { ResolvedToken } from "../../acl/index.ts";
 import {
   catalogCheckType,
+  DistinctTags,
   Node as NodeSchema,
   RepeatedRecords,
   NodeService as NodeServiceSchema,
@@ -261,15 +262,15 @@ function tagsByService(
   instances: readonly ServiceRecord[],
   nodes: ReadonlySet<string> | undefined,
 ): Record<string, string[]> {
-  const tags = new Map<string, Set<string>>();
+  const tags = new DistinctTags();
+  const names = new Set<string>();
   for (const { Node, Service } of instances) {
     if (nodes !== undefined && !nodes.has(Node)) continue;
-    const known = tags.get(Service.Service) ?? new Set();
-    for (const tag of Service.Tags ?? []) known.add(tag);
-    tags.set(Service.Service, known);
+    names.add(Service.Service);
+    tags.add(Service.Service, Service.Tags);
   }
   const byService = Object.create(null) as Record<string, string[]>;
-  for (const [name, set] of tags) byService[name] = [...set];
+  for (const name of names) byService[name] = tags.of(name);
   return byService;
 }
 

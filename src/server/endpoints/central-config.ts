@@ -34,14 +34,15 @@ export function centralConfigKeyOf(
  * @throws {RollcallError} `request/refused` if the settings of all instances together are too large
  */
 export function withCentralConfig(
-  { configEntries: { find } }: ReadView,
+  view: ReadView,
   { MergeCentralConfig = false }: Options,
   caller: ResolvedToken | undefined,
   instances: readonly ServiceRecord[],
 ): readonly ServiceRecord[] {
   if (!MergeCentralConfig) return instances;
   let totalChars = 0;
-  return instances.map((record) => {
+  const { find } = view.configEntries;
+  const merged = instances.map((record) => {
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
     const { Config, Upstreams } = Service.Proxy;
@@ -60,6 +61,8 @@ export function withCentralConfig(
     }
     return { ...record, Service: mergeServiceConfig(Service, settings) };
   });
+  view.copiedKilobytes += totalChars / 1024;
+  return merged;
 }
 
 /** Returns an index that also rises when a config entry changes, if the result depends on them. */

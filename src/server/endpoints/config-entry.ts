@@ -13,6 +13,7 @@ import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
 import { intentionsOf } from "../../connect/intentions/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
+  expandedSize,
   isConfigEntryKind,
   timeAt,
   type ConfigEntry,
@@ -37,7 +38,7 @@ const UPSTREAMS_MAX = 10_000;
 /** As in Consul, a change of any entry ends the blocking queries for all of them. */
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.configEntries),
-  weight: (): number => 2,
+  weight: (value: object): number => 1 + expandedSize(value) / 1024,
 };
 const INTENTIONS = "service-intentions";
 const indexOf = (kind: string): ((indexes: IndexView) => number) =>
@@ -184,8 +185,10 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
     return {
       cacheKey: cacheKeyOf("ConfigEntry.Get", kind, Name),
       evaluate: ({ configEntries }) => ({ Entry: configEntries.find(kind, Name) ?? null }),
-      ...RESULT,
       index: indexOf(kind),
+      // Entries of other kinds are shared with the store.
+      weight: ({ Entry }) =>
+        2 + (kind === INTENTIONS ? ((Entry as ServiceIntentions | null)?.Sources?.length ?? 0) : 0),
     };
   }),
   "ConfigEntry.List": queryHandler(({ Kind }) => {

@@ -134,7 +134,8 @@ function instancesQuery(
         Excluded,
       };
     },
-    weight: ({ Nodes, Excluded }) => weightOfInstances(Nodes) + Excluded.length,
+    weight: ({ Nodes, Excluded }) =>
+      Excluded.reduce((sum, { Reasons }) => sum + 1 + Reasons.length / 8, weightOfInstances(Nodes)),
   };
 }
 

@@ -1,5 +1,12 @@
 /** Internal: dumps of the catalog for the web UI. */
-import { CheckServiceNode, NodeInfo, statusTimes, type CatalogSummary } from "../../model/index.ts";
+import {
+  CheckServiceNode,
+  NodeInfo,
+  oncePer,
+  statusTimes,
+  type CatalogSummary,
+} from "../../model/index.ts";
+import { KeyedQueue } from "../../platform/index.ts";
 import type { Answer, Methods, QueryOptions } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
@@ -13,6 +20,12 @@ const instanceFilters = new FilterCache(CheckServiceNode);
 
 const index = (indexes: IndexView): number =>
   indexes.index(indexRow.nodes, indexRow.services, indexRow.checks);
+
+const weightOfDump = ({ Dump }: { readonly Dump: readonly NodeInfo[] }): number =>
+  Dump.reduce(
+    (sum, { Services, Checks }) => sum + 2 + ((Services?.length ?? 0) + (Checks?.length ?? 0)) / 32,
+    0,
+  );
 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.NodeDump": queryHandler(({ Filter }, caller) => {
@@ -28,7 +41,7 @@ export const internalHandlers: Handlers<"Internal"> = {
           .filter(matches),
       }),
       index,
-      weight: ({ Dump }) => 2 * Dump.length,
+      weight: weightOfDump,
     };
   }),
   "Internal.NodeInfo": queryHandler(({ Node }) => ({
@@ -38,7 +51,7 @@ export const internalHandlers: Handlers<"Internal"> = {
       return { Dump: info === undefined ? [] : [info] };
     },
     index,
-    weight: () => 2,
+    weight: weightOfDump,
   })),
   "Internal.ServiceDump": queryHandler(({ Filter }, caller) => {
     const { matches, filterKey } = readableFilter<CheckServiceNode>(
@@ -70,6 +83,8 @@ const catalogState = queryHandler(() => ({
   weight: () => 1,
 }));
 const summaries = new WeakMap<object, Promise<CatalogSummary>>();
+/** Returns the queue of a store. An incomplete summary can need 100 MB, so all changes during one summary share the next one. */
+const queueOf = oncePer(() => new KeyedQueue<CatalogSummary>());
 
 /**
  * Summarizes a state of the catalog once for all callers. The summary can contain some later changes: its index is lower than
@@ -82,7 +97,10 @@ async function summaryHandler(
 ): Promise<Answer<CatalogSummary>> {
   const { value: state, meta } = await catalogState(context, args, signal);
   let summary = summaries.get(state);
-  if (summary === undefined) summaries.set(state, (summary = summarize(context)));
+  if (summary === undefined) {
+    summary = queueOf(context.store).run("", () => summarize(context));
+    summaries.set(state, summary);
+  }
   return { value: await summary, meta };
 }
 

@@ -6,6 +6,7 @@ import {
   foldCase,
   entriesOf,
   distanceNs,
+  oncePer,
   type HealthCheck,
   type NodeCoordinate,
   type NodeService,
@@ -86,21 +87,8 @@ export function readableFilter<R extends object>(
   };
 }
 
-/**
- * Computes a value once for each key. Clients send lists of any length, so a list must not be read again for each record.
- */
-export function oncePer<K extends object, V>(compute: (key: K) => V): (key: K) => V {
-  const values = new WeakMap<K, V>();
-  return (key) => {
-    const known = values.get(key);
-    if (known !== undefined) return known;
-    const value = compute(key);
-    values.set(key, value);
-    return value;
-  };
-}
-
 type Metadata = Readonly<Record<string, string>>;
+/** Clients send long lists, which must not be read again for each record. */
 const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 /** Maps each tag in lower case to the tag. */
 const tagsOf = oncePer(
@@ -113,14 +101,14 @@ const findMissing = (meta: Metadata, wanted: Metadata): Pair | undefined =>
   pairsOf(wanted).find(([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value);
 /** Thousands of checks and instances can belong to the same node. */
 const findMissingOnce = oncePer((wanted: Metadata) =>
-  oncePer((meta: Metadata) => findMissing(meta, wanted) ?? null),
+  oncePer((meta: Metadata) => findMissing(meta, wanted)),
 );
 
 /** Returns the first wanted pair that the metadata does not contain. */
 export function missingMeta(meta: Metadata | null, wanted: Metadata): Pair | undefined {
   const [first] = pairsOf(wanted);
   if (meta === null || first === undefined) return first;
-  return findMissingOnce(wanted)(meta) ?? undefined;
+  return findMissingOnce(wanted)(meta);
 }
 export const metaCacheKey = (wanted: Metadata): string => JSON.stringify(entriesOf(wanted));
 

@@ -34,7 +34,7 @@ export class RepeatedAnswers {
    * @throws {RollcallError} `request/forbidden`: `ACL not found`
    */
   find(args: object): Answer<object> | undefined {
-    if (this.#version !== this.#context.store.version) return undefined;
+    if (this.#version !== this.#context.store.cacheVersion) return undefined;
     const known = this.#answers.get(args);
     if (known === undefined || known.caller !== this.#callerOf(args)) return undefined;
     return { value: known.value, meta: metaOf(this.#context, known.index) };
@@ -44,7 +44,7 @@ export class RepeatedAnswers {
   add(method: MethodName, args: object, reply: unknown): void {
     if (!isRepeatable(method) || !Object.isFrozen(args)) return;
     if ((args as QueryOptions).MinQueryIndex > 0 || reply instanceof Promise) return;
-    const { version } = this.#context.store;
+    const { cacheVersion: version } = this.#context.store;
     if (this.#version !== version) {
       this.#version = version;
       this.#answers = new WeakMap();

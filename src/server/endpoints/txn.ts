@@ -215,19 +215,31 @@ function sizeFaults(
   return undefined;
 }
 
-/** The catalog records that a transaction writes, and that its later operations can read. */
+/** The keys and catalog records that a transaction writes, and that its later operations can read. */
 class OwnWrites {
   /** Measured only if a read follows. */
   readonly #unmeasured: object[] = [];
   #largestBytes = 0;
+  readonly #entries: DirEntry[] = [];
 
-  /** Returns the size of the largest earlier write for a read of the catalog, and 0 for other operations. */
-  bytesReadBy({ Node, Service, Check }: TxnOp, sizeOf: (record: object) => number): number {
+  /** Returns the size of the largest earlier write for a read of the catalog, and that of the written keys for a read of keys. */
+  bytesReadBy({ KV, Node, Service, Check }: TxnOp, sizeOf: (record: object) => number): number {
+    if (KV !== null) return this.#keyBytesReadBy(KV);
     const part = Node ?? Service ?? Check;
     if (part?.Verb === "set" || part?.Verb === "cas") this.#unmeasured.push(part);
     if (part?.Verb !== "get") return 0;
     this.#largestBytes = Math.max(this.#largestBytes, ...this.#unmeasured.splice(0).map(sizeOf));
     return this.#largestBytes;
+  }
+
+  #keyBytesReadBy({ Verb, DirEnt }: NonNullable<TxnOp["KV"]>): number {
+    if (Verb !== "get" && Verb !== GET_OR_EMPTY && Verb !== "get-tree") {
+      this.#entries.push(DirEnt);
+      return 0;
+    }
+    return this.#entries
+      .filter(({ Key }) => (Verb === "get-tree" ? startsWith(Key, DirEnt.Key) : Key === DirEnt.Key))
+      .reduce((sum, entry) => sum + entryBytes(entry), 0);
   }
 }
 

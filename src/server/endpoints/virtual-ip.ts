@@ -12,6 +12,7 @@ import {
   gatewayVirtualIpTag,
   isGatewayVirtualIpTag,
   isVirtualIp,
+  oncePer,
   sameRecord,
   VIRTUAL_IP_TAG,
   virtualIpFor,
@@ -22,7 +23,6 @@ import {
 } from "../../model/index.ts";
 import type { ReadView, ServiceRecord, Store } from "../state/index.ts";
 import { cacheKeyOf } from "./blocking-query.ts";
-import { oncePer } from "./list-options.ts";
 
 const ATTEMPTS_MAX = 64;
 /** Each adds about 60 bytes to every instance of the gateway. */
@@ -150,16 +150,19 @@ export function* missingVirtualIps(
   }
 }
 
-/** Returns commands that make the addresses of these terminating gateways follow their entries. Apply each before the next. */
+/**
+ * Returns commands that make the addresses of these terminating gateways follow their entries. Apply each before the next.
+ * Yields undefined for an instance that is up to date, so that the caller can pause.
+ */
 export function* outdatedGatewayIps(
   store: Pick<Store, "view" | "read">,
   Datacenter: string,
   gateways: Iterable<string>,
-): Generator<Command> {
+): Generator<Command | undefined> {
   for (const name of gateways) {
     for (const { Node, Service: given } of store.view().instances(name)) {
       const Service = isGateway(given) ? withVirtualIp(store, given) : given;
-      if (!sameRecord(Service, given)) yield replacement(Datacenter, Node, Service);
+      yield sameRecord(Service, given) ? undefined : replacement(Datacenter, Node, Service);
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Updates the virtual IPs in the registrations of terminating gateways after their config entries have changed. */
 import { messageOf } from "../../errors/index.ts";
 import type { Command } from "../../model/index.ts";
-import { every, type Clock, type Logger } from "../../platform/index.ts";
+import { every, runInPortions, type Clock, type Logger } from "../../platform/index.ts";
 import { outdatedGatewayIps } from "../endpoints/index.ts";
 import { indexRow, type Store } from "../state/index.ts";
 
@@ -31,7 +31,11 @@ export function maintainGatewayIps(options: GatewayIpsOptions): Disposable {
     const names = entries.map(({ Name }) => Name);
     try {
       const gateways = new Set([...previous, ...names]);
-      for (const command of outdatedGatewayIps(store, datacenter, gateways)) await apply(command);
+      await runInPortions(
+        clock,
+        outdatedGatewayIps(store, datacenter, gateways),
+        (command) => command && apply(command),
+      );
       previous = names;
       checkedIndex = index;
     } catch (error) {

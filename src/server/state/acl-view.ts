@@ -10,30 +10,13 @@ import {
   AclPolicy,
   AclRole,
   AclToken,
-  msgpackCodec,
   type AclLink,
-  type OpaqueRecord,
-  type Static,
-  type TSchema,
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { MsgpackReader } from "../../msgpack/index.ts";
-import { getText, OPAQUE_RECORD } from "./opaque-record.ts";
+import { getText } from "./opaque-record.ts";
 import type { OpaqueTables } from "./opaque-tables.ts";
+import { recordDecoder } from "./record-decoder.ts";
 
-/** Returns a function that decodes each record once, so that equal reads return the same object. */
-export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueRecord) => Static<T> {
-  const codec = msgpackCodec(schema);
-  const known = new WeakMap<OpaqueRecord, { readonly decoded: Static<T> }>();
-  return (record) => {
-    const cached = known.get(record);
-    if (cached !== undefined) return cached.decoded;
-    // Limits apply to writes. A stored record must be readable, or all lists that contain it would fail.
-    const decoded = codec.read(new MsgpackReader(OPAQUE_RECORD.encode(record), 0, Infinity));
-    known.set(record, { decoded });
-    return decoded;
-  };
-}
 const decodeToken = recordDecoder(AclToken);
 const decodePolicy = recordDecoder(AclPolicy);
 const decodeRole = recordDecoder(AclRole);

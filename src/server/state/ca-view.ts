@@ -1,8 +1,8 @@
 /** Reads of the mesh's certificate authority: its configuration, its keys and the roots that services trust. */
 import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../model/index.ts";
-import { recordDecoder } from "./acl-view.ts";
 import { getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
+import { recordDecoder } from "./record-decoder.ts";
 import { indexRow, type Tables } from "./tables.ts";
 
 const decodeRoot = recordDecoder(CaRoot);

@@ -3,24 +3,11 @@
  * `service-intentions` are not stored: they follow from the intentions.
  */
 import { entriesOf, entryOf } from "../../connect/intentions/index.ts";
-import {
-  CONFIG_ENTRIES,
-  isConfigEntryKind,
-  type ConfigEntry,
-  type ConfigEntryKind,
-  type ConfigEntryOf,
-  type OpaqueRecord,
-  type TSchema,
-} from "../../model/index.ts";
-import { recordDecoder } from "./acl-view.ts";
+import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
 import type { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { getText } from "./opaque-record.ts";
 import type { OpaqueTables } from "./opaque-tables.ts";
-
-const DECODERS = new Map<string, (record: OpaqueRecord) => unknown>(
-  Object.entries(CONFIG_ENTRIES).map(([kind, schema]) => [kind, recordDecoder<TSchema>(schema)]),
-);
+import { decodeStoredEntry } from "./record-decoder.ts";
 
 const INTENTIONS = "service-intentions";
 
@@ -46,7 +33,7 @@ export class ConfigEntryView {
     }
     this.#addDependency();
     const record = this.#table.get(joinKey(kind, foldCase(name)));
-    return record && (DECODERS.get(kind)?.(record) as ConfigEntryOf<K>);
+    return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
   };
 
   /** Sorted by name. */
@@ -63,9 +50,6 @@ export class ConfigEntryView {
 
   #decodeAll(keyPrefix: string): readonly ConfigEntry[] {
     this.#addDependency();
-    return this.#table.rows.values(keyPrefix).flatMap((record) => {
-      const kind = getText(record, "Kind");
-      return isConfigEntryKind(kind) ? [DECODERS.get(kind)?.(record) as ConfigEntry] : [];
-    });
+    return this.#table.rows.values(keyPrefix).flatMap((record) => decodeStoredEntry(record) ?? []);
   }
 }

@@ -3,15 +3,13 @@
  * 30 FederationState (Consul: agent/consul/state).
  */
 import { refused } from "../../errors/index.ts";
-import { Intention, intentionText, type OpaqueRecord } from "../../model/index.ts";
-import { recordDecoder } from "./acl-view.ts";
+import { intentionText, type OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getRecords, getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
+import { decodeIntention } from "./record-decoder.ts";
 import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
-
-const decodeIntention = recordDecoder(Intention);
 
 export function applyIntention(tx: WriteTx, request: OpaqueRecord): null {
   const intention = getRecord(request, "Intention");

@@ -1,10 +1,8 @@
 /** Reads of intentions. The state store keeps them as opaque records, which are decoded once. */
-import { Intention } from "../../model/index.ts";
-import { recordDecoder } from "./acl-view.ts";
+import type { Intention } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
 import type { OpaqueTables } from "./opaque-tables.ts";
-
-const decode = recordDecoder(Intention);
+import { decodeIntention } from "./record-decoder.ts";
 
 export class IntentionView {
   readonly #table: OpaqueTables["intentions"];
@@ -18,11 +16,11 @@ export class IntentionView {
   find(id: string): Intention | undefined {
     this.#addDependency();
     const record = this.#table.get(foldCase(id));
-    return record && decode(record);
+    return record && decodeIntention(record);
   }
   /** Sorted by ID. */
   all(): readonly Intention[] {
     this.#addDependency();
-    return this.#table.rows.values().map(decode);
+    return this.#table.rows.values().map(decodeIntention);
   }
 }

@@ -1,7 +1,9 @@
 /** Tables of the records that the state store does not interpret (`OpaqueRecord`). */
+import { foldedNamesOf } from "../../connect/intentions/index.ts";
 import type { OpaqueRecord } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getText } from "./opaque-record.ts";
+import { decodeIntention, decodeStoredEntry, decodeInAdvance } from "./record-decoder.ts";
 import { Table } from "./table.ts";
 
 type OpaqueTable = Table<OpaqueRecord, "secondary">;
@@ -9,14 +11,18 @@ type OpaqueTable = Table<OpaqueRecord, "secondary">;
 type KeyOf = (record: OpaqueRecord) => string;
 
 /** @param secondaryKeyOf returns "" for a record that the secondary index leaves out */
-function table(keyOf: KeyOf, secondaryKeyOf: KeyOf = () => ""): () => OpaqueTable {
+function table(
+  keyOf: KeyOf,
+  secondaryKeyOf: KeyOf = () => "",
+  onPut?: (record: OpaqueRecord) => void,
+): () => OpaqueTable {
   const indexes = {
     secondary: (record: OpaqueRecord): readonly string[] => {
       const key = secondaryKeyOf(record);
       return key === "" ? [] : [key];
     },
   };
-  return () => new Table({ key: keyOf, indexes });
+  return () => new Table({ key: keyOf, indexes, onPut });
 }
 
 const folded =
@@ -42,12 +48,18 @@ const TABLES = {
     joinKey(foldCase(getText(rule, "AuthMethod")), foldCase(getText(rule, "ID"))),
   ),
   aclAuthMethods: table(folded("Name")),
-  intentions: table(folded("ID"), intentionEnds),
+  intentions: table(
+    folded("ID"),
+    intentionEnds,
+    decodeInAdvance((record) => foldedNamesOf(decodeIntention(record))),
+  ),
   caRoots: table((root) => getText(root, "ID")),
   caProviderStates: table((state) => getText(state, "ID")),
   caConfig: table(() => CA_CONFIG_KEY),
-  configEntries: table((entry) =>
-    joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
+  configEntries: table(
+    (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
+    undefined,
+    decodeInAdvance(decodeStoredEntry),
   ),
   federationStates: table(folded("Datacenter")),
 } as const;

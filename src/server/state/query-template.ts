@@ -28,16 +28,17 @@ const TEXTS_MAX = 1024;
 /** Also counts texts in expressions, which can contain each other. */
 const RENDERED_MAX_CHARS = 4 * TEXTS_MAX_CHARS;
 
-const compiled = new WeakMap<PreparedQuery, CompiledQuery>();
+/** Weak, because expressions need up to 300 times the memory of their text. */
+const compiled = new WeakMap<PreparedQuery, WeakRef<CompiledQuery>>();
 
 /** @throws {RollcallError} `request/refused` with Consul's text for an invalid template */
 export function compileQuery(query: PreparedQuery): CompiledQuery {
-  const known = compiled.get(query);
+  const known = compiled.get(query)?.deref();
   if (known !== undefined) return known;
   try {
     const result = compile(query);
     result.render(query.Name);
-    compiled.set(query, result);
+    compiled.set(query, new WeakRef(result));
     return result;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;

@@ -5,6 +5,7 @@
 import { refused } from "../../errors/index.ts";
 import {
   compareKeys,
+  DistinctTags,
   validateUuidPrefix,
   type AutopilotConfig,
   type DirEntry,
@@ -64,6 +65,8 @@ const SEPARATE_DEPENDENCIES_MAX = 64;
 export class ReadView extends IndexView {
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
+  /** Size of the copies that a read has made of stored records. It adds to the weight of the cached result. */
+  copiedKilobytes = 0;
 
   constructor(tables: Tables) {
     super(tables);
@@ -131,7 +134,7 @@ export class ReadView extends IndexView {
     const groups = this.#tables.services.propertiesOf(counted.kind);
     return [...new Set(groups.map(({ property: [, name] }) => name))];
   }
-  /** Returns the tags of all services by their names, both sorted, unless a service has more than `SORTED_TAGS_MAX`. */
+  /** Returns the tags of all services by their names, both sorted. `DistinctTags` limits those of long lists. */
   tagsByService(): Readonly<Record<string, readonly string[]>> {
     const tags = Object.create(null) as Record<string, string[]>;
     const { services } = this.#tables;
@@ -139,14 +142,15 @@ export class ReadView extends IndexView {
     for (const { property } of services.propertiesOf(counted.tag)) {
       tags[property[1]]?.push(property[2]);
     }
-    const merged = new Map<string, Set<string>>();
+    const merged = new DistinctTags();
+    const names = new Set<string>();
     for (const { property } of services.propertiesOf(counted.tagList)) {
-      const [, name, list] = property;
-      const all = merged.get(name) ?? new Set(tags[name]);
-      merged.set(name, all);
-      for (const tag of JSON.parse(list) as string[]) all.add(tag);
+      const [, name, , list = null] = property;
+      if (!names.has(name)) merged.add(name, tags[name] ?? null);
+      names.add(name);
+      merged.add(name, list);
     }
-    for (const [name, all] of merged) tags[name] = sortTags(all);
+    for (const name of names) tags[name] = merged.of(name).toSorted();
     return tags;
   }
   /** Sorted by name and kind. */
@@ -401,9 +405,3 @@ export class ReadView extends IndexView {
 
 const rendered = (template: PreparedQuery, name: string): PreparedQuery =>
   compileQuery(template).render(name);
-
-/** Sorting millions of tags would block the server. Consul sorts none. */
-const SORTED_TAGS_MAX = 10_000;
-
-const sortTags = (tags: ReadonlySet<string>): string[] =>
-  tags.size > SORTED_TAGS_MAX ? [...tags] : [...tags].toSorted();

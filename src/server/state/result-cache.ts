@@ -28,7 +28,7 @@ export class CachedResult<T extends object> implements Watch {
     this.#value = value;
     this.dependencies = dependencies;
   }
-  /** Throws after `release`: a waiter gets the result from the cache again. */
+  /** Throws after `release` and `expire`: a waiter gets the result from the cache again. */
   get value(): T {
     if (this.#value === undefined) throw new Error("the value of the result was released");
     return this.#value;
@@ -55,6 +55,8 @@ export class CachedResult<T extends object> implements Watch {
   }
   expire(): void {
     this.#isStale = true;
+    // The value can refer to records that the store has replaced, and its weight does not count them.
+    this.#value = undefined;
   }
   wake(): void {
     const waiters = this.#waiters;
@@ -83,6 +85,7 @@ export class ResultCache {
   #old: Generation = new Map();
   #youngWeight = 0;
   #oldWeight = 0;
+  #rotationCount = 0;
   /** The rest of the generation that is being dropped. It shrinks only as the young one needs its space. */
   #dropping: Generation = new Map();
   #droppingWeight = 0;
@@ -99,6 +102,11 @@ export class ResultCache {
   constructor(watches: WatchRegistry, maxWeight: number) {
     this.#watches = watches;
     this.#maxWeight = maxWeight;
+  }
+
+  /** How often the young generation was full. */
+  get rotationCount(): number {
+    return this.#rotationCount;
   }
 
   get(cacheKey: string): CachedResult<object> | undefined {
@@ -163,6 +171,7 @@ export class ResultCache {
   }
 
   #rotate(): void {
+    this.#rotationCount += 1;
     // The entries that are left weigh less than the result that did not fit.
     while (this.#dropNext());
     this.#dropping = this.#old;

@@ -94,6 +94,11 @@ export class Store {
     return this.#version;
   }
 
+  /** Increases with `version`, and when the result cache is full. Other caches of results must then drop them too. */
+  get cacheVersion(): number {
+    return this.#version + this.#results.rotationCount;
+  }
+
   /** How often a snapshot has replaced the state. */
   get restoreCount(): number {
     return this.#restoreCount;
@@ -157,7 +162,8 @@ export class Store {
     const value = evaluate(view);
     const result = new CachedResult(value, view.dependencies);
     // The key contains texts of the request, and the dependencies repeat them.
-    const weight = weightOf(value) + Math.floor(cacheKey.length / CACHE_KEY_CHARS_PER_KB);
+    const weight =
+      weightOf(value) + view.copiedKilobytes + Math.floor(cacheKey.length / CACHE_KEY_CHARS_PER_KB);
     this.#results.add(cacheKey, result, Math.max(1, weight));
     return result;
   }

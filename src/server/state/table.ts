@@ -5,8 +5,14 @@
 import { joinKey } from "./keys.ts";
 import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
 
-/** A property that several records can have, such as the name and a tag of a service. */
-export type Property = readonly [kind: string, name: string, detail: string];
+/** A property that several records can have, such as the name and a tag of a service. `list` is what `detail` encodes. */
+export type Property = readonly [
+  kind: string,
+  name: string,
+  detail: string,
+  list?: readonly string[],
+];
+const keyOfProperty = ([kind, name, detail]: Property): string => joinKey(kind, name, detail);
 interface PropertyCount {
   readonly property: Property;
   readonly count: number;
@@ -18,6 +24,7 @@ export interface TableSchema<R, I extends string> {
   readonly indexes: Readonly<Record<I, (record: R) => readonly string[]>>;
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
+  readonly onPut?: ((record: R) => void) | undefined;
   readonly keyOrder?: KeyOrder;
   /** Selects and orders the records of `Table.queue`. */
   readonly queued?: { readonly includes: (record: R) => boolean; readonly compare: Compare<R> };
@@ -101,6 +108,7 @@ export class Table<R, I extends string = never> {
     }
     if (this.#isQueued(record)) this.#queue.add(record);
     this.#count(previous, record);
+    this.#schema.onPut?.(record);
     return previous;
   }
   /** Undoes a write. @param previous undefined if there was no record */
@@ -143,7 +151,7 @@ export class Table<R, I extends string = never> {
     const { counted } = this.#schema;
     if (counted === undefined) return;
     const propertiesOf = (one: R | undefined): ReadonlyMap<string, Property> =>
-      new Map(one && counted(one).map((property) => [joinKey(...property), property]));
+      new Map(one && counted(one).map((property) => [keyOfProperty(property), property]));
     const before = propertiesOf(previous);
     const after = propertiesOf(record);
     for (const [key, property] of before) if (!after.has(key)) this.#addCount(key, property, -1);

@@ -63,7 +63,8 @@ export const counted = { kind: "kind", tag: "tag", tagList: "list of tags" };
 /** Counting a tag takes a microsecond. One write can delete instances with millions of them. */
 const COUNTED_TAGS_MAX = 16;
 function tagProperties(service: string, tags: readonly string[]): readonly Property[] {
-  if (tags.length > COUNTED_TAGS_MAX) return [[counted.tagList, service, JSON.stringify(tags)]];
+  if (tags.length > COUNTED_TAGS_MAX)
+    return [[counted.tagList, service, JSON.stringify(tags), tags]];
   return tags.map((tag) => [counted.tag, service, tag]);
 }
 /** Returns the distinct addresses of the instance itself, not of its node. */

@@ -1,0 +1,54 @@
+/** Files with known content, so that an unchanged file is not written again. */
+import { createHash } from "node:crypto";
+import type { Disk } from "../../platform/index.ts";
+
+export class TrackedFiles {
+  readonly #disk: Disk;
+  readonly #digests = new Map<string, string>();
+  readonly #lastChanges = new Map<string, Promise<void>>();
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  /** Records the content of an existing file. */
+  setContent(path: string, text: string): void {
+    this.#digests.set(path, digestOf(text));
+  }
+
+  /** @throws {RollcallError} `disk/failed` */
+  write(path: string, text: string): Promise<void> {
+    return this.#enqueueChange(path, async () => {
+      const digest = digestOf(text);
+      if (this.#digests.get(path) === digest) return;
+      // After a failed write the content is unknown, but the file may exist.
+      this.#digests.set(path, "");
+      await this.#disk.replace(path, new TextEncoder().encode(text));
+      this.#digests.set(path, digest);
+    });
+  }
+
+  /** @throws {RollcallError} `disk/failed` */
+  remove(path: string): Promise<void> {
+    return this.#enqueueChange(path, async () => {
+      if (!this.#digests.has(path)) return;
+      await this.#disk.remove(path);
+      this.#digests.delete(path);
+    });
+  }
+
+  /** Two services change the same file when a check moves from one to the other. */
+  async #enqueueChange(path: string, change: () => Promise<void>): Promise<void> {
+    const changed = this.#lastChanges.get(path)?.then(change, change) ?? change();
+    this.#lastChanges.set(path, changed);
+    try {
+      await changed;
+    } finally {
+      if (this.#lastChanges.get(path) === changed) this.#lastChanges.delete(path);
+    }
+  }
+}
+
+function digestOf(text: string): string {
+  return createHash("md5").update(text).digest("base64");
+}

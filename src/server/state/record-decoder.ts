@@ -1,0 +1,43 @@
+/** Decodes the opaque records of the state store for reads. */
+import {
+  CONFIG_ENTRIES,
+  Intention,
+  msgpackCodec,
+  oncePer,
+  type ConfigEntry,
+  type OpaqueRecord,
+  type Static,
+  type TSchema,
+} from "../../model/index.ts";
+import { MsgpackReader } from "../../msgpack/index.ts";
+import { getText, OPAQUE_RECORD } from "./opaque-record.ts";
+
+/** Returns a function that decodes each record once, so that equal reads return the same object. */
+export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueRecord) => Static<T> {
+  const codec = msgpackCodec(schema);
+  // Limits apply to writes. A stored record must be readable, or all lists that contain it would fail.
+  return oncePer((record) =>
+    codec.read(new MsgpackReader(OPAQUE_RECORD.encode(record), 0, Infinity)),
+  );
+}
+
+export const decodeIntention = recordDecoder(Intention);
+
+const ENTRY_DECODERS = new Map<string, (record: OpaqueRecord) => unknown>(
+  Object.entries(CONFIG_ENTRIES).map(([kind, schema]) => [kind, recordDecoder<TSchema>(schema)]),
+);
+
+/** Returns undefined for a kind of config entry that this version does not support. */
+export const decodeStoredEntry = (record: OpaqueRecord): ConfigEntry | undefined =>
+  ENTRY_DECODERS.get(getText(record, "Kind"))?.(record) as ConfigEntry | undefined;
+
+/** Returns a function that decodes a record when it is stored. Otherwise the first list would decode all records without a pause. */
+export const decodeInAdvance =
+  (decode: (record: OpaqueRecord) => unknown) =>
+  (record: OpaqueRecord): void => {
+    try {
+      decode(record);
+    } catch {
+      // All servers must store the record. Its reads report the error.
+    }
+  };

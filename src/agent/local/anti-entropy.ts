@@ -11,7 +11,14 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { sameRecord, type NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
 import type { NodeInfo } from "../node-info.ts";
-import { mark, markChecks, markServices, sameNode, type Removals } from "./catalog-differences.ts";
+import {
+  mark,
+  markChecks,
+  markServices,
+  sameNode,
+  successorsOf,
+  type Removals,
+} from "./catalog-differences.ts";
 import type { CheckEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
@@ -207,7 +214,9 @@ export class AntiEntropy implements Disposable {
     const hasOwnToken = this.#options.config().tokens.agent !== "";
     if (hasOwnToken && !this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
     const { removedServices, removedChecks, unsyncedServices, unsyncedChecks } = state;
-    for (const id of removedChecks.keys()) {
+    // A later removal can belong to a change of a service that this sync does not write.
+    const checksToRemove = [...removedChecks.keys()];
+    for (const id of checksToRemove) {
       this.#outputTimers.get(id)?.[Symbol.dispose]();
       this.#outputTimers.delete(id);
     }
@@ -219,9 +228,16 @@ export class AntiEntropy implements Disposable {
     for (const [id, { serviceId }] of removedChecks) {
       if (deregistered.has(serviceId)) removedChecks.delete(id);
     }
-    await this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id));
+    const deregisterChecks = (ids: Iterable<string>): Promise<void> =>
+      this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id), ids);
+    const successors = successorsOf(state, checksToRemove);
+    await deregisterChecks(successors.keys());
+    for (const id of successors.values()) unsyncedChecks.add(id);
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
+    // Last, because a service without checks counts as passing.
+    const replacedSince = successorsOf(state, checksToRemove);
+    await deregisterChecks(checksToRemove.filter((id) => !replacedSince.has(id)));
     if (!this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
   }
 
@@ -235,8 +251,9 @@ export class AntiEntropy implements Disposable {
   #syncAll(
     marked: ReadonlySet<string> | Removals,
     syncOne: (id: string) => Promise<unknown>,
+    ids: Iterable<string> = marked.keys(),
   ): Promise<void> {
-    return runInBatches(this.#options.platform.clock, [...marked.keys()], async (id) => {
+    return runInBatches(this.#options.platform.clock, [...ids], async (id) => {
       if (!this.#isClosed && marked.has(id)) await syncOne(id);
     });
   }
@@ -345,6 +362,8 @@ export class AntiEntropy implements Disposable {
       state.unsyncedChecks.delete(id);
       return;
     }
+    // The service has changed during this sync. The next one writes both together.
+    if (state.unsyncedServices.has(entry.check.ServiceID)) return;
     const token = tokenOf(this.#options, entry);
     const refusal = await this.#registerChecks(info, { service: null, checks: [entry], token });
     this.#report(refusal, "Synced check", "Check registration", { check: id }, token);

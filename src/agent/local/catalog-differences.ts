@@ -5,6 +5,7 @@
 import {
   CONSUL_SERVICE,
   entriesOf,
+  foldCase,
   SERF_HEALTH,
   HealthCheck,
   Node,
@@ -68,6 +69,22 @@ export async function markChecks(
     }
   });
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
+}
+
+/** Maps those of the IDs that are marked as removed to the local check that has the same ID in the catalog, which ignores case. */
+export function successorsOf(
+  state: LocalState,
+  ids: readonly string[],
+): ReadonlyMap<string, string> {
+  const successors = new Map<string, string>();
+  const removed = ids.filter((id) => state.removedChecks.has(id));
+  if (removed.length === 0) return successors;
+  const local = new Map(Array.from(state.checks.keys(), (id) => [foldCase(id), id]));
+  for (const id of removed) {
+    const successor = local.get(foldCase(id));
+    if (successor !== undefined) successors.set(id, successor);
+  }
+  return successors;
 }
 
 export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {

@@ -390,3 +390,63 @@ test("a reload keeps a service's separately configured checks and those of the A
   ]);
   agent.close();
 });
+
+/** Returns the highest number of instances that the catalog has had without a check. */
+function watchUnchecked({
+  server: { store },
+}: ReturnType<typeof localAgentUnderTest>): () => number {
+  let countMax = 0;
+  const applied = (): boolean => {
+    const view = store.view();
+    const unchecked = view
+      .services()
+      .filter(({ Node, Service }) => view.checksOf(Node, Service.ID).length === 0);
+    countMax = Math.max(countMax, unchecked.length);
+    return false;
+  };
+  store.observe({ applied, restored: () => {} });
+  return () => countMax;
+}
+
+test("a service that is registered or deregistered during a sync is never in the catalog without its check", async () => {
+  const agent = localAgentUnderTest();
+  const {
+    services,
+    platform: { clock },
+  } = agent;
+  agent.server.others.commitMs = 10;
+  const uncheckedMax = watchUnchecked(agent);
+  const ids = Array.from({ length: 10 }, (_, at) => `web${at}`);
+  for (const ID of ids) {
+    void services.registerService({ ...web, ID }, API);
+    await clock.run(7);
+  }
+  await clock.run(100);
+  expect(await agent.catalogChecks()).toHaveLength(10);
+  for (const id of ids) {
+    void services.deregisterService(id);
+    await clock.run(7);
+  }
+  await clock.run(100);
+  expect(await agent.catalog("web")).toEqual([]);
+  expect(uncheckedMax()).toBe(0);
+  agent.close();
+});
+
+test("writes the new checks of a service before it removes those that they replace", async () => {
+  const agent = localAgentUnderTest();
+  const uncheckedMax = watchUnchecked(agent);
+  const replace = async (CheckID: string): Promise<void> => {
+    const Check = check({ CheckID, TTL: MINUTE });
+    await agent.services.registerService(
+      { ...web, Check },
+      { ...API, replaceExistingChecks: true },
+    );
+    expect(await agent.catalogChecks()).toMatchObject([{ CheckID }]);
+  };
+  await replace("a");
+  await replace("b");
+  expect(uncheckedMax()).toBe(0);
+  await replace("B");
+  agent.close();
+});

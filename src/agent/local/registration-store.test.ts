@@ -390,3 +390,14 @@ test("does not start with a configured check whose service was deregistered", as
     'ServiceID "web" does not exist',
   );
 });
+
+test("IDs with the same MD5 hash share a file", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const agent = await startRegistrations(machine);
+  for (const letter of "AE") {
+    const ID = `TEXTCOLLBYfGiJUETHQ4h${letter}cKSMd5zYpgqf1YRDhkmxHkhPWptrkoyz28wnI9V0aHeAuaKnak`;
+    await agent.services.registerService(service({ Name: "web", ID }), API);
+  }
+  expect(await listFiles(machine, SERVICES)).toHaveLength(1);
+  await agent.stop();
+});

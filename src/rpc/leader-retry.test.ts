@@ -81,3 +81,21 @@ test("a blocking query that loses its connection after a minute returns the curr
   expect(await result).toBe("the current state");
   expect(waits).toEqual([300_000, 1]);
 });
+
+test.each<MethodName>([
+  "KVS.Acquire",
+  "ConfigEntry.Delete",
+  "ACL.TokenDelete",
+  "ACL.AuthMethodSet",
+  "ACL.AuthMethodDelete",
+])(
+  "does not repeat %s after an unknown outcome, which could undo a later write",
+  async (method) => {
+    let attempts = 0;
+    const result = await resultOf(method, async () => {
+      if (++attempts === 1) throw unknownOutcome(new Error("EOF"));
+      return "repeated";
+    });
+    expect(result).toContain("the write may have taken effect");
+  },
+);

@@ -2,7 +2,7 @@
  * A lock with one holder: the key `<prefix>/.lock`, acquired by the holder's session. A constant in the key's flags
  * distinguishes locks from other keys (Consul docs: "Application Leader Elections").
  */
-import { RollcallError } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { deleteKeys, putKey, readKey } from "../kv/kv-api.ts";
@@ -11,6 +11,13 @@ import { prefixMessage, type DistributedLock, type LockOptions } from "./distrib
 const LOCK_FLAGS = 3304740253564472344n;
 /** Pause before the next attempt while a lock-delay prevents the acquisition of a free lock. */
 const LOCK_DELAY_RETRY_MS = 5000;
+const UNKNOWN_RETRY_MS = 250;
+
+/** A server can fail while a request waits for the lock. The next read shows the outcome. @throws all other errors */
+function asUnknown(error: unknown): "unknown" {
+  if (messageOf(error).includes("the write may have taken effect")) return "unknown";
+  throw error;
+}
 
 export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): DistributedLock {
   const key = `${prefix}/.lock`;
@@ -38,7 +45,13 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
         const startedAt = clock.now();
         const write = { acquire: session, flags: LOCK_FLAGS, waitMs, signal };
         const acquiring = putKey(api, key, new Uint8Array(), write);
-        if (await prefixMessage("failed to acquire lock", acquiring)) {
+        const outcome = await prefixMessage("failed to acquire lock", acquiring.catch(asUnknown));
+        if (outcome === "unknown") {
+          lastIndex = 0n;
+          await pause(clock, UNKNOWN_RETRY_MS, signal);
+          continue;
+        }
+        if (outcome) {
           const { entry } = await readKey(api, key, { signal });
           return {
             lastIndex: 0n,

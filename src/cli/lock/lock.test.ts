@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { DirEntry, Session } from "../../model/index.ts";
+import { withUnknownEffect } from "../../rpc/call-failure.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { startCommandFixture, type CommandFixture, type RunningCommand } from "../testkit.ts";
 
@@ -180,4 +181,16 @@ test("a free slot of a semaphore goes to the next waiting command, and does not 
   expect(readCount() - before).toBeLessThan(25 * count);
   holder.programs[0]?.end(ended);
   expect(await holder.exitCode).toBe(0);
+});
+
+test("waits for the lock again after a server has failed during the request", async () => {
+  await using fixture = await startCommandFixture();
+  const faults = [withUnknownEffect(fault) as RollcallError];
+  fixture.fault = (method) => (method === "KVS.Acquire" ? faults.pop() : undefined);
+  const running = fixture.run("lock", "jobs/a", "work");
+  await fixture.waitFor(() => faults.length === 0);
+  await fixture.platform.clock.run(1000);
+  expect(running.programs).toHaveLength(1);
+  running.programs[0]?.end(ended);
+  expect(await running.exitCode).toBe(0);
 });

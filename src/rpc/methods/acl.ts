@@ -185,7 +185,6 @@ export const ACL = {
   /** `TokenID` is the accessor. Returns it. */
   "ACL.TokenDelete": method<WriteArgs & { readonly TokenID: string }, string>({
     routing: "leader",
-    isIdempotent: true,
     args: writeArgs("ACLTokenDeleteRequest", { TokenID: text() }),
     reply: TEXT_REPLY,
   }),
@@ -291,14 +290,12 @@ export const ACL = {
   >({ args: queryArgs({}), reply: listAnswer("AuthMethods", AclAuthMethodListStub) }),
   "ACL.AuthMethodSet": method<WriteArgs & { readonly AuthMethod: AclAuthMethod }, AclAuthMethod>({
     routing: "leader",
-    isIdempotent: true,
     args: writeArgs("ACLAuthMethodSetRequest", { AuthMethod: AclAuthMethod }),
     reply: unconvertedReply(msgpackCodec(AclAuthMethod)),
   }),
   /** Also deletes the binding rules of the auth method, and the tokens of its logins. */
   "ACL.AuthMethodDelete": method<WriteArgs & { readonly AuthMethodName: string }, boolean>({
     routing: "leader",
-    isIdempotent: true,
     args: writeArgs("ACLAuthMethodDeleteRequest", { AuthMethodName: text() }),
     reply: DONE,
   }),

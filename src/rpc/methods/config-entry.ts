@@ -279,7 +279,6 @@ export const CONFIG_ENTRY = {
   }),
   "ConfigEntry.Delete": method<ConfigEntryArgs, void>({
     routing: "leader",
-    isIdempotent: true,
     args: writeArgs("delete"),
     reply: NO_REPLY,
   }),

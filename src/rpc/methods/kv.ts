@@ -95,7 +95,6 @@ export const KV = {
   /** Acquires a lock. Waits for it for up to `WaitMs`, in the order of the requests. Leaders that run Consul do not wait. */
   "KVS.Acquire": method<Static<typeof LockRequest>, LockReply>({
     routing: "leader",
-    isIdempotent: true,
     args: requestArgs(LockRequest),
     reply: unconvertedReply(msgpackCodec(LockReply)),
     fallback: async (call, { Datacenter, DirEnt, Token }) => {

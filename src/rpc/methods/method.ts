@@ -53,7 +53,10 @@ export interface Method<A, R> extends Encoding<A, R> {
   readonly routing: Routing;
   /** Whether its reply is an `Answer`, whose index a caller can wait for. */
   readonly isQuery?: true;
-  /** Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. */
+  /**
+   * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. A write to a name that
+   * clients choose may not: its repetition could undo the write of another client.
+   */
   readonly isIdempotent?: boolean;
   /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
   targetFor?(wire: unknown): string;

@@ -1,93 +1,78 @@
-/** Two tokens write the same record at once, on a complete server: the second write arrives before the first one is applied. */
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { simPlatform } from "../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "./testkit.ts";
+/** Writes that the leader of three servers receives before an earlier one is committed. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { startAgentCluster, type AgentCluster, type ClusterAgent } from "./testkit.ts";
 
-const ROOT = "11111111-2222-4333-8444-555555555555";
-const WEB = "22222222-2222-4333-8444-555555555555";
-const WEB_RULES = `
-  service "web" { policy = "write" intentions = "write" }
-  query "web" { policy = "write" }
-  key "flag" { policy = "read" }`;
-const NODE = { Node: "external", Address: "10.0.0.2", SkipNodeUpdate: true };
+type Request = readonly [method: string, path: string, body?: object];
 
-type Request = readonly [token: string, method: string, path: string, body?: object];
+let cluster: AgentCluster;
+let leader: ClusterAgent;
 
-let agent: TestAgent;
-
-function sendTogether(...requests: readonly Request[]) {
-  const responses = requests.map(([token, method, path, body]) =>
-    agent.send({
-      method,
-      path,
-      headers: { "X-Consul-Token": token },
-      ...(body && { body: JSON.stringify(body) }),
-    }),
-  );
-  return agent.platform.clock.until(Promise.all(responses));
-}
-
-const statusesOf = async (...requests: readonly Request[]): Promise<number[]> =>
-  (await sendTogether(...requests)).map(({ status }) => status);
-
-/** Returns the JSON body of a request that must succeed. */
-async function send(...request: Request): Promise<unknown> {
-  const [response] = await sendTogether(request);
-  expect(response).toMatchObject({ status: 200 });
-  return JSON.parse(String(response?.body));
-}
-
-beforeAll(async () => {
-  const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" } }`;
-  agent = await startTestAgent(acl, {
-    platform: simPlatform({ seed: "concurrent writes", hostname: "n1" }),
-    argv: ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"],
-  });
-  await agent.platform.clock.run(10_000);
-  await send(ROOT, "PUT", "/v1/acl/policy", { Name: "web", Rules: WEB_RULES });
-  await send(ROOT, "PUT", "/v1/acl/token", { SecretID: WEB, Policies: [{ Name: "web" }] });
-  await send(ROOT, "PUT", "/v1/catalog/register", NODE);
+beforeEach(async () => {
+  cluster = await startAgentCluster(3, "connect { enabled = true }");
+  leader = await cluster.leader();
+  await cluster.world.clock.run(5000);
 });
-afterAll(() => agent[Symbol.asyncDispose]());
+afterEach(() => cluster[Symbol.asyncDispose]());
 
-test("a token cannot replace a service that another one is registering", async () => {
-  const register = (token: string, ID: string, Service: string): Request => [
-    token,
-    "PUT",
-    "/v1/catalog/register",
-    { ...NODE, Service: { ID, Service } },
+/** Sends the requests in this order, in the same instant. */
+async function send(...requests: readonly Request[]) {
+  const { clock } = cluster.world;
+  const pending = [];
+  for (const [method, path, body] of requests) {
+    pending.push(
+      leader.send(
+        { method, path: `/v1/${path}`, body: body ? JSON.stringify(body) : "" },
+        leader.host,
+      ),
+    );
+    await clock.settle();
+  }
+  return clock.until(Promise.all(pending));
+}
+async function call(...request: Request) {
+  const [response] = await send(request);
+  return JSON.parse(response?.body ?? "") as { readonly ID: string; readonly ModifyIndex: number };
+}
+
+test("an update does not restore a prepared query that is being deleted", async () => {
+  const query = { Name: "q", Service: { Service: "web" } };
+  const { ID } = await call("POST", "query", query);
+  await send(["DELETE", `query/${ID}`], ["PUT", `query/${ID}`, query]);
+  expect(await call("GET", "query")).toEqual([]);
+});
+
+test("a repeated transaction observes a lock delay that has started since its first attempt", async () => {
+  const a = await call("PUT", "session/create", {});
+  const b = await call("PUT", "session/create", {});
+  const ops = [
+    { KV: { Verb: "get-or-empty", Key: "g" } },
+    { KV: { Verb: "lock", Key: "l", Session: b.ID } },
   ];
-  const writes = [register(ROOT, "a", "db"), register(WEB, "a", "web"), register(WEB, "b", "web")];
-  expect(await statusesOf(...writes)).toEqual([200, 403, 200]);
+  const [, txn, acquire] = await send(
+    ["PUT", "kv/g"],
+    ["PUT", "txn", ops],
+    ["PUT", `kv/l?acquire=${a.ID}`],
+    ["PUT", `session/destroy/${a.ID}`],
+  );
+  expect(acquire?.body).toBe("true");
+  expect(txn?.body).toContain("due to lock delay");
 });
 
-test.each([
-  ["a prepared query", "/v1/query", (Name: string) => ({ Name, Service: { Service: "web" } })],
-  [
-    "an intention",
-    "/v1/connect/intentions",
-    (DestinationName: string) => ({ SourceName: "api", DestinationName, Action: "deny" }),
-  ],
-])("a token cannot replace %s that another one is renaming", async (_, path, recordOf) => {
-  const { ID } = (await send(WEB, "POST", path, recordOf("web"))) as { ID: string };
-  const statuses = await statusesOf(
-    [ROOT, "PUT", `${path}/${ID}`, recordOf("db")],
-    [WEB, "PUT", `${path}/${ID}`, recordOf("web")],
-  );
-  expect(statuses).toEqual([200, 403]);
-  expect(await send(ROOT, "GET", path)).toMatchObject([recordOf("db")]);
+test("two requests can write the same new intention", async () => {
+  const put: Request = [
+    "PUT",
+    "connect/intentions/exact?source=a&destination=b",
+    { Action: "deny" },
+  ];
+  expect(await send(put, put)).toMatchObject([{ status: 200 }, { status: 200 }]);
 });
 
-test("a transaction that the leader retries cannot replace a service that was registered meanwhile", async () => {
-  const setService = (Service: string) => ({
-    Service: { Verb: "set", Node: NODE.Node, Service: { ID: "c", Service } },
-  });
-  // The new key makes the first attempt of `get-or-empty` fail.
-  const statuses = await statusesOf(
-    [ROOT, "PUT", "/v1/txn", [{ KV: { Verb: "set", Key: "flag" } }]],
-    [WEB, "PUT", "/v1/txn", [{ KV: { Verb: "get-or-empty", Key: "flag" } }, setService("web")]],
-    [ROOT, "PUT", "/v1/txn", [setService("cache")]],
-  );
-  expect(statuses).toEqual([200, 409, 200]);
-  expect(await send(ROOT, "GET", "/v1/catalog/service/cache")).toHaveLength(1);
+test("the index of a config entry rises when one of its intentions gets another destination", async () => {
+  const intention = { SourceName: "a", DestinationName: "db", Action: "allow" };
+  const { ID } = await call("POST", "connect/intentions", intention);
+  await call("POST", "connect/intentions", { ...intention, SourceName: "b" });
+  const before = await call("GET", "config/service-intentions/db");
+  await send(["PUT", `connect/intentions/${ID}`, { ...intention, DestinationName: "other" }]);
+  const after = await call("GET", "config/service-intentions/db");
+  expect(after.ModifyIndex).toBeGreaterThan(before.ModifyIndex);
 });

@@ -2,7 +2,7 @@
  * `/v1/connect/intentions/exact` (Consul HTTP API, "Intentions - Connect"): intentions by their source and destination. Uses only
  * methods that servers of Consul 1.8 have too.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { bool, Intention, ZERO_INTENTION } from "../../model/index.ts";
 import { DC_PARAMETERS, queryOptions, READ_PARAMETERS } from "../query-options.ts";
 import { indexHeaders } from "../read.ts";
@@ -46,9 +46,17 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
 async function put(request: HttpRequest): Promise<HttpResponse> {
   const pair = pairOf(request);
   const given = { ...(await readIntention(request)), ...pair };
-  const { intention } = await find(request, pair);
-  if (intention === undefined) await applyIntention(request, "create", { ...given, ID: "" });
-  else await applyIntention(request, "update", { ...given, ID: intention.ID });
+  const write = async (): Promise<void> => {
+    const ID = (await find(request, pair)).intention?.ID ?? "";
+    await applyIntention(request, ID === "" ? "create" : "update", { ...given, ID });
+  };
+  try {
+    await write();
+  } catch (error) {
+    // Another request has just created it.
+    if (!messageOf(error).includes("duplicate intention found")) throw error;
+    await write();
+  }
   return respond(trueBody);
 }
 

@@ -7,7 +7,7 @@ import type { EndpointContext } from "./handler.ts";
 const YIELD_AFTER_MS = 30;
 
 /** `mesh` is for all config entries and intentions, which depend on each other. The others are for the record with an ID. */
-type QueueName = "mesh" | `acl ${string}`;
+type QueueName = "mesh" | `${"acl" | "query"} ${string}`;
 
 /** The last write of each queue. It resolves with the milliseconds that writes have taken since the last pause. */
 const lastWrites = new WeakMap<Store, Map<QueueName, Promise<number>>>();

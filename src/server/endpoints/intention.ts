@@ -4,6 +4,7 @@ import {
   byPrecedence,
   decidingIntention,
   entryOf,
+  foldedNamesOf,
   intentionMatcher,
   normalizeIntention,
 } from "../../connect/intentions/index.ts";
@@ -49,7 +50,17 @@ function prepare(
   return { ...normalizeIntention(given), CreatedAt: known.CreatedAt, UpdatedAt: now };
 }
 
-/** The log entry that deletes an intention contains two intentions. */
+/** Returns up to one other intention with the same destination. Writing it again raises the index of their config entry. */
+function oneSiblingOf({ store }: EndpointContext, intention: Intention): readonly Intention[] {
+  const { destination } = foldedNamesOf(intention);
+  const sibling = store
+    .view()
+    .intentions.all()
+    .find((one) => foldedNamesOf(one).destination === destination && one.ID !== intention.ID);
+  return sibling === undefined ? [] : [sibling];
+}
+
+/** The log entry that deletes or moves an intention contains two intentions. */
 const INTENTION_MAX_BYTES = 2_500_000;
 
 export const intentionHandlers: Handlers<"Intention"> = {
@@ -63,13 +74,10 @@ export const intentionHandlers: Handlers<"Intention"> = {
       const intention = prepare(context, args);
       const { configEntries, intentions } = context.store.view();
       if (args.Op === "delete") {
-        // Another intention is written again, so that the index of their config entry rises.
-        const siblings = intentions
-          .all()
-          .filter(
-            (one) => one.DestinationName === intention.DestinationName && one.ID !== intention.ID,
-          );
-        await applyIntentions(context, { removed: [intention], current: siblings.slice(0, 1) });
+        await applyIntentions(context, {
+          removed: [intention],
+          current: oneSiblingOf(context, intention),
+        });
         return intention.ID;
       }
       const entry = entryOf([intention], intention.DestinationName);
@@ -77,7 +85,14 @@ export const intentionHandlers: Handlers<"Intention"> = {
       const command = intentionCommand(args.Op, intention);
       if (encodeCommand(command).length > INTENTION_MAX_BYTES)
         throw refused(`The intention is larger than ${INTENTION_MAX_BYTES} bytes`);
-      valueOf(await context.apply(command));
+      const known = intentions.find(intention.ID) ?? intention;
+      const isMoved = foldedNamesOf(known).destination !== foldedNamesOf(intention).destination;
+      if (isMoved) {
+        await applyIntentions(context, {
+          removed: [],
+          current: [intention, ...oneSiblingOf(context, known)],
+        });
+      } else valueOf(await context.apply(command));
       return intention.ID;
     });
   },

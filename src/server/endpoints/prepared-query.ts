@@ -2,6 +2,7 @@
  * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first (Consul HTTP API,
  * "Execute Prepared Query").
  */
+import { requireAccess } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   foldCase,
@@ -17,6 +18,7 @@ import {
 import type { Random } from "../../platform/index.ts";
 import type {
   Answer,
+  Methods,
   PreparedQueryExecution,
   PreparedQueryRemoteExecution,
   PreparedQueryResult,
@@ -30,6 +32,7 @@ import {
   type IndexView,
   type ReadView,
 } from "../state/index.ts";
+import { afterOtherWrites } from "./after-other-writes.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { missingMeta, sortByDistance } from "./list-options.ts";
@@ -48,24 +51,19 @@ const PREPARED_QUERY_RESULT = {
 };
 
 export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
-  "PreparedQuery.Apply": async (context, { Op, Query: given }) => {
-    if (Op === "create" && given.ID !== "") {
-      throw refused("ID must be empty when creating a new prepared query");
-    }
-    if (Op !== "create") requireExisting(context, given.ID);
-    if (Op !== "delete") {
-      const fault = faultOf(given);
-      if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
-      // A query without a name needs no permission, so it must not fill the log before it is refused.
-      requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
-    }
-    const ID = Op === "create" ? newId(context) : given.ID;
-    const query = { ...given, ID };
-    // Reports an invalid template to the client, before it is in the Raft log.
-    if (Op !== "delete" && isTemplate(query)) compileQuery(query);
-    const body = { Datacenter: context.datacenter, Op, Query: query };
-    valueOf(await context.apply({ type: "PreparedQuery", body }));
-    return ID;
+  "PreparedQuery.Apply": (context, args, _, caller) => {
+    if (args.Op === "create") return write(context, args);
+    const { ID } = args.Query;
+    const authorized = context.store.view().preparedQuery(ID);
+    // The state machine would apply an update after a deletion, and so restore the query.
+    return afterOtherWrites(context, `query ${foldCase(ID)}`, () => {
+      const known = context.store.view().preparedQuery(ID) ?? authorized;
+      const isSameOwner =
+        known?.Name === authorized?.Name && known?.Template.Type === authorized?.Template.Type;
+      if (caller !== undefined && !isSameOwner)
+        requireAccess(caller, "query", known?.Name ?? "", "write");
+      return write(context, args);
+    });
   },
   "PreparedQuery.Get": queryHandler(({ QueryID }) => {
     const fault = validateUuidPrefix(QueryID);
@@ -108,6 +106,30 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
   "PreparedQuery.ExecuteRemote": (context, args) =>
     execute(context, args.Query, args, (shuffled) => shuffled),
 };
+
+/** @returns the ID of the query */
+async function write(
+  context: EndpointContext,
+  { Op, Query: given }: Methods["PreparedQuery.Apply"]["args"],
+): Promise<string> {
+  if (Op === "create" && given.ID !== "") {
+    throw refused("ID must be empty when creating a new prepared query");
+  }
+  if (Op !== "create") requireExisting(context, given.ID);
+  if (Op !== "delete") {
+    const fault = faultOf(given);
+    if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
+    // A query without a name needs no permission, so it must not fill the log before it is refused.
+    requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
+  }
+  const ID = Op === "create" ? newId(context) : given.ID;
+  const query = { ...given, ID };
+  // Reports an invalid template to the client, before it is in the Raft log.
+  if (Op !== "delete" && isTemplate(query)) compileQuery(query);
+  const body = { Datacenter: context.datacenter, Op, Query: query };
+  valueOf(await context.apply({ type: "PreparedQuery", body }));
+  return ID;
+}
 
 function requireExisting({ store }: EndpointContext, id: string): void {
   const fault = validateUuidPrefix(id);

@@ -80,9 +80,10 @@ export const txnHandlers: Handlers<"Txn"> = {
         return readable(caller, { ...value, Errors: shown }, Ops, applied);
       }
       for (const { OpIndex } of all) exists[OpIndex] = exists[OpIndex] !== true;
-      // The records can have other owners now.
-      const denied = accessFaults(context, Ops, caller);
-      if (denied.length > 0) return { Results: null, Errors: denied };
+      // The records can have other owners now, and the keys a lock delay.
+      for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
+      const faults = validate(context, Ops, caller);
+      if (faults !== undefined) return { Results: null, Errors: faults };
     }
   },
   "Txn.Read": async (context, { Ops, Token }) => {

@@ -61,6 +61,7 @@ export function readName(message: Uint8Array, offset: number): ReadName {
  */
 export function encodeName(text: string): Name | undefined {
   if (text === "" || text === ".") return Uint8Array.of(0);
+  if (text.length > NAME_MAX_BYTES) return undefined;
   const labels = (text.endsWith(".") ? text.slice(0, -1) : text).split(".");
   const bytes: number[] = [];
   for (const label of labels) {

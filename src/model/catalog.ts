@@ -1,5 +1,5 @@
 /** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
-import { cacheRecentTexts } from "./repeated-inputs.ts";
+import { foldCase } from "./fold-case.ts";
 import {
   alias,
   any,
@@ -305,18 +305,6 @@ export const DeregisterRequest = struct(
   { Token: text() },
 );
 export type DeregisterRequest = Static<typeof DeregisterRequest>;
-
-/**
- * Returns the form in which the catalog compares names of nodes, services and prepared queries, and IDs of services and checks:
- * they ignore case. As in Go, a final Σ is not special: otherwise, the result for a prefix would not be a prefix of that for the name.
- */
-export const foldCase = (name: string): string =>
-  name.length > SHORT_NAME_CHARS ? foldLongName(name) : foldName(name);
-
-const SHORT_NAME_CHARS = 128;
-const foldName = (name: string): string =>
-  (name.includes("Σ") ? name.replaceAll("Σ", "σ") : name).toLowerCase();
-const foldLongName = cacheRecentTexts(foldName);
 
 /** The service of each server, and the check with the gossip state of each node. */
 export const CONSUL_SERVICE = "consul";

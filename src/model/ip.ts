@@ -4,9 +4,12 @@
 export type IpBytes = Uint8Array;
 
 const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
+/** An address has up to 45 characters, or more with leading zeros. */
+const IP_MAX_CHARS = 64;
 
 /** @returns undefined if `text` is not an address; an address with a zone (`fe80::1%eth0`) is not */
 export function parseIp(text: string): IpBytes | undefined {
+  if (text.length > IP_MAX_CHARS) return undefined;
   if (!text.includes(":")) return parseIpv4(text);
   const bytes = parseIpv6(text);
   if (bytes === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent Proxy"). */
 import type { ConnectProxyConfig, NodeService } from "./catalog.ts";
-import { foldCase } from "./catalog.ts";
+import { foldCase } from "./fold-case.ts";
 
 /** The tagged address of a service's virtual IP. The leader adds it to each instance in the mesh. */
 export const VIRTUAL_IP_TAG = "consul-virtual";

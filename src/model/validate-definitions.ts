@@ -3,12 +3,8 @@
  * the HTTP API and for configuration files. Callers add their own prefix (`Invalid check: …`).
  */
 import { formatErrorList } from "../errors/index.ts";
-import {
-  foldCase,
-  serviceOfMaintenance,
-  type ConnectProxyConfig,
-  type Weights,
-} from "./catalog.ts";
+import { serviceOfMaintenance, type ConnectProxyConfig, type Weights } from "./catalog.ts";
+import { foldCase } from "./fold-case.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateMetadata } from "./metadata.ts";
 import { validateServiceLengths } from "./repeated-records.ts";

@@ -32,6 +32,7 @@ export { LinkedQueue } from "./linked-queue.ts";
 export { FairReading } from "./fair-reading.ts";
 export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
+export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";

@@ -7,7 +7,13 @@
  * they wait for the blocking query. Each caller has its own timeout and can
  * abort; the blocking query ends with the last caller.
  */
-import { EventLoopQueue, yieldToEvents, type Clock, type Random } from "../platform/index.ts";
+import {
+  hashableKeyOf,
+  EventLoopQueue,
+  yieldToEvents,
+  type Clock,
+  type Random,
+} from "../platform/index.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
 import { METHODS, type Delegate } from "./methods/table.ts";
 
@@ -38,7 +44,7 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
         return delegate.call(method, args, options);
       }
       const { MinQueryIndex = 0, MaxQueryTimeMs: timeoutMs = 0, ...rest } = query;
-      const key = `${method} ${MinQueryIndex} ${JSON.stringify(rest)}`;
+      const key = hashableKeyOf(`${method} ${MinQueryIndex} ${JSON.stringify(rest)}`);
       let shared = queries.get(key);
       if (shared === undefined) {
         const send: Send = (wait, signal) =>

@@ -12,6 +12,7 @@ import {
   struct,
   text,
 } from "../../model/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import type { LargeResponses } from "../large-responses.ts";
 import {
@@ -170,7 +171,7 @@ async function watch<M extends ListMethod>(
     const items = await encodeItems(request.largeResponses, () => itemsOf(value), signal);
     return { index: meta.Index, items, keyJson };
   };
-  const key = JSON.stringify([method, args]);
+  const key = hashableKeyOf(JSON.stringify([method, args]));
   request.errorHeaders = FAILED_READ_HEADERS;
   if (request.config.acl.enabled)
     await request.watches.unshareIfForbidden(key, () => read(0, request.signal));

@@ -14,6 +14,7 @@ import {
   type RegisterRequest,
   type TxnOp,
 } from "../../model/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
 import { nodeOf, type Store } from "../state/index.ts";
 import type { PendingRecords } from "./access-rule.ts";
 import { changesNode, idOfCheck, idOfService } from "./affected-records.ts";
@@ -28,7 +29,7 @@ type Claim = readonly [record: string, owner: string];
 
 /** The length separates the parts, which can contain any character. */
 const recordKey = (kind: string, name: string, id = ""): string =>
-  `${kind} ${foldCase(name).length} ${foldCase(name)}${foldCase(id)}`;
+  hashableKeyOf(`${kind} ${foldCase(name).length} ${foldCase(name)}${foldCase(id)}`);
 
 export class PendingOwners implements PendingRecords {
   readonly #store: Pick<Store, "view">;

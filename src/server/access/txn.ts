@@ -9,6 +9,7 @@ import {
   type TxnOp,
   type TxnResult,
 } from "../../model/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
 import { missingRecordText, type ReadView } from "../state/index.ts";
 import type { Records } from "./access-rule.ts";
 import { requireTxnWrite } from "./affected-records.ts";
@@ -25,8 +26,9 @@ export function txnAccessFaults(
 ): TxnError[] {
   const written = new Set<string>();
   return ops.flatMap((op, OpIndex) => {
-    const isWritten = written.has(recordKeyOf(op));
-    if (!isRead(op)) written.add(recordKeyOf(op));
+    const key = recordKeyOf(op);
+    const isWritten = written.has(key);
+    if (!isRead(op)) written.add(key);
     const What = isRead(op)
       ? !isWritten && isHidden(caller, op, records.view)
         ? missingRecordText(op)
@@ -49,7 +51,12 @@ function recordKeyOf({ Node, Service, Check }: TxnOp): string {
         : Check !== null
           ? [Check.Check.Node, "", Check.Check.CheckID]
           : [];
-  return foldCase(JSON.stringify(parts));
+  return hashableKeyOf(
+    parts
+      .map(foldCase)
+      .map((part) => `${part.length} ${part}`)
+      .join(""),
+  );
 }
 
 function writeFault(caller: ResolvedToken, op: TxnOp, records: Records): string | undefined {

@@ -92,7 +92,7 @@ type Metadata = Readonly<Record<string, string>>;
 const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 /** Maps each tag in lower case to the tag. */
 const tagsOf = oncePer(
-  (wanted: readonly string[]) => new Map(wanted.map((tag) => [tag.toLowerCase(), tag])),
+  (wanted: readonly string[]) => new Map(wanted.map((tag) => [foldCase(tag), tag])),
 );
 
 type Pair = readonly [key: string, value: string];
@@ -118,7 +118,7 @@ export function missingTag(
   wanted: readonly string[],
 ): string | undefined {
   if (wanted.length === 0) return undefined;
-  const present = new Set((tags ?? []).map((tag) => tag.toLowerCase()));
+  const present = new Set((tags ?? []).map(foldCase));
   for (const [tag, given] of tagsOf(wanted)) if (!present.has(tag)) return given;
   return undefined;
 }

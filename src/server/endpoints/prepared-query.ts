@@ -261,12 +261,12 @@ function instanceRule(wanted: ServiceQuery): (instance: CheckServiceNode) => boo
 function tagRule(tags: readonly string[]): (of: readonly string[]) => boolean {
   const wanted = new Set<string>();
   const unwanted = new Set<string>();
-  for (const tag of tags.map((text) => text.toLowerCase())) {
+  for (const tag of tags.map(foldCase)) {
     if (tag.startsWith("!")) unwanted.add(tag.slice(1));
     else wanted.add(tag);
   }
   return (of) => {
-    const present = new Set(of.map((tag) => tag.toLowerCase()));
+    const present = new Set(of.map(foldCase));
     for (const tag of wanted) if (!present.has(tag)) return false;
     for (const tag of present) if (unwanted.has(tag)) return false;
     return true;

@@ -1,7 +1,14 @@
 /** The time of a request does not grow with the product of two sizes that a client chooses. */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
-import { DEFAULT_SERVICE, Node, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  Node,
+  parseIp,
+  ZERO_CHECK,
+  ZERO_POLICY,
+  ZERO_TOKEN,
+} from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { aclUnderTest } from "../access/testkit.ts";
@@ -196,4 +203,40 @@ test("expands the wildcard of a gateway for thousands of spellings of one name",
   const { value } = await delegate.call("Catalog.GatewayServices", query({ ServiceName: "g" }));
   expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(value.Services).toHaveLength(16_000);
+});
+
+test("refuses a transaction without permissions whose names are long as JSON", async () => {
+  const { delegate } = await aclUnderTest();
+  const long = "\x01".repeat(3900);
+  const Ops = listOf(1000, (at) => {
+    const Check = { ...ZERO_CHECK, Node: `ж${long}`, CheckID: `${long}${1000 + at}` };
+    return { KV: null, Node: null, Service: null, Check: { Verb: "delete", Check } };
+  });
+  const cpuSeconds = startCpuTimer();
+  const { Errors } = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
+  expect(Errors).toHaveLength(1000);
+});
+
+test("stores and deletes megabytes of tags that consist of NUL", () => {
+  const { apply, store } = endpointsUnderTest();
+  const cpuSeconds = startCpuTimer();
+  for (let at = 0; at < 300; at += 1) {
+    const Tags = listOf(16, (tag) => `${at} ${tag}${"\0".repeat(7990)}`);
+    apply({
+      type: "Register",
+      body: registration("n", { service: { ID: `s${at}`, Service: "s", Tags } }),
+    });
+  }
+  apply({ type: "Deregister", body: { Datacenter: "dc1", Node: "n", ServiceID: "", CheckID: "" } });
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
+  expect(store.view().tagsByService()).toEqual({});
+});
+
+test("does not parse thousands of long texts as IP addresses", () => {
+  const cpuSeconds = startCpuTimer();
+  expect(listOf(30_000, (at) => parseIp(`${at % 1000}${":1".repeat(3990)}`)).some(Boolean)).toBe(
+    false,
+  );
+  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
 });

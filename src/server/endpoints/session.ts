@@ -66,6 +66,9 @@ export const sessionHandlers: Handlers<"Session"> = {
   },
 };
 
+/** Each new leader parses the TTLs of all sessions. */
+const TTL_MAX_CHARS = 32;
+
 function validate({ limits }: EndpointContext, session: Session): void {
   if (session.Node === "") throw refused("Must provide Node");
   if (!["", "release", "delete"].includes(session.Behavior)) {
@@ -75,6 +78,8 @@ function validate({ limits }: EndpointContext, session: Session): void {
     throw refused(`A session can have at most ${CHECKS_MAX} checks`);
   }
   if (session.TTL === "") return;
+  if (session.TTL.length > TTL_MAX_CHARS)
+    throw refused(`Session TTL is longer than ${TTL_MAX_CHARS} characters`);
   const ttlNs = parseDuration(session.TTL);
   if (ttlNs === undefined) {
     throw refused(`Session TTL '${session.TTL}' invalid: ${durationError(session.TTL)}`);

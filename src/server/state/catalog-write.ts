@@ -7,6 +7,7 @@ import { RollcallError, refused } from "../../errors/index.ts";
 import {
   SERF_HEALTH,
   sameRecord,
+  sizeUpTo,
   tagsOfChecks,
   validateMetadata,
   type CoordinateBatch,
@@ -20,7 +21,7 @@ import { foldCase, joinKey } from "./keys.ts";
 import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
-import type { WriteTx } from "./write-tx.ts";
+import { CHARS_PER_CHANGE, type WriteTx } from "./write-tx.ts";
 
 export function register(tx: WriteTx, request: RegisterRequest): void {
   const { Service, Check, Checks } = request;
@@ -115,12 +116,12 @@ function updateNodeSpelling(tx: WriteTx, name: string): void {
   let count = nodeChecks.length;
   if (
     count > RESPELLED_MAX ||
-    instances.some((one) => (count += 1 + addressCountOf(one)) > RESPELLED_MAX)
+    instances.some((one) => (count += 1 + changeCountOf(one)) > RESPELLED_MAX)
   ) {
     throw refused(`node "${name}" has too many services and checks to change the case of its name`);
   }
   for (const record of instances) {
-    tx.countChanges(addressCountOf(record));
+    tx.countChanges(changeCountOf(record));
     tx.put(services, { ...record, Node: name });
   }
   for (const check of nodeChecks) {
@@ -192,7 +193,7 @@ export function putService(tx: WriteTx, node: string, service: NodeService): voi
       ModifyIndex: tx.index,
     },
   };
-  if (known !== undefined) tx.countChanges(addressCountOf(known));
+  if (known !== undefined) tx.countChanges(changeCountOf(known));
   invalidateNames(tx, () => tx.put(tx.tables.services, record));
   tx.bump(indexRow.services, indexRow.service(service.Service), indexRow.serviceKind(service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(node)));
@@ -270,8 +271,14 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   removeInstance(tx, record);
 }
 
-const addressCountOf = ({ Service }: ServiceRecord): number =>
-  Object.keys(Service.TaggedAddresses ?? {}).length;
+/** Returns the number of changes that the index entries of an instance count as. */
+function changeCountOf({ Service: { Address, TaggedAddresses, Tags } }: ServiceRecord): number {
+  const sizeChars = sizeUpTo([Address, TaggedAddresses, Tags], Infinity);
+  return Math.max(
+    Object.keys(TaggedAddresses ?? {}).length,
+    Math.floor(sizeChars / CHARS_PER_CHANGE),
+  );
+}
 
 /** Invalidates the list of services if a write adds or removes a name, a kind or a tag. */
 function invalidateNames(tx: WriteTx, write: () => void): void {
@@ -285,7 +292,7 @@ function invalidateNames(tx: WriteTx, write: () => void): void {
 function removeInstance(tx: WriteTx, record: ServiceRecord): void {
   const { tables } = tx;
   const { Service } = record;
-  tx.countChanges(addressCountOf(record));
+  tx.countChanges(changeCountOf(record));
   invalidateNames(tx, () => tx.remove(tables.services, tables.services.keyOf(record)));
   tx.bump(indexRow.services, indexRow.serviceKind(Service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(record.Node)));

@@ -4,12 +4,12 @@
  */
 import { refused } from "../../errors/index.ts";
 import type { DirEntry, SessionRequest } from "../../model/index.ts";
-import { foldCase, joinKey } from "./keys.ts";
+import { foldCase, joinKey, shortNodeKeyOf } from "./keys.ts";
 import { deleteKey } from "./kv-write.ts";
 import { deleteQueriesOfSession } from "./prepared-query-write.ts";
 import { checksOfSession, indexRow } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
-import type { WriteTx } from "./write-tx.ts";
+import { CHARS_PER_CHANGE, type WriteTx } from "./write-tx.ts";
 
 /** Upper limit of a session's LockDelay. */
 const MAX_LOCK_DELAY_NS = 60e9;
@@ -78,6 +78,9 @@ function destroySession(tx: WriteTx, id: string): void {
 export function deleteSession(tx: WriteTx, id: string): void {
   const session = tx.remove(tx.tables.sessions, id);
   if (session === undefined) throw refused("failed deleting session: not found");
+  // An index has an entry for each check.
+  for (const { length } of checksOfSession(session).slice(1))
+    tx.countChanges(Math.ceil(length / CHARS_PER_CHANGE));
   tx.bump(indexRow.sessions);
   tx.invalidate(dependency.session(id), dependency.nodeSessions(foldCase(session.Node)));
   tx.destroyedSessions.push(id);
@@ -92,7 +95,7 @@ function releaseLock(tx: WriteTx, entry: DirEntry): void {
 export function destroySessionsOfCheck(tx: WriteTx, node: string, check: string): void {
   const linked = tx.tables.sessions
     .index("byCheck")
-    .values(joinKey(foldCase(node), foldCase(check), ""));
+    .values(joinKey(shortNodeKeyOf(node), foldCase(check), ""));
   for (const session of linked) destroySession(tx, session.ID);
 }
 

@@ -12,7 +12,7 @@ export type Property = readonly [
   detail: string,
   list?: readonly string[],
 ];
-const keyOfProperty = ([kind, name, detail]: Property): string => joinKey(kind, name, detail);
+const keyOfProperty = ([kind, name, detail]: Property): string => joinKey(kind, name, "") + detail;
 interface PropertyCount {
   readonly property: Property;
   readonly count: number;

@@ -14,7 +14,7 @@ import {
   type PreparedQuery,
   type Session,
 } from "../../model/index.ts";
-import { foldCase, joinKey, shortenKey } from "./keys.ts";
+import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
 import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { Table, type Property } from "./table.ts";
@@ -124,7 +124,7 @@ const sessionTable = (): Table<Session, "byNode" | "byCheck"> =>
       byNode: (session) => [joinKey(foldCase(session.Node), session.ID)],
       byCheck: (session) =>
         checksOfSession(session).map((id) =>
-          joinKey(foldCase(session.Node), foldCase(id), session.ID),
+          joinKey(shortNodeKeyOf(session.Node), foldCase(id), session.ID),
         ),
     },
   });

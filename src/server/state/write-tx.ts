@@ -43,6 +43,8 @@ const UNLIMITED_CHANGES = 50_000;
 const OPS_MAX = 1000;
 /** Changes of a command that may still fail. A rollback restores the records, so a client could repeat the command, and block all servers. */
 const ROLLBACK_CHANGES_MAX = 100_000;
+/** So many characters in the keys of a record count as one more change. */
+export const CHARS_PER_CHANGE = 256;
 
 export class WriteTx {
   readonly tables: Tables;
@@ -90,10 +92,12 @@ export class WriteTx {
         throw refused("the request changes the same records too often");
     }
     const key = table.keyOf(record);
+    this.countChanges(Math.floor(key.length / CHARS_PER_CHANGE));
     this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
+    this.countChanges(Math.floor(key.length / CHARS_PER_CHANGE));
     this.#limitRollback(1);
     const previous = table.remove(key);
     if (previous !== undefined) this.#undo.push({ table, key, previous, next: undefined });

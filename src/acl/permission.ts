@@ -52,7 +52,7 @@ function deniedError(
   name: string,
   access: AclAccess,
 ): RollcallError {
-  const on = WITHOUT_NAMES.has(resource) ? "" : ` on ${goQuote(name)}`;
+  const on = WITHOUT_NAMES.has(resource) ? "" : ` on ${quoteStart(name)}`;
   return lacksPermission(accessor, `'${resource}:${access}'${on}`);
 }
 
@@ -62,7 +62,12 @@ export const partlyDeniedError = (
   prefix: string,
   access: AclAccess,
 ): RollcallError =>
-  lacksPermission(accessor, `'key:${access}' on all keys under ${goQuote(prefix)}`);
+  lacksPermission(accessor, `'key:${access}' on all keys under ${quoteStart(prefix)}`);
+
+/** A transaction can have a thousand errors. */
+const QUOTED_MAX_CHARS = 256;
+const quoteStart = (name: string): string =>
+  goQuote(name.length > QUOTED_MAX_CHARS ? `${name.slice(0, QUOTED_MAX_CHARS)}…` : name);
 
 function lacksPermission(accessor: string, permission: string): RollcallError {
   const text = `Permission denied: token with AccessorID '${accessor}' lacks permission ${permission}`;

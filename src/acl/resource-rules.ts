@@ -48,6 +48,8 @@ export class ResourceRules {
   readonly #parents: Int32Array;
   readonly #defaultRank: number;
   readonly #ignoresCase: boolean;
+  /** Only so many characters of a name are folded. All rules have shorter names, even if the end is half of a surrogate pair. */
+  readonly #decisiveChars: number;
   /** The sorted names of the rules that do not deny, after their first use. */
   #allowedNames: readonly string[] | undefined;
 
@@ -59,11 +61,13 @@ export class ResourceRules {
     this.#prefixes = sorted.map(([name]) => name);
     this.#prefixRules = sorted.map(([, rule]) => rule);
     this.#parents = findParents(this.#prefixes);
+    this.#decisiveChars =
+      2 + [...exact.keys(), ...prefix.keys()].reduce((max, { length }) => Math.max(max, length), 0);
   }
 
   /** @returns undefined if the default policy decides */
   find(givenName: string): SourcedRule | undefined {
-    const name = this.#ignoresCase ? foldCase(givenName) : givenName;
+    const name = this.#ignoresCase ? foldCase(givenName.slice(0, this.#decisiveChars)) : givenName;
     return this.#exact.get(name) ?? this.#findPrefix(name);
   }
 

@@ -1,5 +1,6 @@
 /** Behavior of a complete agent that SECURITY.md describes. */
 import { expect, test } from "vitest";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { startTestAgent } from "./testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
@@ -56,4 +57,52 @@ test("refuses a large map in JSON", async () => {
   const body = JSON.stringify({ NodeMeta });
   const response = await agent.send({ method: "PUT", path: "/v1/catalog/register", body });
   expect(response.body).toContain("NodeMeta has more than 2048 keys");
+});
+
+const LONG = `a${"İ".repeat(7990)}`;
+
+test.each([
+  ["/v1/catalog/register", { Node: LONG, Address: "10.0.0.1" }],
+  ["/v1/agent/service/register", { Name: "a", ID: LONG }],
+])("%s refuses a long name before it authorizes thousands of checks", async (path, fields) => {
+  await using agent = await startWith(
+    'node_prefix "a" { policy = "write" } service "a" { policy = "write" }',
+  );
+  const body = JSON.stringify({ ...fields, Checks: Array.from({ length: 16_000 }, () => ({})) });
+  const cpuSeconds = startCpuTimer();
+  const response = await agent.platform.clock.until(agent.send({ method: "PUT", path, body }));
+  expect(cpuSeconds()).toBeLessThan(1);
+  expect(response.body).toContain("is longer than 255 characters");
+});
+
+test("an alias check shows no new output after its permission was withdrawn", async () => {
+  await using agent = await startWith(
+    'service_prefix "" { policy = "write" } node_prefix "" { policy = "write" }',
+  );
+  const { clock } = agent.platform;
+  await agent.put("/v1/agent/service/register", {
+    Name: "db",
+    Check: { TTL: "1h", Status: "passing" },
+  });
+  const body = JSON.stringify({ Name: "web", Check: { AliasService: "db" } });
+  await agent.send({ method: "PUT", path: "/v1/agent/service/register", body });
+  await clock.run(5000);
+  const { ID } = (await agent.get(`/v1/acl/policy/name/p?token=${ROOT}`)) as { ID: string };
+  const Rules = 'service "web" { policy = "write" } node_prefix "" { policy = "write" }';
+  await agent.put(`/v1/acl/policy/${ID}`, { Name: "p", Rules });
+  await agent.put("/v1/agent/check/update/service:db", { Status: "critical", Output: "password" });
+  await clock.run(5000);
+  expect((await agent.send({ path: "/v1/health/checks/web" })).body).toMatch(
+    /^(?!.*password).*critical/s,
+  );
+});
+
+test("the checks of an ID stay when another token registers it with another name", async () => {
+  await using agent = await startWith('service "web" { policy = "write" }');
+  const body = JSON.stringify({ ID: "db", Name: "web", Check: { CheckID: "c", TTL: "1h" } });
+  await agent.send({ method: "PUT", path: "/v1/agent/service/register", body });
+  await agent.put("/v1/agent/service/register", { Name: "db" });
+  expect(await agent.get(`/v1/agent/checks?token=${ROOT}`)).toMatchObject({
+    c: { ServiceName: "db" },
+  });
 });

@@ -180,3 +180,17 @@ test("two services whose IDs differ only in case share one record of the catalog
   }
   expect(JSON.parse((await send("GET", "/v1/catalog/service/twin", ROOT)).body)).toHaveLength(1);
 });
+
+test("a deregistration at the agent removes a record of its node that only the catalog has", async () => {
+  const instancesOf = async () =>
+    JSON.parse((await send("GET", "/v1/catalog/service/other", ROOT)).body) as unknown[];
+  await send("PUT", "/v1/catalog/register", ROOT, {
+    Node: "n1",
+    SkipNodeUpdate: true,
+    Service: { Service: "other" },
+  });
+  await send("PUT", "/v1/agent/service/register", LOW, { ID: "other", Name: "web" });
+  expect(await instancesOf()).toHaveLength(1);
+  await send("PUT", "/v1/agent/service/deregister/other", LOW);
+  expect(await instancesOf()).toEqual([]);
+});

@@ -50,10 +50,16 @@ export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`);
 }
 
+/** Each element of a request can have an error that repeats a long name. */
+const LISTED_ERRORS_MAX = 256;
+
 /** Formats a list of errors like Consul: `2 errors occurred:⏎⇥* first⏎⇥* second⏎⏎`. */
 export function formatErrorList(texts: readonly string[]): string {
   const head = texts.length === 1 ? "1 error occurred:" : `${texts.length} errors occurred:`;
-  return `${head}\n${texts.map((text) => `\t* ${text}\n`).join("")}\n`;
+  return `${head}\n${texts
+    .slice(0, LISTED_ERRORS_MAX)
+    .map((text) => `\t* ${text}\n`)
+    .join("")}\n`;
 }
 
 export function messageOf(error: unknown): string {

@@ -116,8 +116,10 @@ export class Router {
   readonly #exact = new Map<string, Route>();
   readonly #byPrefix = new Map<string, Route>();
   readonly #withoutSlash = new Set<string>();
+  readonly #prefixMaxChars: number;
 
   constructor(routes: readonly Route[]) {
+    this.#prefixMaxChars = Math.max(0, ...routes.map(({ prefix }) => prefix.length));
     for (const route of routes) {
       const table = route.parameter === undefined ? this.#exact : this.#byPrefix;
       table.set(route.prefix, route);
@@ -134,7 +136,11 @@ export class Router {
   find(path: string): Route | undefined {
     const exact = this.#exact.get(path);
     if (exact !== undefined) return exact;
-    for (let slash = path.lastIndexOf("/"); slash > 0; slash = path.lastIndexOf("/", slash - 1)) {
+    for (
+      let slash = path.lastIndexOf("/", this.#prefixMaxChars);
+      slash > 0;
+      slash = path.lastIndexOf("/", slash - 1)
+    ) {
       const route = this.#byPrefix.get(path.slice(0, slash + 1));
       if (route !== undefined) return route;
     }

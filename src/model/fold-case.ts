@@ -19,7 +19,7 @@ const foldLongName = cacheRecentTexts(foldName);
 let table: Int32Array | undefined;
 const CODE_POINTS = 0x11_0000;
 
-/** `toLowerCase` takes up to 70 ns for a character beyond Latin-1, and one request can fold hundreds of millions. */
+/** Folds each code point by itself. `toLowerCase` takes up to 70 ns for one beyond Latin-1, and a request can fold millions. */
 function foldByTable(name: string): string {
   const known = (table ??= new Int32Array(CODE_POINTS));
   const bytes = Buffer.allocUnsafe(4 * name.length);

@@ -25,11 +25,13 @@ export function hasKeys(map: object | null): boolean {
 }
 
 const RECENT_TEXTS_MAX = 32;
+const RECENT_TEXT_MAX_CHARS = 16_000;
 
 /** Returns `convert` with a cache of its last results. The keys of all checks of a node repeat the same names. */
 export function cacheRecentTexts(convert: (text: string) => string): (text: string) => string {
   const recent = new Map<string, string>();
   return (text) => {
+    if (text.length > RECENT_TEXT_MAX_CHARS) return convert(text);
     const known = recent.get(text);
     if (known !== undefined) return known;
     if (recent.size === RECENT_TEXTS_MAX) recent.clear();

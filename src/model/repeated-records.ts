@@ -8,10 +8,14 @@ import { sizeUpTo } from "./expanded-size.ts";
 
 /** Each check repeats the names of its node and service, and each instance the name, address and locality of its node. */
 const NAME_MAX_CHARS = 1024;
+/** Other characters than those of printable ASCII need several times the time and memory in keys. */
+const UNUSUAL_NAME_MAX_CHARS = 255;
 
 function validateLengths(texts: Readonly<Record<string, string | undefined>>): string | undefined {
   for (const [name, text = ""] of Object.entries(texts)) {
-    if (text.length > NAME_MAX_CHARS) return `${name} is longer than ${NAME_MAX_CHARS} characters`;
+    if (text.length <= UNUSUAL_NAME_MAX_CHARS) continue;
+    const maxChars = /[^ -~]/.test(text) ? UNUSUAL_NAME_MAX_CHARS : NAME_MAX_CHARS;
+    if (text.length > maxChars) return `${name} is longer than ${maxChars} characters`;
   }
   return undefined;
 }

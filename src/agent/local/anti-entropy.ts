@@ -15,8 +15,9 @@ import {
   mark,
   markChecks,
   markServices,
+  markSuccessors,
+  safeRemovalsOf,
   sameNode,
-  successorsOf,
   type Removals,
 } from "./catalog-differences.ts";
 import type { CheckEntry } from "./local-state.ts";
@@ -230,14 +231,10 @@ export class AntiEntropy implements Disposable {
     }
     const deregisterChecks = (ids: Iterable<string>): Promise<void> =>
       this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id), ids);
-    const successors = successorsOf(state, checksToRemove);
-    await deregisterChecks(successors.keys());
-    for (const id of successors.values()) unsyncedChecks.add(id);
+    await deregisterChecks(markSuccessors(state, checksToRemove));
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
-    // Last, because a service without checks counts as passing.
-    const replacedSince = successorsOf(state, checksToRemove);
-    await deregisterChecks(checksToRemove.filter((id) => !replacedSince.has(id)));
+    await deregisterChecks(safeRemovalsOf(state, checksToRemove));
     if (!this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
   }
 
@@ -279,6 +276,8 @@ export class AntiEntropy implements Disposable {
       agent,
       configFileServiceRegistration,
       defaultToken,
+      // The service of a check can have another name now.
+      state.services.get(removal.serviceId)?.token || defaultToken,
     ];
     for (token of new Set(tokens)) {
       refusal = await refusalOf(delegate.call("Catalog.Deregister", { ...target, Token: token }));

@@ -5,7 +5,6 @@
 import {
   CONSUL_SERVICE,
   entriesOf,
-  foldCase,
   SERF_HEALTH,
   HealthCheck,
   Node,
@@ -71,20 +70,41 @@ export async function markChecks(
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
 }
 
-/** Maps those of the IDs that are marked as removed to the local check that has the same ID in the catalog, which ignores case. */
-export function successorsOf(
+/**
+ * Marks the local checks that replace removed ones in the catalog, which ignores the case of IDs.
+ * @returns the removals that must precede them, because the record belongs to another service
+ */
+export function markSuccessors(
   state: LocalState,
-  ids: readonly string[],
-): ReadonlyMap<string, string> {
-  const successors = new Map<string, string>();
-  const removed = ids.filter((id) => state.removedChecks.has(id));
-  if (removed.length === 0) return successors;
-  const local = new Map(Array.from(state.checks.keys(), (id) => [foldCase(id), id]));
-  for (const id of removed) {
-    const successor = local.get(foldCase(id));
-    if (successor !== undefined) successors.set(id, successor);
+  removedIds: readonly string[],
+): readonly string[] {
+  return removedIds.filter((id) => {
+    const removal = state.removedChecks.get(id);
+    const successor = state.checksWithSameId(id).at(-1)?.check;
+    if (removal === undefined || successor === undefined) return false;
+    state.unsyncedChecks.add(successor.CheckID);
+    if (successor.ServiceID !== removal.serviceId) return true;
+    state.removedChecks.delete(id);
+    return false;
+  });
+}
+
+/** Omits the removals that would delete a newer check, or leave a service without any of its checks: it would count as passing. */
+export function safeRemovalsOf(
+  state: LocalState,
+  removedIds: readonly string[],
+): readonly string[] {
+  const serviceOf = (id: string): string => state.removedChecks.get(id)?.serviceId ?? "";
+  const isUnwritten = ({ check: { CheckID } }: CheckEntry): boolean =>
+    state.unsyncedChecks.has(CheckID) || state.refusedChecks.has(CheckID);
+  const waiting = new Set(removedIds.map(serviceOf));
+  for (const serviceId of waiting) {
+    const checks = serviceId === "" ? [] : state.checksOfService(serviceId);
+    if (checks.length === 0 || !checks.every(isUnwritten)) waiting.delete(serviceId);
   }
-  return successors;
+  return removedIds.filter(
+    (id) => !waiting.has(serviceOf(id)) && state.checksWithSameId(id).length === 0,
+  );
 }
 
 export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {

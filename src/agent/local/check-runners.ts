@@ -111,18 +111,23 @@ export class CheckRunners implements Disposable {
   #localChecks(checkId: string, { Token, AliasService }: CheckDefinition): LocalChecks {
     const { state, permissions, config, node } = this.#options;
     const isTrusted = permissions === undefined || state.checks.get(checkId)?.origin === "config";
-    const canRead = { node: isTrusted, service: isTrusted };
+    // Each version of a check is authorized by itself, because permissions can change.
+    const readable = new WeakSet<object>();
     let notify: (() => void) | undefined;
     const refresh = async (source: PermissionSource): Promise<void> => {
+      const checks = this.#aliased.decisiveChecks(AliasService);
       const authorizer = await authorizerOf(source, Token || config().tokens.default);
       const service = state.services.get(AliasService)?.service.Service ?? "";
-      const next = {
-        node: authorizer.allows("node", node().name, "read"),
-        service: authorizer.allows("service", service, "read"),
-      };
-      if (next.node === canRead.node && next.service === canRead.service) return;
-      Object.assign(canRead, next);
-      notify?.();
+      for (const check of checks) {
+        const canRead =
+          check.ServiceID === ""
+            ? authorizer.allows("node", node().name, "read")
+            : authorizer.allows("service", service, "read");
+        if (canRead === readable.has(check)) continue;
+        if (canRead) readable.add(check);
+        else readable.delete(check);
+        notify?.();
+      }
     };
     return {
       read: () => {
@@ -130,12 +135,16 @@ export class CheckRunners implements Disposable {
         return {
           checks: this.#aliased.decisiveChecks(AliasService),
           hasService: (id) => state.services.has(id),
-          isReadable: ({ ServiceID }) => (ServiceID === "" ? canRead.node : canRead.service),
+          isReadable: (check) => isTrusted || readable.has(check),
         };
       },
       onChange: (changed) => {
         notify = changed;
-        const subscription = this.#aliased.onChange(AliasService, changed);
+        const subscription = this.#aliased.onChange(AliasService, () => {
+          // With a cached token, this ends before the evaluation.
+          if (!isTrusted) void refresh(permissions);
+          changed();
+        });
         return {
           [Symbol.dispose]: () => {
             notify = undefined;

@@ -446,7 +446,7 @@ test("writes the new checks of a service before it removes those that they repla
   };
   await replace("a");
   await replace("b");
-  expect(uncheckedMax()).toBe(0);
   await replace("B");
+  expect(uncheckedMax()).toBe(0);
   agent.close();
 });

@@ -13,7 +13,7 @@ const LOCK_FLAGS = 3304740253564472344n;
 const LOCK_DELAY_RETRY_MS = 5000;
 const UNKNOWN_RETRY_MS = 250;
 
-/** A server can fail while a request waits for the lock. The next read shows the outcome. @throws all other errors */
+/** Returns "unknown" if a server has failed while the request waited for the lock. @throws all other errors */
 function asUnknown(error: unknown): "unknown" {
   if (messageOf(error).includes("the write may have taken effect")) return "unknown";
   throw error;

@@ -10,6 +10,7 @@ import {
   isJsonObject,
   JsonNumber,
   mapFromEntries,
+  oncePer,
   parseDuration,
   parseJson,
   valuesOf,
@@ -22,6 +23,8 @@ import {
 
 /** Less than log entries permit: no server could read a deeper entry. */
 const DEPTH_MAX = 200;
+
+const zeroFactoryOf = oncePer(zeroFactory);
 
 /** @throws {RollcallError} `request/bad` with Consul's text, without its prefix */
 export function decodeConfigEntry(text: string): ConfigEntry {
@@ -90,7 +93,7 @@ class Decoder {
   }
 
   decode(schema: FieldSchema, value: JsonValue, path: string): unknown {
-    if (value === null) return zeroFactory(schema)();
+    if (value === null) return zeroFactoryOf(schema)();
     switch (fieldKind(schema)) {
       case "struct":
         return this.#struct(schema, value, path);

@@ -12,6 +12,8 @@ import {
   goQuote,
   isCheckOfNode,
   serviceOfMaintenance,
+  sidecarDefinition,
+  validateServiceLengths,
   type CheckDefinition,
   type HealthCheck,
   type ServiceDefinition,
@@ -39,18 +41,27 @@ export async function readableService(request: HttpRequest): Promise<LocalServic
   return caller.authorizer.allows("service", found.service.Service, "read") ? found : undefined;
 }
 
-/**
- * Also requires access to what the registration replaces.
- * @param ownToken the token that the definition names; "": that of the request
- */
+/** Also requires access to the sidecar, and to what the registration replaces. */
 export async function authorizeService(
   request: HttpRequest,
-  definition: ServiceDefinition,
-  ownToken = "",
+  service: ServiceDefinition,
 ): Promise<void> {
   const { permissions } = request.context;
   if (permissions === undefined) return;
-  const caller = await (ownToken === "" ? callerOf(request) : permissions.resolve(ownToken));
+  // Both tokens are resolved first: another client can register the same ID meanwhile.
+  const caller = await callerOf(request);
+  const sidecarToken = service.Connect?.SidecarService?.Token ?? "";
+  const sidecarCaller = sidecarToken === "" ? caller : await permissions.resolve(sidecarToken);
+  requireRegistration(request, caller, service);
+  const sidecar = sidecarDefinition(service);
+  if (sidecar !== undefined) requireRegistration(request, sidecarCaller, sidecar);
+}
+
+function requireRegistration(
+  request: HttpRequest,
+  caller: ResolvedToken,
+  definition: ServiceDefinition,
+): void {
   const { ID, Name, Proxy } = definition;
   const id = ID || Name;
   // The leader registers this ID for each server.
@@ -59,6 +70,9 @@ export async function authorizeService(
     if (name !== "") requireAccess(caller, "service", name, "write");
   }
   requireServiceWrites(request, caller, id);
+  // The ID of each check can repeat that of the service.
+  const tooLong = validateServiceLengths({ ID, Service: Name });
+  if (tooLong !== undefined) throw new RollcallError("request/bad", tooLong);
   const checkIds = new Set(checksOfService(definition).map(({ CheckID }) => foldCase(CheckID)));
   for (const checkId of checkIds) requireCheckWrites(request, caller, checkId, id);
 }

@@ -18,7 +18,6 @@ import {
   ServiceConnect,
   ServiceDefinition,
   ServicePort,
-  sidecarDefinition,
   struct,
   text,
   Weights,
@@ -166,10 +165,6 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
   const service = await readDefinition(request);
   if (service.Name === "") throw badRequest("Missing service name");
   await authorizeService(request, service);
-  const sidecar = sidecarDefinition(service);
-  if (sidecar !== undefined) {
-    await authorizeService(request, sidecar, service.Connect?.SidecarService?.Token);
-  }
   const { query } = request;
   const replace = query.get("replace-existing-checks");
   // The agent uses this token for all later updates of the service in the catalog.

@@ -3,7 +3,7 @@
  * methods that servers of Consul 1.8 have too.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { bool, Intention, ZERO_INTENTION } from "../../model/index.ts";
+import { bool, foldCase, Intention, ZERO_INTENTION } from "../../model/index.ts";
 import { DC_PARAMETERS, queryOptions, READ_PARAMETERS } from "../query-options.ts";
 import { indexHeaders } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
@@ -28,11 +28,10 @@ const trueBody = jsonBody(bool())(true);
 async function find(request: HttpRequest, { SourceName, DestinationName }: Pair) {
   const query = { ...queryOptions(request), MinQueryIndex: 0 };
   const { value, meta } = await request.context.delegate.call("Intention.List", query);
-  const source = SourceName.toLowerCase();
-  const destination = DestinationName.toLowerCase();
+  const source = foldCase(SourceName);
+  const destination = foldCase(DestinationName);
   const intention = value.Intentions.find(
-    (one) =>
-      one.SourceName.toLowerCase() === source && one.DestinationName.toLowerCase() === destination,
+    (one) => foldCase(one.SourceName) === source && foldCase(one.DestinationName) === destination,
   );
   return { intention, meta };
 }
@@ -53,8 +52,8 @@ async function put(request: HttpRequest): Promise<HttpResponse> {
   try {
     await write();
   } catch (error) {
-    // Another request has just created it.
-    if (!messageOf(error).includes("duplicate intention found")) throw error;
+    // Another request has just created or deleted it.
+    if (!/duplicate intention found|non-existent intention/.test(messageOf(error))) throw error;
     await write();
   }
   return respond(trueBody);

@@ -54,8 +54,8 @@ export interface Method<A, R> extends Encoding<A, R> {
   /** Whether its reply is an `Answer`, whose index a caller can wait for. */
   readonly isQuery?: true;
   /**
-   * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. A write to a name that
-   * clients choose may not: its repetition could undo the write of another client.
+   * Whether a call to the leader may be repeated when its outcome is unknown. Calls to other servers always may. Do not set it for a write
+   * to a name that clients choose: its repetition could undo the write of another client.
    */
   readonly isIdempotent?: boolean;
   /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */

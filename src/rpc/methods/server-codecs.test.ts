@@ -59,3 +59,9 @@ test("refuses large maps and lists before any handler uses them", async () => {
   );
   await expect(call("ACL.TokenBatchRead", { AccessorIDs: keys })).rejects.toThrow(TypeError);
 });
+
+test("refuses a query of megabytes before it becomes a cache key", async () => {
+  await expect(call("KVS.List", { Key: "\0".repeat(2_000_000) })).rejects.toThrow(
+    "the query has more than 1048576 bytes",
+  );
+});

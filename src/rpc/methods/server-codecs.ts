@@ -12,11 +12,16 @@ import { UNSUPPORTED_METHODS } from "./unsupported.ts";
 type Definition = Encoding<unknown, unknown> &
   Partial<Method<unknown, unknown> & ServerMethod<unknown, unknown> & MethodAlias<string>>;
 
+/** Servers copy the arguments of a query into several cache keys. */
+const QUERY_MAX_BYTES = 1024 * 1024;
+
 function serverCodec(name: string, definition: Definition): ServerCodec {
   const { args, reply } = definition;
   return {
     args: args.codec,
     reply: reply.codec,
+    requestMaxBytes:
+      definition.isQuery === true && name !== "Txn.Read" ? QUERY_MAX_BYTES : undefined,
     respond: (server, wire, signal) => {
       const given = args.fromWire(wire);
       if (definition.handle !== undefined)
@@ -65,9 +70,12 @@ export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<
 /** @throws {RollcallError} `wire/malformed` for arguments of another method */
 export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall {
   const args = codec.args.read(from);
-  const isLarge = from.offset > HASHED_CHARS_MAX;
+  const { offset: sizeBytes } = from;
+  const { requestMaxBytes = Infinity } = codec;
   return async (server, signal) => {
-    if (isLarge) {
+    if (sizeBytes > requestMaxBytes)
+      throw refused(`the query has more than ${requestMaxBytes} bytes`);
+    if (sizeBytes > HASHED_CHARS_MAX) {
       refuseLongNames(args);
       refuseLargeCollections(args);
     }

@@ -28,6 +28,7 @@ export {
 } from "./catalog.ts";
 export { requireIntentionWrite } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
+export { hasName } from "./prepared-query.ts";
 export { canReadKey, requireKeyWrite } from "./kv.ts";
 export { summarizeInPortions } from "./catalog-summary.ts";
 export { TokenResolver } from "./token-resolver.ts";

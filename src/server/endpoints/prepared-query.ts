@@ -2,7 +2,7 @@
  * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first (Consul HTTP API,
  * "Execute Prepared Query").
  */
-import { requireAccess } from "../../acl/index.ts";
+import { requireAccessToStored } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   foldCase,
@@ -23,7 +23,7 @@ import type {
   PreparedQueryRemoteExecution,
   PreparedQueryResult,
 } from "../../rpc/index.ts";
-import { readableInstances } from "../access/index.ts";
+import { hasName, readableInstances } from "../access/index.ts";
 import {
   compileQuery,
   indexRow,
@@ -57,11 +57,10 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     const authorized = context.store.view().preparedQuery(ID);
     // The state machine would apply an update after a deletion, and so restore the query.
     return afterOtherWrites(context, `query ${foldCase(ID)}`, () => {
-      const known = context.store.view().preparedQuery(ID) ?? authorized;
-      const isSameOwner =
-        known?.Name === authorized?.Name && known?.Template.Type === authorized?.Template.Type;
-      if (caller !== undefined && !isSameOwner)
-        requireAccess(caller, "query", known?.Name ?? "", "write");
+      const known = context.store.view().preparedQuery(ID);
+      if (caller !== undefined && known !== undefined && known !== authorized && hasName(known)) {
+        requireAccessToStored(caller, "query", known.Name, "write");
+      }
       return write(context, args);
     });
   },

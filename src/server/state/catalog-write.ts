@@ -272,8 +272,10 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
 }
 
 /** Returns the number of changes that the index entries of an instance count as. */
-function changeCountOf({ Service: { Address, TaggedAddresses, Tags } }: ServiceRecord): number {
-  const sizeChars = sizeUpTo([Address, TaggedAddresses, Tags], Infinity);
+function changeCountOf({
+  Service: { Service, Address, TaggedAddresses, Tags },
+}: ServiceRecord): number {
+  const sizeChars = sizeUpTo([Service, Address, TaggedAddresses, Tags], Infinity);
   return Math.max(
     Object.keys(TaggedAddresses ?? {}).length,
     Math.floor(sizeChars / CHARS_PER_CHANGE),

@@ -9,7 +9,7 @@ export function escapeKeyPart(text: string): string {
   if (!text.includes("\0") && !text.includes("\x01")) return text;
   return escapeControls(text);
 }
-/** Replaces 0 by 1 1, and 1 by 1 2. `replaceAll` takes ten times as long for a text that has many of them. */
+/** Replaces \0 by \1\1, and \1 by \1\2. `replaceAll` takes ten times as long for a text that has many of them. */
 const escapeControls = cacheRecentTexts((text) => {
   const bytes = Buffer.allocUnsafe(4 * text.length);
   let end = 0;
@@ -40,6 +40,11 @@ export const shortenKey = (key: string): string =>
     : Buffer.from(blake2b256(Buffer.from(key, "utf16le"))).toString("base64");
 
 /** Returns the part of a key that identifies a node, in an index with dozens of keys for each record. */
-export const shortNodeKeyOf = cacheRecentTexts((node) => shortenKey(joinKey(foldCase(node), "")));
+export const shortNodeKeyOf = (node: string): string => {
+  const name = foldCase(node);
+  // A hash has no space.
+  return name.length < SHORT_KEY_MAX_CHARS ? `${name} ` : hashOfName(name);
+};
+const hashOfName = cacheRecentTexts((name) => shortenKey(`${name} `));
 
 export { commonLengthOf, foldCase, startsWith } from "../../model/index.ts";

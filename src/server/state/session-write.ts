@@ -79,8 +79,9 @@ export function deleteSession(tx: WriteTx, id: string): void {
   const session = tx.remove(tx.tables.sessions, id);
   if (session === undefined) throw refused("failed deleting session: not found");
   // An index has an entry for each check.
-  for (const { length } of checksOfSession(session).slice(1))
-    tx.countChanges(Math.ceil(length / CHARS_PER_CHANGE));
+  const checks = checksOfSession(session);
+  const sizeChars = checks.reduce((sum, { length }) => sum + length, session.Node.length);
+  tx.countChanges(Math.max(checks.length - 1, Math.floor(sizeChars / CHARS_PER_CHANGE)));
   tx.bump(indexRow.sessions);
   tx.invalidate(dependency.session(id), dependency.nodeSessions(foldCase(session.Node)));
   tx.destroyedSessions.push(id);

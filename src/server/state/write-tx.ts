@@ -43,7 +43,7 @@ const UNLIMITED_CHANGES = 50_000;
 const OPS_MAX = 1000;
 /** Changes of a command that may still fail. A rollback restores the records, so a client could repeat the command, and block all servers. */
 const ROLLBACK_CHANGES_MAX = 100_000;
-/** So many characters in the keys of a record count as one more change. */
+/** The number of characters in the keys of a record that count as one more change. */
 export const CHARS_PER_CHANGE = 256;
 
 export class WriteTx {
@@ -92,12 +92,12 @@ export class WriteTx {
         throw refused("the request changes the same records too often");
     }
     const key = table.keyOf(record);
-    this.countChanges(Math.floor(key.length / CHARS_PER_CHANGE));
+    this.#countKey(key);
     this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
-    this.countChanges(Math.floor(key.length / CHARS_PER_CHANGE));
+    this.#countKey(key);
     this.#limitRollback(1);
     const previous = table.remove(key);
     if (previous !== undefined) this.#undo.push({ table, key, previous, next: undefined });
@@ -107,6 +107,7 @@ export class WriteTx {
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
   removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
     this.#limitRollback(records.length);
+    if (this.mayFail) for (const record of records) this.#countKey(table.keyOf(record));
     table.removeAll(records);
     this.#noteRemoved(table, records);
   }
@@ -126,6 +127,10 @@ export class WriteTx {
   countChanges(count: number): void {
     this.#limitRollback(count);
     this.#extraChangeCount += count;
+  }
+
+  #countKey({ length }: string): void {
+    this.countChanges(Math.floor(length / CHARS_PER_CHANGE));
   }
 
   #limitRollback(addedCount: number): void {

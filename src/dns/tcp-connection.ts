@@ -29,7 +29,7 @@ export interface ConnectionOptions {
 export interface Connection {
   /** Time of the last query or reply. */
   readonly lastActiveAt: Instant;
-  /** Whether all queries have been answered and all replies sent. */
+  /** Whether all queries have been answered and all replies sent, or the client has closed its side. */
   readonly isIdle: boolean;
   readonly end: () => void;
 }
@@ -134,7 +134,7 @@ export function serveConnection({
       return lastActiveAt;
     },
     get isIdle() {
-      return outstanding === 0 && stream.writableLength === 0;
+      return stream.readableEnded || (outstanding === 0 && stream.writableLength === 0);
     },
     end: () => stream.destroy(),
   };

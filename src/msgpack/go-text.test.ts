@@ -56,3 +56,8 @@ test("converts megabytes of invalid UTF-8 in linear time", () => {
   // A string or Buffer for each byte takes ten times as long, and gigabytes of memory.
   expect(cpuSeconds()).toBeLessThan(4);
 });
+
+test("encodes the text after an invalid byte as UTF-8", () => {
+  const text = "\u007f\u0080\u07ff\u0800\ud800a\udfff\uffff\u{10000}\u{10ffff}";
+  expect(hex(encodeGoText(`\udcff${text}`).subarray(1))).toBe(hex(Buffer.from(text)));
+});

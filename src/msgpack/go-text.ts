@@ -73,12 +73,24 @@ function encodeWithEscapes(text: string): Uint8Array {
     if (code < 0x80) bytes[end++] = code;
     else if (code >= ESCAPE + 0x80 && code <= ESCAPE + 0xff) bytes[end++] = code - ESCAPE;
     else {
-      const character = String.fromCodePoint(code);
-      end += bytes.write(character, end, "utf8");
-      at += character.length - 1;
+      const isLoneSurrogate = code >= 0xd800 && code <= 0xdfff;
+      end = writeSequence(bytes, end, isLoneSurrogate ? 0xfffd : code);
+      if (code > 0xffff) at += 1;
     }
   }
   return bytes.subarray(0, end);
+}
+
+/** Writes a code point above 0x7f as UTF-8, and returns the offset after it. */
+function writeSequence(bytes: Buffer, start: number, code: number): number {
+  const length = code < 0x800 ? 2 : code < 0x1_0000 ? 3 : 4;
+  let rest = code;
+  for (let at = start + length - 1; at > start; at -= 1) {
+    bytes[at] = 0x80 | (rest & 0x3f);
+    rest >>= 6;
+  }
+  bytes[start] = ((0xff00 >> length) & 0xff) | rest;
+  return start + length;
 }
 
 /** Returns the length of the UTF-8 sequence at `at` (Unicode 15, table 3-7); 0 if it is not well-formed. */

@@ -62,6 +62,15 @@ test("refuses large maps and lists before any handler uses them", async () => {
 
 test("refuses a query of megabytes before it becomes a cache key", async () => {
   await expect(call("KVS.List", { Key: "\0".repeat(2_000_000) })).rejects.toThrow(
-    "the query has more than 1048576 bytes",
+    "the request has more than 1048576 bytes",
   );
 });
+
+test.each(["KVS.Apply", "Txn.Read"])(
+  "refuses a request far above the size of a command: %s",
+  async (method) => {
+    await expect(call(method, { Token: "x".repeat(13_000_000) })).rejects.toThrow(
+      "the request has more than 12582912 bytes",
+    );
+  },
+);

@@ -1,6 +1,11 @@
 /** The methods that a server decodes and responds to, by their names in Consul's protocol. */
 import { RollcallError } from "../../errors/index.ts";
-import { HASHED_CHARS_MAX, refuseLargeCollections, refuseLongNames } from "../../model/index.ts";
+import {
+  COMMAND_BYTES_MAX,
+  HASHED_CHARS_MAX,
+  refuseLargeCollections,
+  refuseLongNames,
+} from "../../model/index.ts";
 import type { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 import { withDecodedSizeOf } from "../decoded-size.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
@@ -14,6 +19,8 @@ type Definition = Encoding<unknown, unknown> &
 
 /** Servers copy the arguments of a query into several cache keys. */
 const QUERY_MAX_BYTES = 1024 * 1024;
+/** Servers copy and forward a write before its authorization. A slightly larger one than a command gets the error about commands. */
+const WRITE_MAX_BYTES = 1.5 * COMMAND_BYTES_MAX;
 
 function serverCodec(name: string, definition: Definition): ServerCodec {
   const { args, reply } = definition;
@@ -71,10 +78,10 @@ export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<
 export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall {
   const args = codec.args.read(from);
   const { offset: sizeBytes } = from;
-  const { requestMaxBytes = Infinity } = codec;
+  const { requestMaxBytes = WRITE_MAX_BYTES } = codec;
   return async (server, signal) => {
     if (sizeBytes > requestMaxBytes)
-      throw refused(`the query has more than ${requestMaxBytes} bytes`);
+      throw refused(`the request has more than ${requestMaxBytes} bytes`);
     if (sizeBytes > HASHED_CHARS_MAX) {
       refuseLongNames(args);
       refuseLargeCollections(args);

@@ -96,7 +96,7 @@ export interface RpcHandlers {
 export interface ServerCodec<A = unknown, R = unknown> {
   readonly args: Codec<A>;
   readonly reply: Codec<R>;
-  /** Limit of a request, if it is lower than that of the connection. */
+  /** Limit of a request, if it is lower than that of a write. */
   readonly requestMaxBytes?: number | undefined;
   respond(server: RpcHandlers, args: A, signal: AbortSignal): Promise<R> | R;
 }

@@ -40,7 +40,8 @@ export const TXN = {
       { Ops: list(TxnOp) },
       {
         toWire: ({ Ops }) => ({ Ops }),
-        fromWire: (wire) => ({ ...toQuery(wire), Ops: wire.Ops ?? [] }),
+        // A transaction never blocks.
+        fromWire: (wire) => ({ ...toQuery(wire), MinQueryIndex: 0, Ops: wire.Ops ?? [] }),
       },
     ),
     reply: answer(

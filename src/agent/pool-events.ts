@@ -82,7 +82,7 @@ function startExternalNodes({
   serverModule,
   agentDelegate: delegate,
 }: Core) {
-  if (serverModule === undefined) return undefined;
+  if (serverModule === undefined || config().disableExternalChecks) return undefined;
   const {
     datacenter,
     nodeName: ownName,

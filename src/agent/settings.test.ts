@@ -251,6 +251,28 @@ test("http_config.allowed_hosts permits a host name", async () => {
   expect([await status("consul.example"), await status("evil.example")]).toEqual([200, 403]);
 });
 
+test("disable_external_checks keeps a server from running the checks of external nodes", async () => {
+  const body = JSON.stringify({
+    Node: "db",
+    Address: "10.0.0.9",
+    NodeMeta: { "external-node": "true" },
+    Check: { Name: "tcp", Status: "warning", Definition: { TCP: "10.0.0.9:1", Interval: "1s" } },
+  });
+  for (const [isDisabled, Status, feature] of [
+    [false, "critical", "1"],
+    [true, "warning", undefined],
+  ]) {
+    await using running = await startTestAgent(`disable_external_checks = ${isDisabled}`, {
+      argv: ["-server", "-bootstrap", "-bind=127.0.0.1", "-data-dir=/data"],
+    });
+    await running.platform.clock.run(30_000);
+    await running.platform.clock.until(running.put("/v1/catalog/register", body));
+    await running.platform.clock.run(30_000);
+    expect(await running.get("/v1/health/node/db")).toMatchObject([{ Status }]);
+    expect((await getSelf(running)).Member.Tags["ft_en"]).toBe(feature);
+  }
+});
+
 test("http_config.use_cache = false ignores ?cached", async () => {
   const cacheOf = async ({ send }: TestAgent): Promise<string | undefined> =>
     headerOf(await send({ path: "/v1/health/service/consul?cached" }), "X-Cache");

@@ -333,6 +333,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
       "Interval for updating a check's output in the catalog while its status does not change.",
     check_output_max_size: "Maximum size of a check's output, in bytes.",
     discard_check_output: "Discards the output of checks.",
+    disable_external_checks:
+      "Keeps this server from running the checks and probes of [external nodes](external-nodes.md).",
     disable_remote_exec:
       "Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs.",
   },

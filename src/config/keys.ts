@@ -238,6 +238,8 @@ export const KEYS: readonly KeyRow[] = [
   copied("enable_central_service_config", "flag", true, "enableCentralServiceConfig"),
   copied("config_entries.bootstrap", "blocks", [], "bootstrapEntries"),
   copied("disable_remote_exec", "flag", true, "disableRemoteExec"),
+  // Not in Consul.
+  copied("disable_external_checks", "flag", false, "disableExternalChecks"),
 
   // Process, logs, user interface
   derived("ui", "flag", false),

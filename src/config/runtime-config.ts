@@ -296,6 +296,7 @@ export interface RuntimeConfig {
   readonly enableRemoteScriptChecks: boolean;
   /** Whether the agent ignores the jobs of `consul exec`. */
   readonly disableRemoteExec: boolean;
+  readonly disableExternalChecks: boolean;
   readonly leaveOnTerminate: boolean;
   readonly skipLeaveOnInterrupt: boolean;
   /** Maximum time that an RPC waits for a leader. */

@@ -172,6 +172,7 @@ export const testConfig: RuntimeConfig = {
   enableLocalScriptChecks: false,
   enableRemoteScriptChecks: false,
   disableRemoteExec: true,
+  disableExternalChecks: false,
   leaveOnTerminate: false,
   skipLeaveOnInterrupt: true,
   rpcHoldTimeoutMs: 7000,

@@ -1014,6 +1014,8 @@ export interface Settings {
   };
   /** Ignores the commands of `rollcall exec` and `consul exec`. If false, every client of the API can run programs. Default: true. */
   readonly disable_remote_exec?: boolean;
+  /** Keeps this server from running the checks and probes of external nodes. Default: false. */
+  readonly disable_external_checks?: boolean;
   /** Serves the web UI below `ui_content_path`. Default: only with `-dev`. Default: false. */
   readonly ui?: boolean;
   /** Serves another UI from this directory instead. Cannot be combined with `ui`. */

@@ -367,3 +367,26 @@ test("writes an identical registration again if ACLs refused the first one", asy
   expect(await agent.catalog("web")).toHaveLength(1);
   agent.close();
 });
+
+test("an operator ends the maintenance of a service whose token was deleted", async () => {
+  await using agent = await startTestAgent(
+    'acl { enabled = true default_policy = "deny" tokens { master = "root" default = "root" } }',
+  );
+  const AccessorID = "33333333-2222-4333-8444-555555555555";
+  const SecretID = "22222222-2222-4333-8444-555555555555";
+  await agent.put("/v1/acl/token", {
+    AccessorID,
+    SecretID,
+    ServiceIdentities: [{ ServiceName: "web" }],
+  });
+  await agent.put(`/v1/agent/service/register?token=${SecretID}`, {
+    Name: "web",
+    Check: { TTL: "1h" },
+  });
+  await agent.send({ method: "DELETE", path: `/v1/acl/token/${AccessorID}` });
+  await agent.put("/v1/agent/service/maintenance/web?enable=true");
+  await agent.put("/v1/agent/check/pass/service:web");
+  await agent.put("/v1/agent/service/maintenance/web?enable=false");
+  await agent.platform.clock.run(5000);
+  expect(await agent.get("/v1/health/checks/web")).toMatchObject([{ CheckID: "service:web" }]);
+});

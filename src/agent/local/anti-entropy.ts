@@ -361,9 +361,13 @@ export class AntiEntropy implements Disposable {
       state.unsyncedChecks.delete(id);
       return;
     }
-    // The service has changed during this sync. The next one writes both together.
-    if (state.unsyncedServices.has(entry.check.ServiceID)) return;
     const token = tokenOf(this.#options, entry);
+    const { ServiceID } = entry.check;
+    const changed = state.unsyncedServices.has(ServiceID)
+      ? state.services.get(ServiceID)
+      : undefined;
+    // The service has changed during this sync. The next one writes both together if they have the same token.
+    if (changed !== undefined && tokenOf(this.#options, changed) === token) return;
     const refusal = await this.#registerChecks(info, { service: null, checks: [entry], token });
     this.#report(refusal, "Synced check", "Check registration", { check: id }, token);
   }

@@ -6,6 +6,7 @@ import {
   CONSUL_SERVICE,
   entriesOf,
   SERF_HEALTH,
+  SERVICE_MAINTENANCE_PREFIX,
   HealthCheck,
   Node,
   NodeService,
@@ -102,9 +103,10 @@ export function safeRemovalsOf(
     const checks = serviceId === "" ? [] : state.checksOfService(serviceId);
     if (checks.length === 0 || !checks.every(isUnwritten)) waiting.delete(serviceId);
   }
-  return removedIds.filter(
-    (id) => !waiting.has(serviceOf(id)) && state.checksWithSameId(id).length === 0,
-  );
+  // No check replaces that of the maintenance mode.
+  const mustWait = (id: string): boolean =>
+    waiting.has(serviceOf(id)) && !id.startsWith(SERVICE_MAINTENANCE_PREFIX);
+  return removedIds.filter((id) => !mustWait(id) && state.checksWithSameId(id).length === 0);
 }
 
 export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {

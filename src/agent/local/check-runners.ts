@@ -18,6 +18,9 @@ import { AliasedNodes } from "./aliased-nodes.ts";
 import { AliasedServices } from "./aliased-services.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 
+/** How long a new status of an alias waits for the permission to quote the output. A later output reaches the catalog minutes later. */
+const AUTHORIZATION_WAIT_MS = 500;
+
 export interface CheckRunnersOptions extends RegistrationContext {
   readonly delegate: Delegate;
   /** Resolves the tokens of alias checks; undefined if access control is disabled. */
@@ -109,7 +112,7 @@ export class CheckRunners implements Disposable {
    * for the token, because resolving it can need a server.
    */
   #localChecks(checkId: string, { Token, AliasService }: CheckDefinition): LocalChecks {
-    const { state, permissions, config, node } = this.#options;
+    const { state, permissions, config, node, platform } = this.#options;
     const isTrusted = permissions === undefined || state.checks.get(checkId)?.origin === "config";
     // Each version of a check is authorized by itself, because permissions can change.
     const readable = new WeakSet<object>();
@@ -140,14 +143,21 @@ export class CheckRunners implements Disposable {
       },
       onChange: (changed) => {
         notify = changed;
+        let timer: Disposable | undefined;
+        const endWait = (): void => {
+          timer?.[Symbol.dispose]();
+          timer = undefined;
+          notify?.();
+        };
         const subscription = this.#aliased.onChange(AliasService, () => {
-          // With a cached token, this ends before the evaluation.
-          if (!isTrusted) void refresh(permissions);
-          changed();
+          if (isTrusted) return changed();
+          timer ??= platform.clock.after(AUTHORIZATION_WAIT_MS, endWait);
+          void refresh(permissions).then(endWait);
         });
         return {
           [Symbol.dispose]: () => {
             notify = undefined;
+            endWait();
             subscription[Symbol.dispose]();
           },
         };

@@ -450,3 +450,55 @@ test("writes the new checks of a service before it removes those that they repla
   expect(uncheckedMax()).toBe(0);
   agent.close();
 });
+
+test("writes a check with a token of its own while its service keeps changing", async () => {
+  const agent = localAgentUnderTest();
+  const register = (Port: number) =>
+    agent.services.registerService(service({ Name: "web", Token: "owner", Port }), API);
+  await register(1);
+  await agent.services.registerCheck(
+    check({ Name: "c", TTL: MINUTE, ServiceID: "web", Status: "passing", Token: "operator" }),
+    "api",
+  );
+  agent.server.others.commitMs = 10;
+  for (let port = 2; port < 300; port += 1) {
+    void register(port);
+    if (port === 5) void agent.services.updateTtl("c", "critical", "");
+    await agent.platform.clock.run(7);
+  }
+  expect(await agent.catalogChecks()).toMatchObject([{ Status: "critical" }]);
+  agent.close();
+});
+
+test.each([
+  [10, "disk full"],
+  [10_000, "failing"],
+])(
+  "an alias whose token takes %i ms to resolve reports '%s' within seconds",
+  async (delayMs, text) => {
+    const resolve = () =>
+      new Promise<never>((done) => {
+        agent.platform.clock.after(delayMs, () =>
+          done({ authorizer: { allows: () => true } } as never),
+        );
+      });
+    const agent = localAgentUnderTest({ permissions: { resolve } });
+    const {
+      services,
+      platform: { clock },
+    } = agent;
+    const register = (Name: string, Check: ReturnType<typeof check>) =>
+      clock.until(services.registerService(service({ Name, Check }), API));
+    await register("db", check({ TTL: 10 * MINUTE, Status: "passing" }));
+    await register("web", check({ AliasService: "db" }));
+    await clock.run(40_000);
+    await services.updateTtl("service:db", "critical", "disk full");
+    await clock.run(3000);
+    expect((await agent.catalogChecks()).at(-1)).toMatchObject({
+      ServiceID: "web",
+      Status: "critical",
+      Output: expect.stringContaining(text) as unknown,
+    });
+    agent.close();
+  },
+);

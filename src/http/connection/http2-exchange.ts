@@ -153,6 +153,7 @@ export class Http2Exchange implements Exchange {
     return true;
   }
   destroy(): void {
-    this.#stream.destroy();
+    // Without an error, Node sends NO_ERROR, and clients accept the incomplete body.
+    this.#stream.destroy(new RollcallError("request/aborted"));
   }
 }

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
+import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
@@ -271,4 +272,19 @@ test.each([
   await responseTo({ method: "PUT", path: "/v1/kv/a", body: "whole" });
   other.destroy();
   expect(written).toEqual(["whole"]);
+});
+
+test("resets the stream with an error if a snapshot is incomplete", async () => {
+  async function* truncate(): AsyncGenerator<Uint8Array, void> {
+    yield gzipSync("state").subarray(0, -4);
+  }
+  const save = async () => ({ index: 1, knownLeader: true, lastContactMs: 0, archive: truncate() });
+  await using failing = await startTestServer({
+    platform: nodePlatform(),
+    config: { ports: { ...TEST_CONFIG.ports, http: -1, https: 0 } },
+    snapshots: { save } as never,
+  });
+  const other = connect(`http://127.0.0.1:${failing.address.port}`).on("error", () => {});
+  const closed = once(other.request({ ":path": "/v1/snapshot" }).resume(), "close");
+  await expect(closed.finally(() => other.destroy())).rejects.toThrow("NGHTTP2_INTERNAL_ERROR");
 });

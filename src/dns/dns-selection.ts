@@ -12,13 +12,15 @@ import { hexOf } from "./choose-address.ts";
 import { compileReply } from "./compile.ts";
 import { addressesReply, addressKey, type ServiceQuestion } from "./lookup-service.ts";
 import { QUERY_TYPES, QUESTION_OFFSET, type ResourceRecord } from "./records.ts";
-import { subdomainOf, zoneAt } from "./reply.ts";
+import { subdomainOf, zoneAt, type Reply } from "./reply.ts";
 import { parseSettings } from "./settings.ts";
 import { limitsOf, selectAnswers } from "./truncate.ts";
 
 /** The default of resolvers since DNS Flag Day 2020, which avoids fragmentation. */
 const EDNS_USUAL_BYTES = 1232;
 const OPT_BYTES = 11;
+/** More addresses than fit into `EDNS_USUAL_BYTES`. */
+const COMPILED_MAX = 128;
 
 export interface DnsSelectionInput {
   /** The instances of a service that are healthy enough for DNS. */
@@ -45,12 +47,14 @@ interface Selected {
 const inCatalogOrder = (): number => 0;
 
 export function dnsSelection({ nodes, excluded, config }: DnsSelectionInput): DnsSelection {
-  const plain = selectAddresses(nodes, config, undefined);
-  const edns = selectAddresses(nodes, config, EDNS_USUAL_BYTES);
+  const question = addressQuestion(nodes, config);
+  const reply = addressesReply(nodes, question);
+  const plain = selectAddresses(reply, question, undefined);
+  const edns = selectAddresses(reply, question, EDNS_USUAL_BYTES);
   const included: CheckServiceNode[] = [];
   const omitted: ExcludedInstance[] = [];
   for (const node of nodes) {
-    const address = addressKey(node, addressQuestion([node], config).question);
+    const address = addressKey(node, question);
     if (plain.sent.has(address)) {
       included.push(node);
       continue;
@@ -67,13 +71,11 @@ export function dnsSelection({ nodes, excluded, config }: DnsSelectionInput): Dn
 }
 
 function selectAddresses(
-  nodes: readonly CheckServiceNode[],
-  config: RuntimeConfig,
+  reply: Reply,
+  { config, name }: ServiceQuestion,
   ednsUdpSizeBytes: number | undefined,
 ): Selected {
   const { aRecordLimit, udpAnswerLimit, disableCompression } = config.dns;
-  const { question, nameBytes } = addressQuestion(nodes, config);
-  const reply = addressesReply(nodes, question);
   const compressed = !disableCompression;
   const limits = limitsOf({
     transport: "udp",
@@ -83,8 +85,11 @@ function selectAddresses(
     compressed,
     isSrv: false,
   });
-  const compiled = compileReply(reply, compressed ? question.name : undefined);
-  const fixedBytes = QUESTION_OFFSET + nameBytes + 4;
+  const compiled = compileReply(
+    { ...reply, answers: reply.answers.slice(0, COMPILED_MAX) },
+    compressed ? name : undefined,
+  );
+  const fixedBytes = QUESTION_OFFSET + name.length + 4;
   const { count } = selectAnswers(compiled, limits, fixedBytes, inCatalogOrder);
   const sent = reply.answers.slice(0, count).map(({ record }) => hexOf(ipOf(record)));
   const rules = [
@@ -100,25 +105,22 @@ function selectAddresses(
 function addressQuestion(
   nodes: readonly CheckServiceNode[],
   config: RuntimeConfig,
-): { readonly question: ServiceQuestion; readonly nameBytes: number } {
+): ServiceQuestion {
   const settings = parseSettings(config);
   const zone = zoneAt(settings, settings.domain, 0);
   const service = (nodes[0]?.Service.Service ?? "").toLowerCase();
   const name = subdomainOf(zone.domain, service, "service") ?? zone.domain;
   const type = QUERY_TYPES.ANY;
   return {
-    question: {
-      zone,
-      config,
-      datacenter: "",
-      name,
-      type,
-      service,
-      port: undefined,
-      resolvedRecordsMax: 0,
-      answerMax: Number.POSITIVE_INFINITY,
-    },
-    nameBytes: name.length,
+    zone,
+    config,
+    datacenter: "",
+    name,
+    type,
+    service,
+    port: undefined,
+    resolvedRecordsMax: 0,
+    answerMax: Number.POSITIVE_INFINITY,
   };
 }
 

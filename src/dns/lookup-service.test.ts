@@ -1,7 +1,9 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
+import { DEFAULT_QUERY } from "../rpc/index.ts";
+import * as compiler from "./compile.ts";
 import { createHandler } from "./handler.ts";
 import { FakeCatalog, query, showMessage, testConfig, testRecursors } from "./testkit.ts";
 
@@ -150,4 +152,29 @@ test("returns NXDOMAIN without results, and SERVFAIL after an error", async () =
   }
   delegate.failure = new RollcallError("request/refused", "templates by name only");
   expect((await sendQuery("ghost.query.consul", "A")).rcode).toBe("SERVFAIL");
+});
+
+test.each(["A", "SRV"])("encodes a random selection of a huge service: %s", async (type) => {
+  const { sendQuery, delegate } = setUp();
+  const { value, meta } = await delegate.call("Health.ServiceNodes", {
+    ...DEFAULT_QUERY,
+    ServiceName: "web",
+    ServiceTags: [],
+    NodeMetaFilters: {},
+    Status: "any",
+  });
+  const first = value.Nodes[0] ?? expect.fail("no instance");
+  const Nodes = Array.from({ length: 20_000 }, (_, at) => ({
+    ...first,
+    Service: { ...first.Service, Address: `10.0.${at >> 8}.${at & 255}` },
+  }));
+  vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
+  using compile = vi.spyOn(compiler, "compileReply");
+  expect((await sendQuery("web.service.consul", type)).answer).toHaveLength(3);
+  const answers = compile.mock.calls[0]?.[0].answers ?? [];
+  expect(answers.length).toBe(16_384);
+  const addresses = answers.map(
+    ({ record, additional }) => (additional[0] ?? record).data as Uint8Array,
+  );
+  expect(addresses.some((ip) => ip[2] === 77)).toBe(true);
 });

@@ -1,7 +1,7 @@
 /**
  * `<service>.service` and `<name or ID>.query`: the instances of a service, as addresses or SRV records (RFC 2782).
  *
- * A reply contains all instances; truncate.ts selects some of them for each query. Unless other names had to be
+ * A reply contains all instances, up to `ANSWERS_MAX`; truncate.ts selects some of them for each query. Unless other names had to be
  * resolved, a reply depends only on the catalog value, the question and the configuration, and can be cached.
  */
 import {
@@ -48,6 +48,8 @@ const SRV_WEIGHT_MAX = 65_535;
 const MESSAGE_MAX_BYTES = 65_535;
 /** Size of a record with a compressed name and without data. */
 const RECORD_MIN_BYTES = 12;
+/** Four times the addresses that fit into a message. A larger service has a random selection, because all answers are encoded at once. */
+const ANSWERS_MAX = 16_384;
 
 export interface ServiceQuestion extends AddressContext {
   readonly zone: Zone;
@@ -83,8 +85,10 @@ export async function serviceReply(
   randomInt: RandomInt,
 ): Promise<BuiltReply> {
   const { port } = question;
-  const nodes =
+  const matching =
     port === undefined ? all : all.filter(({ Service }) => portNamed(Service, port) !== undefined);
+  const isSampled = matching.length > ANSWERS_MAX && question.isSorted !== true;
+  const nodes = isSampled ? shuffled(matching, randomInt) : matching;
   if (nodes.length === 0)
     return { reply: negativeReply("NXDOMAIN", question.zone), reusable: false };
   const ttlS = question.ttlS ?? serviceTtlS(question);
@@ -94,14 +98,14 @@ export async function serviceReply(
     );
     // A reply with resolved names is used only once, so it has no more answers than needed to detect truncation.
     const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
-    const targets = srvTargets(inOrder, question, reusable ? Infinity : question.answerMax + 1);
+    const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
     if (targets.length === 0) return noData(question);
     const answers = await srvAnswers(targets, question, ttlS, resolveName);
     const order = reusable ? "random" : "fixed";
     return { reply: reply({ answers, order, usesUdpAnswerLimit: true }), reusable };
   }
   const instances = nodes.map((node) => instanceOf(node, question));
-  const addresses = addressAnswers(instances, question, ttlS);
+  const addresses = addressAnswers(instances, question, ttlS, ANSWERS_MAX);
   if (addresses.answers.length > 0) return { reply: addresses, reusable: true };
   const answers = await cnameAnswers(instances, question, ttlS, resolveName, randomInt);
   if (answers.length === 0) return noData(question);
@@ -137,7 +141,7 @@ export function addressesReply(
   question: ServiceQuestion,
 ): Reply {
   const instances = nodes.map((node) => instanceOf(node, question));
-  return addressAnswers(instances, question, serviceTtlS(question));
+  return addressAnswers(instances, question, serviceTtlS(question), Infinity);
 }
 
 /** A prepared query determines the order of its results, and optionally their TTL. */
@@ -220,6 +224,7 @@ function addressAnswers(
   instances: readonly Instance[],
   { name, type, config }: ServiceQuestion,
   ttlS: number,
+  max: number,
 ): Reply {
   const seen = new Set<string>();
   const answers: Answer[] = [];
@@ -229,6 +234,7 @@ function addressAnswers(
     if (seen.has(key)) continue;
     seen.add(key);
     answers.push(toAnswer(addressRecord(name, host.ip, ttlS)));
+    if (answers.length === max) break;
   }
   const answerMax = config.dns.aRecordLimit || Number.POSITIVE_INFINITY;
   return reply({ answers, order: "random", answerMax, usesUdpAnswerLimit: true });

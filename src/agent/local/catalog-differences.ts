@@ -5,6 +5,7 @@
 import {
   CONSUL_SERVICE,
   entriesOf,
+  foldCase,
   SERF_HEALTH,
   SERVICE_MAINTENANCE_PREFIX,
   HealthCheck,
@@ -79,9 +80,10 @@ export function markSuccessors(
   state: LocalState,
   removedIds: readonly string[],
 ): readonly string[] {
+  const successors = successorsOf(state, removedIds);
   return removedIds.filter((id) => {
     const removal = state.removedChecks.get(id);
-    const successor = state.checksWithSameId(id).at(-1)?.check;
+    const successor = successors.get(foldCase(id));
     if (removal === undefined || successor === undefined) return false;
     state.unsyncedChecks.add(successor.CheckID);
     if (successor.ServiceID !== removal.serviceId) return true;
@@ -106,7 +108,17 @@ export function safeRemovalsOf(
   // No check replaces that of the maintenance mode.
   const mustWait = (id: string): boolean =>
     waiting.has(serviceOf(id)) && !id.startsWith(SERVICE_MAINTENANCE_PREFIX);
-  return removedIds.filter((id) => !mustWait(id) && state.checksWithSameId(id).length === 0);
+  const successors = successorsOf(state, removedIds);
+  return removedIds.filter((id) => !mustWait(id) && successors.get(foldCase(id)) === undefined);
+}
+
+/** Returns the latest local check for each folded ID. An ID can have thousands of spellings, so each is searched once. */
+function successorsOf(
+  state: LocalState,
+  ids: readonly string[],
+): ReadonlyMap<string, HealthCheck | undefined> {
+  const folded = new Set(ids.map((id) => foldCase(id)));
+  return new Map([...folded].map((id) => [id, state.checksWithSameId(id).at(-1)?.check]));
 }
 
 export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {

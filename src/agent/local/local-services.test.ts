@@ -1,11 +1,12 @@
 /** Registrations and their synchronization with the catalog, with a simulated clock. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { MINUTE, SECOND, type CheckDefinition } from "../../model/index.ts";
 import { registration } from "../../server/endpoints/testkit.ts";
 import { CHECK_UPDATE_INTERVAL_MS, check, localAgentUnderTest, service } from "../testkit.ts";
 import { sameService } from "./catalog-differences.ts";
 import { registerConfigured } from "./load-registrations.ts";
+import { LocalState } from "./local-state.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 const web = service({ Name: "web", Port: 80, Check: check({ TTL: 10 * SECOND }) });
@@ -502,3 +503,22 @@ test.each([
     agent.close();
   },
 );
+
+test("searches the spellings of a check's ID once for all that it removes", async () => {
+  const agent = localAgentUnderTest();
+  const spell = (bits: number): string =>
+    Array.from({ length: 9 }, (_, at) => ((bits >> at) & 1 ? "A" : "a")).join("");
+  using search = vi.spyOn(LocalState.prototype, "checksWithSameId");
+  for (const first of [0, 256]) {
+    const Checks = Array.from({ length: 256 }, (_, at) =>
+      check({ CheckID: spell(first + at), TTL: MINUTE }),
+    );
+    const options = { ...API, replaceExistingChecks: true };
+    await agent.platform.clock.until(
+      agent.services.registerService(service({ Name: "web", Checks }), options),
+    );
+  }
+  expect(await agent.catalogChecks()).toHaveLength(1);
+  expect(search.mock.calls.length).toBeLessThan(10);
+  agent.close();
+});

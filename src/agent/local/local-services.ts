@@ -75,10 +75,10 @@ export class LocalServices {
     // Both are valid before either is registered.
     const service = this.#prepare(definition, options.origin);
     const sidecar = this.#prepareSidecar(definition, options);
-    const changed = [...this.#putService(service, options)];
-    if (sidecar !== undefined) {
-      changed.push(...this.#putService(sidecar, { ...options, isSidecar: true }));
-    }
+    const changed = [
+      ...this.#putService(service, options),
+      ...(sidecar === undefined ? [] : this.#putService(sidecar, { ...options, isSidecar: true })),
+    ];
     const ids = [service, ...(sidecar === undefined ? [] : [sidecar])].map((of) => of.service.ID);
     await this.#saveAndSync(ids, changed);
   }

@@ -25,6 +25,7 @@ import {
 } from "../../model/index.ts";
 import {
   pause,
+  runInPortions,
   type Clock,
   type Instant,
   type Logger,
@@ -126,11 +127,11 @@ export class ExternalNode implements Disposable {
       delegate.call("Health.NodeChecks", { ...options, Node: this.#node.Node }, { signal }),
     );
     for await (const { HealthChecks } of results) {
-      if (!signal.aborted) this.#updateChecks(HealthChecks);
+      if (!signal.aborted) await this.#updateChecks(HealthChecks);
     }
   }
 
-  #updateChecks(checks: readonly HealthCheck[]): void {
+  async #updateChecks(checks: readonly HealthCheck[]): Promise<void> {
     this.#records = new Map(checks.map((check) => [check.CheckID, check]));
     const now = this.#options.platform.clock.now();
     for (const [id, active] of this.#checks) {
@@ -144,11 +145,10 @@ export class ExternalNode implements Disposable {
       this.#checks.delete(id);
       this.#outputsDue.delete(id);
     }
-    for (const check of checks) {
-      if (check.CheckID !== NODE_HEALTH.CheckID && !this.#checks.has(check.CheckID)) {
-        this.#start(check);
-      }
-    }
+    await runInPortions(this.#options.platform.clock, checks, (check) => {
+      const isNew = check.CheckID !== NODE_HEALTH.CheckID && !this.#checks.has(check.CheckID);
+      if (isNew && !this.#abort.signal.aborted) this.#start(check);
+    });
   }
 
   #start(check: HealthCheck): void {

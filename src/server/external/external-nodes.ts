@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { REAP_INTERVAL_MS, Timetable } from "../../checks/index.ts";
 import { sameRecord, type Node } from "../../model/index.ts";
-import { every } from "../../platform/index.ts";
+import { every, runInPortions } from "../../platform/index.ts";
 import {
   ExternalNode,
   watchCatalog,
@@ -39,6 +39,8 @@ export class ExternalNodes implements Disposable {
   #nodes: readonly Node[] = [];
   /** Whether a healthy consul-esm is registered; undefined until the catalog was read. */
   #hasEsm: boolean | undefined;
+  #isRebalancing = false;
+  #hasChanged = false;
   readonly #monitored = new Map<string, { readonly node: Node; readonly monitor: ExternalNode }>();
 
   constructor(options: ExternalNodesOptions) {
@@ -54,26 +56,44 @@ export class ExternalNodes implements Disposable {
 
   /** Starts and stops monitoring nodes after a change of the servers or the nodes. */
   rebalance(): void {
-    const { servers, ownName, logger } = this.#options;
+    this.#hasChanged = true;
+    if (!this.#isRebalancing) void this.#rebalanceUntilCurrent();
+  }
+
+  async #rebalanceUntilCurrent(): Promise<void> {
+    this.#isRebalancing = true;
+    while (this.#hasChanged && !this.#abort.signal.aborted) {
+      this.#hasChanged = false;
+      await this.#updateMonitors();
+    }
+    this.#isRebalancing = false;
+  }
+
+  async #updateMonitors(): Promise<void> {
+    const {
+      servers,
+      ownName,
+      logger,
+      platform: { clock },
+    } = this.#options;
     // Searches all members of the pool.
     const names = this.#nodes.length === 0 ? [] : servers().toSorted().slice(0, SERVERS_MAX);
-    const own =
-      this.#hasEsm === false
-        ? this.#nodes.filter(({ Node }) => responsibleServer(Node, names) === ownName)
-        : [];
-    const wanted = new Map(own.map((node) => [node.Node, node]));
-    for (const [name, { node, monitor }] of this.#monitored) {
+    const wanted = new Map<string, Node>();
+    await runInPortions(clock, this.#hasEsm === false ? this.#nodes : [], (node) => {
+      if (responsibleServer(node.Node, names) === ownName) wanted.set(node.Node, node);
+    });
+    await runInPortions(clock, this.#monitored, ([name, { node, monitor }]) => {
       const next = wanted.get(name);
-      if (next !== undefined && sameRecord(next, node)) continue;
+      if (next !== undefined && sameRecord(next, node)) return;
       monitor[Symbol.dispose]();
       this.#monitored.delete(name);
-    }
+    });
     const before = this.#monitored.size;
-    for (const [name, node] of wanted) {
-      if (this.#monitored.has(name)) continue;
-      const options = { ...this.#options, timetable: this.#timetable };
+    const options = { ...this.#options, timetable: this.#timetable };
+    await runInPortions(clock, wanted, ([name, node]) => {
+      if (this.#monitored.has(name) || this.#abort.signal.aborted) return;
       this.#monitored.set(name, { node, monitor: new ExternalNode(options, node) });
-    }
+    });
     if (this.#monitored.size !== before) {
       logger.info("Monitoring external nodes", { count: this.#monitored.size });
     }

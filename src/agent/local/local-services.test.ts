@@ -483,7 +483,7 @@ test.each([
           done({ authorizer: { allows: () => true } } as never),
         );
       });
-    const agent = localAgentUnderTest({ permissions: { resolve } });
+    const agent = localAgentUnderTest({ permissions: { resolve } as never });
     const {
       services,
       platform: { clock },

@@ -36,3 +36,19 @@ test("compares thousands of sources with long names in linear time", () => {
   );
   expect(cpuSeconds()).toBeLessThan(2);
 });
+
+test("denies all further sources after megabytes of names, despite a wildcard", () => {
+  const names = Array.from({ length: 300 }, (_, at) => String(at).padEnd(8000, "a"));
+  const intentions = [...names, "*"].map((SourceName): SourceIntention => ({
+    SourceName,
+    Action: "allow",
+  }));
+  const config = authorizationConfig("tcp", {
+    intentions,
+    isAllowedByDefault: true,
+    trustDomain: "t",
+  });
+  const { rules } = config["typed_config"] as { rules: { policies: Record<string, object> } };
+  expect(Object.keys(rules.policies)).toHaveLength(65);
+  expect(JSON.stringify(rules).includes("not_id")).toBe(false);
+});

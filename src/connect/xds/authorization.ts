@@ -16,6 +16,9 @@ const FILTERS = {
   http: "envoy.extensions.filters.http.rbac.v3.RBAC",
 } as const;
 const WILDCARD = "*";
+/** Characters of all source names of a service. Each name becomes several regular expressions. */
+const SOURCES_MAX_CHARS = 512 * 1024;
+const SOURCE_MIN_CHARS = 32;
 
 export type Access = Pick<ProxySnapshot, "intentions" | "isAllowedByDefault" | "trustDomain">;
 
@@ -62,10 +65,14 @@ export function authorizationConfig(
 export const hasPermissions = ({ intentions }: Pick<ProxySnapshot, "intentions">): boolean =>
   intentions.some(({ Permissions }) => (Permissions ?? []).length > 0);
 
-/** Returns one intention for each named source, and at last one for all others. */
+/** Returns one intention for each named source, and at last one for all others. Denies those beyond `SOURCES_MAX_CHARS`. */
 function decidingIntentions(access: Access): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();
+  let chars = 0;
   for (const intention of access.intentions) {
+    chars += Math.max(SOURCE_MIN_CHARS, intention.SourceName.length);
+    if (chars > SOURCES_MAX_CHARS)
+      return [...bySource.values(), { SourceName: WILDCARD, Action: "deny" }];
     const source = foldCase(intention.SourceName);
     if (!bySource.has(source)) bySource.set(source, intention);
     // It applies to everything that is left.

@@ -11,11 +11,16 @@ interface IntentionChange {
   readonly removed: readonly Intention[];
 }
 
+/** More do not fit into a command, and their encoding would block the leader. */
+const REMOVED_MAX = 20_000;
+
 /** @throws {RollcallError} `request/refused`; nothing is changed then */
 export async function applyIntentions(
   context: Pick<EndpointContext, "apply">,
   change: IntentionChange,
 ): Promise<void> {
+  if (change.removed.length > REMOVED_MAX)
+    throw refused(`The write removes more than ${REMOVED_MAX} intentions. Delete them one by one`);
   const result = valueOf(await context.apply(intentionsCommand(change)));
   const [error] = typeof result === "object" && result !== null ? (result.Errors ?? []) : [];
   if (error !== undefined) throw refused(error.What);

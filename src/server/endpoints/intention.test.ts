@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { ZERO_INTENTION, type Intention } from "../../model/index.ts";
 import type { Instant } from "../../platform/index.ts";
+import { encodeCommand, intentionsCommand } from "../state/index.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
 
 const UNKNOWN = "11111111-2222-3333-4444-555555555555";
@@ -113,4 +114,11 @@ test("slow writes that wait for each other and are refused run in portions", asy
   slow.mockRestore();
   await clock.until(Promise.all(writes));
   expect(refusedCount).toBe(50);
+});
+
+test("deletes an intention without copying its content into the log", () => {
+  const long = "x".repeat(10_000);
+  const intention = { ...ZERO_INTENTION, ID: UNKNOWN, Description: long, Meta: { long } };
+  const command = intentionsCommand({ removed: [intention], current: [] });
+  expect(encodeCommand(command).length).toBeLessThan(1000);
 });

@@ -258,6 +258,7 @@ function instanceRule(wanted: ServiceQuery): (instance: CheckServiceNode) => boo
 
 /** Tags are compared ignoring case. The service must not have the tags that start with `!`. */
 function tagRule(tags: readonly string[]): (of: readonly string[]) => boolean {
+  if (tags.length === 0) return () => true;
   const wanted = new Set<string>();
   const unwanted = new Set<string>();
   for (const tag of tags.map(foldCase)) {
@@ -265,10 +266,13 @@ function tagRule(tags: readonly string[]): (of: readonly string[]) => boolean {
     else wanted.add(tag);
   }
   return (of) => {
-    const present = new Set(of.map(foldCase));
-    for (const tag of wanted) if (!present.has(tag)) return false;
-    for (const tag of present) if (unwanted.has(tag)) return false;
-    return true;
+    const found = new Set<string>();
+    for (const tag of of) {
+      const folded = foldCase(tag);
+      if (unwanted.has(folded)) return false;
+      if (wanted.has(folded)) found.add(folded);
+    }
+    return found.size === wanted.size;
   };
 }
 

@@ -29,6 +29,13 @@ export const intentionCommand = (
   intention: Intention,
 ): Command => intentionRequest({ Datacenter: "", Op, Intention: intention, Token: "" });
 
+const withoutContent = (intention: Intention): Intention => ({
+  ...intention,
+  Description: "",
+  Meta: null,
+  Permissions: null,
+});
+
 /** Writes and removes several intentions at once. */
 export const intentionsCommand = ({
   current,
@@ -41,7 +48,7 @@ export const intentionsCommand = ({
   body: {
     Datacenter: "",
     Ops: [
-      ...removed.map((intention) => intentionCommand("delete", intention)),
+      ...removed.map((intention) => intentionCommand("delete", withoutContent(intention))),
       ...current.map((intention) => intentionCommand("update", intention)),
     ].map(({ body }) => ({ KV: null, Node: null, Service: null, Check: null, Intention: body })),
   },

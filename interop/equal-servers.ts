@@ -103,6 +103,11 @@ export async function copyData(): Promise<void> {
     () => send(CONSUL, ["GET", "/v1/coordinate/nodes"]),
     ({ body }) => body.includes("n1") && body.includes("n2"),
   );
+  await eventually(
+    "Consul has given each legacy token an accessor",
+    () => send(CONSUL, ["GET", "/v1/acl/tokens"]),
+    ({ body }) => !/"AccessorID": ?""/.test(body),
+  );
   const headers = { "X-Consul-Token": ROOT };
   const saved = await fetch(`http://${CONSUL}:8500/v1/snapshot`, { headers });
   const body = Buffer.from(await saved.arrayBuffer());

@@ -9,6 +9,7 @@ import {
 } from "../../model/index.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { nodeInfos } from "./node-info.ts";
+import { OrderedMap } from "./ordered-map.ts";
 import { Store } from "./store.ts";
 import { Table } from "./table.ts";
 import { counted } from "./tables.ts";
@@ -408,4 +409,18 @@ test("deregistering a service deletes its checks only", () => {
   });
   const left = store.view().checksOfNode("n");
   expect(left.map(({ CheckID }) => CheckID)).toEqual(["of n", "of w2"]);
+});
+
+test("a new session reads only the checks with its name", () => {
+  const checks = Array.from({ length: 50 }, (_, at) => ({
+    CheckID: `c${at}`,
+    Type: "session",
+    Definition: { ...ZERO_CHECK_DEFINITION, SessionName: `s${at}` },
+  }));
+  const store = storeWith(registration("n", { checks }));
+  using reads = vi.spyOn(OrderedMap.prototype, "values");
+  apply(store, session("create", { ID: SESSION, Node: "n", Name: "s1" }));
+  expect(reads.mock.results.flatMap(({ value }) => value as unknown[])).toMatchObject([
+    { CheckID: "c1" },
+  ]);
 });

@@ -5,6 +5,7 @@
 import type { HealthCheck, Session } from "../../model/index.ts";
 import { putCheck } from "./catalog-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
+import { OrderedMap } from "./ordered-map.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 const SHOWN_ID_CHARS = 8;
@@ -12,15 +13,12 @@ const SHOWN_ID_CHARS = 8;
 /** Runs after a command. A check that becomes critical can delete other sessions, whose checks follow. */
 export function updateSessionChecks(tx: WriteTx): void {
   const { sessions, checks } = tx.tables;
-  // A command can end thousands of sessions of one node, which has thousands of checks: they are searched and updated once.
-  const checksByNode = new Map<string, Map<string, HealthCheck[]>>();
+  if (checks.index("bySession").size === 0) return;
+  // A command can end thousands of sessions with one name, which has thousands of checks: they are updated once.
+  const taken = new OrderedMap<true>();
   const takeChecksOf = ({ Node, Name }: Session): readonly HealthCheck[] => {
-    const prefix = joinKey(foldCase(Node), "");
-    const byName = checksByNode.get(prefix) ?? groupBySessionName(checks.rows.values(prefix));
-    checksByNode.set(prefix, byName);
-    const found = byName.get(Name) ?? [];
-    byName.delete(Name);
-    return found;
+    const prefix = joinKey(foldCase(Node), Name, "");
+    return taken.add(prefix, true) ? checks.index("bySession").values(prefix) : [];
   };
   for (const { table, key, previous } of tx.changes) {
     if (table !== sessions) continue;
@@ -35,15 +33,4 @@ export function updateSessionChecks(tx: WriteTx): void {
       putCheck(tx, { ...check, Status, Output });
     }
   }
-}
-
-function groupBySessionName(checks: readonly HealthCheck[]): Map<string, HealthCheck[]> {
-  const byName = new Map<string, HealthCheck[]>();
-  for (const check of checks) {
-    if (check.Type !== "session") continue;
-    const group = byName.get(check.Definition.SessionName) ?? [];
-    group.push(check);
-    byName.set(check.Definition.SessionName, group);
-  }
-  return byName;
 }

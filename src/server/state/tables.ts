@@ -78,7 +78,7 @@ function meshNames({ Kind, Service, Connect, Proxy }: NodeService): readonly str
   if (Connect.Native) return [Service];
   return Kind === "connect-proxy" ? [Proxy.DestinationServiceName] : [];
 }
-const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus"> =>
+const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus" | "bySession"> =>
   new Table({
     key: (check) => joinKey(foldCase(check.Node), foldCase(check.CheckID)),
     indexes: {
@@ -90,6 +90,10 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
           ? []
           : [joinKey(foldCase(check.ServiceName), foldCase(check.Node), foldCase(check.CheckID))],
       byStatus: (check) => [joinKey(check.Status, foldCase(check.Node), foldCase(check.CheckID))],
+      bySession: ({ Type, Node, Definition, CheckID }) =>
+        Type === "session"
+          ? [joinKey(foldCase(Node), Definition.SessionName, foldCase(CheckID))]
+          : NONE,
     },
   });
 const NONE: readonly string[] = [];

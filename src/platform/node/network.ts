@@ -39,6 +39,8 @@ const NEXT_ADDRESS_AFTER_MS = 1000;
 const KEEPALIVE = { keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
 const LAST_PORT = 65_535;
+/** A DNS name with its final dot. Node normalizes a name before its lookup, in quadratic time for combining marks. */
+const HOST_MAX_CHARS = 254;
 
 export const nodeNetwork: Network = {
   bindDatagram,
@@ -171,6 +173,7 @@ async function connect(
   { signal, tls, fromHost }: ConnectOptions,
 ): Promise<Duplex> {
   signal.throwIfAborted();
+  if ("host" in remote) refuseLongHost(remote.host, "tcp");
   const stream = await dial(remote, fromHost, signal);
   if (tls === undefined) return stream;
   return secure(stream, "path" in remote ? "" : remote.host, tls, signal);
@@ -273,6 +276,7 @@ async function lookUp(
   host: string,
   dialing?: "tcp" | "udp",
 ): Promise<readonly [string, ...string[]]> {
+  refuseLongHost(host, dialing);
   if (process.getBuiltinModule("node:net").isIP(host) !== 0) return [host];
   try {
     const [first, ...others] = await process
@@ -283,6 +287,10 @@ async function lookUp(
   } catch (error) {
     throw lookupError(host, error, dialing);
   }
+}
+
+function refuseLongHost(host: string, dialing: "tcp" | "udp" | undefined): void {
+  if (host.length > HOST_MAX_CHARS) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
 }
 
 function interfaces(): readonly NetworkInterface[] {

@@ -107,7 +107,7 @@ const INTENDED = [
  * exists. Their responses can differ.
  */
 const STRICTER: Readonly<Record<string, RegExp>> = {
-  "PUT /v1/catalog/register": /"Checks?":/,
+  "PUT /v1/catalog/register": /"Checks?":|"n3","Address":"10.0.0.3","SkipNodeUpdate":false/,
   "PUT /v1/txn": /"Verb":"get"|"Check":/,
   "GET /v1/agent/service/:service": /./,
   "GET /v1/agent/health/service/id/:service": /./,

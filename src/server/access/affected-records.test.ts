@@ -324,3 +324,22 @@ test("a transaction reads what it has written, and errors have the indexes of th
   const stale = serviceOp("cas", { ...added, ModifyIndex: 1 });
   expect(await apply(kvGet("secret"), stale)).toMatchObject({ Errors: [{ OpIndex: 1 }] });
 });
+
+test("a registration does not confirm the address of a hidden node", async () => {
+  const send = async (rules: string, fields: Partial<RegisterRequest>): Promise<string> => {
+    const { apply, delegate, token: Token } = await setUp(rules);
+    const body = registration("external");
+    apply({ type: "Register", body });
+    return delegate
+      .call("Catalog.Register", { ...body, ...fields, Token })
+      .then(() => "written", String);
+  };
+  const denial = await send(WEB, { Address: "10.6.6.6" });
+  expect(denial).toContain("Permission denied");
+  expect(await send(WEB, {})).toBe(denial);
+  expect(await send(WEB, { Service: web })).toBe(denial);
+  expect(await send(WEB, { Service: web, SkipNodeUpdate: true })).toBe("written");
+  expect(await send(`${WEB} node "external" { policy = "read" }`, { Service: web })).toBe(
+    "written",
+  );
+});

@@ -67,10 +67,16 @@ export function requireRegistration(
   const known = view.node(node);
   // Otherwise any caller could fill the log with fields that are skipped.
   const isSkipped = request.SkipNodeUpdate && (Service ?? Check ?? Checks?.[0]) !== undefined;
+  // The outcome would confirm a guessed address of a hidden node. An ID is too long to guess.
+  const canCompare = (): boolean =>
+    request.ID !== "" || caller.authorizer.allows("node", node, "read");
   const writesNode =
     known === undefined ||
     pending.mayRemoveNode(node) ||
-    (!isSkipped && (changesNode(known, nodeOf(request)) || pending.mayChangeNode(nodeOf(request))));
+    (!isSkipped &&
+      (changesNode(known, nodeOf(request)) ||
+        pending.mayChangeNode(nodeOf(request)) ||
+        !canCompare()));
   if (writesNode) requireWrites(caller, affectedByNode(request, records));
   if (Service !== null) requireWrites(caller, affectedByService(node, Service, records));
   for (const check of [...(Checks ?? []), ...(Check === null ? [] : [Check])]) {

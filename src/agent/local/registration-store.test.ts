@@ -401,3 +401,20 @@ test("IDs with the same MD5 hash share a file", async () => {
   expect(await listFiles(machine, SERVICES)).toHaveLength(1);
   await agent.stop();
 });
+
+test("does not keep the status of a deregistered TTL check for a new one with its ID", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const { clock, disk } = machine;
+  const { services, stop } = await startRegistrations(machine);
+  const register = () => services.registerCheck(check({ Name: "mem", TTL: MINUTE }), "api");
+  await register();
+  const replace = disk.replace.bind(disk);
+  vi.spyOn(disk, "replace").mockImplementationOnce((...args) =>
+    pause(clock, 1000, NEVER).then(() => replace(...args)),
+  );
+  const passed = services.updateTtl("mem", "passing", "");
+  await clock.run(10);
+  await clock.until(Promise.all([passed, services.deregisterCheck("mem"), register()]));
+  expect(await listFiles(machine, `${CHECKS}/state`)).toEqual([]);
+  await stop();
+});

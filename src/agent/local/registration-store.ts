@@ -225,7 +225,10 @@ class DiskRegistrationStore implements RegistrationStore {
     for (const id of checks) {
       const owner = this.#ownerOf(id) ?? this.#owners.get(id);
       if (owner !== undefined) owners.add(owner);
-      if (!this.#options.state.checks.has(id)) this.#restoredTtlStates.delete(id);
+      if (this.#options.state.checks.has(id)) continue;
+      // A new check can have this ID before the file is removed.
+      this.#ttlStates.delete(id);
+      this.#restoredTtlStates.delete(id);
     }
     await Promise.all([
       ...[...owners].map((owner) => this.#queue.run(owner, () => this.#saveOwner(owner))),

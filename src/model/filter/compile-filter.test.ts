@@ -471,3 +471,8 @@ test("reads the keys of a large map once for all operators", () => {
   expect(matches({ ...DEFAULT_SERVICE, Meta })).toBe(false);
   expect(ownKeys).toHaveBeenCalledTimes(1);
 });
+
+test("counts the start of each regular expression, also for empty texts", () => {
+  const matches = compileFilter(Array(800).fill("Output matches z").join(" or "), HealthCheck);
+  expect(() => Array(2000).fill(ZERO_CHECK).filter(matches)).toThrow("too many operators");
+});

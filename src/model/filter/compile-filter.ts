@@ -148,6 +148,8 @@ const USUAL_CHARS = 64;
 const SLOWEST_CHARS = 2;
 /** Searches of a filter that count as usual ones. Their time is proportional to the size of the records in any case. */
 const USUAL_SEARCHES_MAX = 4;
+/** Operators that a regular expression counts as, even for an empty text. */
+const PATTERN_WORK = 8;
 
 /** Limits the time for which one evaluation of a filter blocks the event loop. */
 class WorkBudget {
@@ -182,9 +184,10 @@ function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Tes
   const { work } = budget;
   const test = operatorTest(match, schema, budget.regex);
   const chars = work.charsOf(match.operator);
+  const fixedWork = PATTERN.includes(match.operator) ? PATTERN_WORK : 1;
   return (value) => {
     const length = typeof value === "string" ? Math.floor(value.length / chars) : 0;
-    work.take(1 + (Array.isArray(value) ? value.length : length));
+    work.take(fixedWork + (Array.isArray(value) ? value.length : length));
     return test(value);
   };
 }

@@ -21,8 +21,10 @@ const CONFIG = 'acl { enabled = true default_policy = "deny" } api_compatibility
 const EXCLUDED: Readonly<Record<string, RegExp>> = {
   "the service mesh is not supported": /^enf-(?:intention|config)-|^enf-agent-sidecar-/,
 };
+/** With these responses, Consul confirms the address of a hidden node. docs/moving-from-consul.md lists the difference. */
+const STRICTER = new Set(["enf-register-same-node-ok", "enf-register-noop-anon"]);
 const isIncluded = ({ id }: Case): boolean =>
-  !Object.values(EXCLUDED).some((pattern) => pattern.test(id));
+  !STRICTER.has(id) && !Object.values(EXCLUDED).some((pattern) => pattern.test(id));
 
 let agent: TestAgent;
 const captured = new Map<string, string>();
@@ -69,6 +71,13 @@ test.each(cases.filter(isIncluded).map((one) => [`${one.id}: ${one.title}`, one]
     const ours = await send(request);
     const headers = Object.entries(response.headers);
     expect(normalized(ours, varies)).toEqual(normalized({ ...response, headers }, varies));
+  },
+);
+
+test.each(cases.filter(({ id }) => STRICTER.has(id)))(
+  "$id: is denied, unlike in Consul",
+  async ({ request, response }) => {
+    expect([response.status, (await send(request)).status]).toEqual([200, 403]);
   },
 );
 

@@ -53,6 +53,7 @@ test.each(RUNS)(
       if (JSON.stringify(consul) === JSON.stringify(rollcall)) return;
       if (isIntended(operation, token)) return;
       if (STRICTER[operation]?.test(JSON.stringify(request)) === true) return;
+      if (rollcall.status === 403 && JSON.stringify(request).includes(UNCHANGED_NODE)) return;
       differences.push({ operation, request, token, caller, consul, rollcall });
     };
     for (const { group, count } of REQUESTS) {
@@ -107,12 +108,15 @@ const INTENDED = [
  * exists. Their responses can differ.
  */
 const STRICTER: Readonly<Record<string, RegExp>> = {
-  "PUT /v1/catalog/register": /"Checks?":|"n3","Address":"10.0.0.3","SkipNodeUpdate":false/,
+  "PUT /v1/catalog/register": /"Checks?":/,
   "PUT /v1/txn": /"Verb":"get"|"Check":/,
   "GET /v1/agent/service/:service": /./,
   "GET /v1/agent/health/service/id/:service": /./,
   "GET /v1/agent/health/service/name/:service": /./,
 };
+
+/** A registration with these fields needs `node:read` in Rollcall. Only a denial may differ from the response of Consul. */
+const UNCHANGED_NODE = '"Node":"n3","Address":"10.0.0.3","SkipNodeUpdate":false';
 
 const isIntended = (operation: string, token: string): boolean =>
   INTENDED.some((known) => known.operation === operation && known.token === token);

@@ -18,7 +18,7 @@ import { AliasedNodes } from "./aliased-nodes.ts";
 import { AliasedServices } from "./aliased-services.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 
-/** How long a new status of an alias waits for the permission to quote the output. A later output reaches the catalog minutes later. */
+/** How long a new status of an alias waits for the permission to quote the output. `check_update_interval` delays an output that follows its status. */
 const AUTHORIZATION_WAIT_MS = 500;
 
 export interface CheckRunnersOptions extends RegistrationContext {

@@ -18,6 +18,7 @@ const FILTERS = {
 const WILDCARD = "*";
 /** Characters of all source names of a service. Each name becomes several regular expressions. */
 const SOURCES_MAX_CHARS = 512 * 1024;
+/** Shorter names count as this length, which limits the number of sources. */
 const SOURCE_MIN_CHARS = 32;
 
 export type Access = Pick<ProxySnapshot, "intentions" | "isAllowedByDefault" | "trustDomain">;

@@ -19,7 +19,7 @@ type Definition = Encoding<unknown, unknown> &
 
 /** Servers copy the arguments of a query into several cache keys. */
 const QUERY_MAX_BYTES = 1024 * 1024;
-/** Servers copy and forward a write before its authorization. A slightly larger one than a command gets the error about commands. */
+/** Servers copy and forward a write before its authorization. The margin lets the leader report the size of a command that is slightly too large. */
 const WRITE_MAX_BYTES = 1.5 * COMMAND_BYTES_MAX;
 
 function serverCodec(name: string, definition: Definition): ServerCodec {

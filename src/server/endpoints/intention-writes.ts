@@ -11,7 +11,7 @@ interface IntentionChange {
   readonly removed: readonly Intention[];
 }
 
-/** More do not fit into a command, and their encoding would block the leader. */
+/** The leader encodes all deletions of a write without a pause. */
 const REMOVED_MAX = 20_000;
 
 /** @throws {RollcallError} `request/refused`; nothing is changed then */

@@ -15,6 +15,7 @@ export function updateSessionChecks(tx: WriteTx): void {
   const { sessions, checks } = tx.tables;
   if (checks.index("bySession").size === 0) return;
   // A command can end thousands of sessions with one name, which has thousands of checks: they are updated once.
+  // A Set would be slow for long names, which V8 does not hash.
   const taken = new OrderedMap<true>();
   const takeChecksOf = ({ Node, Name }: Session): readonly HealthCheck[] => {
     const prefix = joinKey(foldCase(Node), Name, "");

@@ -1,5 +1,4 @@
-import { expect, test } from "vitest";
-import { startCpuTimer } from "../platform/testkit.ts";
+import { expect, test, vi } from "vitest";
 import { foldCase } from "./fold-case.ts";
 
 const reference = (name: string): string => name.replaceAll("Σ", "σ").toLowerCase();
@@ -11,11 +10,11 @@ test("folds every code point like toLowerCase, except a final Σ", () => {
   }
 });
 
-test("folds Greek and Turkish letters several times as fast as toLowerCase", () => {
-  const secondsOf = (fold: typeof foldCase): number => {
-    const cpuSeconds = startCpuTimer();
-    for (let at = 0; at < 20_000; at += 1) fold(`${at}${"İΣ".repeat(500)}`);
-    return cpuSeconds();
-  };
-  expect(secondsOf(foldCase)).toBeLessThan(secondsOf(reference) / 2);
+test("passes Greek and Turkish letters to toLowerCase only once, because it is slow for them", () => {
+  const toLowerCase = vi.spyOn(String.prototype, "toLowerCase");
+  const folded = Array.from({ length: 20 }, (_, at) => foldCase("İΣ".repeat(500 + at)));
+  const passed = toLowerCase.mock.contexts.join("");
+  toLowerCase.mockRestore();
+  expect(folded[0]).toBe(reference("İΣ").repeat(500));
+  expect(passed.length).toBeLessThanOrEqual(2);
 });

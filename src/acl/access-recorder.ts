@@ -4,6 +4,7 @@
  * The recording of a token has an end, which each call of `record` postpones. Nothing has to stop it.
  * While no token is recorded, resolving a token costs one comparison more.
  */
+import type { KeyInterval } from "../model/index.ts";
 import type { Authorizer, Decision, ResolvedToken } from "./authorizer.ts";
 import type { AclAccess, AclResource, NameRule } from "./policy-rules.ts";
 import { UsedPermissions } from "./used-permissions.ts";
@@ -113,8 +114,8 @@ class RecordingAuthorizer implements Authorizer {
     return this.#authorizer.allowsAny(resource, access);
   }
 
-  allowsKeyOrBelow(key: string): boolean {
-    return this.#authorizer.allowsKeyOrBelow(key);
+  readableKeysUnder(prefix: string): readonly KeyInterval[] {
+    return this.#authorizer.readableKeysUnder(prefix);
   }
 
   explain(resource: AclResource, name: string, access: AclAccess): Decision {

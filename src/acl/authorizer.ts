@@ -5,6 +5,7 @@
  * exact rule for a name decides, otherwise the longest prefix, otherwise the default policy. Names are compared as the state
  * store compares them: only those of keys and events are case-sensitive.
  */
+import { clipIntervals, intervalOfPrefix, type KeyInterval } from "../model/index.ts";
 import {
   CLUSTER_RESOURCES,
   formatRule,
@@ -53,8 +54,8 @@ export interface Authorizer {
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean;
   /** Returns whether the access is allowed for at least one possible name. */
   allowsAny(resource: AclResource, access: AclAccess): boolean;
-  /** Returns whether this key is readable, or a rule allows reading a key that begins with it. */
-  allowsKeyOrBelow(key: string): boolean;
+  /** Returns all possible readable keys that begin with the prefix, sorted. */
+  readableKeysUnder(prefix: string): readonly KeyInterval[];
   explain(resource: AclResource, name: string, access: AclAccess): Decision;
 }
 
@@ -160,8 +161,8 @@ class RuleAuthorizer implements Authorizer {
     return rules.rankOf(rules.findStrongest()) >= requiredRank(resource, access);
   }
 
-  allowsKeyOrBelow(key: string): boolean {
-    return this.allows("key", key, "read") || this.#rules.key.hasAllowedUnder(key);
+  readableKeysUnder(prefix: string): readonly KeyInterval[] {
+    return clipIntervals(this.#rules.key.readableIntervals, intervalOfPrefix(prefix));
   }
 
   explain(resource: AclResource, name: string, access: AclAccess): Decision {

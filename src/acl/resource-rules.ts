@@ -1,5 +1,12 @@
 /** The merged rules of one resource, and the search for the one that decides about a name. */
-import { commonLengthOf, foldCase } from "../model/index.ts";
+import {
+  commonLengthOf,
+  foldCase,
+  intervalOfKey,
+  intervalOfPrefix,
+  selectIntervals,
+  type KeyInterval,
+} from "../model/index.ts";
 import type { AclAccess, Rule, RuleLevel } from "./policy-rules.ts";
 
 /** A higher rank includes the lower ones. */
@@ -50,8 +57,7 @@ export class ResourceRules {
   readonly #ignoresCase: boolean;
   /** Only so many characters of a name are folded. All rules have shorter names, even if the end is half of a surrogate pair. */
   readonly #decisiveChars: number;
-  /** The sorted names of the rules that do not deny, after their first use. */
-  #allowedNames: readonly string[] | undefined;
+  #readableIntervals: readonly KeyInterval[] | undefined;
 
   constructor({ exact, prefix, ignoresCase }: RuleTable, defaultRank: number) {
     this.#defaultRank = defaultRank;
@@ -102,14 +108,12 @@ export class ResourceRules {
     return strongest;
   }
 
-  /** Returns whether a rule that does not deny has a name that begins with the prefix. */
-  hasAllowedUnder(prefix: string): boolean {
-    this.#allowedNames ??= [...this.#all()]
-      .flatMap(([name, { rank }]) => (rank > 0 ? [name] : []))
-      .sort();
-    const names = this.#allowedNames;
-    const at = countUpTo(names, prefix);
-    return names[at - 1] === prefix || names[at]?.startsWith(prefix) === true;
+  /** All readable names of a case-sensitive resource, sorted. */
+  get readableIntervals(): readonly KeyInterval[] {
+    return (this.#readableIntervals ??= selectIntervals(
+      [...[...this.#exact.keys()].map(intervalOfKey), ...this.#prefixes.map(intervalOfPrefix)],
+      (name) => this.rankOf(this.find(name)) >= RANKS.read,
+    ));
   }
 
   *#all(): Iterable<readonly [name: string, rule: SourcedRule]> {

@@ -80,7 +80,7 @@ export function parseQuery(raw: string): Query | undefined {
 const NOT_ENCODED = /^[!-$&-*,-~]*$/;
 
 function unescapeQuery(text: string): string | undefined {
-  return NOT_ENCODED.test(text) ? text : percentDecodeKey(text.replaceAll("+", " "));
+  return NOT_ENCODED.test(text) ? text : percentDecodeKey(text, { plusIsSpace: true });
 }
 
 function escapeQuery(text: string): string {

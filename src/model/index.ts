@@ -34,6 +34,7 @@ export * from "./repeated-inputs.ts";
 export * from "./key-path.ts";
 export * from "./index-of-text.ts";
 export * from "./key-text.ts";
+export * from "./key-intervals.ts";
 export * from "./kv.ts";
 export * from "./metadata.ts";
 export * from "./msgpack-codec.ts";

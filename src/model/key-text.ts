@@ -17,12 +17,13 @@ export function encodeKeyText(text: string): Uint8Array {
 }
 
 /**
- * Decodes the key in a URL path from Node, which has one character per byte, or `%XX`. `+` is not special.
+ * Decodes the key in a URL path from Node, which has one character per byte, or `%XX`.
  *
+ * @param plusIsSpace for query strings. The result of `replaceAll` would keep an object for each `+`.
  * @returns undefined for an invalid escape
  */
-export function percentDecodeKey(path: string): string | undefined {
-  if (/^[^%\u0080-\uffff]*$/.test(path)) return path;
+export function percentDecodeKey(path: string, { plusIsSpace = false } = {}): string | undefined {
+  if (/^[^%+\u0080-\uffff]*$/.test(path)) return path;
   const bytes = new Uint8Array(path.length * 3);
   let at = 0;
   for (let i = 0; i < path.length; i++) {
@@ -33,7 +34,7 @@ export function percentDecodeKey(path: string): string | undefined {
       bytes[at++] = Number.parseInt(digits, 16);
       i += 2;
     } else if (code <= 0xff) {
-      bytes[at++] = code;
+      bytes[at++] = plusIsSpace && code === 0x2b ? 0x20 : code;
     } else {
       const character = String.fromCodePoint(path.codePointAt(i) ?? code);
       i += character.length - 1;
@@ -97,6 +98,15 @@ export class KeyComparator {
 
   admit(key: string): void {
     if (this.#isPlain && SURROGATE.test(key)) this.#isPlain = false;
+  }
+
+  /** Calls `find`, which may compare the keys with one that was not admitted. */
+  search<T>(key: string, find: () => T): T {
+    const wasPlain = this.#isPlain;
+    this.admit(key);
+    const found = find();
+    this.#isPlain = wasPlain;
+    return found;
   }
 
   compare(a: string, b: string): number {

@@ -383,3 +383,12 @@ test("recent changes omit a hidden node whose name is cut", async () => {
   const { value } = await delegate.call("Internal.RecentChanges", query({ After: 0, Token }));
   expect(value.Changes?.filter(({ Kind }) => Kind === "node")).toMatchObject([{ Node: "vault" }]);
 });
+
+test("a denied renewal does not name the node of a hidden session", async () => {
+  const { call, delegate, token: Token } = await setUp(KEYS);
+  const Session = { ...ZERO_SESSION, Node: "vault" };
+  const SessionID = await call("Session.Apply", { Op: "create", Session });
+  await expect(delegate.call("Session.Renew", query({ SessionID, Token }))).rejects.toThrow(
+    `'session:write' on "<hidden>"`,
+  );
+});

@@ -1,5 +1,5 @@
 /** Access to sessions: they belong to their node. */
-import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import type { Session } from "../../model/index.ts";
 import type { Answer, Sessions } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -34,5 +34,5 @@ export const sessionAccess: AccessRules<"Session"> = {
 /** Everybody gets the same answer for an unknown session. */
 function requireSessionWrite(caller: ResolvedToken, id: string, view: ReadView): void {
   const session = view.session(id);
-  if (session !== undefined) requireAccess(caller, "session", session.Node, "write");
+  if (session !== undefined) requireAccessToStored(caller, "session", session.Node, "write");
 }

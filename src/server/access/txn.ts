@@ -87,8 +87,9 @@ function requireKvOp(caller: ResolvedToken, { Verb, DirEnt }: NonNullable<TxnOp[
  * requested by its ID, so only a caller that may read no service at all is certain to be denied.
  */
 export function isIgnored({ authorizer }: ResolvedToken, op: TxnOp): boolean {
-  if (!isRead(op)) return false;
   const { KV, Node, Service } = op;
+  if (KV?.Verb === "get-tree") return authorizer.readableKeysUnder(KV.DirEnt.Key).length === 0;
+  if (!isRead(op)) return false;
   if (KV !== null) return !authorizer.allows("key", KV.DirEnt.Key, "read");
   if (Node !== null && Node.Node.ID === "") {
     return !authorizer.allows("node", Node.Node.Node, "read");

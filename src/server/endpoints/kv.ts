@@ -173,7 +173,10 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
     cacheKey: permissionKeyOf(caller),
     readable: {
       has: (key) => canReadKey(caller, key),
-      hasTombstone: (key) => caller.authorizer.allowsKeyOrBelow(key),
+      // Not stored: thousands of blocking queries would each keep a copy.
+      get intervals() {
+        return caller.authorizer.readableKeysUnder(prefix);
+      },
     },
   };
 }
@@ -254,9 +257,11 @@ function entriesUnder(
   prefix: string,
   { readable }: KeyReader,
 ): { readonly entries: readonly DirEntry[]; readonly highestIndex: number } {
-  const all = view.keysUnder(prefix);
-  if (prefix === "" && readable === undefined) return { entries: all, highestIndex: 0 };
-  const entries = readable === undefined ? all : all.filter(({ Key }) => readable.has(Key));
+  const entries =
+    readable === undefined
+      ? view.keysUnder(prefix)
+      : [...view.keysAfter(prefix, "", readable.intervals)].filter(({ Key }) => readable.has(Key));
+  if (prefix === "" && readable === undefined) return { entries, highestIndex: 0 };
   let highestIndex = indexOfDeletedKeys(view, prefix, readable);
   for (const { ModifyIndex } of entries) if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
   return { entries, highestIndex };

@@ -1,5 +1,11 @@
 /** Pages of lists of keys: the part after a key, up to a number of names. */
-import { compareKeys, keyCutter, keyMatcher, type DirEntry } from "../../model/index.ts";
+import {
+  compareKeys,
+  keyCutter,
+  keyMatcher,
+  type DirEntry,
+  type KeyInterval,
+} from "../../model/index.ts";
 import type { ReadView } from "./read-view.ts";
 
 export interface KeyPageOptions {
@@ -16,9 +22,10 @@ export interface KeyPageOptions {
   readonly readable: ReadableKeys | undefined;
 }
 export interface ReadableKeys {
+  /** Sorted. Only these keys are visited. */
+  readonly intervals: readonly KeyInterval[];
+  /** Decides about each visited key, and adds it to the recording of a token. */
   readonly has: (key: string) => boolean;
-  /** A tombstone can stand for all keys that begin with its own, of which the caller may read only some. */
-  readonly hasTombstone: (key: string) => boolean;
 }
 export interface KeyPage {
   readonly names: readonly string[];
@@ -36,7 +43,7 @@ export function readKeyPage(view: ReadView, options: KeyPageOptions): KeyPage {
   const entries: DirEntry[] = [];
   const usesTableIndex = prefix === "" && readable === undefined;
   let highestIndex = usesTableIndex ? 0 : indexOfDeletedKeys(view, prefix, readable);
-  for (const entry of view.keysAfter(prefix, after)) {
+  for (const entry of view.keysAfter(prefix, after, readable?.intervals)) {
     if (readable?.has(entry.Key) === false) continue;
     const name = cut(entry.Key);
     // The rest of a folder.
@@ -61,8 +68,5 @@ export function indexOfDeletedKeys(
   prefix: string,
   readable: ReadableKeys | undefined,
 ): number {
-  return Math.max(
-    readable === undefined ? 0 : 1,
-    view.tombstoneIndex(prefix, readable?.hasTombstone),
-  );
+  return Math.max(readable === undefined ? 0 : 1, view.tombstoneIndex(prefix, readable?.intervals));
 }

@@ -15,6 +15,8 @@ export interface KeyOrder {
   compare(a: string, b: string): number;
   /** Called with each key before a map inserts it. The order of existing keys must not change. */
   admit(key: string): void;
+  /** Calls `find`, which needs the position of a key that the map may not have. */
+  search<T>(key: string, find: () => T): T;
   /** Whether `compare` currently orders by UTF-16 code units. */
   readonly isPlain: boolean;
 }
@@ -22,7 +24,12 @@ export interface KeyOrder {
 /** Compares by UTF-16 code units. */
 export const compareTexts: Compare<string> = (a, b) => (a < b ? -1 : a === b ? 0 : 1);
 
-const BY_CODE_UNITS: KeyOrder = { compare: compareTexts, admit: () => {}, isPlain: true };
+const BY_CODE_UNITS: KeyOrder = {
+  compare: compareTexts,
+  admit: () => {},
+  search: (_key, find) => find(),
+  isPlain: true,
+};
 
 export class OrderedMap<V> {
   readonly #order: KeyOrder;
@@ -115,7 +122,7 @@ export class OrderedMap<V> {
 
   /** Returns the entries from `first` on. The map must not change during the iteration. */
   entriesFrom(first: string): Iterable<readonly [string, V]> {
-    return this.#tree.entries(first);
+    return this.#order.search(first, () => this.#tree.entries(first));
   }
 
   /** Returns the values whose keys start with `prefix`, in key order. */

@@ -6,11 +6,13 @@ import { refused } from "../../errors/index.ts";
 import {
   compareKeys,
   DistinctTags,
+  isBeforeEnd,
   validateUuidPrefix,
   type AutopilotConfig,
   type DirEntry,
   type HealthCheck,
   type InstanceGroup,
+  type KeyInterval,
   type KeyRange,
   type Node,
   type NodeCoordinate,
@@ -34,6 +36,8 @@ const RANGE_WORK = 8;
 /** Expired ranges must fit into one log entry. */
 const RANGES_MAX_CHARS = 256 * 1024;
 const ID_PREFIX = /^[0-9a-f]{2}[0-9a-f-]*$/i;
+
+const allKeysFrom = (first: string): readonly KeyInterval[] => [{ first, end: undefined }];
 
 /** Reads of the index table. They are not recorded as dependencies: an index is the version of a result, not part of it. */
 export class IndexView {
@@ -272,13 +276,20 @@ export class ReadView extends IndexView {
     }
     return ranges.toSorted((a, b) => compareKeys(a.First, b.First));
   }
-  /** Yields the entries with the prefix whose keys come after `after`, in order. The state must not change meanwhile. */
-  *keysAfter(prefix: string, after: string): Generator<DirEntry> {
-    this.#dependencies.add(dependency.keyPrefix(prefix));
-    const first = compareKeys(after, prefix) < 0 ? prefix : after;
-    for (const [key, entry] of this.#tables.kv.rows.entriesFrom(first)) {
-      if (!startsWith(key, prefix)) return;
-      if (key !== after || after === "") yield entry;
+  /**
+   * Yields the entries with the prefix whose keys come after `after`, in order. The state must not change meanwhile.
+   *
+   * @param intervals sorted parts of the prefix. Other keys are not visited, because the duration would tell their names.
+   */
+  *keysAfter(prefix: string, after: string, intervals = allKeysFrom(prefix)): Generator<DirEntry> {
+    if (intervals.length > 0) this.#dependencies.add(dependency.keyPrefix(prefix));
+    for (const interval of intervals) {
+      if (!isBeforeEnd(after, interval)) continue;
+      const first = compareKeys(after, interval.first) < 0 ? interval.first : after;
+      for (const [key, entry] of this.#tables.kv.rows.entriesFrom(first)) {
+        if (!isBeforeEnd(key, interval) || !startsWith(key, prefix)) break;
+        if (key !== after || after === "") yield entry;
+      }
     }
   }
   keysUnder(prefix: string): DirEntry[] {
@@ -290,18 +301,20 @@ export class ReadView extends IndexView {
    * starts with the prefix, and those of deleted trees that contained it. Consul ignores the second kind: its index of
    * `a/` can decrease when the tree `a` is deleted.
    *
-   * @param counts whether a tombstone with this key counts; default: all do
+   * @param intervals the parts of the prefix that count
    */
-  tombstoneIndex(prefix: string, counts: (key: string) => boolean = () => true): number {
-    this.#dependencies.add(dependency.keyPrefix(prefix));
-    const { tombstones } = this.#tables;
+  tombstoneIndex(prefix: string, intervals = allKeysFrom(prefix)): number {
+    if (intervals.length > 0) this.#dependencies.add(dependency.keyPrefix(prefix));
+    const { rows } = this.#tables.tombstones;
     let highest = 0;
-    if (tombstones.size === 0) return highest;
-    tombstones.rows.forPrefix(prefix, ({ Key, Index }) => {
-      if (Index > highest && counts(Key)) highest = Index;
-    });
-    for (const [key, { Index }] of tombstones.rows.prefixesOf(prefix)) {
-      if (Index > highest && counts(key)) highest = Index;
+    if (rows.size === 0) return highest;
+    for (const interval of intervals) {
+      for (const [key, { Index }] of rows.entriesFrom(interval.first)) {
+        if (!isBeforeEnd(key, interval) || !startsWith(key, prefix)) break;
+        highest = Math.max(highest, Index);
+      }
+      for (const [, { Index }] of rows.prefixesOf(interval.first))
+        highest = Math.max(highest, Index);
     }
     return highest;
   }

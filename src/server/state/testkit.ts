@@ -1,6 +1,8 @@
 /** For tests: recorded commands of Consul's log, and records in the JSON form of the recordings. */
 import { encodeGoText } from "../../msgpack/go-text.ts";
 
+export { OrderedMap } from "./ordered-map.ts";
+
 export interface RecordedCommand {
   readonly file: string;
   readonly bytes: Uint8Array;

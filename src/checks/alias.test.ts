@@ -196,6 +196,7 @@ describe("an alias of a local service", () => {
     using _y = start(platform, { AliasService: "a" }, contextOf("y"));
     await platform.clock.run(1_000);
     const changesThen = changes;
+    expect(changes).toBeLessThanOrEqual(10);
     await platform.clock.run(600_000);
     expect(changes).toBe(changesThen);
     expect(changes).toBeLessThan(200);

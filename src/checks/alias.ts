@@ -111,11 +111,17 @@ export function retryDelayMs(failureCount: number): number {
   return Math.min(MAX_RETRY_DELAY_MS, 1_000 * 2 ** (failureCount - 3));
 }
 
+const QUOTE_START = "Aliased check ";
+const QUOTES_MAX = 5;
+
+/** Aliases in a cycle add a quote in each round. Without a limit, they would change their outputs hundreds of times. */
+const cutQuotes = (output: string): string =>
+  output.split(QUOTE_START, QUOTES_MAX).join(QUOTE_START);
+
 /**
  * Returns the status of the first critical check, else of the last warning one, and quotes its output if it is readable.
  *
- * The alias ignores itself; Consul's does not, and can stay critical forever. Two aliases that refer to each other also
- * quote each other, so `outputMaxLength` limits the output.
+ * The alias ignores itself; Consul's does not, and can stay critical forever.
  */
 export function evaluateAlias(
   { checks, hasService, isReadable }: AliasedChecks,
@@ -132,7 +138,7 @@ export function evaluateAlias(
       // V8 keeps the whole text in memory for a slice of it, so the parts are cut before they are joined.
       const name = JSON.stringify(Name.slice(0, outputMaxLength));
       const output = isReadable(check)
-        ? `Aliased check ${name} failing: ${Output.slice(0, outputMaxLength)}`
+        ? `${QUOTE_START}${name} failing: ${cutQuotes(Output.slice(0, outputMaxLength))}`
         : "Aliased check failing";
       worst = { status: Status, output: output.slice(0, outputMaxLength) };
       if (Status === "critical") return worst;

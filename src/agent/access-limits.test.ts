@@ -106,3 +106,56 @@ test("the checks of an ID stay when another token registers it with another name
     c: { ServiceName: "db" },
   });
 });
+
+const idOf = ({ body }: { readonly body: string }): string =>
+  (JSON.parse(body) as { ID: string }).ID;
+
+test("a denied transaction does not tell that a key is in its lock delay", async () => {
+  await using agent = await startWith("");
+  await agent.put("/v1/catalog/register", { Node: "n", Address: "10.0.0.1" });
+  const body = JSON.stringify({ Node: "n", NodeChecks: [] });
+  const Session = idOf(
+    await agent.send({ method: "PUT", path: `/v1/session/create?token=${ROOT}`, body }),
+  );
+  const ops = [{ KV: { Verb: "lock", Key: "leader", Session } }];
+  await agent.put("/v1/txn", ops);
+  await agent.put(`/v1/session/destroy/${Session}`, {});
+  const lock = async (path: string) =>
+    (await agent.send({ method: "PUT", path, body: JSON.stringify(ops) })).body;
+  expect(await lock(`/v1/txn?token=${ROOT}`)).toContain("lock delay");
+  expect(await lock("/v1/txn")).toContain("Permission denied");
+});
+
+test.each([
+  ["/v1/query", { Name: "payroll", Service: { Service: "web" } }],
+  ["/v1/connect/intentions", { SourceName: "web", DestinationName: "payroll", Action: "allow" }],
+])("a denied request to %s with an ID does not name the hidden record", async (path, record) => {
+  await using agent = await startWith("");
+  const body = JSON.stringify(record);
+  const id = idOf(await agent.send({ method: "POST", path: `${path}?token=${ROOT}`, body }));
+  for (const method of ["GET", "DELETE"] as const) {
+    expect((await agent.send({ method, path: `${path}/${id}` })).body).toContain('on "<hidden>"');
+  }
+});
+
+test("the filters of an event apply to hidden services", async () => {
+  await using agent = await startWith('event "e" { policy = "write" }');
+  await agent.put("/v1/agent/service/register", { Name: "payroll" });
+  for (const start of ["pay", "tax"])
+    await agent.send({ method: "PUT", path: `/v1/event/fire/e?service=${start}` });
+  await agent.platform.clock.run(1000);
+  expect(await agent.get("/v1/event/list")).toMatchObject([{ ServiceFilter: "pay" }]);
+});
+
+test("sorts readable nodes by their distance from a hidden one", async () => {
+  await using agent = await startWith('node_prefix "mine" { policy = "read" }');
+  for (const [at, Node] of ["mine1", "mine2", "hidden"].entries()) {
+    await agent.put("/v1/catalog/register", { Node, Address: "10.0.0.1" });
+    await agent.put("/v1/coordinate/update", { Node, Coord: { Vec: [at, 0, 0, 0, 0, 0, 0, 0] } });
+  }
+  await agent.platform.clock.run(10_000);
+  expect(await agent.get("/v1/catalog/nodes?near=hidden")).toMatchObject([
+    { Node: "mine2" },
+    { Node: "mine1" },
+  ]);
+});

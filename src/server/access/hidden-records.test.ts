@@ -392,3 +392,52 @@ test("a denied renewal does not name the node of a hidden session", async () => 
     `'session:write' on "<hidden>"`,
   );
 });
+
+test.each(["Catalog.NodeServices", "Catalog.NodeServiceList"] as const)(
+  "%s ignores the IDs of hidden nodes",
+  async (method) => {
+    const { apply, call, delegate, token: Token } = await setUp('node "mine" { policy = "read" }');
+    for (const [node, start] of [
+      ["mine", "aa11"],
+      ["other", "aa22"],
+    ] as const) {
+      const ID = `${start}0000-0000-4000-8000-000000000000`;
+      apply({ type: "Register", body: { ...registration(node), ID } });
+    }
+    const find = (Node: string) => delegate.call(method, query({ Node, Token }));
+    expect((await call(method, query({ Node: "aa22" }))).value.NodeServices?.Node?.Node).toBe(
+      "other",
+    );
+    expect(await find("aa22")).toEqual(await find("aa33"));
+    expect((await find("aa")).value.NodeServices?.Node?.Node).toBe("mine");
+  },
+);
+
+const BY_META = { ...HEALTH, State: "any", NodeMetaFilters: { rack: "r7" } };
+const BY_TAG = { ...HEALTH, ServiceTags: ["blue"] };
+
+test.each<readonly [method: MethodName, rules: string, args: object]>([
+  ["Catalog.ListNodes", WEB, BY_META],
+  ["Catalog.ListServices", WEB, BY_META],
+  ["Health.ChecksInState", WEB, BY_META],
+  ["Catalog.ServiceNodes", WEB, { ...BY_META, ServiceName: "web" }],
+  ["Health.ServiceNodes", WEB, { ...BY_META, ServiceName: "web" }],
+  ["Catalog.ServiceNodes", NODE, BY_TAG],
+  ["Health.ServiceNodes", NODE, BY_TAG],
+])("%s does not compare hidden tags or metadata: %s", async (method, rules, args) => {
+  const { call, delegate, store, token: Token } = await setUp(rules);
+  const view = store.view();
+  let readCount = 0;
+  const counted = (value: string) => ({
+    get: () => {
+      readCount += 1;
+      return value;
+    },
+  });
+  Object.defineProperty(view.node("vault")?.Meta, "rack", counted("r7"));
+  Object.defineProperty(view.service("vault", "p1")?.Service.Tags, 0, counted("blue"));
+  await delegate.call(method, query({ ...args, Token }));
+  expect(readCount).toBe(0);
+  await call(method, query(args));
+  expect(readCount).toBeGreaterThan(0);
+});

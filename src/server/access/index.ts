@@ -23,6 +23,7 @@ export {
   canReadCheck,
   canReadInstance,
   canReadNode,
+  canReadService,
   readableInstances,
   readablePart,
 } from "./catalog.ts";

@@ -1,5 +1,5 @@
 /** Access to intentions: to those of a destination, and for reading also to those of a source. */
-import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import type { Intention } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
@@ -21,12 +21,10 @@ export function requireIntentionWrite(
   view: ReadView,
 ): void {
   const known = Op === "create" ? undefined : view.intentions.find(given.ID);
+  if (known !== undefined)
+    requireAccessToStored(caller, "intention", known.DestinationName, "write");
   // An update can give the intention another destination.
-  const destinations = [known, Op === "delete" ? undefined : given];
-  for (const intention of destinations) {
-    if (intention === undefined) continue;
-    requireAccess(caller, "intention", intention.DestinationName, "write");
-  }
+  if (Op !== "delete") requireAccess(caller, "intention", given.DestinationName, "write");
   if (Op === "delete" && known === undefined) requireAccess(caller, "intention", "*", "write");
 }
 
@@ -38,7 +36,7 @@ export const intentionAccess: AccessRules<"Intention"> = {
   "Intention.Get": (caller) => (reply) => {
     const [intention] = reply.value.Intentions;
     if (intention !== undefined && !canRead(caller, intention)) {
-      requireAccess(caller, "intention", intention.DestinationName, "read");
+      requireAccessToStored(caller, "intention", intention.DestinationName, "read");
     }
     return reply;
   },

@@ -2,7 +2,7 @@
  * Access to prepared queries. A query without a name is bound to a session, and belongs to everybody who knows its ID. A query
  * can have a token of its own, with which it runs; only callers with `acl:write` see it. They can read all queries.
  */
-import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import { REDACTED_SECRET, type PreparedQuery } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
@@ -10,10 +10,11 @@ export const preparedQueryAccess: AccessRules<"PreparedQuery"> = {
   /** An update needs access to the old name and to the new one. */
   "PreparedQuery.Apply": (caller, { Op, Query }, { view, pending }) => {
     const known = Op === "create" ? undefined : view.preparedQuery(Query.ID);
-    const affected = [...(Op === "delete" ? [] : [Query]), ...(known === undefined ? [] : [known])];
-    for (const { Name } of affected.filter(hasName)) requireAccess(caller, "query", Name, "write");
-    for (const name of pending.namesOfQuery(Query.ID))
-      requireAccess(caller, "query", name, "write");
+    if (Op !== "delete" && hasName(Query)) requireAccess(caller, "query", Query.Name, "write");
+    const stored = known !== undefined && hasName(known) ? [known.Name] : [];
+    for (const name of [...stored, ...pending.namesOfQuery(Query.ID)]) {
+      requireAccessToStored(caller, "query", name, "write");
+    }
     return undefined;
   },
   "PreparedQuery.Get": (caller) =>
@@ -52,7 +53,7 @@ const isManager = ({ authorizer }: ResolvedToken): boolean => authorizer.allows(
 function requireQueryRead(caller: ResolvedToken, query: PreparedQuery): void {
   const { Name } = query;
   if (!hasName(query) || caller.authorizer.allows("query", Name, "read")) return;
-  if (!isManager(caller)) requireAccess(caller, "query", Name, "read");
+  if (!isManager(caller)) requireAccessToStored(caller, "query", Name, "read");
 }
 
 const redacted = (caller: ResolvedToken, query: PreparedQuery): PreparedQuery =>

@@ -29,6 +29,7 @@ import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
+  comparableNodes,
   FilterCache,
   metaCacheKey,
   missingMeta,
@@ -36,8 +37,10 @@ import {
   nearNodeOf,
   partialReader,
   readableFilter,
+  readableNodes,
   sortByDistance,
   withNonNullTags,
+  type NodeSet,
 } from "./list-options.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler, type Query } from "./blocking-query.ts";
 import { withVirtualIp } from "./virtual-ip.ts";
@@ -103,9 +106,11 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       (reader, { Node }) => canReadNode(reader, Node),
     );
     const { NodeMetaFilters } = args;
+    const nodes = comparableNodes(args, caller);
     return {
       cacheKey: cacheKeyOf(
         "Catalog.ListNodes",
+        nodes.cacheKey,
         filterKey,
         metaCacheKey(NodeMetaFilters),
         nearNodeOf(args),
@@ -113,6 +118,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       evaluate: (view) => {
         const found = view
           .nodes()
+          .filter(({ Node }) => nodes.has(Node))
           .filter((node) => missingMeta(node.Meta, NodeMetaFilters) === undefined && matches(node));
         return { Nodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
       },
@@ -135,7 +141,9 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       ),
       evaluate: (view) => {
         if (!hasMetaFilter && Filter === "") return { Services: view.tagsByService() };
-        const nodes = hasMetaFilter ? nodesWithMeta(view, NodeMetaFilters) : undefined;
+        const nodes = hasMetaFilter
+          ? nodesWithMeta(view, NodeMetaFilters, readableNodes(reader))
+          : undefined;
         const instances = view.services().filter(isReadable);
         const found =
           Filter === ""
@@ -196,10 +204,11 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
+    const nodes = readableNodes(caller, Node);
     return {
-      cacheKey: cacheKeyOf("Catalog.NodeServices", Node, filterKey),
+      cacheKey: cacheKeyOf("Catalog.NodeServices", Node, filterKey, nodes.cacheKey),
       evaluate: (view) => {
-        const found = servicesOfNode(view, Node, matches);
+        const found = servicesOfNode(view, Node, nodes, matches);
         if (found === undefined) return { NodeServices: null };
         const Services = Object.create(null) as Record<string, NodeService>;
         for (const service of found.services) Services[service.ID] = service;
@@ -211,10 +220,11 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   }),
   "Catalog.NodeServiceList": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
+    const nodes = readableNodes(caller, Node);
     return {
-      cacheKey: cacheKeyOf("Catalog.NodeServiceList", Node, filterKey),
+      cacheKey: cacheKeyOf("Catalog.NodeServiceList", Node, filterKey, nodes.cacheKey),
       evaluate: (view) => {
-        const found = servicesOfNode(view, Node, matches);
+        const found = servicesOfNode(view, Node, nodes, matches);
         return {
           NodeServices: { Node: found?.node ?? null, Services: found?.services ?? null },
         };
@@ -253,8 +263,14 @@ function checksWithDefaults({ Node, Check, Checks }: RegisterRequest): readonly 
   }));
 }
 
-function nodesWithMeta(view: ReadView, wanted: Readonly<Record<string, string>>): Set<string> {
-  const nodes = view.nodes().filter((node) => missingMeta(node.Meta, wanted) === undefined);
+function nodesWithMeta(
+  view: ReadView,
+  wanted: Readonly<Record<string, string>>,
+  readable: NodeSet,
+): Set<string> {
+  const nodes = view
+    .nodes()
+    .filter((node) => readable.has(node.Node) && missingMeta(node.Meta, wanted) === undefined);
   return new Set(nodes.map((node) => node.Node));
 }
 
@@ -287,9 +303,11 @@ function instancesQuery(
     (reader, { Node, ServiceName }) => canReadInstance(reader, Node, ServiceName),
   );
   const { ServiceName, ServiceTags, NodeMetaFilters } = args;
+  const nodes = comparableNodes(args, caller);
   return {
     cacheKey: cacheKeyOf(
       method,
+      nodes.cacheKey,
       ServiceName,
       args.ServiceAddress ?? "",
       JSON.stringify(ServiceTags),
@@ -301,7 +319,10 @@ function instancesQuery(
     evaluate: (view) => {
       const repeated = new RepeatedRecords();
       const found = withCentralConfig(view, args, caller, instances(view))
-        .filter(({ Service }) => missingTag(Service.Tags, ServiceTags) === undefined)
+        .filter(
+          ({ Node, Service }) =>
+            nodes.has(Node) && missingTag(Service.Tags, ServiceTags) === undefined,
+        )
         .flatMap((record) => {
           const node = view.nodeOf(record);
           if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return [];
@@ -345,9 +366,10 @@ function serviceNode(node: Node, service: NodeService): ServiceNode {
 function servicesOfNode(
   view: ReadView,
   nameOrId: string,
+  readable: NodeSet,
   matches: (record: ServiceRecord) => boolean,
 ): { readonly node: Node; readonly services: readonly NodeService[] } | undefined {
-  const node = view.nodeByNameOrId(nameOrId);
+  const node = view.nodeByNameOrId(nameOrId, readable.has);
   if (node === undefined) return undefined;
   const services = view
     .servicesOfNode(node.Node)

@@ -21,6 +21,7 @@ import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.t
 import type { Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import {
+  comparableNodes,
   FilterCache,
   metaCacheKey,
   missingMeta,
@@ -102,9 +103,11 @@ function instancesQuery(
     (reader, { Node, Service }) => canReadInstance(reader, Node.Node, Service.Service),
   );
   const reasonsAgainst = exclusionRule(args, matches);
+  const nodes = comparableNodes(args, caller);
   return {
     cacheKey: cacheKeyOf(
       method,
+      nodes.cacheKey,
       args.ServiceName,
       args.Status,
       JSON.stringify(args.ServiceTags),
@@ -118,6 +121,7 @@ function instancesQuery(
       const Excluded: ExcludedInstance[] = [];
       const join = new InstanceJoin(view, withNonNullServiceTags);
       for (const record of withCentralConfig(view, args, caller, instances(view))) {
+        if (!nodes.has(record.Node)) continue;
         const found = join.get(record);
         if (found === undefined) continue;
         const instance = { ...found, Service: withNonNullTags(found.Service) };
@@ -194,12 +198,20 @@ function checksQuery(
   const { matches, filterKey } = readableFilter(checkFilters, args.Filter, caller, canReadCheck);
   const { NodeMetaFilters } = args;
   const hasMetaFilter = Object.keys(NodeMetaFilters).length > 0;
+  const nodes = comparableNodes(args, caller);
   const isOnWantedNode = (view: ReadView, check: HealthCheck): boolean => {
+    if (!nodes.has(check.Node)) return false;
     const node = view.node(check.Node);
     return node !== undefined && missingMeta(node.Meta, NodeMetaFilters) === undefined;
   };
   return {
-    cacheKey: cacheKeyOf(...of, metaCacheKey(NodeMetaFilters), filterKey, nearNodeOf(args)),
+    cacheKey: cacheKeyOf(
+      ...of,
+      nodes.cacheKey,
+      metaCacheKey(NodeMetaFilters),
+      filterKey,
+      nearNodeOf(args),
+    ),
     evaluate: (view) => {
       const all = checks(view);
       const found = hasMetaFilter ? all.filter((check) => isOnWantedNode(view, check)) : all;

@@ -1,6 +1,6 @@
 /** The options of lists: a filter expression, node metadata, tags, and sorting by distance (Consul HTTP API, `?near=`). */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { canReadCatalog } from "../access/index.ts";
+import { canReadCatalog, canReadNode, canReadService } from "../access/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   foldCase,
@@ -88,6 +88,41 @@ export function readableFilter<R extends object>(
 }
 
 type Metadata = Readonly<Record<string, string>>;
+
+export interface NodeSet {
+  readonly has: (node: string) => boolean;
+  /** The part of a cache key that identifies the set. */
+  readonly cacheKey: string;
+}
+const ALL_NODES: NodeSet = { has: () => true, cacheKey: "" };
+
+interface Selection {
+  readonly NodeMetaFilters: Metadata;
+  readonly ServiceTags?: readonly string[];
+  readonly ServiceName?: string;
+}
+
+/**
+ * Returns the nodes on which a request may compare tags and metadata. Otherwise its duration would confirm a guess about hidden ones.
+ */
+export function comparableNodes(
+  { NodeMetaFilters, ServiceTags = [], ServiceName = "" }: Selection,
+  caller: ResolvedToken | undefined,
+): NodeSet {
+  if (caller === undefined) return ALL_NODES;
+  if (ServiceTags.length > 0) {
+    if (!canReadService(caller, ServiceName)) return { has: () => false, cacheKey: "none" };
+  } else if (pairsOf(NodeMetaFilters).length === 0) return ALL_NODES;
+  return readableNodes(caller);
+}
+
+/** @param requested see `Authorizer.allowsAll` */
+export function readableNodes(caller: ResolvedToken | undefined, requested?: string): NodeSet {
+  if (caller === undefined || caller.authorizer.allowsAll("node", "read", requested))
+    return ALL_NODES;
+  return { has: (node) => canReadNode(caller, node), cacheKey: permissionKeyOf(caller) };
+}
+
 /** Clients send long lists, which must not be read again for each record. */
 const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 /** Maps each tag in lower case to the tag. */

@@ -170,8 +170,9 @@ function validate(
   for (const [OpIndex, op] of ops.entries()) {
     const What =
       faultOf(context, op) ??
-      (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined) ??
-      denied.find((error) => error.OpIndex === OpIndex)?.What;
+      denied.find((error) => error.OpIndex === OpIndex)?.What ??
+      // Last, because it tells the state of the key.
+      (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
     if (What !== undefined) (faults ??= []).push({ OpIndex, What });
   }
   return faults;
@@ -298,31 +299,27 @@ function kvFault(
   { Verb, DirEnt }: NonNullable<TxnOp["KV"]>,
 ): string | undefined {
   if (DirEnt.Key === "" && Verb !== "delete-tree") return "Must provide key";
-  const fault = entryFault(DirEnt) ?? replicatedKeyFault(context, Verb, DirEnt.Key);
-  if (fault !== undefined) return fault;
-  // The state machine cannot check this, because only the leader measures lock delays.
-  if (Verb === "lock" && context.lockDelayMs(DirEnt.Key) > 0) {
-    return `failed to lock key ${goQuote(DirEnt.Key)} due to lock delay`;
-  }
-  return undefined;
+  return entryFault(DirEnt) ?? replicatedKeyFault(context, Verb, DirEnt.Key);
 }
 
 /**
- * Returns an error for a lock whose holder can only lose it by an earlier operation of the same transaction, which ends the holder's
- * session: the lock delay would begin after the lock was acquired.
+ * Returns an error for a key in its lock delay, which only the leader measures. This includes a lock whose holder an earlier
+ * operation can end: the delay would begin after the lock was acquired.
  */
 function lockFault(
-  { store }: EndpointContext,
+  context: EndpointContext,
   KV: NonNullable<TxnOp["KV"]>,
   earlier: readonly TxnOp[],
 ): string | undefined {
-  if (earlier.every((op) => op.KV !== null)) return undefined;
-  const view = store.view();
   const { Key, Session } = KV.DirEnt;
+  const describe = (): string => `failed to lock key ${goQuote(Key)} due to lock delay`;
+  if (context.lockDelayMs(Key) > 0) return describe();
+  if (earlier.every((op) => op.KV !== null)) return undefined;
+  const view = context.store.view();
   const holder = view.session(view.key(Key)?.Session ?? "");
   if (holder === undefined || holder.ID === Session || holder.LockDelay === 0) return undefined;
   const isReleased = earlier.some((op) => op.KV?.Verb === "unlock" && op.KV.DirEnt.Key === Key);
-  return isReleased ? undefined : `failed to lock key ${goQuote(Key)} due to lock delay`;
+  return isReleased ? undefined : describe();
 }
 
 function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefined {

@@ -105,14 +105,18 @@ export class ReadView extends IndexView {
     return this.#tables.nodes.index("byId").get(foldCase(id));
   }
 
-  /** Finds a node by its name, its ID or a unique prefix of its ID (2 or more hex digits). */
-  nodeByNameOrId(nameOrId: string): Node | undefined {
+  /**
+   * Finds a node by its name, its ID or a unique prefix of its ID (2 or more hex digits).
+   *
+   * @param isReadable the IDs of other nodes are ignored: otherwise a caller could find them out, digit by digit
+   */
+  nodeByNameOrId(nameOrId: string, isReadable = (_node: string) => true): Node | undefined {
     const named = this.node(nameOrId);
     if (named !== undefined || !ID_PREFIX.test(nameOrId)) return named;
     this.#dependencies.add(dependency.row(indexRow.nodes));
     const found: Node[] = [];
     this.#tables.nodes.index("byId").forPrefix(foldCase(nameOrId), (node) => {
-      found.push(node);
+      if (isReadable(node.Node)) found.push(node);
       return found.length < 2;
     });
     const [only] = found;

@@ -80,7 +80,7 @@ export function parseQuery(raw: string): Query | undefined {
 const NOT_ENCODED = /^[!-$&-*,-~]*$/;
 
 function unescapeQuery(text: string): string | undefined {
-  return NOT_ENCODED.test(text) ? text : percentDecodeKey(text, { plusIsSpace: true });
+  return NOT_ENCODED.test(text) ? text : percentDecodeKey(text, { isPlusSpace: true });
 }
 
 function escapeQuery(text: string): string {

@@ -48,10 +48,50 @@ export function clipIntervals(
   intervals: readonly KeyInterval[],
   outer: KeyInterval,
 ): readonly KeyInterval[] {
-  return intervals
-    .filter((one) => isBeforeEnd(outer.first, one) && isBeforeEnd(one.first, outer))
-    .map(({ first, end }) => ({
-      first: compareKeys(first, outer.first) < 0 ? outer.first : first,
-      end: end !== undefined && isBeforeEnd(end, outer) ? end : outer.end,
-    }));
+  const clipped = intervals.slice(
+    countWhile(intervals, (one) => !isBeforeEnd(outer.first, one)),
+    countWhile(intervals, (one) => isBeforeEnd(one.first, outer)),
+  );
+  const [head] = clipped;
+  if (head !== undefined && compareKeys(head.first, outer.first) < 0) {
+    clipped[0] = { first: outer.first, end: head.end };
+  }
+  const tail = clipped.at(-1);
+  if (tail !== undefined && outer.end !== undefined && isBeforeEnd(outer.end, tail)) {
+    clipped[clipped.length - 1] = { first: tail.first, end: outer.end };
+  }
+  return clipped;
+}
+
+/** Counts the matching items with a binary search. They must precede all others. */
+function countWhile<T>(items: readonly T[], matches: (item: T) => boolean): number {
+  let low = 0;
+  for (let high = items.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if (matches(items[middle] as T)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/**
+ * Yields the values in sorted intervals.
+ *
+ * @param entriesFrom searches a sorted collection. It is not called for an interval if no key lies between the previous one and its end.
+ */
+export function* scanIntervals<V>(
+  intervals: readonly KeyInterval[],
+  entriesFrom: (first: string) => Iterable<readonly [string, V]>,
+): Generator<V> {
+  for (let at = 0, interval; (interval = intervals[at]) !== undefined;) {
+    let next = intervals.length;
+    for (const [key, value] of entriesFrom(interval.first)) {
+      if (!isBeforeEnd(key, interval)) {
+        next = countWhile(intervals, (one) => !isBeforeEnd(key, one));
+        break;
+      }
+      yield value;
+    }
+    at = Math.max(at + 1, next);
+  }
 }

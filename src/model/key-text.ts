@@ -19,10 +19,10 @@ export function encodeKeyText(text: string): Uint8Array {
 /**
  * Decodes the key in a URL path from Node, which has one character per byte, or `%XX`.
  *
- * @param plusIsSpace for query strings. The result of `replaceAll` would keep an object for each `+`.
+ * @param isPlusSpace decodes `+` as a space, as in query strings
  * @returns undefined for an invalid escape
  */
-export function percentDecodeKey(path: string, { plusIsSpace = false } = {}): string | undefined {
+export function percentDecodeKey(path: string, { isPlusSpace = false } = {}): string | undefined {
   if (/^[^%+\u0080-\uffff]*$/.test(path)) return path;
   const bytes = new Uint8Array(path.length * 3);
   let at = 0;
@@ -34,7 +34,7 @@ export function percentDecodeKey(path: string, { plusIsSpace = false } = {}): st
       bytes[at++] = Number.parseInt(digits, 16);
       i += 2;
     } else if (code <= 0xff) {
-      bytes[at++] = plusIsSpace && code === 0x2b ? 0x20 : code;
+      bytes[at++] = isPlusSpace && code === 0x2b ? 0x20 : code;
     } else {
       const character = String.fromCodePoint(path.codePointAt(i) ?? code);
       i += character.length - 1;

@@ -42,13 +42,21 @@ test.each([
     fc.asyncProperty(...inputs, async (lines, stored, Prefix, After) => {
       const rules = parsePolicy(lines.join("\n"));
       const authorizer = createAuthorizer([{ id: "", name: "", rules }], "deny");
-      const { delegate, Token } = await setUp(lines.join("\n"), stored);
+      const { apply, delegate, Token } = await setUp(lines.join("\n"), stored);
       const args = query({ Prefix, After, Seperator: "", Token });
       const expected = stored
         .filter((key) => key.startsWith(Prefix) && compareKeys(key, After) > 0)
         .filter((key) => authorizer.allows("key", key, "read"));
       const { value } = await delegate.call("KVS.ListKeys", args);
       expect(value.Keys).toEqual(expected.toSorted(compareKeys));
+      const list = () => delegate.call("KVS.ListKeys", { ...args, After: "" });
+      for (const key of stored.slice(0, 20)) {
+        const before = await list();
+        apply(kvs("delete-tree", key));
+        const after = await list();
+        const hasChanged = after.value.Keys.length < before.value.Keys.length;
+        expect(after.meta.Index).toBeGreaterThanOrEqual(before.meta.Index + Number(hasChanged));
+      }
     }),
     { numRuns: 300 },
   );
@@ -91,4 +99,14 @@ test("a list returns when a tree is deleted whose own key is hidden", async () =
   const before = await indexOf();
   apply(kvs("delete-tree", "app"));
   expect(await indexOf()).toBeGreaterThan(before);
+});
+
+test("a list does not search for each of thousands of rules", async () => {
+  const rules = Array.from({ length: 2000 }, (_, at) => `key_prefix "${at}/" { policy = "read" }`);
+  const { apply, delegate, Token } = await setUp(rules.join("\n"), ["500/a", "700/a"]);
+  apply(kvs("delete", "700/a"));
+  const search = vi.spyOn(OrderedMap.prototype, "entriesFrom");
+  const { value } = await delegate.call("KVS.List", query({ Key: "", Token }));
+  expect(value.Entries).toMatchObject([{ Key: "500/a" }]);
+  expect(search).toHaveBeenCalledTimes(4);
 });

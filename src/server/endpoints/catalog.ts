@@ -29,7 +29,7 @@ import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 import {
-  comparableNodes,
+  selectComparableNodes,
   FilterCache,
   metaCacheKey,
   missingMeta,
@@ -37,7 +37,7 @@ import {
   nearNodeOf,
   partialReader,
   readableFilter,
-  readableNodes,
+  selectReadableNodes,
   sortByDistance,
   withNonNullTags,
   type NodeSet,
@@ -106,7 +106,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       (reader, { Node }) => canReadNode(reader, Node),
     );
     const { NodeMetaFilters } = args;
-    const nodes = comparableNodes(args, caller);
+    const nodes = selectComparableNodes(args, caller);
     return {
       cacheKey: cacheKeyOf(
         "Catalog.ListNodes",
@@ -142,7 +142,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       evaluate: (view) => {
         if (!hasMetaFilter && Filter === "") return { Services: view.tagsByService() };
         const nodes = hasMetaFilter
-          ? nodesWithMeta(view, NodeMetaFilters, readableNodes(reader))
+          ? nodesWithMeta(view, NodeMetaFilters, selectReadableNodes(reader))
           : undefined;
         const instances = view.services().filter(isReadable);
         const found =
@@ -204,7 +204,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
-    const nodes = readableNodes(caller, Node);
+    const nodes = selectReadableNodes(caller, Node);
     return {
       cacheKey: cacheKeyOf("Catalog.NodeServices", Node, filterKey, nodes.cacheKey),
       evaluate: (view) => {
@@ -220,7 +220,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   }),
   "Catalog.NodeServiceList": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
-    const nodes = readableNodes(caller, Node);
+    const nodes = selectReadableNodes(caller, Node);
     return {
       cacheKey: cacheKeyOf("Catalog.NodeServiceList", Node, filterKey, nodes.cacheKey),
       evaluate: (view) => {
@@ -303,7 +303,7 @@ function instancesQuery(
     (reader, { Node, ServiceName }) => canReadInstance(reader, Node, ServiceName),
   );
   const { ServiceName, ServiceTags, NodeMetaFilters } = args;
-  const nodes = comparableNodes(args, caller);
+  const nodes = selectComparableNodes(args, caller);
   return {
     cacheKey: cacheKeyOf(
       method,

@@ -21,7 +21,7 @@ import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.t
 import type { Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import {
-  comparableNodes,
+  selectComparableNodes,
   FilterCache,
   metaCacheKey,
   missingMeta,
@@ -103,7 +103,7 @@ function instancesQuery(
     (reader, { Node, Service }) => canReadInstance(reader, Node.Node, Service.Service),
   );
   const reasonsAgainst = exclusionRule(args, matches);
-  const nodes = comparableNodes(args, caller);
+  const nodes = selectComparableNodes(args, caller);
   return {
     cacheKey: cacheKeyOf(
       method,
@@ -198,7 +198,7 @@ function checksQuery(
   const { matches, filterKey } = readableFilter(checkFilters, args.Filter, caller, canReadCheck);
   const { NodeMetaFilters } = args;
   const hasMetaFilter = Object.keys(NodeMetaFilters).length > 0;
-  const nodes = comparableNodes(args, caller);
+  const nodes = selectComparableNodes(args, caller);
   const isOnWantedNode = (view: ReadView, check: HealthCheck): boolean => {
     if (!nodes.has(check.Node)) return false;
     const node = view.node(check.Node);

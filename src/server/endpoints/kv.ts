@@ -250,7 +250,7 @@ const weightOf = (entries: readonly DirEntry[]): number =>
 
 /**
  * `highestIndex` is read together with the entries, so that it matches them. Keys that the caller may not read have no effect on it:
- * otherwise it would tell their names, character by character.
+ * otherwise it would tell their names, character by character. The exception is a deleted key that is a prefix of readable ones.
  */
 function entriesUnder(
   view: ReadView,

@@ -105,7 +105,7 @@ interface Selection {
 /**
  * Returns the nodes on which a request may compare tags and metadata. Otherwise its duration would confirm a guess about hidden ones.
  */
-export function comparableNodes(
+export function selectComparableNodes(
   { NodeMetaFilters, ServiceTags = [], ServiceName = "" }: Selection,
   caller: ResolvedToken | undefined,
 ): NodeSet {
@@ -113,11 +113,14 @@ export function comparableNodes(
   if (ServiceTags.length > 0) {
     if (!canReadService(caller, ServiceName)) return { has: () => false, cacheKey: "none" };
   } else if (pairsOf(NodeMetaFilters).length === 0) return ALL_NODES;
-  return readableNodes(caller);
+  return selectReadableNodes(caller);
 }
 
 /** @param requested see `Authorizer.allowsAll` */
-export function readableNodes(caller: ResolvedToken | undefined, requested?: string): NodeSet {
+export function selectReadableNodes(
+  caller: ResolvedToken | undefined,
+  requested?: string,
+): NodeSet {
   if (caller === undefined || caller.authorizer.allowsAll("node", "read", requested))
     return ALL_NODES;
   return { has: (node) => canReadNode(caller, node), cacheKey: permissionKeyOf(caller) };

@@ -47,9 +47,10 @@ export const txnHandlers: Handlers<"Txn"> = {
     requireFewOps(given);
     const Ops = given.map(withDefaults);
     const caller = await context.acl?.tokens.resolve(Token);
-    const keysToLock = Ops.filter(({ KV }) => KV?.Verb === "lock").map(
-      ({ KV }) => KV?.DirEnt.Key ?? "",
-    );
+    // Waiting for a key without permission would tell who holds its lock.
+    const keysToLock = Ops.filter(({ KV }) => KV?.Verb === "lock")
+      .map(({ KV }) => KV?.DirEnt.Key ?? "")
+      .filter((key) => caller?.authorizer.allows("key", key, "write") !== false);
     // A lock must not overtake a command in flight that starts a lock delay.
     for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
     const Errors = validate(context, Ops, caller) ?? sizeFaults(context, Ops, caller);
@@ -303,8 +304,8 @@ function kvFault(
 }
 
 /**
- * Returns an error for a key in its lock delay, which only the leader measures. This includes a lock whose holder an earlier
- * operation can end: the delay would begin after the lock was acquired.
+ * Returns an error for a key in its lock delay, which only the leader measures. An earlier operation can also invalidate the
+ * holder's session: the delay would begin after the lock was acquired.
  */
 function lockFault(
   context: EndpointContext,

@@ -22,7 +22,7 @@ export interface KeyPageOptions {
   readonly readable: ReadableKeys | undefined;
 }
 export interface ReadableKeys {
-  /** Sorted. Only these keys are visited. */
+  /** The sorted intervals of readable keys. Other keys are not visited. */
   readonly intervals: readonly KeyInterval[];
   /** Decides about each visited key, and adds it to the recording of a token. */
   readonly has: (key: string) => boolean;

@@ -4,9 +4,10 @@
  */
 import { refused } from "../../errors/index.ts";
 import {
+  clipIntervals,
   compareKeys,
   DistinctTags,
-  isBeforeEnd,
+  scanIntervals,
   validateUuidPrefix,
   type AutopilotConfig,
   type DirEntry,
@@ -115,8 +116,10 @@ export class ReadView extends IndexView {
     if (named !== undefined || !ID_PREFIX.test(nameOrId)) return named;
     this.#dependencies.add(dependency.row(indexRow.nodes));
     const found: Node[] = [];
-    this.#tables.nodes.index("byId").forPrefix(foldCase(nameOrId), (node) => {
-      if (isReadable(node.Node)) found.push(node);
+    const prefix = foldCase(nameOrId);
+    // The duration must not tell whether further digits match a hidden node.
+    this.#tables.nodes.index("byId").forPrefix(prefix.slice(0, 2), (node, id) => {
+      if (isReadable(node.Node) && id.startsWith(prefix)) found.push(node);
       return found.length < 2;
     });
     const [only] = found;
@@ -287,13 +290,11 @@ export class ReadView extends IndexView {
    */
   *keysAfter(prefix: string, after: string, intervals = allKeysFrom(prefix)): Generator<DirEntry> {
     if (intervals.length > 0) this.#dependencies.add(dependency.keyPrefix(prefix));
-    for (const interval of intervals) {
-      if (!isBeforeEnd(after, interval)) continue;
-      const first = compareKeys(after, interval.first) < 0 ? interval.first : after;
-      for (const [key, entry] of this.#tables.kv.rows.entriesFrom(first)) {
-        if (!isBeforeEnd(key, interval) || !startsWith(key, prefix)) break;
-        if (key !== after || after === "") yield entry;
-      }
+    const { rows } = this.#tables.kv;
+    const rest = clipIntervals(intervals, { first: after, end: undefined });
+    for (const entry of scanIntervals(rest, (first) => rows.entriesFrom(first))) {
+      if (!startsWith(entry.Key, prefix)) return;
+      if (entry.Key !== after || after === "") yield entry;
     }
   }
   keysUnder(prefix: string): DirEntry[] {
@@ -312,13 +313,13 @@ export class ReadView extends IndexView {
     const { rows } = this.#tables.tombstones;
     let highest = 0;
     if (rows.size === 0) return highest;
-    for (const interval of intervals) {
-      for (const [key, { Index }] of rows.entriesFrom(interval.first)) {
-        if (!isBeforeEnd(key, interval) || !startsWith(key, prefix)) break;
-        highest = Math.max(highest, Index);
-      }
-      for (const [, { Index }] of rows.prefixesOf(interval.first))
-        highest = Math.max(highest, Index);
+    const tombstones = scanIntervals(intervals, (first) => {
+      for (const [, { Index }] of rows.prefixesOf(first)) highest = Math.max(highest, Index);
+      return rows.entriesFrom(first);
+    });
+    for (const { Key, Index } of tombstones) {
+      if (!startsWith(Key, prefix)) break;
+      highest = Math.max(highest, Index);
     }
     return highest;
   }

@@ -159,3 +159,10 @@ test("sorts readable nodes by their distance from a hidden one", async () => {
     { Node: "mine1" },
   ]);
 });
+
+test("refuses a config entry with a negative index", async () => {
+  await using agent = await startWith('service "web" { policy = "write" }');
+  const body = JSON.stringify({ Kind: "service-defaults", Name: "web", CreateIndex: -1 });
+  const response = await agent.send({ method: "PUT", path: "/v1/config", body });
+  expect(response.body).toContain("must not be negative");
+});

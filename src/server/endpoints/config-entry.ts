@@ -56,6 +56,9 @@ type WriteContext = Pick<EndpointContext, "apply" | "consulServer" | "platform" 
  */
 const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boolean> =>
   afterOtherWrites(context, "mesh", async () => {
+    if (entry.CreateIndex < 0 || entry.ModifyIndex < 0) {
+      throw refused("CreateIndex and ModifyIndex must not be negative");
+    }
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;

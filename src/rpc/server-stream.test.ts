@@ -1,4 +1,6 @@
 // The server side of an RPC stream: requests may be split into chunks of any size.
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";
@@ -91,7 +93,7 @@ function startStream(
     scope,
   });
   const block = (durationMs: number): void => void (busyMs += durationMs);
-  return { peer, stream, limit, clock, block, scheduler, replies, aborts };
+  return { peer, stream, limit, clock, block, scheduler, replies, aborts, memory };
 }
 
 let seq = 0n;
@@ -456,4 +458,42 @@ test("aborts the calls of thousands of closed streams in portions", async () => 
   expect(countAborted()).toBe(33);
   await clock.run(1);
   expect(countAborted()).toBe(1000);
+});
+
+test("a stream that its client keeps open does not keep a refused request in memory", () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const usedBytes = (): number => {
+    collectGarbage();
+    // V8 frees buffers in the background, and finishes this before the next collection.
+    collectGarbage();
+    return process.memoryUsage().arrayBuffers;
+  };
+  const bytes = request("k".repeat(10_000_000), "KVS.Unknown");
+  const streams = Array.from({ length: 10 }, () => startStream());
+  const before = usedBytes();
+  for (const { stream } of streams) stream.data(bytes);
+  expect(usedBytes() - before).toBeLessThan(30_000_000);
+  expect(streams.every(({ peer }) => peer.hasEnded)).toBe(true);
+});
+
+test("a refused stream and its unread reply count until the client closes it", () => {
+  const { peer, stream, memory } = startStream();
+  peer.isReading = false;
+  stream.data(request("a", "KVS.Unknown"));
+  expect(memory.streams).toBe(1);
+  expect(memory.bytes).toBeGreaterThan(0);
+  stream.closed();
+  expect([memory.streams, memory.bytes]).toEqual([0, 0]);
+});
+
+test("replies to a request with too many elements before it resets the stream", () => {
+  const { peer, stream } = startStream();
+  const writer = new MsgpackWriter();
+  writeRpcRequestHeader(writer, { Seq: 5n, ServiceMethod: "Catalog.Register" });
+  stream.data(Buffer.concat([writer.finish(), Buffer.from("dd00100000", "hex")]));
+  expect(peer.replies()).toEqual([
+    expect.stringMatching(/^5 rpc: cannot read request: .*elements/),
+  ]);
+  expect(peer.isDestroyed).toBe(true);
 });

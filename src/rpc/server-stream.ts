@@ -84,7 +84,7 @@ export interface ServerStreamOptions {
 export class ServerStream implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #options: ServerStreamOptions;
-  readonly #reader = rpcRequestReader();
+  #reader = rpcRequestReader();
   /** Received, and not yet released to the peer. */
   #unreleasedBytes = 0;
   /** Size of the last reply, until it is sent. */
@@ -103,6 +103,9 @@ export class ServerStream implements StreamEvents {
   /** The next request, while `RequestScheduler` delays it. */
   #scheduled: Disposable | undefined;
   #peerHasEnded = false;
+  /** Whether the stream handles no further requests. */
+  #isStopped = false;
+  /** A client can keep its side of a stopped stream open. The stream and its last reply count until both sides are closed. */
   #isClosed = false;
 
   constructor(stream: ByteStream, options: ServerStreamOptions) {
@@ -112,7 +115,7 @@ export class ServerStream implements StreamEvents {
   }
 
   data(bytes: Uint8Array): void {
-    if (this.#isClosed) {
+    if (this.#isStopped) {
       this.#stream.release(bytes.length);
       return;
     }
@@ -136,7 +139,11 @@ export class ServerStream implements StreamEvents {
   }
 
   closed(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#options.memory.addStream(-1);
     this.#stop();
+    this.#reportMemory();
   }
 
   /**
@@ -144,7 +151,7 @@ export class ServerStream implements StreamEvents {
    * @param isScheduled whether the scheduler has started the first request
    */
   #next(isScheduled = false): void {
-    for (; !this.#isClosed && !this.#isWaiting && this.#replyBytes === 0; isScheduled = false) {
+    for (; !this.#isStopped && !this.#isWaiting && this.#replyBytes === 0; isScheduled = false) {
       if (!isScheduled && this.#reader.lengthBytes > 0 && !this.#options.scheduler.mayStart()) {
         this.#schedule();
         break;
@@ -154,7 +161,7 @@ export class ServerStream implements StreamEvents {
       this.#start(message);
     }
     const isIdle = !this.#isWaiting && this.#replyBytes === 0;
-    if (this.#peerHasEnded && isIdle && !this.#isClosed) this.#end();
+    if (this.#peerHasEnded && isIdle && !this.#isStopped) this.#end();
   }
 
   #schedule(): void {
@@ -164,17 +171,21 @@ export class ServerStream implements StreamEvents {
       if (this.#peerHasEnded) this.#abort();
       this.#reportMemory();
     };
-    this.#scheduled = this.#options.scheduler.wait(start, this.#nextMethod(), this.#options.from);
+    this.#scheduled = this.#options.scheduler.wait(
+      start,
+      this.#nextHeader()?.ServiceMethod ?? "",
+      this.#options.from,
+    );
   }
 
-  /** Returns "" for an unknown method, and for a header that is incomplete or invalid. */
-  #nextMethod(): string {
+  /** Returns undefined for an unknown method, and for a header that is incomplete or invalid. */
+  #nextHeader(): RpcRequestHeader | undefined {
     try {
-      const name = this.#reader.peekHeader(USUAL_HEADER_BYTES)?.ServiceMethod ?? "";
-      return isKnownMethod(name) ? name : "";
+      const header = this.#reader.peekHeader(USUAL_HEADER_BYTES);
+      return isKnownMethod(header?.ServiceMethod ?? "") ? header : undefined;
     } catch {
       // `#takeRequest` reports the error.
-      return "";
+      return undefined;
     }
   }
 
@@ -194,7 +205,11 @@ export class ServerStream implements StreamEvents {
       return message;
     } catch (error) {
       this.#options.logger.debug("RPC stream closed", { error: messageOf(error) });
-      this.#stop();
+      const header = this.#nextHeader();
+      // Without a reply, the client would have to assume that its write may have taken effect.
+      if (header !== undefined)
+        this.#write(header, `rpc: cannot read request: ${messageOf(error)}`, nothing);
+      this.closed();
       this.#stream.destroy();
       return undefined;
     }
@@ -239,7 +254,7 @@ export class ServerStream implements StreamEvents {
 
   #fail(header: RpcRequestHeader, error: unknown): void {
     const isExpected = error instanceof RollcallError && error.code !== "disk/failed";
-    if (!isExpected && !this.#isClosed && !this.#peerHasEnded) {
+    if (!isExpected && !this.#isStopped && !this.#peerHasEnded) {
       this.#options.logger.error("RPC call failed", {
         method: header.ServiceMethod,
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
@@ -251,7 +266,7 @@ export class ServerStream implements StreamEvents {
   #reply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
     const { replies } = this.#options;
     if (
-      this.#isClosed ||
+      this.#isStopped ||
       replies.hasRoom ||
       (replies.hasRoomForSmall && isSmall(header, error, write))
     ) {
@@ -275,7 +290,7 @@ export class ServerStream implements StreamEvents {
     if (this.#abortJob !== undefined) this.#options.aborts.delete(this.#abortJob);
     this.#abortJob = undefined;
     this.#callBytes = 0;
-    if (this.#isClosed) return;
+    if (this.#isStopped) return;
     if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
       controllers.push(finished);
     try {
@@ -321,9 +336,9 @@ export class ServerStream implements StreamEvents {
   }
 
   #stop(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#options.memory.addStream(-1);
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#reader = rpcRequestReader();
     if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
     this.#scheduled?.[Symbol.dispose]();
     this.#reportMemory();

@@ -29,6 +29,7 @@ import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
 import type { RebuildQueue } from "./rebuild-queue.ts";
 import { Dependencies, type SharedSources } from "./shared-sources.ts";
+import { TargetBudget } from "./target-budget.ts";
 
 /** Functions that translate the state of the mesh into resources, by the kind of the proxy. */
 const TRANSLATORS: Readonly<Record<string, typeof sidecarResources>> = {
@@ -68,7 +69,7 @@ function findFault(service: NodeService): Fault | undefined {
   return ["resourceExhausted", `more than ${LISTENERS_MAX} upstreams and exposed paths`];
 }
 
-export interface ProxyConfigurationOptions extends SnapshotContext {
+export interface ProxyConfigurationOptions extends Omit<SnapshotContext, "budget"> {
   readonly id: string;
   readonly state: Pick<
     LocalState,
@@ -156,9 +157,10 @@ export class ProxyConfiguration implements Disposable {
     // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
     const isFirst = this.#resources === undefined;
     if (isFirst && this.#options.state.unconfiguredProxies.has(this.#options.id)) return;
+    const budget = new TargetBudget();
     const snapshot = this.#dependencies.run(() =>
       readSnapshot(
-        this.#options,
+        { ...this.#options, budget },
         entry,
         (key, source) => this.#dependencies.read(key, source),
         ({ identity = "", ...access }) => {
@@ -177,7 +179,8 @@ export class ProxyConfiguration implements Disposable {
     this.#previous = snapshot;
     const { state, id, config, logger } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
-    const { proxy, omitted } = omitLargeServices({ ...snapshot, checks });
+    const { proxy, omitted: large } = omitLargeServices({ ...snapshot, checks });
+    const omitted = [...new Set([...large, ...budget.omitted])];
     if (omitted.length > 0) {
       logger.error(
         "Omitting the largest services of a proxy: reduce their routes, subsets or instances",

@@ -411,3 +411,18 @@ test("refuses a gateway that binds hundreds of addresses", async () => {
   expect(await agent.upstreams()).toEqual([]);
   expect(agent.refusals).toEqual(["the gateway binds more than 16 addresses"]);
 });
+
+test.each(["connect-proxy", "mesh-gateway"] as const)(
+  "omits a service with too many targets before it reads them: %s",
+  async (kind) => {
+    using agent = await agentWithSubsets(kind, Array<string>(700).fill(""));
+    const Filter = `${"t".repeat(7800)} not in Service.Tags`;
+    const Subsets = Object.fromEntries(
+      Array.from({ length: 700 }, (_, at) => [`s${at}`, { Filter }]),
+    );
+    agent.writeUnchecked({ Kind: "service-resolver", Name: "db", Subsets });
+    agent.connect();
+    expect(await agent.upstreams()).toEqual(["api"]);
+    expect(agent.filters.count).toBe(0);
+  },
+);

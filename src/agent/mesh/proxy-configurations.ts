@@ -26,7 +26,7 @@ const identityOf = ({ Proxy, Service }: NodeService): string =>
 const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
   a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
 
-export interface ProxyConfigurationsOptions extends Omit<SnapshotContext, "scheduler"> {
+export interface ProxyConfigurationsOptions extends Omit<SnapshotContext, "scheduler" | "budget"> {
   readonly state: Pick<
     LocalState,
     "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"

@@ -1,12 +1,13 @@
 /** Reads where a mesh gateway passes connections on: to the proxies of its datacenter, and to the gateways of the others. */
 import type { GatewayDestination } from "../../connect/xds/index.ts";
-import type { ServiceResolver } from "../../model/index.ts";
+import { oncePer, type ServiceResolver } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readQuery, readServiceNames, repeat, type SourceOptions } from "./proxy-sources.ts";
 import { readGateways } from "./read-gateways.ts";
 import { readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
 import type { Source } from "./shared-sources.ts";
+import { countTarget } from "./target-budget.ts";
 
 const DATACENTERS_EVERY_MS = 30_000;
 
@@ -24,6 +25,13 @@ const datacentersSource = (options: SourceOptions): Source<readonly string[]> =>
     });
   },
 });
+
+const countSubsets = oncePer(({ Name, Subsets }: ServiceResolver) =>
+  Object.values(Subsets ?? {}).reduce(
+    (sum, { Filter }) => sum + countTarget(Name.length + Filter.length),
+    0,
+  ),
+);
 
 /** Returns what is known: a datacenter that does not respond does not affect the others. */
 export function readMeshGateway(
@@ -45,11 +53,15 @@ export function readMeshGateway(
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
   const list = readQuery(context, "ConfigEntry.List", kind, read);
   const resolvers = (list?.Entries ?? []) as readonly ServiceResolver[];
-  const subsetsByService = new Map(resolvers.map(({ Name, Subsets }) => [Name, Subsets]));
+  const resolversByService = new Map(resolvers.map((one) => [one.Name, one]));
   const local = services.flatMap((service) => {
+    const resolver = resolversByService.get(service);
+    const count =
+      countTarget(service.length) + (resolver === undefined ? 0 : countSubsets(resolver));
+    if (!context.budget.take(service, count)) return [];
     const all = [
       ["", { Filter: "", OnlyPassing: false }] as const,
-      ...Object.entries(subsetsByService.get(service) ?? {}),
+      ...Object.entries(resolver?.Subsets ?? {}),
     ];
     return all.flatMap(([subset, { Filter, OnlyPassing }]): readonly GatewayDestination[] => {
       const instances =

@@ -3,6 +3,7 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import {
   MILLISECOND,
+  oncePer,
   type CheckServiceNode,
   type DiscoveryChain,
   type DiscoveryTarget,
@@ -11,8 +12,11 @@ import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
 import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
+import { countTarget, type TargetBudget } from "./target-budget.ts";
 
 export interface SnapshotContext extends SourceOptions {
+  /** New for each snapshot. */
+  readonly budget: TargetBudget;
   readonly config: () => Pick<
     RuntimeConfig,
     "acl" | "advertiseAddr" | "datacenter" | "defaultIntentionPolicy" | "dnsDomain" | "tokens"
@@ -40,6 +44,13 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
   IngressHosts: null,
 });
 
+const countTargets = oncePer(({ Targets }: DiscoveryChain) =>
+  Object.values(Targets ?? {}).reduce(
+    (sum, { ID, Subset }) => sum + countTarget(ID.length + Subset.Filter.length),
+    0,
+  ),
+);
+
 /** Reads how a proxy reaches a service. Returns undefined until everything is known. */
 export function readUpstream(
   context: SnapshotContext,
@@ -60,6 +71,9 @@ export function readUpstream(
   const chain = readChain(context, request, read);
   if (chain === undefined) return undefined;
   const instances = new Map<string, readonly CheckServiceNode[]>();
+  if (!context.budget.take(DestinationName, countTargets(chain))) {
+    return { upstream, chain, instances, isOmitted: true };
+  }
   for (const target of Object.values(chain.Targets ?? {})) {
     const found = readInstances(context, target, Token, read);
     if (found !== undefined) instances.set(target.ID, found);

@@ -2,6 +2,13 @@
  * Values that several proxies need and that change: results of blocking queries, certificates. Each is followed once, as long as
  * a proxy uses it.
  */
+import { refused } from "../../errors/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
+
+/** Reads of one computation. Hundreds of listeners of a gateway can each have a wildcard for thousands of services. */
+const READS_MAX = 150_000;
+/** A read counts again for this many characters of its key. */
+const CHARS_PER_READ = 1024;
 
 export interface Source<T> {
   /** Calls `emit` with the value when it is known, and after each change, until `signal` aborts. */
@@ -60,6 +67,7 @@ export class Dependencies implements Disposable {
   #next = new Map<string, Used<unknown>>();
   #ofCompleteRun: ReadonlySet<string> = new Set();
   #hasUnknownValues = false;
+  #readCount = 0;
 
   constructor(sources: SharedSources, onChange: () => void) {
     this.#sources = sources;
@@ -71,8 +79,15 @@ export class Dependencies implements Disposable {
     return this.#hasUnknownValues;
   }
 
-  /** Returns undefined until the value is known. */
-  read<T>(key: string, source: Source<T>): T | undefined {
+  /**
+   * Returns undefined until the value is known.
+   * @throws {RollcallError} `request/refused` if the computation reads too many values
+   */
+  read<T>(name: string, source: Source<T>): T | undefined {
+    this.#readCount += 1 + Math.floor(name.length / CHARS_PER_READ);
+    if (this.#readCount > READS_MAX)
+      throw refused(`the proxy needs more than ${READS_MAX} query results`);
+    const key = hashableKeyOf(name);
     let used = this.#next.get(key) ?? this.#used.get(key);
     used ??= this.#sources.use(key, source, this.#onChange);
     this.#next.set(key, used);
@@ -86,6 +101,7 @@ export class Dependencies implements Disposable {
    */
   run<T>(compute: () => T | undefined): T | undefined {
     this.#next = new Map();
+    this.#readCount = 0;
     this.#hasUnknownValues = false;
     let result: T | undefined;
     try {

@@ -35,6 +35,7 @@ function sizeOf(service: UpstreamSnapshot | LinkedService): number {
     const { subsets, resolver } = service;
     return (1 + subsets.size) * (SUBSET_SIZE + expandedSize(resolver?.LoadBalancer));
   }
+  if (service.isOmitted) return Number.MAX_SAFE_INTEGER;
   const size = chainSizes.get(service.chain) ?? chainSize(service.chain);
   chainSizes.set(service.chain, size);
   return size;

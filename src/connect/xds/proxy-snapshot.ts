@@ -96,6 +96,8 @@ export type ExposedPath = NonNullable<ConnectProxyConfig["Expose"]["Paths"]>[num
 export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 
 export interface UpstreamSnapshot {
+  /** The proxy has too many targets, so the agent has not read the instances. */
+  readonly isOmitted?: true;
   readonly upstream: Upstream;
   readonly chain: DiscoveryChain;
   /** By ID of the chain's targets, also those that are not healthy. */

@@ -286,3 +286,20 @@ test("fails if a port is in use, and does not listen on port -1", async () => {
   const none = await startDnsServer({ ...options, config: () => off });
   expect(none.addresses).toEqual([]);
 });
+
+test("limits the queries that continue after their connections were closed", async () => {
+  const { platform, delegate, server, connect } = await start();
+  delegate.call = () => new Promise(() => {});
+  const queries = Buffer.concat(Array.from({ length: OUTSTANDING_MAX }, (_, id) => frameQuery(id)));
+  let refusedCount = 0;
+  for (let i = 0; i < CONNECTIONS_MAX + 3; i++) {
+    const one = await connect();
+    one.stream.write(queries);
+    await platform.clock.settle();
+    if (isClosed(one)) refusedCount += 1;
+    one.stream.destroy();
+    await platform.clock.run(20);
+  }
+  expect(refusedCount).toBe(3);
+  await server[Symbol.asyncDispose]();
+});

@@ -19,7 +19,12 @@ import type { Delegate } from "../rpc/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 import { createHandler, type Handle } from "./handler.ts";
 import { Recursors } from "./recursors.ts";
-import { serveConnection, type Connection, type ConnectionOptions } from "./tcp-connection.ts";
+import {
+  OUTSTANDING_MAX,
+  serveConnection,
+  type Connection,
+  type ConnectionOptions,
+} from "./tcp-connection.ts";
 
 /** Concurrent TCP connections on all addresses. */
 export const CONNECTIONS_MAX = 1024;
@@ -70,6 +75,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   scope.use(recursors);
   const datagrams = { outstanding: 0 };
   const connections = new Set<Connection>();
+  const streams = { handle: limitOutstanding(handle), scheduler };
   const faults: string[] = [];
   const open = async (
     network: "udp" | "tcp",
@@ -90,7 +96,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
       local,
       serveDatagrams(local, { network, logger: dnsLogger, handle, scheduler, datagrams }),
     );
-    await open("tcp", local, serveStreams(local, platform, { handle, scheduler }, connections));
+    await open("tcp", local, serveStreams(local, platform, streams, connections));
     addresses.push(local);
   }
   if (faults.length === 0) return { addresses, [Symbol.asyncDispose]: close };
@@ -108,6 +114,18 @@ function catchErrors(handle: Handle, logger: Logger): Handle {
       logger.error("query failed", { error: messageOf(error), stack });
       return undefined;
     }
+  };
+}
+
+/** Refuses more queries than all open connections can have. Those of closed connections continue until a server replies. */
+function limitOutstanding(handle: Handle): Handle {
+  let count = 0;
+  return (message, transport, client) => {
+    if (count >= CONNECTIONS_MAX * OUTSTANDING_MAX) return undefined;
+    const reply = handle(message, transport, client);
+    if (!(reply instanceof Promise)) return reply;
+    count += 1;
+    return reply.finally(() => (count -= 1));
   };
 }
 

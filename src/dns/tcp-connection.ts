@@ -126,6 +126,7 @@ export function serveConnection({
   });
   stream.on("error", () => stream.destroy());
   stream.once("close", () => {
+    pending = EMPTY;
     timer[Symbol.dispose]();
     onClose();
   });

@@ -5,7 +5,7 @@
 import { request as startRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { OutputTail } from "../platform/index.ts";
+import { disableParserPool, OutputTail } from "../platform/index.ts";
 import { repairResponse } from "./repair-response.ts";
 
 export interface HttpRequest {
@@ -60,6 +60,7 @@ export async function roundTrip(
   request: HttpRequest,
   options: RoundTripOptions,
 ): Promise<HttpResponse> {
+  disableParserPool();
   const stream = repairResponse(connection);
   // The request reports errors. Later ones do not matter, but need a listener.
   stream.on("error", () => {});

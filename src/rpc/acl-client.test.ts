@@ -205,3 +205,20 @@ test("caches fewer tokens if their policies are large", async () => {
   };
   expect([await isCached(secrets[10]), await isCached(secrets[0])]).toEqual([true, false]);
 });
+
+test("limits the requests that wait for their tokens", async () => {
+  const { clock, token, allows } = await setUp();
+  await allows(token.SecretID);
+  await clock.run(TTL_MS);
+  const waiting = Array.from({ length: 16_384 }, () => allows("unknown"));
+  const further = await Promise.all([allows("other"), allows(token.SecretID)]);
+  expect(further).toEqual([expect.stringContaining("Retry later"), true]);
+  await Promise.all(waiting);
+  expect(await allows("other")).toBe("ACL not found");
+});
+
+test("the down policy does not apply to a secret that is too long for a request", async () => {
+  const { servers, allows } = await setUp({ downPolicy: "allow" });
+  servers.isDown = true;
+  expect(await allows("x".repeat(600_000))).toBe("ACL not found");
+});

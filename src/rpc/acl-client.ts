@@ -29,6 +29,7 @@ import {
   type AclToken,
 } from "../model/index.ts";
 import { RequestScheduler, type Clock, type Instant, type Logger } from "../platform/index.ts";
+import { tooManyWaitingRequests } from "./call-failure.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 
@@ -38,6 +39,8 @@ const CACHED_TOKENS_MAX = 1024;
 const CACHED_RULES_MAX_CHARS = 32 * 1024 * 1024;
 /** Characters of a secret. Clients can send megabytes, and unknown tokens are cached too. */
 const CACHED_SECRET_MAX = 1024;
+/** Requests that wait for a server. They stay in memory after their clients have disconnected. */
+const WAITING_MAX = 16_384;
 
 export interface AclClientOptions {
   readonly clock: Clock;
@@ -87,6 +90,7 @@ export class AclClient implements PermissionSource {
   readonly #options: AclClientOptions;
   readonly #cached = new Map<string, CachedToken>();
   #ruleChars = 0;
+  #waitingCount = 0;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
   readonly #scheduler: RequestScheduler;
 
@@ -110,7 +114,10 @@ export class AclClient implements PermissionSource {
   }
 
   async #waitForRefresh(id: string): Promise<ResolvedToken> {
-    const resolved = await this.#refresh(id);
+    const isFirstOfValidToken = this.#cached.get(id)?.found !== undefined && !this.#running.has(id);
+    if (this.#waitingCount >= WAITING_MAX && !isFirstOfValidToken) throw tooManyWaitingRequests();
+    this.#waitingCount += 1;
+    const resolved = await this.#refresh(id).finally(() => (this.#waitingCount -= 1));
     await this.#scheduler.stagger("", id);
     return resolved;
   }
@@ -183,6 +190,8 @@ export class AclClient implements PermissionSource {
   }
 
   #withoutServers(id: string): ResolvedToken {
+    // Healthy servers refuse the request for a huge secret too.
+    if (id.length > CACHED_SECRET_MAX) throw tokenNotFound();
     const { downPolicy, defaultPolicy } = this.#options.config().acl;
     const cached = this.#cached.get(id);
     const accessor =

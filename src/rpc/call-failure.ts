@@ -7,6 +7,7 @@ import { RollcallError, type ErrorCode } from "../errors/index.ts";
 /** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
 
+const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later.";
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
 
@@ -40,6 +41,7 @@ const CODES: CodesByText = [
   ["Rate limit reached, try again later", "request/rate-limited"],
   ["rate limit exceeded, try again later or against a different server", "request/rate-limited"],
   ["rate limit exceeded for operation that can only be performed by", "request/overloaded"],
+  [TOO_MANY_WAITING, "request/overloaded"],
   [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
   ["The request needs a log entry of", "request/too-large"],
 ];
@@ -69,6 +71,10 @@ export function isNoLeader(error: unknown): boolean {
 /** Returns the error that replaces a reply for which an agent has no memory. */
 export function tooManyLargeReplies(): RollcallError {
   return new RollcallError("request/overloaded", TOO_MANY_LARGE_REPLIES);
+}
+
+export function tooManyWaitingRequests(): RollcallError {
+  return new RollcallError("request/overloaded", TOO_MANY_WAITING);
 }
 
 export function noServers(): RollcallError {

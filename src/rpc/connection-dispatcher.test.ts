@@ -51,7 +51,7 @@ test.each([
   [0, "rpc plain"],
   [4, "rpc multiplexed"],
   [1, "raft 10.0.0.1"],
-  [5, "snapshot"],
+  [5, "snapshot 10.0.0.1"],
 ])("dispatches %i to %s, with all data after it", async (first, what) => {
   const { clock, dial, seen } = await startDispatcher();
   const stream = await dial();

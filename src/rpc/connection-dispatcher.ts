@@ -41,7 +41,7 @@ export interface ConnectionDispatcherOptions {
   readonly rpc: (stream: Duplex, kind: StreamKind, from: string, onRequest: () => void) => void;
   /** @param from the IP address of the client */
   readonly raft: (stream: Duplex, from: string, onRequest: () => void) => void;
-  readonly snapshot: (stream: Duplex) => void;
+  readonly snapshot: (stream: Duplex, from: string) => void;
   /** Asks the client of an `rpc` connection to reconnect for further calls. */
   readonly sendGoAway: (stream: Duplex) => void;
   readonly tls: Pick<RpcTls, "logPlaintext" | "isRequired" | "accept" | "acceptNewClient">;
@@ -196,7 +196,7 @@ export class ConnectionDispatcher implements Disposable {
         });
         break;
       case CONNECTION_TYPE.snapshot:
-        return snapshot(stream);
+        return snapshot(stream, peer.host);
       default:
         logger.error("unrecognized RPC byte", { byte: first, from: peer.host });
     }

@@ -140,6 +140,24 @@ export class ConnectionMemory {
   }
 }
 
+/** Such calls are never refused. */
+const SMALL_CALL_BYTES = 16_384;
+const ABANDONED_MAX_BYTES = 128 * 1024 * 1024;
+
+/** The arguments of calls whose streams are closed. Not every wait of a handler can be aborted, such as that for its token. */
+export class AbandonedCalls {
+  #totalBytes = 0;
+
+  hasRoomFor(callBytes: number): boolean {
+    return callBytes <= SMALL_CALL_BYTES || this.#totalBytes < ABANDONED_MAX_BYTES;
+  }
+
+  /** @param bytes negative when the handler has finished */
+  add(bytes: number): void {
+    this.#totalBytes += bytes;
+  }
+}
+
 const CONNECTION_BYTES_MAX = 4 * 1024 * 1024;
 /** For all connections together. */
 const ALL_BYTES_MAX = 64 * 1024 * 1024;

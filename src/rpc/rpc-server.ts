@@ -10,6 +10,7 @@ import {
 } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
 import {
+  AbandonedCalls,
   MemoryLimiter,
   ReplyQueue,
   UnsentReplies,
@@ -47,6 +48,7 @@ export class RpcServer implements Disposable {
   /** Other clients must not be able to interrupt the replication. */
   readonly #limitOfRaft: MemoryLimiter;
   readonly #aborts: EventLoopQueue;
+  readonly #abandoned = new AbandonedCalls();
   readonly #unsent: UnsentReplies;
   readonly #reading: FairReading;
   readonly #scheduler: RequestScheduler;
@@ -172,6 +174,7 @@ export class RpcServer implements Disposable {
       handlers,
       scheduler: this.#scheduler,
       aborts: this.#aborts,
+      abandoned: this.#abandoned,
       ...ofConnection,
     });
   }

@@ -14,7 +14,7 @@ import {
 } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
-import { MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
+import { AbandonedCalls, MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
 import type { KeyQuery } from "./methods/kv.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { MethodScope } from "./methods/server-codecs.ts";
@@ -65,6 +65,7 @@ function startStream(
   logger: Logger = noLogger,
   scope: MethodScope = "all",
   sharedAborts?: EventLoopQueue,
+  abandoned = new AbandonedCalls(),
 ) {
   const peer = new Peer();
   const limit = new MemoryLimiter({ maxBytes: 1e9, maxStreams: 10 });
@@ -88,6 +89,7 @@ function startStream(
     replies,
     scheduler,
     aborts,
+    abandoned,
     from: "10.0.0.2",
     onRequest: () => {},
     scope,
@@ -496,4 +498,23 @@ test("replies to a request with too many elements before it resets the stream", 
     expect.stringMatching(/^5 rpc: cannot read request: .*elements/),
   ]);
   expect(peer.isDestroyed).toBe(true);
+});
+
+test("limits the large calls that continue after their streams were closed", async () => {
+  const abandoned = new AbandonedCalls();
+  const waiting: Array<(reply: unknown) => void> = [];
+  const wait: Handler = () => new Promise((resolve) => waiting.push(resolve));
+  const callAndClose = (keyChars: number): readonly string[] => {
+    const { peer, stream } = startStream(wait, noLogger, "all", undefined, abandoned);
+    stream.data(requests("k".repeat(keyChars)));
+    stream.closed();
+    return peer.replies();
+  };
+  for (let count = 0; count < 5000; count += 1) callAndClose(8000);
+  expect(waiting.length).toBeLessThan(4800);
+  expect(callAndClose(8000)).toEqual([expect.stringContaining("Retry later")]);
+  expect(callAndClose(100)).toEqual([]);
+  for (const finish of waiting) finish(nothing);
+  await runMicrotasks();
+  expect(callAndClose(8000)).toEqual([]);
 });

@@ -12,9 +12,14 @@ import {
   type RequestScheduler,
 } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import { tooManyLargeReplies } from "./call-failure.ts";
+import { tooManyLargeReplies, tooManyWaitingRequests } from "./call-failure.ts";
 import { decodedSizeOf } from "./decoded-size.ts";
-import { SMALL_REPLY_BYTES, type ConnectionMemory, type ReplyQueue } from "./memory-limits.ts";
+import {
+  SMALL_REPLY_BYTES,
+  type AbandonedCalls,
+  type ConnectionMemory,
+  type ReplyQueue,
+} from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
   decodeCall,
@@ -73,6 +78,7 @@ export interface ServerStreamOptions {
   readonly scheduler: RequestScheduler;
   /** Aborts the calls of closed streams. Clients can close a hundred thousand of them at once. */
   readonly aborts: EventLoopQueue;
+  readonly abandoned: AbandonedCalls;
   /** The IP address of the client. */
   readonly from: string;
   /** Those of the stream's connection. */
@@ -142,6 +148,8 @@ export class ServerStream implements StreamEvents {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#options.memory.addStream(-1);
+    // A delayed reply is dropped, and its handler has finished.
+    if (this.#delayed === undefined) this.#options.abandoned.add(this.#callBytes);
     this.#stop();
     this.#reportMemory();
   }
@@ -232,7 +240,7 @@ export class ServerStream implements StreamEvents {
   }
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
-    const { handlers, scope, aborts } = this.#options;
+    const { handlers, scope, aborts, abandoned } = this.#options;
     // Otherwise, clients could start calls faster than they are aborted.
     aborts.runNext();
     const { elementsLeft } = body;
@@ -244,7 +252,12 @@ export class ServerStream implements StreamEvents {
       return;
     }
     // A call can wait for a long time, for example for another datacenter.
-    this.#callBytes = estimateCallBytes(body.offset, elementsLeft - body.elementsLeft);
+    const callBytes = estimateCallBytes(body.offset, elementsLeft - body.elementsLeft);
+    if (!abandoned.hasRoomFor(callBytes)) {
+      this.#refuse(header, tooManyWaitingRequests().message);
+      return;
+    }
+    this.#callBytes = callBytes;
     this.#aborting = controllers.pop() ?? new AbortController();
     decoded(handlers, this.#aborting.signal).then(
       (write) => this.#reply(header, "", write),
@@ -289,6 +302,7 @@ export class ServerStream implements StreamEvents {
     // The next call may get the same controller.
     if (this.#abortJob !== undefined) this.#options.aborts.delete(this.#abortJob);
     this.#abortJob = undefined;
+    if (this.#isClosed) this.#options.abandoned.add(-this.#callBytes);
     this.#callBytes = 0;
     if (this.#isStopped) return;
     if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)

@@ -1,4 +1,4 @@
-import type { Duplex } from "node:stream";
+import { PassThrough, type Duplex } from "node:stream";
 import { assert, asyncProperty, uint8Array } from "fast-check";
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
@@ -180,4 +180,24 @@ test("disconnects a client that does not complete its request", async () => {
   stream.write(Buffer.of(5, 0x84));
   await platform.clock.run(10_001);
   await platform.clock.until(closed);
+});
+
+test("a refused restore closes its connection without waiting for the archive", async () => {
+  const { platform, connect } = await startTransfer(new Uint8Array(), "Permission denied");
+  const stream = await platform.clock.until(connect());
+  const failure = requestRestore(stream, DEFAULT, new PassThrough()).catch(String);
+  await platform.clock.run(1000);
+  expect(stream.destroyed).toBe(true);
+  expect(await failure).toContain("Permission denied");
+});
+
+test("a server closes the connection a minute after a refusal", async () => {
+  const { platform, connect } = await startTransfer(new Uint8Array(), "Permission denied");
+  const stream = await platform.clock.until(connect());
+  stream.on("error", () => {}).resume();
+  stream.write(Uint8Array.of(5, 0x80));
+  await platform.clock.run(59_000);
+  expect(stream.readable).toBe(true);
+  await platform.clock.run(2000);
+  expect(stream.readable).toBe(false);
 });

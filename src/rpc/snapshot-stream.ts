@@ -76,6 +76,8 @@ const responseCodec = codecOf(RESPONSE);
 /** Larger than any request or response. */
 const HEAD_BYTES_MAX = 65_536;
 const REQUEST_TIMEOUT_MS = 10_000;
+/** Time for a client to finish its upload and read the refusal. */
+const REFUSAL_TIMEOUT_MS = 60_000;
 const NANOSECONDS = 1_000_000;
 
 export interface SnapshotServerOptions {
@@ -86,14 +88,14 @@ export interface SnapshotServerOptions {
 
 /** Handles the request of a connection, and closes it. */
 export async function serveSnapshot(stream: Duplex, options: SnapshotServerOptions): Promise<void> {
-  const { clock, logger, snapshots } = options;
+  const { clock, logger } = options;
   // The client ends its side after the archive, and still expects a response.
   stream.allowHalfOpen = true;
   const timeout = clock.after(REQUEST_TIMEOUT_MS, () => stream.destroy());
   try {
     const { value: request, rest } = await readHead(stream, requestCodec);
     timeout[Symbol.dispose]();
-    await respond(stream, request, rest, snapshots);
+    await respond(stream, request, rest, options);
     stream.end();
   } catch (error) {
     logger.error("error handling snapshot request", { error: messageOf(error) });
@@ -107,7 +109,7 @@ async function respond(
   stream: Duplex,
   request: SnapshotRequest,
   rest: AsyncIterable<Uint8Array>,
-  snapshots: Snapshots,
+  { clock, snapshots }: SnapshotServerOptions,
 ): Promise<void> {
   const options: SnapshotOptions = {
     datacenter: request.Datacenter,
@@ -119,6 +121,7 @@ async function respond(
     saved = await execute(OPERATIONS[request.Op], options, rest, snapshots);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
+    using _timeout = clock.after(REFUSAL_TIMEOUT_MS, () => stream.destroy());
     await write(stream, responseCodec.encode({ ...NO_RESPONSE, Error: clientMessageOf(error) }));
     // A client that is still sending would not read the response if the connection were reset.
     for await (const _bytes of rest);
@@ -206,15 +209,14 @@ export async function requestRestore(
   options: SnapshotOptions,
   archive: AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  try {
+  const upload = async (): Promise<void> => {
     await write(stream, requestOf("restore", options));
-    for await (const bytes of archive) {
-      // The server may refuse the archive before its end.
-      if (stream.destroyed || stream.readableLength > 0) break;
-      await write(stream, bytes);
-    }
+    for await (const bytes of archive) await write(stream, bytes);
     stream.end();
-    await readResponse(stream);
+  };
+  try {
+    // The server may refuse the archive while its sender pauses, which can last forever.
+    await Promise.all([upload(), readResponse(stream)]);
   } finally {
     stream.destroy();
   }

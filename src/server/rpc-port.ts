@@ -12,6 +12,9 @@ import {
   type Snapshots,
 } from "../rpc/index.ts";
 
+/** Memory for the request, its token and the buffers of the connection. */
+const SNAPSHOT_CONNECTION_BYTES = 192 * 1024;
+
 interface RpcPortOptions {
   readonly platform: Platform;
   readonly logger: Logger;
@@ -47,7 +50,10 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       const memory = server.limitMemory(stream, from, options.isServerAddress(from));
       acceptRaft(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });
     },
-    snapshot: (stream) => void serveSnapshot(stream, { clock, logger, snapshots }),
+    snapshot: (stream, from) => {
+      server.limitMemory(stream, from).add(SNAPSHOT_CONNECTION_BYTES);
+      void serveSnapshot(stream, { clock, logger, snapshots });
+    },
     sendGoAway: (stream) => server.sendGoAway(stream),
   });
   const subscription = tls.onChange("acceptor", () => connections.replaceConnections());

@@ -14,7 +14,7 @@ import {
   type ServerResponse,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import type { IpAddress } from "../../platform/index.ts";
+import { disableParserPool, type IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { escapeTarget, malformedRequestResponse } from "../target.ts";
 import type { Connections } from "./connections.ts";
@@ -25,6 +25,10 @@ import { drainBody, readBody } from "./read-body.ts";
 const HEADS_MAX = 16;
 /** Node omits further headers without an error, and one of them can be the token. */
 const HEADERS_MAX = 1000;
+/** The part of each head that does not count. */
+const USUAL_HEAD_BYTES = 1024;
+/** A connection closes after a response if its parser may keep more than this. */
+const KEPT_MAX_BYTES = 32 * 1024;
 
 export interface NodeHttpServerOptions {
   readonly connections: Connections;
@@ -39,8 +43,13 @@ export class NodeHttpServer {
   readonly #waiting = new WeakMap<Duplex, Array<() => void>>();
   /** The last request of each connection: until it is complete, received bytes belong to its body. */
   readonly #latest = new WeakMap<Duplex, IncomingMessage>();
-  /** The bytes that the parser has received for the next head of each connection. */
-  readonly #headBytes = new WeakMap<Duplex, number>();
+  /**
+   * The bytes of long heads and of trailers. They count until their connection closes: Node's parser keeps a copy of each header until
+   * a later request has one at the same position.
+   */
+  readonly #keptBytes = new WeakMap<Duplex, number>();
+  /** The bytes of bodies and usual heads, during a call of the parser. */
+  #exemptBytes = 0;
   /**
    * Connections that close after their latest request. Node drops some of the bytes after a request with an Upgrade header, and could
    * then parse a body as a request.
@@ -49,6 +58,7 @@ export class NodeHttpServer {
 
   constructor(options: NodeHttpServerOptions) {
     this.#options = options;
+    disableParserPool();
     this.#server = this.#createServer();
   }
 
@@ -68,11 +78,11 @@ export class NodeHttpServer {
     if (!isBody && this.#closing.has(stream)) return;
     const bytes = isBody ? received : escapeTarget(received);
     const end = this.#hasWaiting(stream) ? 0 : endOfHeads(bytes, HEADS_MAX);
-    if (!isBody) {
-      this.#headBytes.set(stream, (this.#headBytes.get(stream) ?? 0) + end);
-      this.#countBytes(stream, end);
-    }
+    this.#exemptBytes = 0;
     if (end > 0 && !stream.destroyed) parse(bytes.subarray(0, end));
+    const keptBytes = Math.max(0, end - this.#exemptBytes);
+    this.#keptBytes.set(stream, (this.#keptBytes.get(stream) ?? 0) + keptBytes);
+    this.#countBytes(stream, keptBytes);
     if (end === bytes.length || stream.destroyed) return;
     // Node itself pauses the stream while the client does not read responses, and resumes it later.
     const isPausedByNode = stream.isPaused();
@@ -86,6 +96,18 @@ export class NodeHttpServer {
   #countBytes(stream: Duplex, moreBytes: number): void {
     const { connections } = this.#options;
     connections.requestMemory.add(stream, (connections.peerOf(stream) ?? NO_PEER).host, moreBytes);
+  }
+
+  #exemptHeadAndBody(request: IncomingMessage): void {
+    const { method = "", url = "", rawHeaders } = request;
+    const lineBytes = method.length + url.length + "  HTTP/1.1\r\n\r\n".length;
+    const headBytes = rawHeaders.reduce((sum, { length }) => sum + length + 2, lineBytes);
+    this.#exemptBytes += Math.min(headBytes, USUAL_HEAD_BYTES);
+    const push = request.push.bind(request);
+    request.push = (chunk: Buffer | null): boolean => {
+      this.#exemptBytes += chunk?.length ?? 0;
+      return push(chunk);
+    };
   }
 
   #createServer(): Server {
@@ -133,7 +155,9 @@ export class NodeHttpServer {
     const { socket } = request;
     if (this.#closing.has(socket)) return;
     this.#latest.set(socket, request);
-    if (refusal !== undefined || request.headers.upgrade !== undefined) {
+    this.#exemptHeadAndBody(request);
+    const keepsTooMuch = (this.#keptBytes.get(socket) ?? 0) > KEPT_MAX_BYTES;
+    if (refusal !== undefined || keepsTooMuch || request.headers.upgrade !== undefined) {
       this.#closing.add(socket);
       response.shouldKeepAlive = false;
     }
@@ -141,8 +165,7 @@ export class NodeHttpServer {
       isComplete: () => request.complete,
       hasResponse: () => response.headersSent,
     });
-    let sizeBytes = this.#headBytes.get(socket) ?? 0;
-    this.#headBytes.delete(socket);
+    let sizeBytes = 0;
     const onBody = (bodyBytes: number): void => {
       if (response.closed) return;
       sizeBytes += bodyBytes;

@@ -47,7 +47,7 @@ test("incomplete heads share a limit", async () => {
   expect(sent.openCount).toBe(268);
 });
 
-test("an idle connection keeps neither the head nor the body of its last request", async () => {
+test("an idle connection does not keep the body of its last request", async () => {
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;
   const usedBytes = (): number => {
@@ -59,9 +59,31 @@ test("an idle connection keeps neither the head nor the body of its last request
   };
   const before = usedBytes();
   const long = " ".repeat(999_999);
-  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
+  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\nContent-Length: 999999`;
   const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 150);
   await using _server = sent.server;
   expect(sent.openCount).toBe(150);
   expect(usedBytes() - before).toBeLessThan(50 * MIB);
 });
+
+const GET = "GET /v1/unknown HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\n";
+
+test("trailers share the limit of heads", async () => {
+  const head = `${GET}Transfer-Encoding: chunked\r\n\r\n`;
+  const sent = await sendFromMany(`${head}0\r\nA: ${"a".repeat(1_000_000)}\r\n\r\n`, 280);
+  await using _server = sent.server;
+  expect(sent.openCount).toBe(268);
+});
+
+test.each([
+  { headerChars: 900, openCount: 1 },
+  { headerChars: 5000, openCount: 0 },
+])(
+  "closes a connection only after long heads, which Node's parser keeps: $headerChars",
+  async ({ headerChars, openCount }) => {
+    const sent = await sendFromMany(`${GET}A: ${"a".repeat(headerChars)}\r\n\r\n`.repeat(100), 1);
+    await using _server = sent.server;
+    expect(sent.openCount).toBe(openCount);
+    expect(process.getBuiltinModule("_http_common")).toMatchObject({ parsers: { max: 0 } });
+  },
+);

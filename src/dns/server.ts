@@ -117,15 +117,20 @@ function catchErrors(handle: Handle, logger: Logger): Handle {
   };
 }
 
-/** Refuses more queries than all open connections can have. Those of closed connections continue until a server replies. */
+/** A query counts again for this many bytes. */
+const BYTES_PER_QUERY = 4096;
+
+/** Limits the outstanding TCP queries, including those of closed connections. */
 function limitOutstanding(handle: Handle): Handle {
   let count = 0;
   return (message, transport, client) => {
     if (count >= CONNECTIONS_MAX * OUTSTANDING_MAX) return undefined;
-    const reply = handle(message, transport, client);
+    // The message is a part of a larger buffer.
+    const reply = handle(Buffer.from(message), transport, client);
     if (!(reply instanceof Promise)) return reply;
-    count += 1;
-    return reply.finally(() => (count -= 1));
+    const weight = Math.ceil(message.length / BYTES_PER_QUERY);
+    count += weight;
+    return reply.finally(() => (count -= weight));
   };
 }
 

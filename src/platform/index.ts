@@ -38,4 +38,4 @@ export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./repeat-limit.ts";
 export { clientOfToken } from "./round-robin.ts";
-export { disableParserPool } from "./http-parsers.ts";
+export { disableParserPool } from "./disable-parser-pool.ts";

@@ -206,11 +206,14 @@ test("caches fewer tokens if their policies are large", async () => {
   expect([await isCached(secrets[10]), await isCached(secrets[0])]).toEqual([true, false]);
 });
 
-test("limits the requests that wait for their tokens", async () => {
+test.each([
+  [16_384, 7],
+  [256, 65_536],
+])("limits the requests that wait for their tokens: %i of %i characters", async (length, chars) => {
   const { clock, token, allows } = await setUp();
   await allows(token.SecretID);
   await clock.run(TTL_MS);
-  const waiting = Array.from({ length: 16_384 }, () => allows("unknown"));
+  const waiting = Array.from({ length }, () => allows("x".repeat(chars)));
   const further = await Promise.all([allows("other"), allows(token.SecretID)]);
   expect(further).toEqual([expect.stringContaining("Retry later"), true]);
   await Promise.all(waiting);

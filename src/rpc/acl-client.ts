@@ -39,7 +39,7 @@ const CACHED_TOKENS_MAX = 1024;
 const CACHED_RULES_MAX_CHARS = 32 * 1024 * 1024;
 /** Characters of a secret. Clients can send megabytes, and unknown tokens are cached too. */
 const CACHED_SECRET_MAX = 1024;
-/** Requests that wait for a server. They stay in memory after their clients have disconnected. */
+/** Requests that wait for a server. They stay in memory after their clients have disconnected. A long secret counts as several. */
 const WAITING_MAX = 16_384;
 
 export interface AclClientOptions {
@@ -116,8 +116,9 @@ export class AclClient implements PermissionSource {
   async #waitForRefresh(id: string): Promise<ResolvedToken> {
     const isFirstOfValidToken = this.#cached.get(id)?.found !== undefined && !this.#running.has(id);
     if (this.#waitingCount >= WAITING_MAX && !isFirstOfValidToken) throw tooManyWaitingRequests();
-    this.#waitingCount += 1;
-    const resolved = await this.#refresh(id).finally(() => (this.#waitingCount -= 1));
+    const count = Math.ceil(id.length / CACHED_SECRET_MAX);
+    this.#waitingCount += count;
+    const resolved = await this.#refresh(id).finally(() => (this.#waitingCount -= count));
     await this.#scheduler.stagger("", id);
     return resolved;
   }

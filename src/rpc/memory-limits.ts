@@ -140,7 +140,7 @@ export class ConnectionMemory {
   }
 }
 
-/** Such calls are never refused. */
+/** Calls with so little memory are never refused. */
 const SMALL_CALL_BYTES = 16_384;
 const ABANDONED_MAX_BYTES = 128 * 1024 * 1024;
 
@@ -148,7 +148,7 @@ const ABANDONED_MAX_BYTES = 128 * 1024 * 1024;
 export class AbandonedCalls {
   #totalBytes = 0;
 
-  hasRoomFor(callBytes: number): boolean {
+  canAccept(callBytes: number): boolean {
     return callBytes <= SMALL_CALL_BYTES || this.#totalBytes < ABANDONED_MAX_BYTES;
   }
 

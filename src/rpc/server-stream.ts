@@ -253,7 +253,7 @@ export class ServerStream implements StreamEvents {
     }
     // A call can wait for a long time, for example for another datacenter.
     const callBytes = estimateCallBytes(body.offset, elementsLeft - body.elementsLeft);
-    if (!abandoned.hasRoomFor(callBytes)) {
+    if (!abandoned.canAccept(callBytes)) {
       this.#refuse(header, tooManyWaitingRequests().message);
       return;
     }

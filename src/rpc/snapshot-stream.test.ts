@@ -1,4 +1,4 @@
-import { PassThrough, type Duplex } from "node:stream";
+import { Duplex, PassThrough } from "node:stream";
 import { assert, asyncProperty, uint8Array } from "fast-check";
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
@@ -200,4 +200,20 @@ test("a server closes the connection a minute after a refusal", async () => {
   expect(stream.readable).toBe(true);
   await platform.clock.run(2000);
   expect(stream.readable).toBe(false);
+});
+
+test("a server reads the rest of an archive whose beginning is invalid", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const stream = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
+  const restore: Snapshots["restore"] = async (archive) => {
+    for await (const bytes of archive) {
+      if (bytes[0] === 0) throw new RollcallError("request/refused", "invalid");
+    }
+  };
+  void serveSnapshot(stream, { clock, logger: noLogger, snapshots: { restore, save: vi.fn() } });
+  for (const part of [Buffer.from("\x81\xa2Op\x01", "latin1"), Buffer.of(0), Buffer.of(1), null]) {
+    stream.push(part);
+    await clock.run(10);
+  }
+  expect(stream.destroyed).toBe(true);
 });

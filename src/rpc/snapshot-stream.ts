@@ -116,9 +116,12 @@ async function respond(
     consistency: request.AllowStale ? "stale" : "default",
     token: request.Token,
   };
+  // Without `return`, so that the rest can still be read after an error.
+  const parts = rest[Symbol.asyncIterator]();
+  const archive = { [Symbol.asyncIterator]: () => ({ next: () => parts.next() }) };
   let saved: SavedSnapshot | undefined;
   try {
-    saved = await execute(OPERATIONS[request.Op], options, rest, snapshots);
+    saved = await execute(OPERATIONS[request.Op], options, archive, snapshots);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     using _timeout = clock.after(REFUSAL_TIMEOUT_MS, () => stream.destroy());

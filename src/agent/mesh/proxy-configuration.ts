@@ -180,7 +180,7 @@ export class ProxyConfiguration implements Disposable {
     const { state, id, config, logger } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
     const { proxy, omitted: large } = omitLargeServices({ ...snapshot, checks });
-    const omitted = [...new Set([...large, ...budget.omitted])];
+    const omitted = [...new Set([...budget.omitted, ...large])];
     if (omitted.length > 0) {
       logger.error(
         "Omitting the largest services of a proxy: reduce their routes, subsets or instances",

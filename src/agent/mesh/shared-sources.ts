@@ -86,7 +86,9 @@ export class Dependencies implements Disposable {
   read<T>(name: string, source: Source<T>): T | undefined {
     this.#readCount += 1 + Math.floor(name.length / CHARS_PER_READ);
     if (this.#readCount > READS_MAX)
-      throw refused(`the proxy needs more than ${READS_MAX} query results`);
+      throw refused(
+        `the proxy needs more than ${READS_MAX} query results: reduce its services or listeners`,
+      );
     const key = hashableKeyOf(name);
     let used = this.#next.get(key) ?? this.#used.get(key);
     used ??= this.#sources.use(key, source, this.#onChange);

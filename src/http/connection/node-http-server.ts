@@ -27,8 +27,11 @@ const HEADS_MAX = 16;
 const HEADERS_MAX = 1000;
 /** The part of each head that does not count. */
 const USUAL_HEAD_BYTES = 1024;
+/** The memory of a chunk besides its content. Smaller chunks count, except for the first `USUAL_CHUNKS` of a body. */
+const CHUNK_BYTES = 256;
+const USUAL_CHUNKS = 16;
 /** A connection closes after a response if its parser may keep more than this. */
-const KEPT_MAX_BYTES = 32 * 1024;
+const PARSER_MAX_BYTES = 32 * 1024;
 
 export interface NodeHttpServerOptions {
   readonly connections: Connections;
@@ -44,10 +47,10 @@ export class NodeHttpServer {
   /** The last request of each connection: until it is complete, received bytes belong to its body. */
   readonly #latest = new WeakMap<Duplex, IncomingMessage>();
   /**
-   * The bytes of long heads and of trailers. They count until their connection closes: Node's parser keeps a copy of each header until
+   * The bytes of long heads, trailers and small chunks. They count until their connection closes: Node's parser keeps a copy of each header until
    * a later request has one at the same position.
    */
-  readonly #keptBytes = new WeakMap<Duplex, number>();
+  readonly #parserBytes = new WeakMap<Duplex, number>();
   /** The bytes of bodies and usual heads, during a call of the parser. */
   #exemptBytes = 0;
   /**
@@ -80,9 +83,9 @@ export class NodeHttpServer {
     const end = this.#hasWaiting(stream) ? 0 : endOfHeads(bytes, HEADS_MAX);
     this.#exemptBytes = 0;
     if (end > 0 && !stream.destroyed) parse(bytes.subarray(0, end));
-    const keptBytes = Math.max(0, end - this.#exemptBytes);
-    this.#keptBytes.set(stream, (this.#keptBytes.get(stream) ?? 0) + keptBytes);
-    this.#countBytes(stream, keptBytes);
+    const parserBytes = Math.max(0, end - this.#exemptBytes);
+    this.#parserBytes.set(stream, (this.#parserBytes.get(stream) ?? 0) + parserBytes);
+    this.#countBytes(stream, parserBytes);
     if (end === bytes.length || stream.destroyed) return;
     // Node itself pauses the stream while the client does not read responses, and resumes it later.
     const isPausedByNode = stream.isPaused();
@@ -98,16 +101,26 @@ export class NodeHttpServer {
     connections.requestMemory.add(stream, (connections.peerOf(stream) ?? NO_PEER).host, moreBytes);
   }
 
+  /** Also drops what no handler reads. */
   #exemptHeadAndBody(request: IncomingMessage): void {
     const { method = "", url = "", rawHeaders } = request;
     const lineBytes = method.length + url.length + "  HTTP/1.1\r\n\r\n".length;
     const headBytes = rawHeaders.reduce((sum, { length }) => sum + length + 2, lineBytes);
     this.#exemptBytes += Math.min(headBytes, USUAL_HEAD_BYTES);
     const push = request.push.bind(request);
+    let chunkCount = 0;
     request.push = (chunk: Buffer | null): boolean => {
-      this.#exemptBytes += chunk?.length ?? 0;
+      if (chunk === null) Object.assign(request, { rawTrailers: [], trailers: {} });
+      else {
+        const isCounted = chunk.length < CHUNK_BYTES && ++chunkCount > USUAL_CHUNKS;
+        this.#exemptBytes += isCounted ? -CHUNK_BYTES : chunk.length;
+      }
       return push(chunk);
     };
+    // A handler can keep its request after the connection has closed.
+    request.once("close", () => {
+      while (request.read() !== null);
+    });
   }
 
   #createServer(): Server {
@@ -156,8 +169,8 @@ export class NodeHttpServer {
     if (this.#closing.has(socket)) return;
     this.#latest.set(socket, request);
     this.#exemptHeadAndBody(request);
-    const keepsTooMuch = (this.#keptBytes.get(socket) ?? 0) > KEPT_MAX_BYTES;
-    if (refusal !== undefined || keepsTooMuch || request.headers.upgrade !== undefined) {
+    const isOverLimit = (this.#parserBytes.get(socket) ?? 0) > PARSER_MAX_BYTES;
+    if (refusal !== undefined || isOverLimit || request.headers.upgrade !== undefined) {
       this.#closing.add(socket);
       response.shouldKeepAlive = false;
     }

@@ -1,12 +1,15 @@
+import { IncomingMessage, Server } from "node:http";
 import { PassThrough } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestServer, TEST_CONFIG } from "../testkit.ts";
 import { RequestMemory } from "./request-memory.ts";
 
 const MIB = 1024 * 1024;
+
+afterEach(() => vi.restoreAllMocks());
 
 test("closes the largest request of the client with the most bytes", () => {
   const memory = new RequestMemory();
@@ -87,3 +90,34 @@ test.each([
     expect(process.getBuiltinModule("_http_common")).toMatchObject({ parsers: { max: 0 } });
   },
 );
+
+/** Sends a query that never gets a reply, and returns the request as Node has parsed it. */
+async function sendUnreadBody(body: string) {
+  const platform = simPlatform({ seed: 1 });
+  const handlers = { "KVS.Get": () => new Promise<never>(() => {}) };
+  const server = await startTestServer({ platform, handlers });
+  const stream = await server.connect();
+  const emit = vi.spyOn(Server.prototype, "emit");
+  stream.write(
+    `GET /v1/kv/a?index=9 HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n${body}`,
+  );
+  await platform.clock.run(100);
+  const request = (emit.mock.calls.flat() as unknown[]).find(
+    (one) => one instanceof IncomingMessage,
+  );
+  stream.destroy();
+  await platform.clock.run(5000);
+  await server[Symbol.asyncDispose]();
+  return request;
+}
+
+test("small chunks count with the memory of their buffers", async () => {
+  const add = vi.spyOn(RequestMemory.prototype, "add");
+  await sendUnreadBody("1\r\na\r\n".repeat(2000));
+  expect(add.mock.calls.reduce((sum, call) => sum + call[2], 0)).toBeGreaterThan(2000 * 200);
+});
+
+test("a handler keeps neither the trailers nor the unread body of a closed connection", async () => {
+  const request = await sendUnreadBody("3\r\nabc\r\n0\r\nA: b\r\n\r\n");
+  expect([request?.rawTrailers, request?.readableLength]).toEqual([[], 0]);
+});

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import { gzipSync } from "node:zlib";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
 import {
@@ -15,6 +15,7 @@ import {
 } from "../testkit.ts";
 import { Connections } from "./connections.ts";
 import { Http2Server, StreamCounts } from "./http2-server.ts";
+import { RequestMemory } from "./request-memory.ts";
 
 /** HTTP/2 has no text for a status, and no headers about the connection. */
 const VARYING = ["date", "connection"];
@@ -287,4 +288,13 @@ test("resets the stream with an error if a snapshot is incomplete", async () => 
   const other = connect(`http://127.0.0.1:${failing.address.port}`).on("error", () => {});
   const closed = once(other.request({ ":path": "/v1/snapshot" }).resume(), "close");
   await expect(closed.finally(() => other.destroy())).rejects.toThrow("NGHTTP2_INTERNAL_ERROR");
+});
+
+test("a body that no handler reads shares the limit of heads", async () => {
+  const add = vi.spyOn(RequestMemory.prototype, "add");
+  onTestFinished(() => add.mockRestore());
+  const stream = start({ path: "/v1/kv/a?index=9", body: "x".repeat(50_000) });
+  await once(stream, "finish");
+  await responseTo({ path: "/v1/kv/a" });
+  expect(add.mock.calls.reduce((sum, call) => sum + call[2], 0)).toBeGreaterThan(50_000);
 });

@@ -10,6 +10,7 @@ import { protectSession, type Clock, type IpAddress } from "../../platform/index
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
 import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
+import { countUnreadBody } from "./read-body.ts";
 import { WriteSlicer } from "./write-slicer.ts";
 
 /** Requests of a client address on all its connections. Clients repeat refused ones. */
@@ -118,6 +119,7 @@ export class Http2Server implements AsyncDisposable {
         .flat(2)
         .reduce<number>((sum, text) => sum + String(text).length, 0),
     );
+    if (!stream.endAfterHeaders) countUnreadBody(stream, countBytes);
     const exchange = new Http2Exchange(stream, headers, {
       peer,
       onRequestBody: countBytes,

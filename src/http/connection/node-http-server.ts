@@ -19,7 +19,7 @@ import type { Encoded, StreamSource } from "../response.ts";
 import { escapeTarget, malformedRequestResponse } from "../target.ts";
 import type { Connections } from "./connections.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
-import { drainBody, readBody } from "./read-body.ts";
+import { CHUNK_BYTES, drainBody, dropBodyAtClose, readBody } from "./read-body.ts";
 
 /** Maximum number of request heads that Node's parser receives at a time. Bounds the pipelined requests that wait. */
 const HEADS_MAX = 16;
@@ -27,8 +27,7 @@ const HEADS_MAX = 16;
 const HEADERS_MAX = 1000;
 /** The part of each head that does not count. */
 const USUAL_HEAD_BYTES = 1024;
-/** The memory of a chunk besides its content. Smaller chunks count, except for the first `USUAL_CHUNKS` of a body. */
-const CHUNK_BYTES = 256;
+/** Further chunks of a body count if they are smaller than `CHUNK_BYTES`. */
 const USUAL_CHUNKS = 16;
 /** A connection closes after a response if its parser may keep more than this. */
 const PARSER_MAX_BYTES = 32 * 1024;
@@ -117,10 +116,7 @@ export class NodeHttpServer {
       }
       return push(chunk);
     };
-    // A handler can keep its request after the connection has closed.
-    request.once("close", () => {
-      while (request.read() !== null);
-    });
+    dropBodyAtClose(request);
   }
 
   #createServer(): Server {

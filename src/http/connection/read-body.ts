@@ -114,3 +114,36 @@ export function drainBody(request: Readable, done: () => void): void {
   request.on("end", settle);
   request.on("close", settle);
 }
+
+/** The memory of a chunk besides its content. */
+export const CHUNK_BYTES = 256;
+
+/** Frees the unread part of a body when its request closes. A handler can keep the request much longer. */
+export function dropBodyAtClose(request: Readable): void {
+  request.once("close", () => {
+    while (request.read() !== null);
+  });
+}
+
+/**
+ * Reports the memory of the chunks that wait for a handler, which may never read them.
+ *
+ * @param count gets a negative number of bytes if the handler has read earlier chunks
+ */
+export function countUnreadBody(request: Readable, count: (moreBytes: number) => void): void {
+  const push = request.push.bind(request);
+  let countedBytes = 0;
+  request.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null) return push(null);
+    const previousBytes = countedBytes;
+    if (request.readableLength === 0) countedBytes = 0;
+    // A chunk keeps all frames in memory that were received with it.
+    const canPush = push(
+      2 * chunk.length < chunk.buffer.byteLength ? new Uint8Array(chunk) : chunk,
+    );
+    if (request.readableLength > 0) countedBytes += 2 * chunk.length + CHUNK_BYTES;
+    count(countedBytes - previousBytes);
+    return canPush;
+  };
+  dropBodyAtClose(request);
+}

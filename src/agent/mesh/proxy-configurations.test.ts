@@ -426,3 +426,17 @@ test.each(["connect-proxy", "mesh-gateway"] as const)(
     expect(agent.filters.count).toBe(0);
   },
 );
+
+test("omits a service whose routes repeat thousands of empty headers", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""]);
+  const Add = Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [`h${at}`, ""]));
+  await agent.write({
+    Kind: "service-splitter",
+    Name: "db",
+    Splits: [{ Weight: 100, RequestHeaders: { Add } }],
+  });
+  const Routes = Array.from({ length: 140 }, () => ({ Destination: { Service: "db" } }));
+  await agent.write({ Kind: "service-router", Name: "db", Routes });
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["api"]);
+});

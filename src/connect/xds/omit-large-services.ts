@@ -2,7 +2,13 @@
  * Limits the configuration of a proxy. The owners of its upstreams write their config entries, and must not exhaust the memory of
  * its agent, or keep it from getting new intentions and certificates.
  */
-import { expandedSize, type DiscoveryChain } from "../../model/index.ts";
+import {
+  expandedSize,
+  oncePer,
+  type DiscoveryChain,
+  type DiscoveryNode,
+  type HeaderChanges,
+} from "../../model/index.ts";
 import { CHAIN_SIZE_MAX, chainSize } from "../discovery-chain/index.ts";
 import { countEndpoints } from "./endpoints.ts";
 import type {
@@ -20,6 +26,8 @@ const SUBSET_SIZE = 4096;
 const ENDPOINTS_MAX = 100_000;
 /** A cluster of a mesh gateway counts as this many endpoints. */
 const CLUSTER_ENDPOINTS = 3;
+/** Each added header becomes two messages, which take 20 µs. `expandedSize` ignores headers with empty values. */
+const HEADER_SIZE = 256;
 
 interface LimitedProxy {
   readonly proxy: ProxySnapshot;
@@ -36,9 +44,36 @@ function sizeOf(service: UpstreamSnapshot | LinkedService): number {
     return (1 + subsets.size) * (SUBSET_SIZE + expandedSize(resolver?.LoadBalancer));
   }
   if (service.isOmitted) return Number.MAX_SAFE_INTEGER;
-  const size = chainSizes.get(service.chain) ?? chainSize(service.chain);
+  const size =
+    chainSizes.get(service.chain) ?? chainSize(service.chain) + measureHeaders(service.chain);
   chainSizes.set(service.chain, size);
   return size;
+}
+
+function measureChanges(changes: HeaderChanges | null | undefined): number {
+  return [changes?.RequestHeaders, changes?.ResponseHeaders]
+    .flatMap((one) => [...Object.keys(one?.Add ?? {}), ...Object.keys(one?.Set ?? {})])
+    .reduce((sum, { length }) => sum + HEADER_SIZE + length, 0);
+}
+
+const measureSplits = oncePer(({ Splits }: DiscoveryNode) =>
+  (Splits ?? []).reduce(
+    (sum, { Definition }) => (sum > SIZE_MAX ? sum : sum + measureChanges(Definition)),
+    0,
+  ),
+);
+
+/** Returns the size of the added headers, or any number above `SIZE_MAX`. Each route repeats those of its splitter. */
+function measureHeaders({ Nodes, StartNode }: DiscoveryChain): number {
+  const measureNode = (name: string): number => {
+    const node = Nodes?.[name];
+    return node ? measureSplits(node) : 0;
+  };
+  return (Nodes?.[StartNode]?.Routes ?? []).reduce(
+    (sum, { Definition, NextNode }) =>
+      sum > SIZE_MAX ? sum : sum + measureChanges(Definition?.Destination) + measureNode(NextNode),
+    measureNode(StartNode),
+  );
 }
 
 /** Returns the target of each cluster. Unlike `targetClusters`, it does not parse settings, which can be invalid. */

@@ -117,7 +117,7 @@ function catchErrors(handle: Handle, logger: Logger): Handle {
   };
 }
 
-/** A query counts again for this many bytes. */
+/** A longer query counts as several. */
 const BYTES_PER_QUERY = 4096;
 
 /** Limits the outstanding TCP queries, including those of closed connections. */

@@ -140,7 +140,7 @@ export class ConnectionMemory {
   }
 }
 
-/** Calls with so little memory are never refused. */
+/** Calls up to this size are never refused. */
 const SMALL_CALL_BYTES = 16_384;
 const ABANDONED_MAX_BYTES = 128 * 1024 * 1024;
 

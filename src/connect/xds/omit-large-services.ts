@@ -36,18 +36,14 @@ interface LimitedProxy {
 }
 
 /** Proxies share their chains, and most changes leave them as they are. */
-const chainSizes = new WeakMap<DiscoveryChain, number>();
+const measureChain = oncePer((chain: DiscoveryChain) => chainSize(chain) + measureHeaders(chain));
 
 function sizeOf(service: UpstreamSnapshot | LinkedService): number {
   if ("subsets" in service) {
     const { subsets, resolver } = service;
     return (1 + subsets.size) * (SUBSET_SIZE + expandedSize(resolver?.LoadBalancer));
   }
-  if (service.isOmitted) return Number.MAX_SAFE_INTEGER;
-  const size =
-    chainSizes.get(service.chain) ?? chainSize(service.chain) + measureHeaders(service.chain);
-  chainSizes.set(service.chain, size);
-  return size;
+  return service.isOmitted ? Number.MAX_SAFE_INTEGER : measureChain(service.chain);
 }
 
 function measureChanges(changes: HeaderChanges | null | undefined): number {

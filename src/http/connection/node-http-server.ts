@@ -25,7 +25,7 @@ import { CHUNK_BYTES, drainBody, dropBodyAtClose, readBody } from "./read-body.t
 const HEADS_MAX = 16;
 /** Node omits further headers without an error, and one of them can be the token. */
 const HEADERS_MAX = 1000;
-/** The part of each head that does not count. */
+/** The part of each head that does not count against the memory limits. */
 const USUAL_HEAD_BYTES = 1024;
 /** Further chunks of a body count if they are smaller than `CHUNK_BYTES`. */
 const USUAL_CHUNKS = 16;
@@ -100,7 +100,7 @@ export class NodeHttpServer {
     connections.requestMemory.add(stream, (connections.peerOf(stream) ?? NO_PEER).host, moreBytes);
   }
 
-  /** Also drops what no handler reads. */
+  /** Excludes a usual head and the body from `#parserBytes`. Drops the trailers, which no handler reads. */
   #exemptHeadAndBody(request: IncomingMessage): void {
     const { method = "", url = "", rawHeaders } = request;
     const lineBytes = method.length + url.length + "  HTTP/1.1\r\n\r\n".length;

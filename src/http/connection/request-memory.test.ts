@@ -50,7 +50,7 @@ test("incomplete heads share a limit", async () => {
   expect(sent.openCount).toBe(268);
 });
 
-test("an idle connection does not keep the body of its last request", async () => {
+test("an idle connection keeps neither the head nor the body of its last request", async () => {
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;
   const usedBytes = (): number => {
@@ -62,7 +62,7 @@ test("an idle connection does not keep the body of its last request", async () =
   };
   const before = usedBytes();
   const long = " ".repeat(999_999);
-  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\nContent-Length: 999999`;
+  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
   const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 150);
   await using _server = sent.server;
   expect(sent.openCount).toBe(150);

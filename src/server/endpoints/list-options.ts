@@ -110,9 +110,10 @@ export function selectComparableNodes(
   caller: ResolvedToken | undefined,
 ): NodeSet {
   if (caller === undefined) return ALL_NODES;
-  if (ServiceTags.length > 0) {
-    if (!canReadService(caller, ServiceName)) return { has: () => false, cacheKey: "none" };
-  } else if (pairsOf(NodeMetaFilters).length === 0) return ALL_NODES;
+  const hasTags = ServiceTags.length > 0;
+  if (!hasTags && pairsOf(NodeMetaFilters).length === 0) return ALL_NODES;
+  if (hasTags && !canReadService(caller, ServiceName))
+    return { has: () => false, cacheKey: "none" };
   return selectReadableNodes(caller);
 }
 

@@ -20,7 +20,7 @@ import {
   sidecarResources,
   terminatingResources,
 } from "../src/connect/xds/index.ts";
-import { Mesh, randomSnapshot, randomTerminating } from "../src/connect/xds/testkit.ts";
+import { Mesh, randomSnapshot, randomTerminating, runSteps } from "../src/connect/xds/testkit.ts";
 import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
@@ -600,7 +600,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     const source: Parameters<typeof createAdsServer>[0]["source"] = {
       subscribe: (_, subscriber) => {
         subscriber.accept();
-        update = () => subscriber.update(encodeResources(randomResources()));
+        update = () => subscriber.update(runSteps(encodeResources(randomResources())));
         update();
         return { [Symbol.dispose]: () => {} };
       },

@@ -49,3 +49,29 @@ export function sizeUpTo(value: unknown, maxBytes: number): number {
   }
   return sizeBytes;
 }
+
+const VALUE_BYTES = 16;
+const OBJECT_BYTES = 64;
+/** One character beyond Latin-1 makes V8 use this size for a whole string. */
+const CHAR_BYTES = 2;
+
+/** Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds `maxBytes`. */
+export function memoryUpTo(value: unknown, maxBytes: number): number {
+  if (typeof value === "string") return VALUE_BYTES + CHAR_BYTES * value.length;
+  if (typeof value !== "object" || value === null) return VALUE_BYTES;
+  if (value instanceof Uint8Array) return OBJECT_BYTES + value.length;
+  let sizeBytes = OBJECT_BYTES;
+  if (Array.isArray(value)) {
+    for (const item of value) {
+      sizeBytes += memoryUpTo(item, maxBytes - sizeBytes);
+      if (sizeBytes > maxBytes) break;
+    }
+    return sizeBytes;
+  }
+  for (const key in value) {
+    const item = (value as Record<string, unknown>)[key];
+    sizeBytes += CHAR_BYTES * key.length + memoryUpTo(item, maxBytes - sizeBytes);
+    if (sizeBytes > maxBytes) break;
+  }
+  return sizeBytes;
+}

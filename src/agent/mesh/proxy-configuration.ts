@@ -11,11 +11,14 @@ import {
   nextGeneration,
   sidecarResources,
   terminatingResources,
+  translateWithinLimit,
   withoutCustomMessages,
   type Generation,
   type ProxySnapshot,
   type ProxySubscriber,
   type ResourceSet,
+  type Steps,
+  type Translate,
 } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
@@ -24,7 +27,8 @@ import {
   unsupportedFieldOf,
   type NodeService,
 } from "../../model/index.ts";
-import type { LocalState } from "../local/local-state.ts";
+import type { LocalState, ServiceEntry } from "../local/local-state.ts";
+import { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
 import type { RebuildQueue } from "./rebuild-queue.ts";
@@ -32,7 +36,7 @@ import { Dependencies, type SharedSources } from "./shared-sources.ts";
 import { TargetBudget } from "./target-budget.ts";
 
 /** Functions that translate the state of the mesh into resources, by the kind of the proxy. */
-const TRANSLATORS: Readonly<Record<string, typeof sidecarResources>> = {
+const TRANSLATORS: Readonly<Record<string, Translate>> = {
   "connect-proxy": sidecarResources,
   "ingress-gateway": ingressResources,
   "terminating-gateway": terminatingResources,
@@ -42,7 +46,7 @@ const TRANSLATORS: Readonly<Record<string, typeof sidecarResources>> = {
 /** The agent needs about a second for the configuration of so many, after each change that concerns one of them. */
 const LISTENERS_MAX = 1000;
 
-/** Streams of one proxy, which are updated without a pause. A proxy has one Envoy, or two during a hot restart. */
+/** Streams of one proxy. A proxy has one Envoy, or two during a hot restart. */
 const SUBSCRIBERS_MAX = 32;
 
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
@@ -69,7 +73,7 @@ function findFault(service: NodeService): Fault | undefined {
   return ["resourceExhausted", `more than ${LISTENERS_MAX} upstreams and exposed paths`];
 }
 
-export interface ProxyConfigurationOptions extends Omit<SnapshotContext, "budget"> {
+export interface ProxyConfigurationOptions extends Omit<SnapshotContext, "budget" | "previous"> {
   readonly id: string;
   readonly state: Pick<
     LocalState,
@@ -86,18 +90,22 @@ export interface ProxyConfigurationOptions extends Omit<SnapshotContext, "budget
 /** `refuse` must dispose of the subscription. */
 type AcceptedSubscriber = Omit<ProxySubscriber, "accept">;
 
+interface Encoded {
+  readonly resources: ResourceSet;
+  /** The snapshot from which the resources follow; missing if some of its settings were ignored. */
+  readonly snapshot?: ProxySnapshot;
+}
+
 export class ProxyConfiguration implements Disposable {
   readonly #options: ProxyConfigurationOptions;
   readonly #subscribers = new Set<AcceptedSubscriber>();
   readonly #dependencies: Dependencies;
   readonly #registration: Disposable;
-  readonly #rebuild = (): void => this.#update();
+  readonly #rebuild = (): Steps<void> => this.#update();
   /** By the service that a terminating gateway represents; "" for other proxies. */
-  readonly #generations = new Map<string, Generation>();
+  #generations = new Map<string, Generation>();
   #previous: Pick<ProxySnapshot, "upstreams" | "dialed"> = { upstreams: [] };
-  #resources: ResourceSet | undefined;
-  /** The snapshot from which `#resources` follow; undefined if some of its settings were ignored. */
-  #snapshot: ProxySnapshot | undefined;
+  #encoded: Encoded | undefined;
   #firstWait: Disposable | undefined;
   #isFirstWaitOver = false;
 
@@ -119,7 +127,7 @@ export class ProxyConfiguration implements Disposable {
         `the proxy has more than ${SUBSCRIBERS_MAX} streams: register a separate proxy for each Envoy`,
       );
     }
-    if (this.#resources !== undefined) subscriber.update(this.#resources);
+    if (this.#encoded !== undefined) subscriber.update(this.#encoded.resources);
     return {
       [Symbol.dispose]: () => {
         this.#subscribers.delete(subscriber);
@@ -138,9 +146,9 @@ export class ProxyConfiguration implements Disposable {
   }
 
   /** Never throws: the settings of one proxy must not end the agent. */
-  #update(): void {
+  *#update(): Steps<void> {
     try {
-      this.#updateResources();
+      yield* this.#updateResources();
     } catch (error) {
       const { id: proxy, logger } = this.#options;
       logger.error("Cannot update a proxy, not even its intentions: correct its settings", {
@@ -150,50 +158,56 @@ export class ProxyConfiguration implements Disposable {
     }
   }
 
-  #updateResources(): void {
+  *#updateResources(): Steps<void> {
     const entry = this.#options.state.services.get(this.#options.id);
     const resourcesOf = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || resourcesOf === undefined || faultOf(entry.service)) return;
     // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
-    const isFirst = this.#resources === undefined;
+    const isFirst = this.#encoded === undefined;
     if (isFirst && this.#options.state.unconfiguredProxies.has(this.#options.id)) return;
     const budget = new TargetBudget();
-    const snapshot = this.#dependencies.run(() =>
-      readSnapshot(
-        { ...this.#options, budget },
-        entry,
-        (key, source) => this.#dependencies.read(key, source),
-        ({ identity = "", ...access }) => {
-          const generation = nextGeneration(this.#generations.get(identity), access);
-          this.#generations.set(identity, generation);
-          return generation.id;
-        },
-        this.#previous,
-      ),
-    );
+    const snapshot = this.#readSnapshot(entry, budget);
     if (snapshot === undefined) return;
     if (isFirst && this.#dependencies.hasUnknownValues && !this.#isFirstWaitOver) {
       this.#startFirstWait();
       return;
     }
-    this.#previous = snapshot;
-    const { state, id, config, logger } = this.#options;
+    const { state, id, config } = this.#options;
     const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
-    const { proxy, omitted: large } = omitLargeServices({ ...snapshot, checks });
-    const omitted = [...new Set([...budget.omitted, ...large])];
-    if (omitted.length > 0) {
-      logger.error(
-        "Omitting the largest services of a proxy: reduce their routes, subsets or instances",
-        {
-          proxy: id,
-          count: omitted.length,
-          largest: omitted.at(-1) ?? "",
+    const { proxy, omitted } = yield* omitLargeServices({ ...snapshot, checks });
+    this.#previous = proxy;
+    this.#logOmitted([...budget.omitted, ...omitted]);
+    const encoded = yield* this.#encodeWithFallback(proxy, resourcesOf);
+    this.#encoded = encoded;
+    for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
+  }
+
+  #readSnapshot(entry: ServiceEntry, budget: TargetBudget): ProxySnapshot | undefined {
+    const generations = new Map<string, Generation>();
+    const snapshot = this.#dependencies.run(() =>
+      readSnapshot(
+        { ...this.#options, budget, previous: new PreviousUpstreams(this.#previous) },
+        entry,
+        (key, source) => this.#dependencies.read(key, source),
+        ({ identity = "", ...access }) => {
+          const generation = nextGeneration(this.#generations.get(identity), access);
+          generations.set(identity, generation);
+          return generation.id;
         },
-      );
-    }
-    const resources = this.#encode(proxy, resourcesOf);
-    this.#resources = resources;
-    for (const subscriber of this.#subscribers) subscriber.update(resources);
+      ),
+    );
+    if (snapshot !== undefined) this.#generations = generations;
+    return snapshot;
+  }
+
+  #logOmitted(names: readonly string[]): void {
+    const largest = names.at(-1);
+    if (largest === undefined) return;
+    const { id: proxy, logger } = this.#options;
+    logger.error(
+      "Omitting the largest services of a proxy: reduce their routes, subsets or instances",
+      { proxy, count: new Set(names).size, largest },
+    );
   }
 
   #startFirstWait(): void {
@@ -204,29 +218,34 @@ export class ProxyConfiguration implements Disposable {
     });
   }
 
-  /** Most changes concern only instances. Returns undefined after others. */
-  #withNewEndpoints(
-    previous: ProxySnapshot | undefined,
-    next: ProxySnapshot,
-  ): ResourceSet | undefined {
-    const resources = this.#resources;
-    if (
-      previous === undefined ||
-      resources === undefined ||
-      !differsOnlyInInstances(previous, next)
-    )
-      return undefined;
-    const { recent } = this.#options;
-    recent.endpoints = encodeEndpoints(next, [resources.endpoints, recent.endpoints]);
-    return { ...resources, endpoints: recent.endpoints };
+  /** @throws if a setting has a value that Envoy's messages cannot contain. The last resources stay in use then. */
+  *#encodeWithFallback(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
+    try {
+      return yield* this.#encode(snapshot, resourcesOf);
+    } catch (error) {
+      // The proxy must still get new intentions and certificates.
+      const { id: proxy, logger } = this.#options;
+      logger.error("Ignoring all envoy_..._json settings of a proxy: correct the invalid one", {
+        proxy,
+        error: messageOf(error),
+      });
+    }
+    return yield* this.#encode(withoutCustomMessages(snapshot), resourcesOf);
   }
 
-  /** @throws if a setting has a value that Envoy's messages cannot contain. The last resources stay in use then. */
-  #encode(snapshot: ProxySnapshot, resourcesOf: typeof sidecarResources): ResourceSet {
-    const { id: proxy, logger } = this.#options;
-    const previous = this.#snapshot;
-    this.#snapshot = undefined;
-    let isComplete = true;
+  *#encode(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
+    const { id: proxy, logger, recent } = this.#options;
+    const last = this.#encoded;
+    // Most changes concern only instances.
+    if (last?.snapshot !== undefined && differsOnlyInInstances(last.snapshot, snapshot)) {
+      const reusable = [last.resources.endpoints, recent.endpoints];
+      recent.endpoints = yield* encodeEndpoints(snapshot, reusable);
+      return { resources: { ...last.resources, endpoints: recent.endpoints }, snapshot };
+    }
+    yield;
+    const { messages, omitted } = yield* translateWithinLimit(snapshot, resourcesOf);
+    this.#logOmitted(omitted);
+    let isComplete = omitted.length === 0;
     const onInvalid = (error: unknown): void => {
       isComplete = false;
       logger.error("A proxy keeps its clusters and routes: correct the settings of its upstreams", {
@@ -234,21 +253,9 @@ export class ProxyConfiguration implements Disposable {
         error: messageOf(error),
       });
     };
-    const encode = (used: ProxySnapshot): ResourceSet =>
-      this.#resources === undefined
-        ? encodeResources(resourcesOf(used))
-        : encodeNextResources(resourcesOf(used), this.#resources, onInvalid);
-    try {
-      const resources = this.#withNewEndpoints(previous, snapshot) ?? encode(snapshot);
-      if (isComplete) this.#snapshot = snapshot;
-      return resources;
-    } catch (error) {
-      // The proxy must still get new intentions and certificates.
-      logger.error("Ignoring all envoy_..._json settings of a proxy: correct the invalid one", {
-        proxy,
-        error: messageOf(error),
-      });
-    }
-    return encode(withoutCustomMessages(snapshot));
+    const resources = yield* last === undefined
+      ? encodeResources(messages)
+      : encodeNextResources(messages, last.resources, onInvalid);
+    return isComplete ? { resources, snapshot } : { resources };
   }
 }

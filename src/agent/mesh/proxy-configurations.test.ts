@@ -1,146 +1,12 @@
 /** The configurations that an Envoy receives while some queries of the agent do not return. */
 import { expect, test } from "vitest";
-import type { PermissionSource } from "../../acl/index.ts";
-import { testConfig } from "../../config/testkit.ts";
-import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
-import type { ResourceSet } from "../../connect/xds/index.ts";
-import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
+import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
-import { noLogger, pause, type Instant } from "../../platform/index.ts";
-import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../../server/access/testkit.ts";
-import { authorityUnderTest } from "../../server/ca/testkit.ts";
-import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
-import { configEntryCommand } from "../../server/state/index.ts";
-import { CaRootsCache } from "../ca-roots.ts";
-import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
-import { LocalState } from "../local/local-state.ts";
-import { ProxyConfigurations } from "./proxy-configurations.ts";
+import { agentWith, agentWithSubsets, KINDS, SETTLE_MS } from "./testkit.ts";
 
 const TRANSPARENT = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });
-/** Long enough for all rebuilds that follow from a change. */
-const SETTLE_MS = 1000;
-const FILTER_MS = 100;
-
-/** An agent that has just started, with one proxy. The catalog has the services `api` and `db`. */
-async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
-  const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
-    const { authority } = authorityUnderTest(store, { platform });
-    return { authority: async () => authority, created: () => authority.initialize() };
-  });
-  const { clock } = servers.platform;
-  await servers.delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
-  const register = (Service: NodeService) => {
-    const node = { Datacenter: "dc1", ID: "", Node: "n", Address: "10.0.0.1", Locality: null };
-    const rest = {
-      TaggedAddresses: null,
-      NodeMeta: null,
-      Check: null,
-      Checks: null,
-      SkipNodeUpdate: false,
-    };
-    return servers.delegate.call("Catalog.Register", { ...node, ...rest, Service });
-  };
-  for (const name of ["api", "db"])
-    await register(sidecarOf(name, {}, { Service: name, Port: 21_001 }));
-  /** Each filter that reads the tags of an instance takes `FILTER_MS`. */
-  const filters = { count: 0, togetherMax: 0 };
-  let togetherCount = 0;
-  const countFilter = (): readonly string[] => {
-    if (togetherCount === 0) clock.after(0, () => (togetherCount = 0));
-    filters.count += 1;
-    filters.togetherMax = Math.max(filters.togetherMax, ++togetherCount);
-    return [];
-  };
-  let stall = { method: "", name: "", ended: Promise.resolve() };
-  const delegate: Delegate = {
-    call: async (method, args, options) => {
-      const isStalled = method === stall.method && JSON.stringify(args).includes(`"${stall.name}"`);
-      if (isStalled) await stall.ended;
-      if (JSON.stringify(args).includes("Service.Tags")) countFilter();
-      const reply = await servers.delegate.call(method, args, options);
-      if (method !== "Health.ServiceNodes") return reply;
-      const { value, meta } = reply as Methods["Health.ServiceNodes"]["reply"];
-      const Nodes = value.Nodes.map((one) => ({
-        ...one,
-        Service: Object.defineProperty({ ...one.Service }, "Tags", {
-          get: countFilter,
-          enumerable: false,
-        }),
-      }));
-      return { value: { Nodes }, meta } as never;
-    },
-  };
-  const certificate = { ...(await Mesh.create(clock.wallMs())).leaf("web"), ModifyIndex: 1 };
-  // Real keys are created in threads, outside of virtual time.
-  const get = async ({ minIndex, waitMs }: LeafRequest, signal: AbortSignal) => {
-    if (minIndex > 0) await pause(clock, waitMs, signal);
-    return { certificate };
-  };
-  const state = new LocalState(clock);
-  state.putService(proxy, { token: "", origin: "api" });
-  const roots = new CaRootsCache({ clock, delegate });
-  const configurations = new ProxyConfigurations({
-    clock: {
-      after: clock.after.bind(clock),
-      now: () => (clock.now() + FILTER_MS * filters.count) as Instant,
-      wallMs: () => clock.wallMs(),
-    },
-    logger: noLogger,
-    delegate,
-    roots,
-    leaves: { get } as unknown as LeafCertificates,
-    config: () => testConfig,
-    state,
-    permissions,
-  });
-  const received: ResourceSet[] = [];
-  const refusals: string[] = [];
-  return {
-    clock,
-    state,
-    received,
-    refusals,
-    filters,
-    register,
-    /** Returns the upstreams in each configuration, after all rebuilds. */
-    upstreams: async (): Promise<readonly string[]> => {
-      await clock.run(SETTLE_MS);
-      const namesIn = ({ endpoints }: ResourceSet): string =>
-        [...endpoints.keys()].map((name) => name.split(".default.")[0]).join(" ");
-      return received.map(namesIn);
-    },
-    connect: () =>
-      configurations.subscribe(
-        { id: proxy.ID, token: "" },
-        {
-          accept: () => {},
-          update: (resources) => void received.push(resources),
-          refuse: (_, text) => void refusals.push(text),
-        },
-      ),
-    write: (entry: object) =>
-      servers.delegate.call("ConfigEntry.Apply", {
-        Datacenter: "dc1",
-        Op: "upsert",
-        Entry: decodeConfigEntry(JSON.stringify(entry)),
-      }),
-    /** Writes like a server of Consul, which accepts more. */
-    writeUnchecked: (entry: object) =>
-      servers.apply(configEntryCommand("upsert", decodeConfigEntry(JSON.stringify(entry)))),
-    /** Delays new queries for a service, until the returned function is called. */
-    stall: (method: MethodName, name: string): (() => void) => {
-      let resume = (): void => {};
-      stall = { method, name, ended: new Promise((resolve) => (resume = resolve)) };
-      return resume;
-    },
-    [Symbol.dispose]: () => {
-      configurations[Symbol.dispose]();
-      roots[Symbol.dispose]();
-    },
-  };
-}
 
 test.each(["Health.ConnectNodes", "DiscoveryChain.Get"] as const)(
   "the first configuration of a transparent proxy waits for %s of each upstream",
@@ -312,26 +178,6 @@ test("ends a stream within ten seconds after its token was deleted, but not whil
   expect(agent.refusals).toEqual(["unauthenticated: ACL not found"]);
 });
 
-const KINDS = ["connect-proxy", "mesh-gateway", "terminating-gateway"] as const;
-
-/** An agent whose proxy leads to `api`, and to each subset of `db`. */
-async function agentWithSubsets(Kind: (typeof KINDS)[number], filters: readonly string[]) {
-  const proxy =
-    Kind === "connect-proxy"
-      ? sidecarOf("web", { Upstreams: [upstreamTo("api", 9000), upstreamTo("db", 9001)] })
-      : { ...DEFAULT_SERVICE, Kind, ID: "gateway", Service: "gateway", Port: 8443 };
-  const agent = await agentWith(proxy);
-  const Subsets = Object.fromEntries(filters.map((Filter, at) => [`s${at}`, { Filter }]));
-  const Routes = Object.keys(Subsets).map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
-  const Services = [{ Name: "api" }, { Name: "db" }];
-  await agent.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
-  await agent.write({ Kind: "service-resolver", Name: "db", Subsets });
-  await agent.write({ Kind: "service-router", Name: "db", Routes });
-  await agent.write({ Kind: "terminating-gateway", Name: "gateway", Services });
-  agent.state.markConfigured(proxy.ID);
-  return agent;
-}
-
 test.each(KINDS)("the slow filters of subsets run in portions: %s", async (kind) => {
   const filters = Array.from({ length: 30 }, (_, at) => `t${at} not in Service.Tags`);
   using agent = await agentWithSubsets(kind, filters);
@@ -439,4 +285,21 @@ test("omits a service whose routes repeat thousands of empty headers", async () 
   await agent.write({ Kind: "service-router", Name: "db", Routes });
   agent.connect();
   expect(await agent.upstreams()).toEqual(["api"]);
+});
+
+test("an ingress gateway gets new services while the target of another one is unknown", async () => {
+  const gateway = { ...DEFAULT_SERVICE, Kind: "ingress-gateway", ID: "in", Service: "in" };
+  using agent = await agentWith(gateway);
+  const expose = (...names: readonly string[]) => {
+    const Listeners = names.map((Name, at) => ({ Port: 9000 + at, Services: [{ Name }] }));
+    return agent.write({ Kind: "ingress-gateway", Name: "in", Listeners });
+  };
+  await expose("db");
+  agent.state.markConfigured(gateway.ID);
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["db"]);
+  agent.stall("Health.ConnectNodes", "new-db");
+  await agent.write({ Kind: "service-resolver", Name: "db", Redirect: { Service: "new-db" } });
+  await expose("db", "api");
+  expect((await agent.upstreams()).at(-1)).toBe("db api");
 });

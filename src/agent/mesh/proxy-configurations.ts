@@ -26,7 +26,10 @@ const identityOf = ({ Proxy, Service }: NodeService): string =>
 const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
   a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
 
-export interface ProxyConfigurationsOptions extends Omit<SnapshotContext, "scheduler" | "budget"> {
+export interface ProxyConfigurationsOptions extends Omit<
+  SnapshotContext,
+  "scheduler" | "budget" | "previous"
+> {
   readonly state: Pick<
     LocalState,
     "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
@@ -37,7 +40,7 @@ export interface ProxyConfigurationsOptions extends Omit<SnapshotContext, "sched
 
 export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #options: ProxyConfigurationsOptions;
-  readonly #sources = new SharedSources();
+  readonly #sources: SharedSources;
   readonly #recent: ProxyConfigurationOptions["recent"] = {};
   readonly #queue: RebuildQueue;
   readonly #scheduler: RequestScheduler;
@@ -45,6 +48,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
 
   constructor(options: ProxyConfigurationsOptions) {
     this.#options = options;
+    this.#sources = new SharedSources(options);
     this.#queue = new RebuildQueue(options.clock);
     this.#scheduler = new RequestScheduler(options.clock);
   }

@@ -1,5 +1,5 @@
 /** Sources of the values that the configuration of proxies depends on: queries of the servers, and certificates. */
-import type { CaRoots, IssuedCertificate } from "../../model/index.ts";
+import { memoryUpTo, type CaRoots, type IssuedCertificate } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
   clientOfToken,
@@ -18,7 +18,7 @@ import {
 } from "../../rpc/index.ts";
 import type { CaRootsCache } from "../ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
-import type { Dependencies, Source } from "./shared-sources.ts";
+import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
 
 const RETRY_MS = 1000;
 const RETRY_MAX_MS = 30_000;
@@ -44,7 +44,7 @@ type QueryName = {
 }[MethodName];
 type ValueOf<M extends QueryName> = Extract<Methods[M]["reply"], Answer<object>>["value"];
 
-/** Returns the last result of a query, and follows it; undefined until there is one. */
+/** Returns the last result of a query, and follows it; undefined until there is one, and while it is discarded. */
 export const readQuery = <M extends QueryName>(
   options: SourceOptions,
   method: M,
@@ -53,17 +53,27 @@ export const readQuery = <M extends QueryName>(
 ): ValueOf<M> | undefined =>
   read(JSON.stringify([method, args]), querySource(options, method, args));
 
+/** Like `readQuery`, for the few results without which a proxy gets no updates at all. They are never discarded. */
+export const readRequiredQuery: typeof readQuery = (options, method, args, read) =>
+  read(JSON.stringify(["required", method, args]), {
+    follow: (emit, signal) => querySource(options, method, args).follow(emit, signal, () => {}),
+  });
+
 export const querySource = <M extends QueryName>(
   options: SourceOptions,
   method: M,
   args: Methods[M]["args"],
 ): Source<ValueOf<M>> => ({
-  follow: (emit, signal) =>
+  token: args.Token ?? "",
+  follow: (emit, signal, resize) =>
     repeat(options, { name: method, token: args.Token }, signal, async (minIndex) => {
       const query = { ...args, MinQueryIndex: minIndex } as Methods[M]["args"];
       const answer = await options.delegate.call(method, query, { signal });
       const { value, meta } = answer as Answer<ValueOf<M>>;
-      if (meta.Index !== minIndex) emit(value);
+      if (meta.Index !== minIndex) {
+        resize(memoryUpTo(value, VALUES_MAX_BYTES));
+        emit(value);
+      }
       // A lower index: the servers have restored a snapshot.
       return meta.Index < minIndex ? 0 : meta.Index;
     }),
@@ -76,7 +86,7 @@ export function readServiceNames(
   read: Dependencies["read"],
 ): readonly string[] | undefined {
   const query = { ...DEFAULT_QUERY, Token, NodeMetaFilters: {} };
-  const result = readQuery(options, "Catalog.ListServices", query, read);
+  const result = readRequiredQuery(options, "Catalog.ListServices", query, read);
   return result && Object.keys(result.Services ?? {});
 }
 

@@ -9,7 +9,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { readQuery, readServiceNames } from "./proxy-sources.ts";
+import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
 import {
   readProxies,
   readUpstream,
@@ -29,19 +29,10 @@ const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean 
  * Returns undefined until the intentions and the settings are known. A service whose instances or chain are not known yet is left
  * out, or keeps its last settings: it must not delay changes of intentions and certificates.
  * @param registered the upstreams of the registration
- * @param previous the last result
  */
 export function readDialedServices(
   context: SnapshotContext,
-  {
-    proxy,
-    Token,
-    previous,
-  }: {
-    readonly proxy: NodeService;
-    readonly Token: string;
-    readonly previous: readonly DialedService[];
-  },
+  { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
   registered: readonly UpstreamSnapshot[],
   read: Read,
 ): readonly DialedService[] | undefined {
@@ -64,18 +55,15 @@ export function readDialedServices(
   const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
   const UpstreamIDs = inMesh.map((ID) => ({ ID }));
   const request = { ...DEFAULT_QUERY, Token, Name, UpstreamIDs, Upstreams: null, MeshGateway };
-  const settings = readQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+  const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
   if (settings === undefined) return undefined;
   const withUpstreams = {
     ...proxy,
     Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
   };
-  const known = new Map(
-    previous.map(({ upstream }) => [upstream.upstream.DestinationName, upstream]),
-  );
   const implicit = (mergeServiceConfig(withUpstreams, settings).Proxy.Upstreams ?? []).flatMap(
     (upstream) =>
-      readUpstream(context, upstream, Token, read) ?? known.get(upstream.DestinationName) ?? [],
+      readUpstream(context, upstream, Token, read) ?? context.previous.reuse(upstream) ?? [],
   );
   return [...explicit.values(), ...implicit].map((upstream) => ({
     upstream,
@@ -94,7 +82,7 @@ function readPermittedNames(
   read: Read,
 ): readonly string[] | undefined {
   const match = { ...DEFAULT_QUERY, Token, By: "source", Names: [source] } as const;
-  const intentions = readQuery(context, "Intention.Match", match, read)?.Matches[0];
+  const intentions = readRequiredQuery(context, "Intention.Match", match, read)?.Matches[0];
   const names = readServiceNames(context, Token, read);
   if (intentions === undefined || names === undefined) return undefined;
   // Of several for the same destination, the first one decides.

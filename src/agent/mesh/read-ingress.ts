@@ -4,7 +4,7 @@ import { ingressSettings } from "../../connect/proxy-config/index.ts";
 import type { IngressListener } from "../../connect/xds/index.ts";
 import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { readQuery, readServiceNames } from "./proxy-sources.ts";
+import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 export interface Ingress {
@@ -15,7 +15,7 @@ export interface Ingress {
 
 const ALL = "*";
 
-/** Returns undefined until everything is known. */
+/** Returns undefined until the names of the services are known. A service that is not known keeps its last settings, or is left out. */
 export function readIngress(
   context: SnapshotContext,
   { Service: Name }: NodeService,
@@ -23,57 +23,53 @@ export function readIngress(
   read: Read,
 ): Ingress | undefined {
   const query = { ...DEFAULT_QUERY, Token, Kind: "ingress-gateway", Name };
-  const answer = readQuery(context, "ConfigEntry.Get", query, read);
+  const answer = readRequiredQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
   const entry = answer.Entry as IngressGateway | null;
   if (entry === null) return { listeners: [], dnsNames: [] };
-  const listeners: IngressListener[] = [];
-  for (const { Port: port, Protocol, TLS, Services } of entry.Listeners ?? []) {
+  const declared = entry.Listeners ?? [];
+  const hasWildcard = declared.some(({ Services }) => Services?.some((one) => one.Name === ALL));
+  const allNames = hasWildcard ? readServiceNames(context, Token, read) : [];
+  if (allNames === undefined) return undefined;
+  const listeners = declared.map(({ Port: port, Protocol, TLS, Services }): IngressListener => {
     const protocol = Protocol || "tcp";
+    const named = new Set(Services?.map((one) => one.Name));
     const services = (Services ?? []).flatMap((service) => {
-      const reach = (name: string): IngressService | undefined => {
-        const Config = ingressSettings(service, entry.Defaults);
-        const upstream = readUpstream(context, { ...upstreamNamed(name), Config }, Token, read);
-        return upstream && { hosts: service.Hosts ?? [], headers: service, upstream };
+      const Config = ingressSettings(service, entry.Defaults);
+      const reach = (name: string): readonly IngressService[] => {
+        const settings = { ...upstreamNamed(name), Config };
+        const upstream =
+          readUpstream(context, settings, Token, read) ?? context.previous.reuse(settings);
+        return upstream ? [{ hosts: service.Hosts ?? [], headers: service, upstream }] : [];
       };
-      if (service.Name !== ALL) return [reach(service.Name)];
+      if (service.Name !== ALL) return reach(service.Name);
       // A service with settings of its own must not appear twice: Envoy refuses repeated hosts.
-      const isOther = (name: string): boolean =>
-        Services?.every((one) => one.Name !== name) ?? true;
-      const names = readServiceNames(context, Token, read)?.filter(isOther);
-      return names === undefined ? [undefined] : withProtocol(names.map(reach), protocol);
+      const others = allNames.filter((name) => !named.has(name));
+      return others.flatMap(reach).filter((one) => isReachableBy(protocol, one));
     });
-    if (services.includes(undefined)) return undefined;
-    const known = services as IngressListener["services"];
-    listeners.push({ port, protocol, tls: listenerTls(entry.TLS, TLS), services: known });
-  }
-  const secure = listeners.filter(({ tls }) => tls.Enabled);
+    return { port, protocol, tls: listenerTls(entry.TLS, TLS), services };
+  });
+  const secure = declared.filter(({ TLS }) => listenerTls(entry.TLS, TLS).Enabled);
   const hasTls = entry.TLS.Enabled || secure.length > 0;
   return { listeners, dnsNames: hasTls ? dnsNamesOf(context, secure) : [] };
 }
 
 type IngressService = IngressListener["services"][number];
 
-/** Returns the services of the mesh with this protocol, and those that are not known yet. */
-function withProtocol(
-  services: readonly (IngressService | undefined)[],
-  protocol: string,
-): readonly (IngressService | undefined)[] {
-  return services.filter((service) => {
-    if (service === undefined) return true;
-    const { chain, instances } = service.upstream;
-    return chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0);
-  });
+/** Reports whether a service is in the mesh, and has this protocol. */
+function isReachableBy(protocol: string, { upstream }: IngressService): boolean {
+  const { chain, instances } = upstream;
+  return chain.Protocol === protocol && [...instances.values()].some(({ length }) => length > 0);
 }
 
 function dnsNamesOf(
   { config }: SnapshotContext,
-  listeners: readonly IngressListener[],
+  listeners: NonNullable<IngressGateway["Listeners"]>,
 ): readonly string[] {
   const { datacenter, dnsDomain } = config();
   const domain = dnsDomain.replace(/\.$/, "");
   const hosts = listeners
-    .flatMap(({ services }) => services.flatMap((service) => service.hosts))
+    .flatMap(({ Services }) => (Services ?? []).flatMap(({ Hosts }) => Hosts ?? []))
     .map((host) => host.replace(/\.?(:\d+)?$/, ""));
   return [...new Set([`*.ingress.${domain}`, `*.ingress.${datacenter}.${domain}`, ...hosts])];
 }

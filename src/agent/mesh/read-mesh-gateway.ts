@@ -3,7 +3,12 @@ import type { GatewayDestination } from "../../connect/xds/index.ts";
 import { oncePer, type ServiceResolver } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { readQuery, readServiceNames, repeat, type SourceOptions } from "./proxy-sources.ts";
+import {
+  readRequiredQuery,
+  readServiceNames,
+  repeat,
+  type SourceOptions,
+} from "./proxy-sources.ts";
 import { readGateways } from "./read-gateways.ts";
 import { readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
 import type { Source } from "./shared-sources.ts";
@@ -51,7 +56,7 @@ export function readMeshGateway(
     });
   const services = readServiceNames(context, Token, read) ?? [];
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
-  const list = readQuery(context, "ConfigEntry.List", kind, read);
+  const list = readRequiredQuery(context, "ConfigEntry.List", kind, read);
   const resolvers = (list?.Entries ?? []) as readonly ServiceResolver[];
   const resolversByService = new Map(resolvers.map((one) => [one.Name, one]));
   const local = services.flatMap((service) => {

@@ -1,7 +1,7 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { MILLISECOND, SECOND, type DiscoveryChain } from "../../model/index.ts";
+import { memoryUpTo, MILLISECOND, SECOND, type DiscoveryChain } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
@@ -10,7 +10,7 @@ import {
 } from "../../rpc/index.ts";
 import { repeat, type SourceOptions } from "./proxy-sources.ts";
 import { protocolIn } from "./read-upstream.ts";
-import type { Dependencies, Source } from "./shared-sources.ts";
+import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
 
 /** As in Consul. The result of a prepared query cannot be watched. */
 const REPEAT_MS = 10_000;
@@ -22,17 +22,21 @@ type Result = Pick<PreparedQueryResult, "Service" | "Nodes" | "Datacenter">;
 const NONE: Result = { Service: "", Nodes: [], Datacenter: "" };
 
 const resultSource = (options: SourceOptions, query: PreparedQueryExecution): Source<Result> => ({
-  follow: (emit, signal) =>
+  token: query.Token ?? "",
+  follow: (emit, signal, resize) =>
     repeat(
       options,
       { name: `prepared query ${query.QueryIDOrName}`, token: query.Token },
       signal,
       async () => {
         try {
-          emit((await options.delegate.call("PreparedQuery.Execute", query, { signal })).value);
+          const { value } = await options.delegate.call("PreparedQuery.Execute", query, { signal });
+          resize(memoryUpTo(value, VALUES_MAX_BYTES));
+          emit(value);
         } catch (error) {
           const isMissing = error instanceof RollcallError && error.code === "request/not-found";
           if (!isMissing) throw error;
+          resize(0);
           emit(NONE);
         }
         await pause(options.clock, REPEAT_MS, signal);

@@ -1,11 +1,17 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
-import type { Access, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import type { Access, ProxySnapshot } from "../../connect/xds/index.ts";
 import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
-import { leafSource, meshSource, readQuery, rootsSource } from "./proxy-sources.ts";
+import {
+  leafSource,
+  meshSource,
+  readQuery,
+  readRequiredQuery,
+  rootsSource,
+} from "./proxy-sources.ts";
 import { readDialedServices } from "./read-dialed-services.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
@@ -15,17 +21,6 @@ import { readUpstream, type Read, type SnapshotContext } from "./read-upstream.t
 
 const NO_INGRESS = { listeners: [], dnsNames: [] };
 
-/** Identifies an upstream by its destination and its listener. */
-const keyOf = (one: UpstreamSnapshot["upstream"]): string =>
-  JSON.stringify([
-    one.DestinationType,
-    one.DestinationName,
-    one.Datacenter,
-    one.LocalBindAddress,
-    one.LocalBindPort,
-    one.LocalBindSocketPath,
-  ]);
-
 /** Returns the generation of the connections to a service; see `nextGeneration`. */
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
 
@@ -33,18 +28,18 @@ export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) 
  * Reads the values with the token of the registration, and returns undefined until they are known. An upstream that is not known keeps
  * its last settings, or is left out.
  * @param read follows a value from its first use on
- * @param previous the last snapshot of this proxy, which has those settings
  */
 export function readSnapshot(
   context: SnapshotContext,
   { service, token }: Pick<ServiceEntry, "service" | "token">,
   read: Read,
   generationOf: FindGeneration,
-  previous: Pick<ProxySnapshot, "upstreams" | "dialed">,
 ): ProxySnapshot | undefined {
   const Token = token || context.config().tokens.default;
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
-    const known = readIdentity(context, { service: name, token: Token, dnsNames }, read);
+    const request = { service: name, token: Token, dnsNames };
+    const readIntentions = identity === undefined ? readRequiredQuery : readQuery;
+    const known = readIdentity(context, request, readIntentions, read);
     if (known === undefined) return undefined;
     const access = identity === undefined ? known : { ...known, identity };
     return { ...access, service, upstreams: [], generation: generationOf(access) };
@@ -59,24 +54,17 @@ export function readSnapshot(
   const proxy = identify(name, ingress?.dnsNames ?? []);
   const { datacenter } = context.config();
   const names = { Token, datacenter, trustDomain: proxy?.trustDomain ?? "" };
-  const known = new Map(previous.upstreams.map((one) => [keyOf(one.upstream), one]));
-  // The owner of an upstream can make it unreadable, which must not delay changes of intentions and certificates.
   const upstreams = (service.Proxy.Upstreams ?? []).flatMap((upstream) => {
     const current =
       upstream.DestinationType === "prepared_query"
         ? readPreparedQuery(context, upstream, names, read)
         : readUpstream(context, upstream, Token, read);
-    return current ?? known.get(keyOf(upstream)) ?? [];
+    return current ?? context.previous.reuse(upstream) ?? [];
   });
   if (proxy === undefined || ingress === undefined || linked === undefined) return undefined;
   const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
-    ? readDialedServices(
-        context,
-        { proxy: service, Token, previous: previous.dialed ?? [] },
-        upstreams,
-        read,
-      )
+    ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
     : [];
   if (dialed === undefined) return undefined;
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>
@@ -99,6 +87,7 @@ export function readSnapshot(
 function readIdentity(
   context: SnapshotContext,
   request: Required<Pick<LeafRequest, "service" | "token" | "dnsNames">>,
+  readIntentions: typeof readQuery,
   read: Read,
 ): Omit<ProxySnapshot, "generation" | "service" | "upstreams"> | undefined {
   const { datacenter } = context.config();
@@ -106,7 +95,7 @@ function readIdentity(
   const roots = read("roots", rootsSource(context));
   const leaf = read(JSON.stringify(["leaf", request]), leafSource(context, request));
   const match = { ...DEFAULT_QUERY, Token, By: "destination", Names: [service] } as const;
-  const intentions = readQuery(context, "Intention.Match", match, read);
+  const intentions = readIntentions(context, "Intention.Match", match, read);
   const mesh = read("mesh", meshSource(context));
   if (roots === undefined || leaf === undefined) return undefined;
   if (intentions === undefined || mesh === undefined) return undefined;

@@ -1,5 +1,5 @@
 /** Reads which services a terminating gateway represents: its config entry has the gateway's name. */
-import type { LinkedService, ProxySnapshot } from "../../connect/xds/index.ts";
+import { ENDPOINTS_MAX, type LinkedService, type ProxySnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
@@ -10,7 +10,7 @@ import {
 } from "../../model/index.ts";
 import { clientOfToken } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import { querySource, readQuery, readServiceNames, repeat } from "./proxy-sources.ts";
+import { querySource, readRequiredQuery, readServiceNames, repeat } from "./proxy-sources.ts";
 import {
   INSTANCES,
   readChain,
@@ -24,9 +24,11 @@ type Entry = NonNullable<TerminatingGateway["Services"]>[number];
 type Subsets = Pick<LinkedService, "instances" | "resolver" | "subsets">;
 
 const ALL = "*";
+/** The memory of one instance in one subset. */
+const REFERENCE_BYTES = 16;
 
 /**
- * Returns undefined until everything is known.
+ * Returns undefined until the names of the services are known.
  * @param identify returns the gateway with the certificate and the intentions of a service
  */
 export function readTerminating(
@@ -37,7 +39,7 @@ export function readTerminating(
   identify: (service: string) => ProxySnapshot | undefined,
 ): readonly LinkedService[] | undefined {
   const query = { ...DEFAULT_QUERY, Token, Kind: "terminating-gateway", Name };
-  const answer = readQuery(context, "ConfigEntry.Get", query, read);
+  const answer = readRequiredQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
   const entries = (answer.Entry as TerminatingGateway | null)?.Services ?? [];
   const wildcard = entries.find((entry) => entry.Name === ALL);
@@ -60,7 +62,13 @@ export function readTerminating(
  * A resolver can have thousands of slow filters, so they run in portions. Until the last has run, the previous result stays in use.
  */
 const subsetsSource = (context: SnapshotContext, Name: string, Token: string): Source<Subsets> => ({
-  follow: (emit, signal) => {
+  token: Token,
+  follow: (emit, signal, resize) => {
+    const sizes = { instances: 0, resolver: 0, subsets: 0 };
+    const resizePart = (part: keyof typeof sizes, sizeBytes: number): void => {
+      sizes[part] = sizeBytes;
+      resize(sizes.instances + sizes.resolver + sizes.subsets);
+    };
     let latest: Partial<Subsets> = {};
     let notify = (): void => {};
     const update = (part: Partial<Subsets>): void => {
@@ -73,19 +81,27 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
     void querySource(context, "Health.ServiceNodes", ofInstances).follow(
       ({ Nodes }) => update({ instances: Nodes }),
       signal,
+      (sizeBytes) => resizePart("instances", sizeBytes),
     );
     void querySource(context, "ConfigEntry.Get", ofResolver).follow(
       ({ Entry }) => update({ resolver: Entry as ServiceResolver | null }),
       signal,
+      (sizeBytes) => resizePart("resolver", sizeBytes),
     );
     return repeat(context, { name: "subsets", token: Token }, signal, async () => {
       const changed = new Promise<void>((resolve) => (notify = resolve));
       const { instances, resolver } = latest;
       if (instances !== undefined && resolver !== undefined) {
         const subsets = new Map<string, readonly CheckServiceNode[]>();
+        let count = 0;
         for (const [name, { Filter }] of Object.entries(resolver?.Subsets ?? {})) {
           await context.scheduler.waitForStart(clientOfToken(Token), "subsets", signal);
-          subsets.set(name, filterInstances(instances, Filter));
+          const matching = filterInstances(instances, Filter);
+          subsets.set(name, matching);
+          count += matching.length;
+          resizePart("subsets", REFERENCE_BYTES * count);
+          // The gateway omits the service.
+          if (count > ENDPOINTS_MAX) break;
         }
         emit({ instances, resolver, subsets });
       }
@@ -117,13 +133,11 @@ function readOthers(
   Token: string,
   read: Read,
 ): readonly Entry[] | undefined {
-  const names = readServiceNames(context, Token, read)?.filter(
-    (name) => name !== "consul" && named.every((entry) => entry.Name !== name),
-  );
-  if (names === undefined) return undefined;
-  const instances = names.map((Name) => readServices(context, { Name, Token }, read));
-  if (instances.includes(undefined)) return undefined;
-  return names
-    .filter((_, index) => instances[index]?.every(({ Service }) => Service.Kind === ""))
+  const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
+  const hasNoProxy = (Name: string): boolean =>
+    readServices(context, { Name, Token }, read)?.every(({ Service }) => Service.Kind === "") ??
+    false;
+  return readServiceNames(context, Token, read)
+    ?.filter((name) => !excluded.has(name) && hasNoProxy(name))
     .map((Name) => ({ ...wildcard, Name }));
 }

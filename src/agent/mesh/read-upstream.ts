@@ -9,6 +9,7 @@ import {
   type DiscoveryTarget,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
+import type { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
 import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
@@ -17,6 +18,8 @@ import { countTarget, type TargetBudget } from "./target-budget.ts";
 export interface SnapshotContext extends SourceOptions {
   /** New for each snapshot. */
   readonly budget: TargetBudget;
+  /** New for each snapshot. */
+  readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
     RuntimeConfig,
     "acl" | "advertiseAddr" | "datacenter" | "defaultIntentionPolicy" | "dnsDomain" | "tokens"
@@ -122,20 +125,23 @@ function readInstances(
   const gateways = readGateways(context, isLocal ? own : datacenter, Token, read);
   if (proxies === undefined || gateways === undefined) return undefined;
   // Envoy cannot see the health of instances behind gateways.
-  return (proxies.some(isHealthy) ? gateways : []).map((gateway) =>
-    isLocal ? withoutWanAddress(gateway) : gateway,
-  );
+  if (!hasHealthy(proxies)) return [];
+  return isLocal ? withoutWanAddresses(gateways) : gateways;
 }
 
-const isHealthy = ({ Checks }: CheckServiceNode): boolean =>
-  (Checks ?? []).every(({ Status }) => Status !== "critical");
+/** Thousands of targets can have the same instances. */
+const hasHealthy = oncePer((instances: readonly CheckServiceNode[]) =>
+  instances.some(({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== "critical")),
+);
 
 /** Gateways of the own datacenter are reached at their LAN address. */
-const withoutWanAddress = ({ Node, Service, Checks }: CheckServiceNode): CheckServiceNode => ({
-  Node: { ...Node, TaggedAddresses: null },
-  Service: { ...Service, TaggedAddresses: null },
-  Checks,
-});
+const withoutWanAddresses = oncePer((gateways: readonly CheckServiceNode[]) =>
+  gateways.map(({ Node, Service, Checks }): CheckServiceNode => ({
+    Node: { ...Node, TaggedAddresses: null },
+    Service: { ...Service, TaggedAddresses: null },
+    Checks,
+  })),
+);
 
 interface ProxyQuery {
   readonly service: string;
@@ -160,7 +166,7 @@ export function readProxies(
   const gateways = readQuery(context, "Health.ConnectNodes", ofGateways, read)?.Nodes;
   if (gateways === undefined || gateways.length === 0) return gateways;
   const instances = readQuery(context, "Health.ServiceNodes", request, read)?.Nodes;
-  return instances && (instances.some(isHealthy) ? gateways : []);
+  return instances && (hasHealthy(instances) ? gateways : []);
 }
 
 /** The arguments of a query for all instances of a service, without its name. */

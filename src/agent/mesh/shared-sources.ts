@@ -1,24 +1,56 @@
 /**
  * Values that several proxies need and that change: results of blocking queries, certificates. Each is followed once, as long as
  * a proxy uses it.
+ *
+ * Each upstream and subset can need its own copy of a large value. Above `VALUES_MAX_BYTES`, the token with the most bytes loses its
+ * largest values. They are unknown until they are read again.
  */
 import { refused } from "../../errors/index.ts";
-import { hashableKeyOf } from "../../platform/index.ts";
+import { hashableKeyOf, largestOf, type Clock, type Logger } from "../../platform/index.ts";
 
 /** Reads of one computation. Hundreds of listeners of a gateway can each have a wildcard for thousands of services. */
 const READS_MAX = 150_000;
 /** A read counts again for this many characters of its key. */
 const CHARS_PER_READ = 1024;
 
+/** For all proxies of an agent together, in the unit of `memoryUpTo`. */
+export const VALUES_MAX_BYTES = 768 * 1024 * 1024;
+/** The agent discards at least so much at once, because it must sort the values. */
+const DISCARDED_MIN_BYTES = 16 * 1024 * 1024;
+const READ_AGAIN_MS = 60_000;
+
 export interface Source<T> {
-  /** Calls `emit` with the value when it is known, and after each change, until `signal` aborts. */
-  follow(emit: (value: T) => void, signal: AbortSignal): Promise<void>;
+  /** The token whose memory the value counts as. */
+  readonly token?: string;
+  /**
+   * Calls `emit` with the value when it is known, and after each change, until `signal` aborts.
+   * @param resize reports the memory that the source holds. A source that never calls it is never discarded.
+   */
+  follow(
+    emit: (value: T) => void,
+    signal: AbortSignal,
+    resize: (sizeBytes: number) => void,
+  ): Promise<void>;
 }
 
 interface Entry {
-  value: unknown;
+  readonly source: Source<unknown>;
   readonly users: Set<() => void>;
-  readonly stopped: AbortController;
+  value: unknown;
+  sizeBytes: number;
+  /** Stops the source, or the timer that starts it again. */
+  running?: Disposable;
+}
+
+/** The entries of one token that have a size. */
+interface TokenMemory {
+  readonly entries: Set<Entry>;
+  sizeBytes: number;
+}
+
+interface SharedSourcesOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 /** A value in use. Dispose it to stop following the value. */
@@ -29,10 +61,18 @@ export interface Used<T> extends Disposable {
 
 export class SharedSources {
   readonly #entries = new Map<string, Entry>();
+  readonly #byToken = new Map<string, TokenMemory>();
+  readonly #options: SharedSourcesOptions;
+  #totalBytes = 0;
+  #loggedAt = -Infinity;
+
+  constructor(options: SharedSourcesOptions) {
+    this.#options = options;
+  }
 
   /** Returns a value, and calls `onChange` after each change. @param key identifies the source */
   use<T>(key: string, source: Source<T>, onChange: () => void): Used<T> {
-    const entry = this.#entries.get(key) ?? this.#start(key, source);
+    const entry = this.#entries.get(key) ?? this.#add(key, source);
     entry.users.add(onChange);
     return {
       get value() {
@@ -42,21 +82,71 @@ export class SharedSources {
         entry.users.delete(onChange);
         if (entry.users.size > 0 || this.#entries.get(key) !== entry) return;
         this.#entries.delete(key);
-        entry.stopped.abort();
+        this.#stop(entry);
       },
     };
   }
 
-  #start<T>(key: string, source: Source<T>): Entry {
-    const entry: Entry = { value: undefined, users: new Set(), stopped: new AbortController() };
+  #add(key: string, source: Source<unknown>): Entry {
+    const entry: Entry = { source, users: new Set(), value: undefined, sizeBytes: 0 };
     this.#entries.set(key, entry);
-    const emit = (value: T): void => {
-      entry.value = value;
-      for (const changed of entry.users) changed();
-    };
-    void source.follow(emit, entry.stopped.signal);
+    this.#start(entry);
     return entry;
   }
+
+  #start(entry: Entry): void {
+    const stopped = new AbortController();
+    const { signal } = stopped;
+    entry.running = { [Symbol.dispose]: () => stopped.abort() };
+    const emit = (value: unknown): void => {
+      if (!signal.aborted) setValue(entry, value);
+    };
+    void entry.source.follow(emit, signal, (sizeBytes) => {
+      if (signal.aborted) return;
+      this.#resize(entry, sizeBytes);
+      while (this.#totalBytes > VALUES_MAX_BYTES) this.#discardLargest();
+    });
+  }
+
+  #stop(entry: Entry): void {
+    entry.running?.[Symbol.dispose]();
+    this.#resize(entry, 0);
+  }
+
+  #resize(entry: Entry, sizeBytes: number): void {
+    const { token = "" } = entry.source;
+    const memory = this.#byToken.get(token) ?? { entries: new Set(), sizeBytes: 0 };
+    memory.sizeBytes += sizeBytes - entry.sizeBytes;
+    this.#totalBytes += sizeBytes - entry.sizeBytes;
+    entry.sizeBytes = sizeBytes;
+    if (sizeBytes > 0) memory.entries.add(entry);
+    else memory.entries.delete(entry);
+    if (memory.entries.size > 0) this.#byToken.set(token, memory);
+    else this.#byToken.delete(token);
+  }
+
+  #discardLargest(): void {
+    const { clock, logger } = this.#options;
+    const [, { entries }] = largestOf(this.#byToken, ({ sizeBytes }) => sizeBytes);
+    let bytes = 0;
+    for (const entry of [...entries].toSorted((a, b) => b.sizeBytes - a.sizeBytes)) {
+      bytes += entry.sizeBytes;
+      this.#stop(entry);
+      entry.running = clock.after(READ_AGAIN_MS, () => this.#start(entry));
+      if (entry.value !== undefined) setValue(entry, undefined);
+      if (bytes >= DISCARDED_MIN_BYTES) break;
+    }
+    if (clock.now() - this.#loggedAt < READ_AGAIN_MS) return;
+    this.#loggedAt = clock.now();
+    logger.error(
+      "The proxies need too much memory, so their largest services get no updates: reduce their routes, subsets or instances",
+    );
+  }
+}
+
+function setValue(entry: Entry, value: unknown): void {
+  entry.value = value;
+  for (const changed of entry.users) changed();
 }
 
 /** The values that one computation reads. It runs again after each change. Values that it no longer reads are released. */

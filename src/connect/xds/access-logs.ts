@@ -1,4 +1,5 @@
 /** Logs of connections and requests, from the `access_logs` block of a proxy (Consul docs: "Access Logs"). */
+import { oncePer } from "../../model/index.ts";
 import { typed, type Message } from "./messages.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
@@ -51,10 +52,15 @@ const settingsOf = ({ service }: Proxy): ReadonlyMap<string, unknown> =>
 export const listenerLog = (proxy: Proxy): Message =>
   settingsOf(proxy).get("disablelistenerlogs") === true
     ? {}
-    : accessLog(proxy, { filter: { response_flag_filter: { flags: ["NR"] } } });
+    : createLog(proxy, { filter: { response_flag_filter: { flags: ["NR"] } } });
 
 /** Returns the field `access_log` of a filter; no field if the proxy logs nothing. */
-export function accessLog(proxy: Proxy, fields: Message = {}): Message {
+export const accessLog = ({ service }: Proxy): Message => filterLog(service);
+
+/** Thousands of filters share the result. */
+const filterLog = oncePer((service: Proxy["service"]) => createLog({ service }, {}));
+
+function createLog(proxy: Proxy, fields: Message): Message {
   const settings = settingsOf(proxy);
   if (settings.get("enabled") !== true) return {};
   const text = (key: string): string => {

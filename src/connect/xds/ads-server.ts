@@ -4,21 +4,24 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { HASHED_CHARS_MAX } from "../../model/index.ts";
-import type { Clock, Logger } from "../../platform/index.ts";
 import {
-  DeltaStream,
-  type DeltaRequest,
-  type DeltaResponse,
-  type ResourceSet,
-} from "./delta-stream.ts";
+  clientOfToken,
+  EventLoopQueue,
+  type Clock,
+  type Job,
+  type Logger,
+} from "../../platform/index.ts";
+import { DeltaStream, type DeltaRequest, type ResourceSet } from "./delta-stream.ts";
 import { GrpcServer, type Call, type CallHandler, type Status } from "./grpc-server.ts";
-import { decodeMessage, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
+import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
 
 const SERVICE = "envoy.service.discovery.v3";
 const METHOD = `/${SERVICE}.AggregatedDiscoveryService/DeltaAggregatedResources`;
 const TOKEN_HEADER = "x-consul-token";
-/** Limit of all requests of a caller that is not accepted yet. They contain names, which the stream stores. */
-const UNACCEPTED_MAX_BYTES = 1024 * 1024;
+/** Limit of the requests of one call that wait, for the check of its token or in the queue. */
+const WAITING_MAX_BYTES = 12 * 1024 * 1024;
+/** The memory of a waiting request, besides its bytes. */
+const REQUEST_BYTES = 256;
 
 /** Limit of the `sizeChars` of all streams together. */
 const STREAMS_MAX_CHARS = 128 * 1024 * 1024;
@@ -46,8 +49,18 @@ export interface AdsServerOptions {
 }
 
 export function createAdsServer(options: AdsServerOptions): GrpcServer {
-  const sizes = new StreamSizes();
-  return new GrpcServer({ clock: options.clock, start: (call) => startCall(options, sizes, call) });
+  const { clock } = options;
+  const queue = new EventLoopQueue(clock, "pause after slow jobs");
+  const context = { ...options, sizes: new StreamSizes(), waitingSizes: new StreamSizes(), queue };
+  return new GrpcServer({ clock, start: (call) => startCall(context, call) });
+}
+
+interface CallContext extends AdsServerOptions {
+  readonly sizes: StreamSizes;
+  /** Separate from `sizes`, so that callers without a token cannot displace the streams of proxies. */
+  readonly waitingSizes: StreamSizes;
+  /** Decodes requests and creates responses. One can have megabytes, and thousands of calls can need one in the same instant. */
+  readonly queue: EventLoopQueue;
 }
 
 /** Ends the largest calls while all together are too large. */
@@ -67,79 +80,125 @@ export class StreamSizes {
   }
 }
 
-function startCall(
-  { logger, source }: AdsServerOptions,
-  sizes: StreamSizes,
-  call: Call,
-): CallHandler {
-  if (call.method !== METHOD) {
-    call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
-    return { receive: () => {}, closed: () => {} };
+export function startCall(context: CallContext, call: Call): CallHandler {
+  if (call.method === METHOD) return new AdsCall(context, call);
+  call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
+  return { receive: () => {}, closed: () => {} };
+}
+
+/** The call of one Envoy. Until its token is accepted, only the ID of the proxy is decoded. */
+class AdsCall implements CallHandler, ProxySubscriber {
+  readonly #context: CallContext;
+  readonly #call: Call;
+  readonly #stream = new DeltaStream();
+  readonly #job: Job;
+  readonly #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  #state: "new" | "accepted" | "ended" = "new";
+  #proxyId = "";
+  #subscription: Disposable | undefined;
+
+  constructor(context: CallContext, call: Call) {
+    this.#context = context;
+    this.#call = call;
+    const run = (): void => this.#endOnError(() => this.#respond());
+    this.#job = { client: clientOfToken(call.header(TOKEN_HEADER)), run };
   }
-  const stream = new DeltaStream();
-  let proxyId = "";
-  let unacceptedBytes = 0;
-  let isAccepted = false;
-  let subscription: Disposable | undefined;
-  const send = (responses: readonly DeltaResponse[]): void => {
-    for (const response of responses) {
-      call.send(encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response));
+
+  receive(bytes: Uint8Array): void {
+    // The bytes can be a small part of a large buffer.
+    this.#waiting.push(Buffer.from(new Uint8Array(bytes).buffer));
+    this.#waitingBytes += REQUEST_BYTES + bytes.length;
+    if (this.#waitingBytes > WAITING_MAX_BYTES) {
+      this.end("resourceExhausted", "too many waiting requests");
+    } else if (this.#subscription === undefined) this.#endOnError(() => this.#subscribe(bytes));
+    else this.#respondSoon();
+    const { sizes, waitingSizes } = this.#context;
+    if (this.#state === "new") waitingSizes.set(this, this.#waitingBytes);
+    if (this.#state === "accepted") sizes.set(this, this.#stream.sizeChars + this.#waitingBytes);
+  }
+
+  accept(): void {
+    if (this.#state !== "new") return;
+    this.#state = "accepted";
+    this.#call.accept();
+    this.#respondSoon();
+  }
+
+  update(resources: ResourceSet): void {
+    this.#stream.update(resources);
+    this.#respondSoon();
+  }
+
+  refuse(status: Status, message: string): void {
+    this.end(status, message);
+  }
+
+  end(status: Status, message: string): void {
+    this.#release();
+    this.#call.end(status, message);
+  }
+
+  closed(): void {
+    this.#release();
+    this.#subscription?.[Symbol.dispose]();
+  }
+
+  #release(): void {
+    const { queue, sizes, waitingSizes } = this.#context;
+    this.#state = "ended";
+    this.#waiting.length = 0;
+    queue.delete(this.#job);
+    sizes.set(this, 0);
+    waitingSizes.set(this, 0);
+  }
+
+  #endOnError(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      this.end("invalidArgument", messageOf(error));
     }
-  };
-  const receive = (bytes: Uint8Array): void => {
-    if (!isAccepted) unacceptedBytes += bytes.length;
-    if (unacceptedBytes > UNACCEPTED_MAX_BYTES) {
-      call.end("resourceExhausted", "too many requests before the proxy was accepted");
-      return;
-    }
-    const request = decodeMessage(DELTA_REQUEST, bytes) as unknown as DeltaRequest & {
+  }
+
+  #subscribe(firstRequest: Uint8Array): void {
+    const { node } = decodeMessage(DELTA_CALLER, firstRequest) as {
       readonly node?: { readonly id: string } | null;
     };
-    if (subscription === undefined) {
-      const id = request.node?.id ?? "";
-      if (id === "") throw refused("the first request has no node ID");
-      if (id.length > HASHED_CHARS_MAX) {
-        throw refused(`the node ID has more than ${HASHED_CHARS_MAX} characters`);
-      }
-      proxyId = id;
-      subscription = source.subscribe(
-        { id: proxyId, token: call.header(TOKEN_HEADER) },
-        {
-          accept: () => {
-            isAccepted = true;
-            unacceptedBytes = 0;
-            call.accept();
-          },
-          update: (resources) => send(stream.update(resources)),
-          refuse: (status, message) => call.end(status, message),
-        },
-      );
+    const id = node?.id ?? "";
+    if (id === "") throw refused("the first request has no node ID");
+    if (id.length > HASHED_CHARS_MAX) {
+      throw refused(`the node ID has more than ${HASHED_CHARS_MAX} characters`);
     }
-    const { responses, refusal } = stream.receive(request);
-    if (refusal !== undefined) {
-      const fields = { proxy: proxyId, type: request.type_url, error: refusal };
-      logger.error(
-        "Envoy refused a change of its configuration, and keeps the previous one",
-        fields,
-      );
+    this.#proxyId = id;
+    const token = this.#call.header(TOKEN_HEADER);
+    this.#subscription = this.#context.source.subscribe({ id, token }, this);
+  }
+
+  #respondSoon(): void {
+    if (this.#state === "accepted") this.#context.queue.add(this.#job);
+  }
+
+  #respond(): void {
+    const { logger, sizes, waitingSizes } = this.#context;
+    const stream = this.#stream;
+    const proxy = this.#proxyId;
+    this.#waitingBytes = 0;
+    waitingSizes.set(this, 0);
+    for (const bytes of this.#waiting.splice(0)) {
+      const request = decodeMessage(DELTA_REQUEST, bytes) as unknown as DeltaRequest;
+      const error = stream.receive(request);
+      if (error === undefined) continue;
+      logger.error("Envoy refused a change of its configuration, and keeps the previous one", {
+        proxy,
+        type: request.type_url,
+        error,
+      });
     }
-    send(responses);
-    sizes.set(call, stream.sizeChars);
-    if (responses.length === 0 && stream.isSettled) {
-      logger.debug("Envoy uses its latest configuration", { proxy: proxyId });
+    for (const response of stream.takeResponses()) {
+      this.#call.send(encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response));
     }
-  };
-  return {
-    receive: (bytes) => {
-      try {
-        receive(bytes);
-      } catch (error) {
-        call.end("invalidArgument", messageOf(error));
-      }
-    },
-    closed: () => {
-      sizes.set(call, 0);
-      subscription?.[Symbol.dispose]();
-    },
-  };
+    if (stream.isSettled) logger.debug("Envoy uses its latest configuration", { proxy });
+    sizes.set(this, stream.sizeChars);
+  }
 }

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { spiffeUri } from "../csr/index.ts";
-import { foldCase, PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
+import { foldCase, oncePer, PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
@@ -20,6 +20,8 @@ const WILDCARD = "*";
 const SOURCES_MAX_CHARS = 512 * 1024;
 /** Shorter names count as this length, which limits the number of sources. */
 const SOURCE_MIN_CHARS = 32;
+/** Of the rule for one source, without its name and permissions. */
+const SOURCE_SIZE = 256;
 
 export type Access = Pick<ProxySnapshot, "intentions" | "isAllowedByDefault" | "trustDomain">;
 
@@ -62,9 +64,19 @@ export function authorizationConfig(
   });
 }
 
+/** Returns the approximate size of the rules, in the unit of `expandedSize`. */
+export const measureIntentions = oncePer((intentions: Access["intentions"]) =>
+  intentions.reduce(
+    (sum, { SourceName, Permissions }) =>
+      sum + SOURCE_SIZE + SourceName.length + permissionsSize(Permissions ?? []),
+    0,
+  ),
+);
+
 /** Whether an intention decides about single requests. */
-export const hasPermissions = ({ intentions }: Pick<ProxySnapshot, "intentions">): boolean =>
-  intentions.some(({ Permissions }) => (Permissions ?? []).length > 0);
+export const hasPermissions = oncePer(({ intentions }: Pick<ProxySnapshot, "intentions">) =>
+  intentions.some(({ Permissions }) => (Permissions ?? []).length > 0),
+);
 
 /** Returns one intention for each named source, and at last one for all others. Denies those beyond `SOURCES_MAX_CHARS`. */
 function decidingIntentions(access: Access): readonly SourceIntention[] {
@@ -158,6 +170,8 @@ export function nextGeneration(previous: Generation | undefined, access: Access)
 }
 
 function losesAccess(before: Access, after: Access): boolean {
+  const hasSameDefault = before.isAllowedByDefault === after.isAllowedByDefault;
+  if (hasSameDefault && before.intentions === after.intentions) return false;
   const [old, current] = [accessBySource(before), accessBySource(after)];
   const [oldRest, currentRest] = [old.get(WILDCARD), current.get(WILDCARD)];
   return [...old.keys(), ...current.keys()].some((source) => {

@@ -1,6 +1,6 @@
 /** Clusters: to which instances a proxy connects, and how. */
 import { spiffeUri } from "../csr/index.ts";
-import { ipVersion, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
+import { ipVersion, oncePer, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
 import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
 import { blockIn, durationIn, isHttp2, milliseconds, numberIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -26,10 +26,10 @@ export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
 }
 
 /** Returns the cluster of an upstream's settings; undefined if there is none. */
-function customCluster(snapshot: UpstreamSnapshot): TypedMessage | undefined {
+const customCluster = oncePer((snapshot: UpstreamSnapshot): TypedMessage | undefined => {
   const json = textIn(snapshot.upstream.Config, "envoy_cluster_json");
   return json === "" || !isDefaultChain(snapshot) ? undefined : parseTyped(CLUSTER, json);
-}
+});
 
 /** The name of a resolver's cluster. It differs between upstreams whose settings change the chain. */
 export function clusterName(snapshot: UpstreamSnapshot, targetId: string): string {

@@ -1,7 +1,7 @@
 /** Settings that contain messages of Envoy (Consul docs: "Advanced Configuration"). */
 import { expect, test } from "vitest";
 import { encodeResources, sidecarResources, withoutCustomMessages } from "./proxy-resources.ts";
-import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
+import { Mesh, runSteps, sidecarOf, upstreamTo } from "./testkit.ts";
 
 const jsonOf = (type: string, message: object): string =>
   JSON.stringify({ "@type": `type.googleapis.com/envoy.config.${type}`, ...message });
@@ -30,7 +30,7 @@ test("a custom listener authorizes connections, and a custom cluster encrypts th
     expect.objectContaining({ name: "mine", transportSocket: expect.objectContaining(tls) }),
   );
   expect(resources.endpoints[0]).toMatchObject({ cluster_name: "mine" });
-  expect([...encodeResources(resources).endpoints.keys()]).toEqual(["mine"]);
+  expect([...runSteps(encodeResources(resources)).endpoints.keys()]).toEqual(["mine"]);
 });
 
 test.each([

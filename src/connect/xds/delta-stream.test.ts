@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { StreamSizes } from "./ads-server.ts";
+import { EventLoopQueue, noLogger } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { startCall, StreamSizes, type ProxySubscriber } from "./ads-server.ts";
 import {
   DeltaStream,
   type DeltaResponse,
@@ -42,30 +44,32 @@ class TestEnvoy {
       .split(" ")
       .filter(Boolean)
       .map((text) => text.split("@"));
-    const { responses } = this.stream.receive({
+    this.stream.receive({
       type_url: `type.googleapis.com/${TYPES[type]}`,
       resource_names_subscribe: names.split(" ").filter(Boolean),
       resource_names_unsubscribe: [],
       initial_resource_versions: Object.fromEntries(versions) as Record<string, string>,
       response_nonce: "",
     });
-    return this.#show(responses);
+    return this.#show(this.stream.takeResponses());
   }
   update(given: Partial<Record<Type, string>>): string {
-    return this.#show(this.stream.update(resources(given)));
+    this.stream.update(resources(given));
+    return this.#show(this.stream.takeResponses());
   }
   /** Answers all responses, and returns the next ones. */
   answer(message?: string): string {
-    const next = this.#responses.flatMap(({ type_url, nonce }) => [
-      ...this.stream.receive({
+    const next = this.#responses.flatMap(({ type_url, nonce }) => {
+      this.stream.receive({
         type_url,
         resource_names_subscribe: [],
         resource_names_unsubscribe: [],
         initial_resource_versions: {},
         response_nonce: nonce,
         ...(message === undefined ? {} : { error_detail: { message } }),
-      }).responses,
-    ]);
+      });
+      return this.stream.takeResponses();
+    });
     return this.#show(next);
   }
   #show(responses: readonly DeltaResponse[]): string {
@@ -132,8 +136,10 @@ test("waits for the acknowledgment before it sends further changes of a type", (
   const envoy = new TestEnvoy();
   envoy.request("listener");
   envoy.update({ listener: "a@1" });
-  expect(envoy.stream.update(resources({ listener: "a@2" }))).toEqual([]);
-  expect(envoy.stream.update(resources({ listener: "a@3" }))).toEqual([]);
+  envoy.stream.update(resources({ listener: "a@2" }));
+  expect(envoy.stream.takeResponses()).toEqual([]);
+  envoy.stream.update(resources({ listener: "a@3" }));
+  expect(envoy.stream.takeResponses()).toEqual([]);
   expect(envoy.answer()).toBe("listener: a@3");
 });
 
@@ -180,4 +186,52 @@ test("decodes only the fields of a request that it uses", () => {
     node: { id: "p" },
     error_detail: { message: "m" },
   });
+});
+
+function callsUnderTest() {
+  const { clock } = simPlatform({ seed: 1 });
+  const subscribers: ProxySubscriber[] = [];
+  const subscribe = (_: unknown, subscriber: ProxySubscriber): Disposable => {
+    subscribers.push(subscriber);
+    return { [Symbol.dispose]: () => {} };
+  };
+  const sizes = { sizes: new StreamSizes(), waitingSizes: new StreamSizes() };
+  const queue = new EventLoopQueue(clock);
+  const context = { clock, logger: noLogger, source: { subscribe }, queue, ...sizes };
+  const sent: string[] = [];
+  const ended: string[] = [];
+  const start = (id: string, fields: object = {}): void => {
+    const request = { node: { id }, type_url: `type.googleapis.com/${TYPES.cluster}`, ...fields };
+    startCall(context, {
+      method: "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources",
+      header: () => "",
+      accept: () => {},
+      send: () => void sent.push(id),
+      end: () => void ended.push(id),
+    }).receive(encodeDecoded(DELTA_REQUEST, request));
+  };
+  return { clock, subscribers, sent, ended, start };
+}
+
+test("creates the responses for many calls in portions, and none for a refused call", async () => {
+  const { clock, subscribers, sent, start } = callsUnderTest();
+  for (let i = 0; i < 100; i += 1) start("web");
+  for (const subscriber of subscribers) subscriber.update(resources({ cluster: "a@1" }));
+  expect(sent).toEqual([]);
+  for (const subscriber of subscribers) subscriber.accept();
+  expect(sent).toHaveLength(32);
+  subscribers.at(-1)?.refuse("permissionDenied", "permission denied");
+  await clock.run(10);
+  expect(sent).toHaveLength(99);
+});
+
+test("the requests of callers without a token do not displace the stream of a large proxy", () => {
+  const { subscribers, ended, start } = callsUnderTest();
+  const namesOf = (length: number) => ({
+    resource_names_subscribe: Array.from({ length }, (_, at) => String(at).padEnd(5000, "x")),
+  });
+  start("web", namesOf(600));
+  subscribers[0]?.accept();
+  for (let i = 0; i < 150; i += 1) start("outsider", namesOf(200));
+  expect(new Set(ended)).toEqual(new Set(["outsider"]));
 });

@@ -2,7 +2,7 @@
  * The protocol of one Envoy: incremental xDS with all resource types on one stream ("Incremental ADS" in Envoy's
  * documentation, "xDS REST and gRPC protocol").
  *
- * Sans-IO. `receive` takes a request of Envoy, `update` new resources; both return the responses to send, in order.
+ * Sans-IO. `receive` takes a request of Envoy, `update` new resources; `takeResponses` returns the responses to send.
  *
  * Invariants:
  *   1. Each type has at most one response without an acknowledgment. It bounds what waits for a slow Envoy.
@@ -53,6 +53,20 @@ const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 /** Limit of the requested names of one type. Each counts with its length and `ENTRY_CHARS`. */
 const NAMES_CHARS_MAX = 4 * 1024 * 1024;
 const ENTRY_CHARS = 128;
+/** A version, and the tags and lengths of protobuf. */
+const VERSION_BYTES = 32;
+
+/** Limit of `measureName` for a proxy's resources of one type. During a change, Envoy requests the old and the new names. */
+export const PROXY_NAMES_MAX = NAMES_CHARS_MAX / 2;
+
+/**
+ * Returns the size of a name in the stream or in a request, whichever is larger; Infinity if the stream would refuse it.
+ * An Envoy that reconnects sends each name twice, all in one message.
+ */
+export const measureName = (name: string): number =>
+  name.length > HASHED_CHARS_MAX
+    ? Infinity
+    : Math.max(name.length + ENTRY_CHARS, 2 * Buffer.byteLength(name) + VERSION_BYTES);
 
 export interface DeltaRequest {
   readonly type_url: string;
@@ -90,23 +104,20 @@ export class DeltaStream {
   #initialChars = 0;
 
   /**
-   * @returns the responses, and why Envoy has refused a resource
+   * @returns why Envoy has refused a resource, if it has
    * @throws {RollcallError} `request/refused` for too many or too long names
    */
-  receive(request: DeltaRequest): { responses: readonly DeltaResponse[]; refusal?: string } {
+  receive(request: DeltaRequest): string | undefined {
     const type = ORDER.find((one) => URL_PREFIX + TYPES[one] === request.type_url);
-    if (type === undefined) return { responses: [] };
+    if (type === undefined) return undefined;
     const subscription = this.#subscribe(type, request);
-    const isAnswer = subscription.pending === request.response_nonce;
-    if (isAnswer) subscription.pending = undefined;
-    const responses = this.#responses();
-    const { message } = request.error_detail ?? {};
-    return isAnswer && message !== undefined ? { responses, refusal: message } : { responses };
+    if (subscription.pending !== request.response_nonce) return undefined;
+    subscription.pending = undefined;
+    return request.error_detail?.message;
   }
 
-  update(resources: ResourceSet): readonly DeltaResponse[] {
+  update(resources: ResourceSet): void {
     this.#resources = resources;
-    return this.#responses();
   }
 
   /** Whether Envoy has acknowledged everything. */
@@ -129,11 +140,14 @@ export class DeltaStream {
     const { resource_names_subscribe: added, resource_names_unsubscribe: removed } = request;
     let subscription = this.#subscriptions.get(type);
     if (subscription === undefined) {
+      const versions = entriesOf(request.initial_resource_versions);
+      if (versions.length * ENTRY_CHARS > NAMES_CHARS_MAX)
+        throw refused("too many known resources");
       subscription = {
         isWildcard: WILDCARD.has(type) && added.every((name) => name === "*"),
         names: new Set(),
         namesChars: 0,
-        sent: new Map(entriesOf(request.initial_resource_versions)),
+        sent: new Map(versions),
         pending: undefined,
       };
       this.#subscriptions.set(type, subscription);
@@ -156,7 +170,8 @@ export class DeltaStream {
     return subscription;
   }
 
-  #responses(): readonly DeltaResponse[] {
+  /** The caller must send them in order. The time depends on the number of all resources. */
+  takeResponses(): readonly DeltaResponse[] {
     if (this.#resources === undefined) return [];
     const responses: DeltaResponse[] = [];
     for (const removes of [false, true]) {

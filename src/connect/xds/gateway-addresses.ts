@@ -1,5 +1,5 @@
 /** The listeners of terminating and mesh gateways, one for each address (Consul docs: "Gateway Options"). */
-import { HASHED_CHARS_MAX } from "../../model/index.ts";
+import { HASHED_CHARS_MAX, oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
@@ -14,7 +14,9 @@ interface BoundAddress {
   readonly port: number;
 }
 
-function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
+const boundAddresses = oncePer(findAddresses);
+
+function findAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
   const { Address, Port, Proxy, TaggedAddresses } = service;
   const { Config } = Proxy;
   const additional = Object.keys(blockIn(Config, "envoy_gateway_bind_addresses") ?? {}).map(

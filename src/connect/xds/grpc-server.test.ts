@@ -151,7 +151,7 @@ test("yields to the event loop between portions of many messages", async () => {
 
 test.each([
   ["an error of the handler", frame("refuse me"), ["7", "permission denied"]],
-  ["a message that is too long", frame("", 2 ** 31), ["8", "message larger than 1048576 bytes"]],
+  ["a message that is too long", frame("", 2 ** 31), ["8", "message larger than 4194304 bytes"]],
   ["compression", Buffer.of(1, 0, 0, 0, 0), ["12", "compression is not supported"]],
 ])("ends the call after %s", async (_, bytes, trailers) => {
   const stream = call();
@@ -202,4 +202,28 @@ test("closes a call that has ended, although the client keeps its side open", as
   expect(closedCount).toBe(0);
   clock.advance(2000);
   await expect.poll(() => closedCount).toBe(1);
+});
+
+test("closes a connection ten seconds after its last accepted call", async () => {
+  const client = newClient();
+  for (const [at, stream] of [call(client), call(client)].entries()) {
+    stream.write(frame("hello"));
+    await once(stream, "data");
+    clock.advance(10_000);
+    stream.end();
+    expect(await trailersOf(stream)).toEqual(["0", ""]);
+    await expect.poll(() => closedCount).toBe(at + 1);
+  }
+  clock.advance(10_000);
+  await closed(client);
+});
+
+test("does not count the largest message of a call as unread", async () => {
+  const stream = call();
+  let receivedBytes = 0;
+  stream.on("data", (chunk: Buffer) => (receivedBytes += chunk.length));
+  stream.write(Buffer.concat([frame("large"), frame("large"), frame("a")]));
+  await expect
+    .poll(() => receivedBytes, { timeout: 30_000 })
+    .toBeGreaterThan(2 * LARGE_MESSAGE.length);
 });

@@ -9,11 +9,11 @@ import type { Duplex } from "node:stream";
 import { largestOf, protectSession, yieldToEvents, type Clock } from "../../platform/index.ts";
 
 const HEADER_BYTES = 5;
-/** The first message of an Envoy lists its extensions and resources. */
-const MESSAGE_MAX_BYTES = 1024 * 1024;
+/** The first message of an Envoy lists its extensions and resources. This is the default limit of gRPC. */
+const MESSAGE_MAX_BYTES = 4 * 1024 * 1024;
 /** Limit of all incomplete messages, on all connections together. */
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
-/** Limit of the messages that a client has not read. Beyond it, its call ends. */
+/** Limit of the messages that a client has not read, besides its largest one. Beyond it, its call ends. */
 const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
 /** Limit of the unread messages of all calls. Beyond it, the call with the most unread bytes loses its connection. */
 const UNSENT_TOTAL_MAX_BYTES = 256 * 1024 * 1024;
@@ -46,7 +46,7 @@ export interface Call {
   readonly method: string;
   /** Returns a header of the request; "" if it has none. */
   header(name: string): string;
-  /** Accepts the caller: its connection has no time limit anymore. */
+  /** Accepts the caller: its connection has no time limit until the call ends. */
   accept(): void;
   send(message: Uint8Array): void;
   end(status: Status, message: string): void;
@@ -75,6 +75,8 @@ export class GrpcServer implements Disposable {
   readonly #pending = new Map<Duplex, Connection>();
   #server: Http2Server | undefined;
   #incompleteBytes = 0;
+  /** The number of accepted calls of each connection. */
+  readonly #acceptedCounts = new WeakMap<Duplex, number>();
   readonly #unsentBytes = new Map<ServerHttp2Stream, number>();
   #unsentTotalBytes = 0;
   #isClosed = false;
@@ -85,6 +87,8 @@ export class GrpcServer implements Disposable {
 
   /** Takes ownership of an accepted connection. */
   async accept(stream: Duplex): Promise<void> {
+    stream.on("error", () => {});
+    stream.once("close", () => this.#removePending(stream));
     this.#addPending(stream);
     const { createServer } = await import("node:http2");
     if (this.#isClosed || stream.destroyed) {
@@ -118,13 +122,19 @@ export class GrpcServer implements Disposable {
     }
     const deadline = this.#options.clock.after(ACCEPT_WITHIN_MS, () => void stream.destroy());
     this.#pending.set(stream, { stream, deadline });
-    stream.on("error", () => {});
-    stream.once("close", () => this.#removePending(stream));
   }
 
   #removePending(stream: Duplex): void {
     this.#pending.get(stream)?.deadline[Symbol.dispose]();
     this.#pending.delete(stream);
+  }
+
+  /** A connection whose accepted calls have ended needs a new one in time: its token can be deleted. */
+  #countAccepted(connection: Duplex, more: 1 | -1): void {
+    const count = (this.#acceptedCounts.get(connection) ?? 0) + more;
+    this.#acceptedCounts.set(connection, count);
+    if (count > 0) this.#removePending(connection);
+    else if (!connection.destroyed && !this.#isClosed) this.#addPending(connection);
   }
 
   #start(
@@ -140,23 +150,32 @@ export class GrpcServer implements Disposable {
       stream.respond({ ":status": 415 }, { endStream: true });
       return;
     }
+    let largestBytes = 0;
+    let isAccepted = false;
     const handler = this.#options.start({
       method: header(":path"),
       header,
-      accept: () => this.#removePending(connection),
-      send: (message) => this.#send(stream, message),
+      accept: () => {
+        if (!isAccepted) this.#countAccepted(connection, 1);
+        isAccepted = true;
+      },
+      send: (message) => {
+        if (stream.writableLength > UNSENT_MAX_BYTES + largestBytes) stream.destroy();
+        largestBytes = Math.max(largestBytes, message.length);
+        this.#send(stream, message);
+      },
       end: (status, message) => endCall(this.#options.clock, stream, status, message),
     });
     stream.once("close", () => {
       this.#countUnsent(stream);
+      if (isAccepted) this.#countAccepted(connection, -1);
       handler.closed();
     });
     this.#readMessages(stream, handler);
   }
 
   #send(stream: ServerHttp2Stream, message: Uint8Array): void {
-    if (stream.writableLength > UNSENT_MAX_BYTES) stream.destroy();
-    if (stream.closed || stream.destroyed) return;
+    if (stream.closed || stream.destroyed || stream.writableEnded) return;
     if (!stream.headersSent) respond(stream);
     const head = Buffer.alloc(HEADER_BYTES);
     head.writeUInt32BE(message.length, 1);

@@ -1,11 +1,15 @@
 /** Changes of HTTP headers, as the fields that Envoy's routes, weighted clusters and virtual hosts have in common. */
-import type { HeaderChanges, HeaderModifiers } from "../../model/index.ts";
+import { oncePer, type HeaderChanges, type HeaderModifiers } from "../../model/index.ts";
 import type { Message } from "./messages.ts";
 
-export const headerFields = (changes: HeaderChanges | null | undefined): Message => ({
-  ...fieldsOf("request", changes?.RequestHeaders ?? null),
-  ...fieldsOf("response", changes?.ResponseHeaders ?? null),
-});
+/** Thousands of routes and hosts can have the same changes, and share the result. */
+export const headerFields = (changes: HeaderChanges | null | undefined): Message =>
+  changes?.RequestHeaders || changes?.ResponseHeaders ? translateChanges(changes) : {};
+
+const translateChanges = oncePer((changes: HeaderChanges): Message => ({
+  ...fieldsOf("request", changes.RequestHeaders),
+  ...fieldsOf("response", changes.ResponseHeaders),
+}));
 
 function fieldsOf(direction: "request" | "response", modifiers: HeaderModifiers | null): Message {
   if (modifiers === null) return {};

@@ -13,7 +13,9 @@ export {
   sidecarResources,
   withoutCustomMessages,
 } from "./proxy-resources.ts";
-export { omitLargeServices } from "./omit-large-services.ts";
+export type { Steps } from "./encode-in-steps.ts";
+export { ENDPOINTS_MAX, omitLargeServices } from "./omit-large-services.ts";
+export { translateWithinLimit, type Translate } from "./translate-within-limit.ts";
 export { numberIn } from "./proxy-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";

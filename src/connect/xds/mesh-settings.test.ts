@@ -1,7 +1,7 @@
 /** Effects of config entries on the resources of a proxy. */
 import { expect, test } from "vitest";
 import { differsOnlyInInstances, encodeResources, sidecarResources } from "./proxy-resources.ts";
-import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
+import { Mesh, runSteps, sidecarOf, upstreamTo } from "./testkit.ts";
 
 test("resources have the load balancer, the timeouts and the TLS settings of config entries", async () => {
   const mesh = await Mesh.create(1_767_225_600_000);
@@ -40,7 +40,7 @@ test("resources have the load balancer, the timeouts and the TLS settings of con
   expect(text).toContain('"normalize_path":true');
   expect(text).not.toContain("forward_client_cert_details");
   // Every field exists in Envoy's messages.
-  expect(encodeResources(messages).cluster.size).toBe(2);
+  expect(runSteps(encodeResources(messages)).cluster.size).toBe(2);
 });
 
 test("only a change of instances leaves all resources but the endpoints as they are", async () => {
@@ -75,5 +75,5 @@ test("negative timeouts and weights become 0", async () => {
   expect(JSON.stringify(messages.routes)).toMatch(
     /"weight":10000.*"weight":0.*"timeout":"0s","idle_timeout":"0s"/,
   );
-  expect(encodeResources(messages).routes.size).toBe(1);
+  expect(runSteps(encodeResources(messages)).routes.size).toBe(1);
 });

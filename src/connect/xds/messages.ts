@@ -33,10 +33,14 @@ export const ORIGINAL_DESTINATION_FILTER =
 /** The fields of a DeltaDiscoveryRequest that the server uses. The decoder skips the others, which anybody can fill with expensive values. */
 export const DELTA_REQUEST = "rollcall.DeltaRequest";
 
+/** Only the node of such a request. */
+export const DELTA_CALLER = "rollcall.DeltaCaller";
+
 /** In the format of envoy-api.ts. */
 const OWN_DEFINITIONS = [
   ORIGINAL_DESTINATION_FILTER,
   `${DELTA_REQUEST} node=1:rollcall.Node type_url=2:string resource_names_subscribe=3:*string resource_names_unsubscribe=4:*string initial_resource_versions=5:string>string response_nonce=6:string error_detail=7:rollcall.Status`,
+  `${DELTA_CALLER} node=1:rollcall.Node`,
   "rollcall.Node id=1:string",
   "rollcall.Status message=2:string",
 ];
@@ -46,7 +50,7 @@ const isLoaded = new Set<string>();
 let definitions: ReadonlyMap<string, string> | undefined;
 
 /** Returns a message's type. @throws {RollcallError} `request/refused` for an unknown one */
-function typeOf(name: string): Type {
+export function typeOf(name: string): Type {
   definitions ??= new Map(
     [...ENVOY_API.trim().split("\n"), ...OWN_DEFINITIONS].map((line) => [
       line.split(" ", 1)[0] as string,
@@ -133,11 +137,6 @@ export function encodeMessage(type: string, message: Message): Uint8Array {
   } catch (error) {
     throw refused(`invalid Envoy message: ${messageOf(error)}`);
   }
-}
-
-/** Encodes a resource without its type. @throws {RollcallError} `request/refused` if it does not fit its type */
-export function encodeTyped({ "@type": url, ...message }: TypedMessage): Uint8Array {
-  return encodeMessage(url.slice(url.lastIndexOf("/") + 1), message);
 }
 
 /**

@@ -10,6 +10,9 @@ import {
   type HeaderChanges,
 } from "../../model/index.ts";
 import { CHAIN_SIZE_MAX, chainSize } from "../discovery-chain/index.ts";
+import { measureIntentions } from "./authorization.ts";
+import { measureName, PROXY_NAMES_MAX } from "./delta-stream.ts";
+import type { Steps } from "./encode-in-steps.ts";
 import { countEndpoints } from "./endpoints.ts";
 import type {
   GatewayDestination,
@@ -23,11 +26,13 @@ const SIZE_MAX = 2 * CHAIN_SIZE_MAX;
 /** Size of the cluster and the filters for one subset behind a terminating gateway. */
 const SUBSET_SIZE = 4096;
 /** For all services of a proxy together. Each subset and each failover can repeat all instances of a service. */
-const ENDPOINTS_MAX = 100_000;
+export const ENDPOINTS_MAX = 100_000;
 /** A cluster of a mesh gateway counts as this many endpoints. */
 const CLUSTER_ENDPOINTS = 3;
 /** Each added header becomes two messages, which take 20 µs. `expandedSize` ignores headers with empty values. */
 const HEADER_SIZE = 256;
+
+export type ReachedService = UpstreamSnapshot | LinkedService;
 
 interface LimitedProxy {
   readonly proxy: ProxySnapshot;
@@ -38,10 +43,11 @@ interface LimitedProxy {
 /** Proxies share their chains, and most changes leave them as they are. */
 const measureChain = oncePer((chain: DiscoveryChain) => chainSize(chain) + measureHeaders(chain));
 
-function sizeOf(service: UpstreamSnapshot | LinkedService): number {
+function sizeOf(service: ReachedService): number {
   if ("subsets" in service) {
-    const { subsets, resolver } = service;
-    return (1 + subsets.size) * (SUBSET_SIZE + expandedSize(resolver?.LoadBalancer));
+    const { subsets, resolver, proxy } = service;
+    const ofSubsets = (1 + subsets.size) * (SUBSET_SIZE + expandedSize(resolver?.LoadBalancer));
+    return ofSubsets + measureIntentions(proxy.intentions);
   }
   return service.isOmitted ? Number.MAX_SAFE_INTEGER : measureChain(service.chain);
 }
@@ -78,7 +84,7 @@ const targetIdsOf = ({ Nodes }: DiscoveryChain): readonly string[] =>
     Resolver ? [Resolver.Target, ...(Resolver.Failover?.Targets ?? [])] : [],
   );
 
-function endpointCountOf(service: UpstreamSnapshot | LinkedService): number {
+function endpointCountOf(service: ReachedService): number {
   const lists =
     "subsets" in service
       ? [service.instances, ...service.subsets.values()]
@@ -86,17 +92,25 @@ function endpointCountOf(service: UpstreamSnapshot | LinkedService): number {
   return lists.reduce((sum, instances) => sum + countEndpoints(instances), 0);
 }
 
-/** Returns the largest items, without which the sum of the sizes is at most `max`. */
-function selectLargest<T>(max: number, sized: ReadonlyArray<readonly [T, number]>): readonly T[] {
-  let total = 0;
-  return sized
-    .toSorted((a, b) => a[1] - b[1])
-    .filter(([, size]) => (total += size) > max)
-    .map(([item]) => item);
+/** Returns the largest items, without which the sum of each size is within its limit. The limits apply in their order. */
+export function selectLargest<T, K extends string>(
+  sizes: ReadonlyMap<T, Readonly<Record<NoInfer<K>, number>>>,
+  limits: Readonly<Record<K, number>>,
+): ReadonlySet<T> {
+  const large = new Set<T>();
+  for (const key of Object.keys(limits) as K[]) {
+    const others = [...sizes].filter(([item]) => !large.has(item));
+    let total = 0;
+    for (const [item, size] of others.toSorted((a, b) => a[1][key] - b[1][key])) {
+      total += size[key];
+      if (total > limits[key]) large.add(item);
+    }
+  }
+  return large;
 }
 
 /** Omits the largest upstreams, or services behind a gateway, until the others fit. */
-export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
+export function* omitLargeServices(proxy: ProxySnapshot): Steps<LimitedProxy> {
   if (proxy.service.Kind === "mesh-gateway") return omitLargeDestinations(proxy);
   const { upstreams, dialed, ingress, linked } = proxy;
   const all = new Set([
@@ -105,18 +119,29 @@ export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
     ...(ingress ?? []).flatMap(({ services }) => services.map(({ upstream }) => upstream)),
     ...(linked ?? []),
   ]);
-  const withLargeSettings = selectLargest(
-    SIZE_MAX,
-    [...all].map((one) => [one, sizeOf(one)]),
+  // A dialed instance can need a filter chain, even if a redirect leads to another service.
+  const instances = new Map<ReachedService, readonly unknown[]>(
+    dialed?.map((one) => [one.upstream, one.instances]),
   );
-  for (const service of withLargeSettings) all.delete(service);
-  const large = new Set([
-    ...selectLargest(
-      ENDPOINTS_MAX,
-      [...all].map((one) => [one, endpointCountOf(one)]),
-    ),
-    ...withLargeSettings,
-  ]);
+  const sizes = new Map<ReachedService, Record<"settings" | "endpoints", number>>();
+  for (const service of all) {
+    yield;
+    const settings = sizeOf(service);
+    const count = settings > SIZE_MAX ? 0 : endpointCountOf(service);
+    sizes.set(service, {
+      settings,
+      endpoints: Math.max(count, instances.get(service)?.length ?? 0),
+    });
+  }
+  const limits = { settings: SIZE_MAX, endpoints: ENDPOINTS_MAX };
+  return withoutServices(proxy, selectLargest(sizes, limits));
+}
+
+export function withoutServices(
+  proxy: ProxySnapshot,
+  large: ReadonlySet<ReachedService>,
+): LimitedProxy {
+  const { upstreams, dialed, ingress, linked } = proxy;
   if (large.size === 0) return { proxy, omitted: [] };
   const fits = ({ upstream }: { readonly upstream: UpstreamSnapshot }): boolean =>
     !large.has(upstream);
@@ -137,12 +162,14 @@ export function omitLargeServices(proxy: ProxySnapshot): LimitedProxy {
 function omitLargeDestinations(proxy: ProxySnapshot): LimitedProxy {
   const { destinations = [] } = proxy;
   const groupOf = ({ service, name }: GatewayDestination): string => service || name;
-  const counts = new Map<string, number>();
+  const sizes = new Map<string, Record<"names" | "endpoints", number>>();
   for (const one of destinations) {
-    const count = CLUSTER_ENDPOINTS + countEndpoints(one.instances);
-    counts.set(groupOf(one), (counts.get(groupOf(one)) ?? 0) + count);
+    const size = sizes.get(groupOf(one)) ?? { names: 0, endpoints: 0 };
+    size.names += measureName(one.name);
+    size.endpoints += CLUSTER_ENDPOINTS + countEndpoints(one.instances);
+    sizes.set(groupOf(one), size);
   }
-  const large = new Set(selectLargest(ENDPOINTS_MAX, [...counts]));
+  const large = selectLargest(sizes, { names: PROXY_NAMES_MAX, endpoints: ENDPOINTS_MAX });
   if (large.size === 0) return { proxy, omitted: [] };
   return {
     proxy: { ...proxy, destinations: destinations.filter((one) => !large.has(groupOf(one))) },

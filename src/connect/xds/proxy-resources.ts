@@ -5,10 +5,11 @@ import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
 import { localCluster, upstreamClusters } from "./clusters.ts";
 import type { Resource, Resources, ResourceSet, ResourceType } from "./delta-stream.ts";
+import { encodeInSteps, type Steps } from "./encode-in-steps.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
-import { encodeTyped, type TypedMessage } from "./messages.ts";
+import type { TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
@@ -75,10 +76,12 @@ const withoutJson = (config: ProxySnapshot["service"]["Proxy"]["Config"]): typeo
   Object.fromEntries(Object.entries(config ?? {}).filter(([key]) => !key.endsWith("_json")));
 
 /** @throws {RollcallError} `request/refused` if a setting contains an invalid message */
-export function encodeResources(messages: ResourceMessages): ResourceSet {
-  const types = Object.keys(messages) as readonly ResourceType[];
-  const entries = types.map((type) => [type, encodeAll(type, messages[type], [])]);
-  return Object.fromEntries(entries) as ResourceSet;
+export function* encodeResources(messages: ResourceMessages): Steps<ResourceSet> {
+  const resources: Partial<Record<ResourceType, Resources>> = {};
+  for (const type of Object.keys(messages) as readonly ResourceType[]) {
+    resources[type] = yield* encodeAll(type, messages[type], []);
+  }
+  return resources as ResourceSet;
 }
 
 /**
@@ -89,21 +92,26 @@ export function encodeResources(messages: ResourceMessages): ResourceSet {
  * @param onInvalid is called if a cluster or route is invalid
  * @throws {RollcallError} `request/refused` if another message is invalid
  */
-export function encodeNextResources(
+export function* encodeNextResources(
   messages: ResourceMessages,
   previous: ResourceSet,
   onInvalid: (error: unknown) => void,
-): ResourceSet {
-  const encode = (type: ResourceType): Resources =>
+): Steps<ResourceSet> {
+  const encode = (type: ResourceType): Steps<Resources> =>
     encodeAll(type, messages[type], [previous[type]]);
   const own = {
-    secret: encode("secret"),
-    extension: encode("extension"),
-    listener: encode("listener"),
+    secret: yield* encode("secret"),
+    extension: yield* encode("extension"),
+    listener: yield* encode("listener"),
   };
-  const endpoints = encode("endpoints");
+  const endpoints = yield* encode("endpoints");
   try {
-    return { ...own, endpoints, cluster: encode("cluster"), routes: encode("routes") };
+    return {
+      ...own,
+      endpoints,
+      cluster: yield* encode("cluster"),
+      routes: yield* encode("routes"),
+    };
   } catch (error) {
     onInvalid(error);
     const kept = [...previous.endpoints].map(
@@ -127,28 +135,30 @@ export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot)
 export const encodeEndpoints = (
   proxy: ProxySnapshot,
   reusable: readonly (Resources | undefined)[],
-): Resources =>
+): Steps<Resources> =>
   encodeAll(
     "endpoints",
     proxy.upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
     reusable,
   );
 
-function encodeAll(
+export const resourceName = (message: TypedMessage): string =>
+  String(message["cluster_name"] ?? message["name"]);
+
+function* encodeAll(
   type: ResourceType,
   messages: readonly TypedMessage[],
   reusable: readonly (Resources | undefined)[],
-): Resources {
-  return new Map(
-    messages.map((message): [string, Resource] => {
-      const name = String(message["cluster_name"] ?? message["name"]);
-      const hash = createHash("sha256").update(JSON.stringify(message));
-      const version = hash.digest("hex").slice(0, 16);
-      const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
-      if (known !== undefined) return [name, known];
-      // Envoy deletes the endpoints of a cluster when the cluster changes.
-      const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
-      return [name, { version, bytes: encodeTyped(message), ...child }];
-    }),
-  );
+): Steps<Resources> {
+  const resources = new Map<string, Resource>();
+  for (const message of messages) {
+    yield;
+    const name = resourceName(message);
+    const version = createHash("sha256").update(JSON.stringify(message)).digest("hex").slice(0, 16);
+    const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
+    // Envoy deletes the endpoints of a cluster when the cluster changes.
+    const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};
+    resources.set(name, known ?? { version, bytes: yield* encodeInSteps(message), ...child });
+  }
+  return resources;
 }

@@ -9,6 +9,7 @@ import {
   type CheckServiceNode,
   type DiscoveryTarget,
 } from "../../model/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";
 import { CLUSTER, protocolOptions } from "./clusters.ts";
@@ -30,7 +31,9 @@ export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
   const services = gateway.linked ?? [];
   // Envoy refuses a listener in which two chains match the same name. Services can share an `ExternalSNI`.
   const targets = [
-    ...new Map(services.flatMap(targetsOf).map((one) => [one.target.SNI, one])).values(),
+    ...new Map(
+      services.flatMap(targetsOf).map((one) => [hashableKeyOf(one.target.SNI), one]),
+    ).values(),
   ];
   return {
     cluster: targets.map(clusterOf),

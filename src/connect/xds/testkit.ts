@@ -13,10 +13,19 @@ import { createAuthorityKey, issueLeaf, issueRoot, readSigner } from "../ca/inde
 import { FORMAT_VARIABLES } from "../config-entries/validate-format.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "../discovery-chain/index.ts";
+import type { Steps } from "./encode-in-steps.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 export const TRUST_DOMAIN = "11111111-2222-3333-4444-555555555555.consul";
 const HOUR_MS = 3_600_000;
+
+/** Runs all steps without a pause. */
+export function runSteps<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
 
 /** A service mesh of one datacenter, without servers. */
 export class Mesh {

@@ -2,7 +2,7 @@
  * Mutual TLS between proxies. Certificates are resources of their own, to which listeners and clusters refer: a new
  * certificate closes no connections.
  */
-import type { GatewayTlsConfig } from "../../model/index.ts";
+import { oncePer, type GatewayTlsConfig } from "../../model/index.ts";
 import { ENVOY_CIPHER_SUITES } from "../config-entries/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
@@ -44,6 +44,11 @@ export const secretsOf = ({
 
 type TlsConfig = NonNullable<NonNullable<ProxySnapshot["mesh"]>["TLS"]>["Incoming"];
 
+/** Thousands of clusters and listeners share the result. */
+const translateSuites = oncePer((names: readonly string[]) =>
+  names.flatMap((name) => ENVOY_CIPHER_SUITES[name] ?? []),
+);
+
 function tlsParameters(config: TlsConfig | undefined): Message {
   const {
     TLSMinVersion: min = "",
@@ -51,7 +56,7 @@ function tlsParameters(config: TlsConfig | undefined): Message {
     CipherSuites,
     ECDHCurves,
   } = config ?? {};
-  const suites = (CipherSuites ?? []).flatMap((name) => ENVOY_CIPHER_SUITES[name] ?? []);
+  const suites = CipherSuites ? translateSuites(CipherSuites) : [];
   const parameters = {
     ...(min === "" ? {} : { tls_minimum_protocol_version: min }),
     ...(max === "" ? {} : { tls_maximum_protocol_version: max }),

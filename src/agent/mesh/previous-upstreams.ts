@@ -1,0 +1,55 @@
+/**
+ * The upstreams of a proxy's last snapshot, which replace those that are not known. The owner of an upstream can make it unreadable,
+ * which must not delay changes of intentions and certificates.
+ */
+import type { ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { memoryUpTo, oncePer } from "../../model/index.ts";
+import { hashableKeyOf } from "../../platform/index.ts";
+
+type Upstream = UpstreamSnapshot["upstream"];
+
+/** For the replacements in one snapshot. `SharedSources` no longer counts their memory. */
+const REUSED_MAX_BYTES = 64 * 1024 * 1024;
+
+/** Identifies an upstream by its destination and its listener. */
+const keyOf = (one: Upstream): string =>
+  hashableKeyOf(
+    JSON.stringify([
+      one.DestinationType,
+      one.DestinationName,
+      one.Datacenter,
+      one.LocalBindAddress,
+      one.LocalBindPort,
+      one.LocalBindSocketPath,
+    ]),
+  );
+
+const measure = oncePer((value: object) => memoryUpTo(value, REUSED_MAX_BYTES));
+
+export class PreviousUpstreams {
+  readonly #upstreams: readonly UpstreamSnapshot[];
+  #byKey: ReadonlyMap<string, UpstreamSnapshot> | undefined;
+  #leftBytes = REUSED_MAX_BYTES;
+
+  constructor({ upstreams, dialed = [] }: Pick<ProxySnapshot, "upstreams" | "dialed">) {
+    this.#upstreams = [...upstreams, ...dialed.map(({ upstream }) => upstream)];
+  }
+
+  /** Returns the last chain and instances of an upstream; undefined if it had none, or if they do not fit. */
+  reuse(upstream: Upstream): UpstreamSnapshot | undefined {
+    this.#byKey ??= new Map(this.#upstreams.map((one) => [keyOf(one.upstream), one]));
+    const found = this.#byKey.get(keyOf(upstream));
+    if (found === undefined) return undefined;
+    const sizeBytes = measureUpstream(found);
+    if (sizeBytes > this.#leftBytes) return undefined;
+    this.#leftBytes -= sizeBytes;
+    return { ...found, upstream };
+  }
+}
+
+const measureUpstream = oncePer(({ chain, instances }: UpstreamSnapshot) =>
+  [...new Set(instances.values())].reduce(
+    (sum, list) => (sum > REUSED_MAX_BYTES ? sum : sum + measure(list)),
+    measure(chain),
+  ),
+);

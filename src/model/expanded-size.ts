@@ -54,6 +54,10 @@ const VALUE_BYTES = 16;
 const OBJECT_BYTES = 64;
 /** One character beyond Latin-1 makes V8 use this size for a whole string. */
 const CHAR_BYTES = 2;
+/** Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a second table. */
+const TABLE_BYTES = 192;
+const TABLE_ENTRY_BYTES = 48;
+const DIGIT_NINE = 0x39;
 
 /** Returns the approximate memory of a deep copy of a value, in bytes. Stops as soon as it exceeds `maxBytes`. */
 export function memoryUpTo(value: unknown, maxBytes: number): number {
@@ -68,8 +72,12 @@ export function memoryUpTo(value: unknown, maxBytes: number): number {
     }
     return sizeBytes;
   }
+  const isTable = Object.getPrototypeOf(value) === null;
+  if (isTable) sizeBytes = TABLE_BYTES;
   for (const key in value) {
     const item = (value as Record<string, unknown>)[key];
+    if (isTable) sizeBytes += TABLE_ENTRY_BYTES;
+    if (key.charCodeAt(0) <= DIGIT_NINE) sizeBytes += TABLE_BYTES + TABLE_ENTRY_BYTES;
     sizeBytes += CHAR_BYTES * key.length + memoryUpTo(item, maxBytes - sizeBytes);
     if (sizeBytes > maxBytes) break;
   }

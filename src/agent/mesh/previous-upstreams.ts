@@ -2,7 +2,7 @@
  * The upstreams of a proxy's last snapshot, which replace those that are not known. The owner of an upstream can make it unreadable,
  * which must not delay changes of intentions and certificates.
  */
-import type { ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import type { DialedService, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { memoryUpTo, oncePer } from "../../model/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
 
@@ -28,22 +28,32 @@ const measure = oncePer((value: object) => memoryUpTo(value, REUSED_MAX_BYTES));
 
 export class PreviousUpstreams {
   readonly #upstreams: readonly UpstreamSnapshot[];
+  readonly #dialed: ReadonlyMap<string, DialedService>;
   #byKey: ReadonlyMap<string, UpstreamSnapshot> | undefined;
   #leftBytes = REUSED_MAX_BYTES;
 
   constructor({ upstreams, dialed = [] }: Pick<ProxySnapshot, "upstreams" | "dialed">) {
     this.#upstreams = [...upstreams, ...dialed.map(({ upstream }) => upstream)];
+    this.#dialed = new Map(dialed.map((one) => [one.upstream.upstream.DestinationName, one]));
   }
 
   /** Returns the last chain and instances of an upstream; undefined if it had none, or if they do not fit. */
   reuse(upstream: Upstream): UpstreamSnapshot | undefined {
     this.#byKey ??= new Map(this.#upstreams.map((one) => [keyOf(one.upstream), one]));
     const found = this.#byKey.get(keyOf(upstream));
-    if (found === undefined) return undefined;
-    const sizeBytes = measureUpstream(found);
-    if (sizeBytes > this.#leftBytes) return undefined;
+    return found && this.#take(measureUpstream(found)) ? { ...found, upstream } : undefined;
+  }
+
+  /** Returns the last instances that a transparent proxy could dial; none if they do not fit. */
+  reuseDialed(service: string): DialedService["instances"] {
+    const instances = this.#dialed.get(service)?.instances;
+    return instances && this.#take(measure(instances)) ? instances : [];
+  }
+
+  #take(sizeBytes: number): boolean {
+    if (sizeBytes > this.#leftBytes) return false;
     this.#leftBytes -= sizeBytes;
-    return { ...found, upstream };
+    return true;
   }
 }
 

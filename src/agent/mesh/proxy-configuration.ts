@@ -92,7 +92,7 @@ type AcceptedSubscriber = Omit<ProxySubscriber, "accept">;
 
 interface Encoded {
   readonly resources: ResourceSet;
-  /** The snapshot from which the resources follow; missing if some of its settings were ignored. */
+  /** The snapshot from which the resources follow; missing if they lack services of it, or have older clusters. */
   readonly snapshot?: ProxySnapshot;
 }
 

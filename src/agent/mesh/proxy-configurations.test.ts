@@ -303,3 +303,14 @@ test("an ingress gateway gets new services while the target of another one is un
   await expose("db", "api");
   expect((await agent.upstreams()).at(-1)).toBe("db api");
 });
+
+test("a transparent proxy keeps a service whose instances are no longer known", async () => {
+  using agent = await agentWith(TRANSPARENT);
+  agent.state.markConfigured(TRANSPARENT.ID);
+  agent.connect();
+  await agent.upstreams();
+  agent.stall("Health.ConnectNodes", "db");
+  agent.state.putService({ ...TRANSPARENT, Port: 21_005 }, { token: "other", origin: "api" });
+  expect(new Set(await agent.upstreams())).toEqual(new Set(["api db"]));
+  expect(agent.received.at(-1)?.listener).not.toEqual(agent.received[0]?.listener);
+});

@@ -47,10 +47,14 @@ export function readDialedServices(
       .map((one) => [one.upstream.DestinationName, one]),
   );
   const others = permitted.filter((name) => !explicit.has(name)).slice(0, CANDIDATES_MAX);
-  const instancesOf = (service: string) =>
+  const readInstances = (service: string) =>
     readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter((one) =>
       hasAddressFor(service, one),
-    ) ?? [];
+    ) ?? context.previous.reuseDialed(service);
+  const instances = new Map(
+    [...explicit.keys(), ...others].map((name) => [name, readInstances(name)]),
+  );
+  const instancesOf = (name: string) => instances.get(name) ?? [];
   const inMesh = others.filter((name) => instancesOf(name).length > 0);
   const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
   const UpstreamIDs = inMesh.map((ID) => ({ ID }));

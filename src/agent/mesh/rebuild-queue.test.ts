@@ -20,9 +20,11 @@ function queueUnderTest() {
     now: () => (clock.now() + workedMs) as Instant,
     wallMs: () => clock.wallMs(),
   });
-  const add = (name: string, stepCount: number) => {
+  /** @param stepCounts for each attempt; the last one repeats */
+  const add = (name: string, ...stepCounts: number[]) => {
     const rebuild = function* () {
       events.push(`${name} starts`);
+      const stepCount = (stepCounts.length > 1 ? stepCounts.shift() : stepCounts[0]) ?? 0;
       for (let i = 0; i < stepCount; i += 1) {
         workedMs += STEP_MS;
         yield;
@@ -63,4 +65,14 @@ test("abandons a rebuild that is deleted", async () => {
   queue.delete(rebuild);
   await clock.run(10_000);
   expect(events).toEqual(["a starts"]);
+});
+
+test("a rebuild that is slow only once does not wait for the long ones", async () => {
+  const { clock, queue, events, add } = queueUnderTest();
+  add("long", 5000);
+  const rebuild = add("short", 1, 20, 1);
+  await clock.run(200);
+  queue.add(rebuild);
+  await clock.run(10_000);
+  expect(events.slice(-2)).toEqual(["short ends", "long ends"]);
 });

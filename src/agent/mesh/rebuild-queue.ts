@@ -21,6 +21,8 @@ export class RebuildQueue {
   readonly #clock: Clock;
   readonly #waiting = new Set<Rebuild>();
   readonly #waitingLong = new Set<Rebuild>();
+  /** Their last attempt was short. They get a second one, since a garbage collection can make any attempt long. */
+  readonly #short = new WeakSet<Rebuild>();
   #long: { readonly rebuild: Rebuild; readonly steps: Steps<void> } | undefined;
   #isScheduled = false;
 
@@ -71,13 +73,15 @@ export class RebuildQueue {
       if (rebuild === this.#long?.rebuild) continue;
       this.#waiting.delete(rebuild);
       const steps = rebuild();
-      if (!this.#runSteps(steps, LONG_MS)) this.#addLong(rebuild, steps);
+      if (this.#runSteps(steps, LONG_MS)) this.#short.add(rebuild);
+      else this.#addLong(rebuild, steps);
       if (this.#clock.now() - startedAt >= PORTION_MS) return;
     }
   }
 
   #addLong(rebuild: Rebuild, steps: Steps<void>): void {
     if (this.#long === undefined && this.#waitingLong.size === 0) this.#long = { rebuild, steps };
+    else if (this.#short.delete(rebuild)) this.#waiting.add(rebuild);
     else {
       this.#waiting.delete(rebuild);
       this.#waitingLong.add(rebuild);

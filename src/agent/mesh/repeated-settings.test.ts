@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
 import { DEFAULT_SERVICE } from "../../model/index.ts";
+import { mapFromEntries } from "../../msgpack/index.ts";
 import { agentWith, agentWithSubsets } from "./testkit.ts";
 
 const HTTP = { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } };
@@ -24,17 +25,23 @@ test("does not keep a copy of a large chain for each of hundreds of upstreams", 
   expect(agent.countRunning("DiscoveryChain.Get")).toBeLessThan(90);
 });
 
-test("does not keep a copy of large instances for each of hundreds of subsets", async () => {
-  const filters = listOf(900, (at) => `Service.Port != ${at}`);
-  using agent = await agentWithSubsets("connect-proxy", filters);
-  const Config = { text: "x".repeat(400_000) };
-  for (const ID of ["a", "b"])
-    await agent.register(sidecarOf("db", { Config }, { ID, Port: 2000 }));
-  agent.connect();
-  await agent.clock.run(10_000);
-  expect(await agent.upstreams()).toEqual(["api"]);
-  expect(agent.countRunning("Health.ConnectNodes")).toBeLessThan(510);
-});
+test.each([
+  ["a long text", "x".repeat(400_000)],
+  ["small maps", listOf(1700, () => mapFromEntries([["9", 1]]))],
+])(
+  "does not keep a copy of large instances for each of hundreds of subsets: %s",
+  async (_, value) => {
+    const filters = listOf(900, (at) => `Service.Port != ${at}`);
+    using agent = await agentWithSubsets("connect-proxy", filters);
+    const Config = { value };
+    for (const ID of ["a", "b"])
+      await agent.register(sidecarOf("db", { Config }, { ID, Port: 2000 }));
+    agent.connect();
+    await agent.clock.run(10_000);
+    expect(await agent.upstreams()).toEqual(["api"]);
+    expect(agent.countRunning("Health.ConnectNodes")).toBeLessThan(510);
+  },
+);
 
 test.each([
   ["one long name", 7990, 1],
@@ -58,4 +65,26 @@ test("omits a service whose subsets would each repeat the log format on many lis
   agent.state.configureProxy("gateway", (service) => ({ ...service, Proxy }));
   agent.connect();
   expect(await agent.upstreams()).toEqual(["api"]);
+});
+
+test("counts a cluster once to which many listeners lead, also beside a service that it omits", async () => {
+  using agent = await agentWith({
+    ...DEFAULT_SERVICE,
+    Kind: "ingress-gateway",
+    ID: "in",
+    Service: "in",
+  });
+  await agent.write(HTTP);
+  const [long, tooLong] = ["a".repeat(4000), "b".repeat(7990)];
+  const Listeners = listOf(301, (at) => ({
+    Port: 1000 + at,
+    Protocol: "http",
+    Services: [{ Name: at === 0 ? tooLong : long }],
+  }));
+  agent.writeUnchecked({ Kind: "ingress-gateway", Name: "in", Listeners });
+  agent.state.markConfigured("in");
+  agent.connect();
+  expect(await agent.upstreams()).toEqual([long]);
+  const routes = [...(agent.received[0]?.routes.values() ?? [])];
+  expect(routes.filter(({ bytes }) => bytes.length > long.length)).toHaveLength(300);
 });

@@ -59,6 +59,7 @@ test.each([
       }),
     },
   ],
+  ["more than 200000 values", { envoy_listener_tracing_json: "{},".repeat(4000) }],
   [
     "too long for so many upstreams",
     { protocol: "http", envoy_listener_tracing_json: " ".repeat(100_000) },

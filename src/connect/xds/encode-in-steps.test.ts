@@ -1,7 +1,8 @@
+import { createHash } from "node:crypto";
 import protojson from "protobufjs/ext/protojson.js";
 import { expect, test } from "vitest";
 import { authorizationConfig } from "./authorization.ts";
-import { encodeInSteps } from "./encode-in-steps.ts";
+import { encodeInSteps, hashInSteps } from "./encode-in-steps.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER } from "./listeners.ts";
 import { encodeMessage, parseTyped, typed, typeOf, type TypedMessage } from "./messages.ts";
@@ -43,4 +44,20 @@ test.each<[string, TypedMessage]>([
 test("refuses an invalid item of a large message", () => {
   const invalid = routeConfiguration("a", [{ routes: [...routes, { unknown: 1 }] }]);
   expect(() => runSteps(encodeInSteps(invalid))).toThrow("unknown field");
+});
+
+test("hashes a large message in many steps, with its keys, values and structure", () => {
+  const values = [
+    { a: routes },
+    { b: routes },
+    { a: routes.toReversed() },
+    [routes],
+    { 0: routes },
+  ];
+  const digests = [...values, ...values].map((value) => {
+    const hash = createHash("sha256");
+    expect([...hashInSteps(hash, value)].length).toBeGreaterThan(NAMES.length);
+    return hash.digest("hex");
+  });
+  expect(new Set(digests).size).toBe(values.length);
 });

@@ -1,9 +1,10 @@
 /**
- * Encodes large messages in steps: one listener or route configuration can take seconds.
+ * Encodes and hashes large messages in steps: one listener or route configuration can take seconds.
  *
  * A protobuf decoder merges concatenated messages, and appends their repeated fields (protobuf docs: "Encoding"). So each step
  * encodes some fields of a message, or some items of a field.
  */
+import type { Hash } from "node:crypto";
 import protobuf, { type Field, type MapField } from "protobufjs/light.js";
 import { memoryUpTo } from "../../model/index.ts";
 import { encodeMessage, typeOf, type Message, type TypedMessage } from "./messages.ts";
@@ -68,4 +69,19 @@ function* encodeLargeField({ id, type, map, repeated }: Field, value: unknown): 
     parts.push(encodeField(id, map ? encodePair(key, bytes) : bytes));
   }
   return Buffer.concat(parts);
+}
+
+/** Adds the content of a JSON value to a hash. */
+export function* hashInSteps(hash: Hash, value: unknown): Steps<void> {
+  yield;
+  if (typeof value !== "object" || value === null || !isLarge(value)) {
+    hash.update(JSON.stringify(value ?? null));
+    return;
+  }
+  hash.update(Array.isArray(value) ? "[" : "{");
+  for (const [key, item] of Object.entries(value)) {
+    hash.update(JSON.stringify(key));
+    yield* hashInSteps(hash, item);
+  }
+  hash.update("}");
 }

@@ -227,3 +227,18 @@ test("does not count the largest message of a call as unread", async () => {
     .poll(() => receivedBytes, { timeout: 30_000 })
     .toBeGreaterThan(2 * LARGE_MESSAGE.length);
 });
+
+test("the incomplete messages of other callers do not end an accepted call", async () => {
+  const accepted = call();
+  const large = frame("x".repeat(4_000_000));
+  accepted.write(frame("hello"));
+  await once(accepted, "data");
+  await new Promise((resolve) => accepted.write(large.subarray(0, -1), resolve));
+  const others = Array.from({ length: 40 }, () => call());
+  const refusal = Promise.any(others.map(trailersOf));
+  const part = large.subarray(0, 2_000_000);
+  await Promise.all(others.map((one) => new Promise((resolve) => one.write(part, resolve))));
+  expect(await refusal).toEqual(["8", "too many incomplete messages"]);
+  accepted.end(large.subarray(-1));
+  expect(await trailersOf(accepted)).toEqual(["0", ""]);
+});

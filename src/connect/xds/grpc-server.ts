@@ -11,7 +11,7 @@ import { largestOf, protectSession, yieldToEvents, type Clock } from "../../plat
 const HEADER_BYTES = 5;
 /** The first message of an Envoy lists its extensions and resources. This is the default limit of gRPC. */
 const MESSAGE_MAX_BYTES = 4 * 1024 * 1024;
-/** Limit of all incomplete messages, on all connections together. */
+/** Limit of all incomplete messages, on all connections together. Beyond it, the call with the largest one ends; accepted calls last. */
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
 /** Limit of the messages that a client has not read, besides its largest one. Beyond it, its call ends. */
 const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
@@ -68,6 +68,13 @@ interface Connection {
   readonly deadline: Disposable;
 }
 
+interface Receiver {
+  readonly sizeBytes: number;
+  isAccepted(): boolean;
+  /** Ends the call, and releases its incomplete message. */
+  evict(): void;
+}
+
 export class GrpcServer implements Disposable {
   readonly #options: GrpcServerOptions;
   readonly #sessions = new Set<ServerHttp2Session>();
@@ -75,6 +82,8 @@ export class GrpcServer implements Disposable {
   readonly #pending = new Map<Duplex, Connection>();
   #server: Http2Server | undefined;
   #incompleteBytes = 0;
+  /** The calls that have an incomplete message. */
+  readonly #incomplete = new Map<IncompleteMessage, Receiver>();
   /** The number of accepted calls of each connection. */
   readonly #acceptedCounts = new WeakMap<Duplex, number>();
   readonly #unsentBytes = new Map<ServerHttp2Stream, number>();
@@ -171,7 +180,7 @@ export class GrpcServer implements Disposable {
       if (isAccepted) this.#countAccepted(connection, -1);
       handler.closed();
     });
-    this.#readMessages(stream, handler);
+    this.#readMessages(stream, handler, () => isAccepted);
   }
 
   #send(stream: ServerHttp2Stream, message: Uint8Array): void {
@@ -195,12 +204,18 @@ export class GrpcServer implements Disposable {
     else this.#unsentBytes.set(stream, sizeBytes);
   }
 
-  #readMessages(stream: ServerHttp2Stream, handler: CallHandler): void {
+  #readMessages(stream: ServerHttp2Stream, handler: CallHandler, isAccepted: () => boolean): void {
     const incomplete = new IncompleteMessage();
+    const evict = (): void => {
+      count(() => incomplete.clear());
+      endCall(this.#options.clock, stream, "resourceExhausted", "too many incomplete messages");
+    };
     const count = (change: () => void): void => {
       const before = incomplete.capacity;
       change();
       this.#incompleteBytes += incomplete.capacity - before;
+      if (incomplete.capacity === 0) this.#incomplete.delete(incomplete);
+      else this.#incomplete.set(incomplete, { isAccepted, evict, sizeBytes: incomplete.capacity });
     };
     stream.once("close", () => count(() => incomplete.clear()));
     const receiveMessages = (): void => {
@@ -223,8 +238,12 @@ export class GrpcServer implements Disposable {
     stream.on("data", (chunk: Buffer) => {
       count(() => incomplete.append(chunk));
       receiveMessages();
-      if (this.#incompleteBytes > INCOMPLETE_MAX_BYTES) {
-        endCall(this.#options.clock, stream, "resourceExhausted", "too many incomplete messages");
+      while (this.#incompleteBytes > INCOMPLETE_MAX_BYTES) {
+        const [, largest] = largestOf(
+          this.#incomplete,
+          (one) => one.sizeBytes + (one.isAccepted() ? 0 : INCOMPLETE_MAX_BYTES),
+        );
+        largest.evict();
       }
     });
     stream.once("end", () => endCall(this.#options.clock, stream, "ok", ""));

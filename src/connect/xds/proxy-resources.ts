@@ -1,16 +1,19 @@
 /** All resources of a proxy, encoded. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { refused } from "../../errors/index.ts";
+import { oncePer } from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
 import { localCluster, upstreamClusters } from "./clusters.ts";
 import type { Resource, Resources, ResourceSet, ResourceType } from "./delta-stream.ts";
-import { encodeInSteps, type Steps } from "./encode-in-steps.ts";
+import { encodeInSteps, hashInSteps, type Steps } from "./encode-in-steps.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import type { TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
+import { textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
@@ -26,6 +29,7 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   // The upstreams of a transparent proxy need no address of their own.
   const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
     dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
+  requireFewCustomValues(proxy, upstreams);
   const exposed = exposedPaths(proxy);
   const outbound = outboundResources(proxy);
   return {
@@ -54,21 +58,48 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   };
 }
 
+/** In all custom messages of a proxy. They are parsed without a pause, which takes up to a second. */
+const CUSTOM_VALUES_MAX = 200_000;
+
+const countValues = (json: string): number => json.match(/[,[{]/g)?.length ?? 0;
+
+function requireFewCustomValues(
+  { service }: ProxySnapshot,
+  upstreams: readonly UpstreamSnapshot[],
+): void {
+  const ofTracing = countValues(textIn(service.Proxy.Config, "envoy_listener_tracing_json"));
+  let count = 0;
+  for (const { Config } of [service.Proxy, ...upstreams.map(({ upstream }) => upstream)]) {
+    count += ofTracing;
+    for (const name of ["cluster", "listener", "local_cluster", "public_listener"]) {
+      count += countValues(textIn(Config, `envoy_${name}_json`));
+    }
+    if (count <= CUSTOM_VALUES_MAX) continue;
+    throw refused(`the custom messages have more than ${CUSTOM_VALUES_MAX} values together`);
+  }
+}
+
 /** Removes the settings that contain messages of Envoy. */
 export function withoutCustomMessages(proxy: ProxySnapshot): ProxySnapshot {
-  const { service, upstreams, dialed } = proxy;
+  const { service, upstreams, dialed, ingress } = proxy;
   const Proxy = { ...service.Proxy, Config: withoutJson(service.Proxy.Config) };
-  const strip = (one: UpstreamSnapshot): UpstreamSnapshot => ({
+  // The lists share their upstreams, which must stay identical.
+  const strip = oncePer((one: UpstreamSnapshot) => ({
     ...one,
     upstream: { ...one.upstream, Config: withoutJson(one.upstream.Config) },
+  }));
+  const stripIn = <T extends { readonly upstream: UpstreamSnapshot }>(one: T): T => ({
+    ...one,
+    upstream: strip(one.upstream),
   });
   return {
     ...proxy,
     service: { ...service, Proxy },
     upstreams: upstreams.map(strip),
-    ...(dialed === undefined
-      ? {}
-      : { dialed: dialed.map((one) => ({ ...one, upstream: strip(one.upstream) })) }),
+    ...(dialed && { dialed: dialed.map(stripIn) }),
+    ...(ingress && {
+      ingress: ingress.map((one) => ({ ...one, services: one.services.map(stripIn) })),
+    }),
   };
 }
 
@@ -152,9 +183,10 @@ function* encodeAll(
 ): Steps<Resources> {
   const resources = new Map<string, Resource>();
   for (const message of messages) {
-    yield;
     const name = resourceName(message);
-    const version = createHash("sha256").update(JSON.stringify(message)).digest("hex").slice(0, 16);
+    const hash = createHash("sha256");
+    yield* hashInSteps(hash, message);
+    const version = hash.digest("hex").slice(0, 16);
     const known = reusable.map((all) => all?.get(name)).find((one) => one?.version === version);
     // Envoy deletes the endpoints of a cluster when the cluster changes.
     const child = type === "cluster" ? { child: { type: "endpoints", name } as const } : {};

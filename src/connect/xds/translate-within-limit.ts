@@ -3,13 +3,19 @@
  * than the estimates of `omitLargeServices`. They refer to such settings without copying them: only their encoding is expensive.
  */
 import { refused } from "../../errors/index.ts";
-import { memoryUpTo } from "../../model/index.ts";
+import { HASHED_CHARS_MAX, memoryUpTo } from "../../model/index.ts";
 import { measureName, PROXY_NAMES_MAX } from "./delta-stream.ts";
 import type { Steps } from "./encode-in-steps.ts";
 import type { TypedMessage } from "./messages.ts";
 import { selectLargest, withoutServices, type ReachedService } from "./omit-large-services.ts";
 import { resourceName, withoutCustomMessages, type ResourceMessages } from "./proxy-resources.ts";
-import type { ProxySnapshot } from "./proxy-snapshot.ts";
+import type {
+  DialedService,
+  IngressListener,
+  LinkedService,
+  ProxySnapshot,
+  UpstreamSnapshot,
+} from "./proxy-snapshot.ts";
 
 /** For all services of a proxy together, in the unit of `memoryUpTo`. */
 const SERVICES_MAX_BYTES = 128 * 1024 * 1024;
@@ -26,6 +32,17 @@ interface Size {
   readonly names: number;
 }
 
+/** Everything in a snapshot that belongs to one service. */
+interface Part {
+  readonly services: Set<ReachedService>;
+  readonly lists: {
+    upstreams?: UpstreamSnapshot[];
+    dialed?: DialedService[];
+    linked?: LinkedService[];
+    ingress?: IngressListener[];
+  };
+}
+
 interface Translation {
   readonly messages: ResourceMessages;
   /** Names of services; the last is the largest. */
@@ -38,20 +55,32 @@ interface Translation {
  */
 export function* translateWithinLimit(
   proxy: ProxySnapshot,
-  translate: Translate,
+  resourcesOf: Translate,
 ): Steps<Translation> {
+  const translate: Translate = (snapshot) => withoutRepeatedNames(resourcesOf(snapshot));
   let messages = translate(proxy);
   yield;
   const total = measure(messages, SERVICES_MAX_BYTES);
   if (total.bytes < Infinity && total.names <= PROXY_NAMES_MAX) return { messages, omitted: [] };
   const sizes = yield* measureServices(proxy, translate);
   const large = selectLargest(sizes, { bytes: SERVICES_MAX_BYTES, names: PROXY_NAMES_MAX });
-  const limited = withoutServices(proxy, large);
+  const limited = withoutServices(proxy, new Set([...large].flatMap((part) => [...part.services])));
   messages = translate(limited.proxy);
   yield;
   const { bytes, names } = measure(messages, PROXY_MAX_BYTES);
   if (bytes + names < Infinity) return { messages, omitted: limited.omitted };
   throw refused("the resources of the proxy are too large, or have too long names");
+}
+
+/** Several upstreams and listeners can lead to the same cluster. The last resource with a name applies. */
+function withoutRepeatedNames(messages: ResourceMessages): ResourceMessages {
+  const keyOf = (message: TypedMessage): unknown =>
+    resourceName(message).length > HASHED_CHARS_MAX ? message : resourceName(message);
+  const entries = Object.entries(messages).map(([type, ofType]) => [
+    type,
+    [...new Map(ofType.map((message) => [keyOf(message), message])).values()],
+  ]);
+  return Object.fromEntries(entries) as ResourceMessages;
 }
 
 /** Returns Infinity above `maxBytes`. @param ignored resources whose names do not count */
@@ -70,20 +99,20 @@ const measureNames = (messages: readonly TypedMessage[] = []): number =>
 function* measureServices(
   proxy: ProxySnapshot,
   translate: Translate,
-): Steps<ReadonlyMap<ReachedService, Size>> {
+): Steps<ReadonlyMap<Part, Size>> {
   const empty = emptyProxy(proxy);
   const own = translate(empty);
   const parts = splitByService(proxy);
-  const sizes = new Map<ReachedService, Size>();
+  const sizes = new Map<Part, Size>();
   const ownBytes = memoryUpTo(own, SERVICES_MAX_BYTES);
   let leftBytes = MEASURED_MAX_BYTES;
-  for (const [service, part] of parts) {
+  for (const part of parts) {
     yield;
-    const maxBytes = leftBytes > 0 ? SERVICES_MAX_BYTES : SERVICES_MAX_BYTES / parts.size;
-    const messages = translate({ ...empty, ...part });
+    const maxBytes = leftBytes > 0 ? SERVICES_MAX_BYTES : SERVICES_MAX_BYTES / parts.length;
+    const messages = translate({ ...empty, ...part.lists });
     const { bytes, names } = measure(messages, ownBytes + maxBytes, own);
     leftBytes -= Math.min(bytes - ownBytes, maxBytes);
-    sizes.set(service, { bytes: bytes - ownBytes, names });
+    sizes.set(part, { bytes: bytes - ownBytes, names });
   }
   return sizes;
 }
@@ -104,18 +133,22 @@ function emptyProxy(proxy: ProxySnapshot): ProxySnapshot {
   });
 }
 
-function splitByService(proxy: ProxySnapshot): ReadonlyMap<ReachedService, Partial<ProxySnapshot>> {
-  const parts = new Map<ReachedService, Partial<ProxySnapshot>>();
-  const add = (service: ReachedService, part: Partial<ProxySnapshot>): void => {
-    parts.set(service, { ...parts.get(service), ...part });
+/** Upstreams with the same chain share their clusters, so they are measured together. */
+function splitByService(proxy: ProxySnapshot): readonly Part[] {
+  const parts = new Map<ReachedService["chain"], Part>();
+  const listsOf = (service: ReachedService): Part["lists"] => {
+    const part = parts.get(service.chain) ?? { services: new Set(), lists: {} };
+    parts.set(service.chain, part);
+    part.services.add(service);
+    return part.lists;
   };
-  for (const one of proxy.upstreams) add(one, { upstreams: [one] });
-  for (const one of proxy.dialed ?? []) add(one.upstream, { dialed: [one] });
-  for (const one of proxy.linked ?? []) add(one, { linked: [one] });
+  for (const one of proxy.upstreams) (listsOf(one).upstreams ??= []).push(one);
+  for (const one of proxy.dialed ?? []) (listsOf(one.upstream).dialed ??= []).push(one);
+  for (const one of proxy.linked ?? []) (listsOf(one).linked ??= []).push(one);
   for (const listener of proxy.ingress ?? []) {
     for (const one of listener.services) {
-      add(one.upstream, { ingress: [{ ...listener, services: [one] }] });
+      (listsOf(one.upstream).ingress ??= []).push({ ...listener, services: [one] });
     }
   }
-  return parts;
+  return [...parts.values()];
 }

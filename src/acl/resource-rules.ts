@@ -1,5 +1,6 @@
 /** The merged rules of one resource, and the search for the one that decides about a name. */
 import {
+  countWhile,
   commonLengthOf,
   foldCase,
   intervalOfKey,
@@ -123,24 +124,12 @@ export class ResourceRules {
 
   #findPrefix(name: string): SourcedRule | undefined {
     const prefixes = this.#prefixes;
-    let at = countUpTo(prefixes, name) - 1;
+    let at = countWhile(prefixes, (prefix) => prefix <= name) - 1;
     if (at < 0) return undefined;
     const common = commonLengthOf(prefixes[at] as string, name);
     while (at >= 0 && (prefixes[at] as string).length > common) at = this.#parents[at] as number;
     return this.#prefixRules[at];
   }
-}
-
-/** Returns the number of sorted names that are not greater than `name`. */
-function countUpTo(sorted: readonly string[], name: string): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as string) <= name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function findParents(sorted: readonly string[]): Int32Array {

@@ -160,6 +160,28 @@ test("sorts readable nodes by their distance from a hidden one", async () => {
   ]);
 });
 
+test("a prepared query sorts by the distance from the hidden node that has an address", async () => {
+  await using agent = await startWith(
+    'node_prefix "mine" { policy = "read" } service "web" { policy = "read" }',
+  );
+  const names = ["mine1", "mine2", "mine3", "mine4", "mine5"];
+  for (const [at, Node] of [...names, "hidden"].entries()) {
+    const Service = { Service: "web" };
+    await agent.put("/v1/catalog/register", { Node, Address: `10.0.9.${at}`, Service });
+    await agent.put("/v1/coordinate/update", { Node, Coord: { Vec: [at, 0, 0, 0, 0, 0, 0, 0] } });
+  }
+  await agent.platform.clock.run(10_000);
+  const create = { Name: "q", Service: { Service: "web" } };
+  await agent.send({
+    method: "POST",
+    path: `/v1/query?token=${ROOT}`,
+    body: JSON.stringify(create),
+  });
+  const headers = { "x-forwarded-for": "10.0.9.5" };
+  const { body } = await agent.send({ path: "/v1/query/q/execute?near=_ip", headers });
+  expect(body.match(/mine\d|hidden/g)).toEqual(names.toReversed());
+});
+
 test("refuses a config entry with a negative index", async () => {
   await using agent = await startWith('service "web" { policy = "write" }');
   const body = JSON.stringify({ Kind: "service-defaults", Name: "web", CreateIndex: -1 });

@@ -64,7 +64,7 @@ export function clipIntervals(
 }
 
 /** Counts the matching items with a binary search. They must precede all others. */
-function countWhile<T>(items: readonly T[], matches: (item: T) => boolean): number {
+export function countWhile<T>(items: readonly T[], matches: (item: T) => boolean): number {
   let low = 0;
   for (let high = items.length; low < high;) {
     const middle = (low + high) >>> 1;

@@ -46,3 +46,17 @@ test("does not read a discarded value again that is no longer used", async () =>
   await clock.run(120_000);
   expect(started).toEqual(["a 101"]);
 });
+
+test("starts and stops thousands of sources in portions", async () => {
+  const { clock, sources } = sourcesUnderTest();
+  const signals: AbortSignal[] = [];
+  const source: Source<number> = { follow: async (_, signal) => void signals.push(signal) };
+  const used = Array.from({ length: 2000 }, (_, at) => sources.use(`key ${at}`, source, () => {}));
+  expect(signals).toHaveLength(32);
+  used.pop()?.[Symbol.dispose]();
+  await clock.run(1000);
+  for (const one of used) one[Symbol.dispose]();
+  expect(signals.filter(({ aborted }) => aborted).length).toBeLessThanOrEqual(32);
+  await clock.run(1000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual(Array(1999).fill(true));
+});

@@ -6,7 +6,14 @@
  * largest values. They are unknown until they are read again.
  */
 import { refused } from "../../errors/index.ts";
-import { hashableKeyOf, largestOf, type Clock, type Logger } from "../../platform/index.ts";
+import {
+  clientOfToken,
+  EventLoopQueue,
+  hashableKeyOf,
+  largestOf,
+  type Clock,
+  type Logger,
+} from "../../platform/index.ts";
 
 /** Reads of one computation. Hundreds of listeners of a gateway can each have a wildcard for thousands of services. */
 const READS_MAX = 150_000;
@@ -63,11 +70,14 @@ export class SharedSources {
   readonly #entries = new Map<string, Entry>();
   readonly #byToken = new Map<string, TokenMemory>();
   readonly #options: SharedSourcesOptions;
+  /** Starts and stops sources. Proxies that disconnect together can have hundreds of thousands. */
+  readonly #queue: EventLoopQueue;
   #totalBytes = 0;
   #loggedAt = -Infinity;
 
   constructor(options: SharedSourcesOptions) {
     this.#options = options;
+    this.#queue = new EventLoopQueue(options.clock);
   }
 
   /** Returns a value, and calls `onChange` after each change. @param key identifies the source */
@@ -83,6 +93,7 @@ export class SharedSources {
         if (entry.users.size > 0 || this.#entries.get(key) !== entry) return;
         this.#entries.delete(key);
         this.#stop(entry);
+        entry.value = undefined;
       },
     };
   }
@@ -95,14 +106,26 @@ export class SharedSources {
   }
 
   #start(entry: Entry): void {
-    const stopped = new AbortController();
-    const { signal } = stopped;
-    entry.running = { [Symbol.dispose]: () => stopped.abort() };
-    const emit = (value: unknown): void => {
-      if (!signal.aborted) setValue(entry, value);
+    const client = clientOfToken(entry.source.token ?? "");
+    const job = { client, run: () => this.#follow(entry, client) };
+    entry.running = { [Symbol.dispose]: () => this.#queue.delete(job) };
+    this.#queue.add(job);
+  }
+
+  #follow(entry: Entry, client: string): void {
+    const aborting = new AbortController();
+    let isStopped = false;
+    entry.running = {
+      [Symbol.dispose]: () => {
+        isStopped = true;
+        this.#queue.add({ client, run: () => aborting.abort() });
+      },
     };
-    void entry.source.follow(emit, signal, (sizeBytes) => {
-      if (signal.aborted) return;
+    const emit = (value: unknown): void => {
+      if (!isStopped) setValue(entry, value);
+    };
+    void entry.source.follow(emit, aborting.signal, (sizeBytes) => {
+      if (isStopped) return;
       this.#resize(entry, sizeBytes);
       while (this.#totalBytes > VALUES_MAX_BYTES) this.#discardLargest();
     });

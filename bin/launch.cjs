@@ -52,17 +52,21 @@ const LOAD_INTERVAL_MS = 1000;
 const BUSY_MS = 100;
 /** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
 const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+/** V8 applies the factor of the heap to buffers too. They may double, or grow by about this much. */
+const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
 /** An idle heap up to this size gets the limit of V8, which needs less memory. A larger one may still double. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 /** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them. */
 const COMPACTED_MAX_BYTES = 128 * 1024 * 1024;
 
 /** Returns the flags of V8 for a process that has been busy. */
-function heapFlagsOf(usedBytes, isBusy) {
-  const idlePercent = usedBytes > SMALL_HEAP_BYTES ? 100 : 0;
+function heapFlagsOf({ used_heap_size: usedBytes, external_memory: bufferBytes }, isBusy) {
+  const factorMax = Math.ceil(BUFFER_GROWTH_BYTES / bufferBytes);
+  const busyPercent = 100 * Math.min(Math.ceil(GROWTH_MIN_BYTES / usedBytes), factorMax);
+  const idlePercent = usedBytes > SMALL_HEAP_BYTES || factorMax === 1 ? 100 : 0;
   const flags = [
     // Under load, V8 can set the limit so close to the size of the heap that a full collection follows each minor one.
-    `--heap-growing-percent=${isBusy ? 100 * Math.ceil(GROWTH_MIN_BYTES / usedBytes) : idlePercent}`,
+    `--heap-growing-percent=${isBusy ? busyPercent : idlePercent}`,
     // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
     // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
     "--no-allocation-site-pretenuring",
@@ -94,7 +98,7 @@ function adaptHeapToLoad() {
   const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
   lastUsage = process.cpuUsage();
   if (!isBusy && heapFlags === undefined) return;
-  const flags = heapFlagsOf(require("node:v8").getHeapStatistics().used_heap_size, isBusy);
+  const flags = heapFlagsOf(require("node:v8").getHeapStatistics(), isBusy);
   for (const flag of flags) if (!heapFlags?.includes(flag)) setFlag(flag);
   heapFlags = flags;
 }

@@ -51,3 +51,39 @@ test("a large heap stays below its limit when the process becomes idle", async (
   expect(idleTrace).not.toContain("Mark-Compact");
   expect(idleTrace).toContain("Scavenge");
 }, 120_000);
+
+/** Keeps 700 buffers of 1 MiB, replaces them several times, and prints the largest total in MiB. */
+const REPLACE_BUFFERS = `
+  const { adaptHeapToLoad } = require(process.argv[1]);
+  process.cpuUsage = () => ({ user: 1_000_000, system: 0 });
+  async function main() {
+    const kept = [];
+    let peakBytes = 0;
+    for (let i = 0; i < 8000; i += 1) {
+      adaptHeapToLoad();
+      // V8 compares the memory with its limit only when the heap grows too.
+      kept[i % 700] = [Buffer.alloc(1 << 20), Array(1000).fill(i)];
+      if (i === 700) gc();
+      peakBytes = Math.max(peakBytes, process.memoryUsage().arrayBuffers);
+      await new Promise(setImmediate);
+    }
+    process.stdout.write(String(peakBytes / 2 ** 20));
+  }
+  main();
+`;
+
+test("the buffers of a busy process with a small heap do not triple between collections", async () => {
+  const node = await run([process.execPath, "--input-type=module", "-e", PRINT_NODE]);
+  // Without threads, the result does not depend on the load of the machine.
+  const flags = ["--expose-gc", "--single-threaded-gc", "--max-semi-space-size=1"];
+  const { code, stdout, stderr } = await run([
+    node.stdout,
+    ...flags,
+    "-e",
+    REPLACE_BUFFERS,
+    LAUNCH,
+  ]);
+  expect(code, stderr).toBe(0);
+  expect(Number(stdout)).toBeGreaterThan(700);
+  expect(Number(stdout)).toBeLessThan(2100);
+}, 120_000);

@@ -235,11 +235,11 @@ export class ReplyQueue {
     this.encodeSoon();
   }
 
-  /** Whether one more reply of another server may wait. Beyond the limit, a connection gets only its equal share; beyond twice the limit, nothing. */
+  /** Whether one more reply of another server may wait. Beyond the limit, a connection gets only its equal share; beyond 1.5 times the limit, nothing. */
   get hasRoomForForwarded(): boolean {
     const { forwardedBytes, waiting } = this.#all;
     const shareBytes = FORWARDED_BYTES_MAX / (waiting.size + 1);
-    if (forwardedBytes >= 2 * FORWARDED_BYTES_MAX) return false;
+    if (forwardedBytes >= 1.5 * FORWARDED_BYTES_MAX) return false;
     return forwardedBytes < FORWARDED_BYTES_MAX || this.#forwardedBytes < shareBytes;
   }
 

@@ -269,6 +269,8 @@ export function writeAny(into: MsgpackWriter, value: AnyValue): void {
 }
 
 function readAnyList(from: MsgpackReader): AnyValue {
+  // Nested lists are as cheap to send as empty maps, and nearly as expensive to decode.
+  from.countMap();
   return Array.from({ length: from.listHeader() }, () => readAny(from));
 }
 

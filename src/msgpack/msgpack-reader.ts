@@ -87,16 +87,21 @@ export class MsgpackReader {
     return this.#elementsLeft;
   }
 
-  /** The number of calls of `createMap`. */
+  /** The number of decoded maps and free-form lists. */
   get mapCount(): number {
     return this.#mapCount;
   }
 
   /** Returns an object for the entries of a map. It has no prototype, and so needs much more memory than a record. */
   createMap<V>(): Record<string, V> {
-    this.#mapCount += 1;
-    if (this.#mapCount > this.mapsMax) throw malformed("too many maps");
+    this.countMap();
     return Object.create(null) as Record<string, V>;
+  }
+
+  /** @throws {RollcallError} `wire/malformed` above `mapsMax` */
+  countMap(): void {
+    this.#mapCount += 1;
+    if (this.#mapCount > this.mapsMax) throw malformed("too many maps or lists");
   }
 
   peek(): number {

@@ -4,9 +4,9 @@ import { RPC_RESPONSE_BOUNDS, RpcMessageReader } from "./rpc-frames.ts";
 
 const ANY = codecOf(any);
 
-/** Decodes a reply that is a list of empty maps, and returns its length. */
-function decodeMaps(count: number): number {
-  const bytes = Buffer.alloc(6 + count, 0x80);
+/** Decodes a reply that is a list of empty maps or lists, and returns its length. */
+function decodeMaps(count: number, lead = 0x80): number {
+  const bytes = Buffer.alloc(6 + count, lead);
   bytes[1] = 0xdd;
   bytes.writeUInt32BE(count, 2);
   const reader = new RpcMessageReader(ANY, RPC_RESPONSE_BOUNDS);
@@ -18,4 +18,9 @@ function decodeMaps(count: number): number {
 test("refuses a reply with millions of maps", () => {
   expect(decodeMaps(100_000)).toBe(100_000);
   expect(() => decodeMaps(2_100_000)).toThrow("too many maps");
+}, 60_000);
+
+test("refuses a reply with millions of free-form lists", () => {
+  expect(decodeMaps(100_000, 0x90)).toBe(100_000);
+  expect(() => decodeMaps(2_100_000, 0x90)).toThrow("too many maps or lists");
 }, 60_000);

@@ -135,3 +135,32 @@ test("a read-only transaction refuses writes", async () => {
   const { value } = await delegate.call("Txn.Read", query({ Ops }));
   expect(value.Errors).toEqual([{ OpIndex: 1, What: "cannot write in a read-only transaction" }]);
 });
+
+test.each([
+  ["lists", []],
+  ["maps", {}],
+  ["numbers", 0],
+])("refuses a transaction that repeats a record with thousands of small %s", async (_, item) => {
+  const { delegate } = endpointsUnderTest(1);
+  const Config = { items: Array.from({ length: 50_000 }, () => item) };
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", Config };
+  const Service = {
+    ...DEFAULT_SERVICE,
+    Kind: "connect-proxy",
+    ID: "p",
+    Service: "p",
+    Port: 1,
+    Proxy,
+  };
+  await delegate.call("Catalog.Register", { ...registration("n"), Service });
+  const get: TxnOp = {
+    KV: null,
+    Node: null,
+    Service: { Verb: "get", Node: "n", Service },
+    Check: null,
+  };
+  const read = async (count: number) =>
+    (await delegate.call("Txn.Read", query({ Ops: Array<TxnOp>(count).fill(get) }))).value;
+  expect((await read(2)).Results?.length).toBe(2);
+  expect((await read(128)).Errors?.[0]?.What).toContain("larger than 33554432 bytes");
+});

@@ -7,6 +7,7 @@ import {
   compareKeys,
   goQuote,
   isTxnWrite,
+  memoryUpTo,
   validateMeshFields,
   validateNodeLengths,
   validatePorts,
@@ -119,6 +120,10 @@ function read(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): 
 const entryBytes = ({ Key, Value }: DirEntry): number =>
   RECORD_BYTES + Key.length + (Value?.length ?? 0);
 
+/** Small values are short as JSON, but slow to decode. So a record counts with half of its memory at least, which equals the length of its texts. */
+const recordBytes = (record: object): number =>
+  Math.max(JSON.stringify(record).length, memoryUpTo(record, 2 * READ_MAX_BYTES) / 2);
+
 function isSmall({ Results }: TxnResponse): boolean {
   let totalBytes = 0;
   for (const { KV } of Results ?? []) if (KV !== null) totalBytes += entryBytes(KV);
@@ -196,7 +201,7 @@ function sizeFaults(
   const view = store.view();
   const sizes = new Map<object, number>();
   const sizeOf = (record: object): number => {
-    const known = sizes.get(record) ?? JSON.stringify(record).length;
+    const known = sizes.get(record) ?? recordBytes(record);
     sizes.set(record, known);
     return known;
   };

@@ -1,5 +1,6 @@
 /** Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries"). */
 import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
+import { stringifyFreeForm } from "./expanded-size.ts";
 import { HeaderMatch, IntentionPermission } from "./intention.ts";
 import {
   any,
@@ -119,7 +120,7 @@ const ACCESS_LOGS_MAX_CHARS = 16_384;
 
 /** Returns why the settings of access logs are too long. Each listener and filter of a proxy repeats them. */
 export const faultOfAccessLogs = (settings: unknown): string | undefined =>
-  JSON.stringify(settings ?? null).length > ACCESS_LOGS_MAX_CHARS
+  stringifyFreeForm(settings ?? null).length > ACCESS_LOGS_MAX_CHARS
     ? `AccessLogs has more than ${ACCESS_LOGS_MAX_CHARS} characters`
     : undefined;
 

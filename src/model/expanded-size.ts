@@ -83,3 +83,15 @@ export function memoryUpTo(value: unknown, maxBytes: number): number {
   }
   return sizeBytes;
 }
+
+/** Returns JSON for a size or a hash. Free-form values from RPC can contain bigints, which `JSON.stringify` alone refuses. */
+export function stringifyFreeForm(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // A replacer is several times slower.
+    return JSON.stringify(value, (_, item: unknown) =>
+      typeof item === "bigint" ? Number(item) : item,
+    );
+  }
+}

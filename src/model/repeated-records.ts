@@ -4,7 +4,7 @@
  * summary of them, and all others are complete.
  */
 import { ZERO_CHECK, type HealthCheck, type Node, type NodeService } from "./catalog.ts";
-import { sizeUpTo } from "./expanded-size.ts";
+import { sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
 
 /** Each check repeats the names of its node and service, and each instance the name, address and locality of its node. */
 const NAME_MAX_CHARS = 1024;
@@ -106,7 +106,7 @@ export class RepeatedRecords {
     const plainBytes = sizeUpTo(record, SMALL_BYTES + maxBytes);
     // Escapes can make the JSON six times as long.
     const sizeBytes =
-      plainBytes > SMALL_BYTES + maxBytes ? plainBytes : JSON.stringify(record).length;
+      plainBytes > SMALL_BYTES + maxBytes ? plainBytes : stringifyFreeForm(record).length;
     const ownBytes = Math.max(0, sizeBytes - SMALL_BYTES);
     this.#measuredBytes += ownBytes;
     return ownBytes > maxBytes ? Infinity : ownBytes;

@@ -40,3 +40,13 @@ test("refuses a long token, which each check of a service would repeat", async (
     "Token is longer than 1024",
   );
 });
+
+test("hashes a proxy whose settings contain integers of an RPC client", () => {
+  const state = new LocalState(clock);
+  const hashes = [1n, 2n].map((limit) => {
+    const Proxy = { ...DEFAULT_SERVICE.Proxy, Config: { limit } };
+    state.putService({ ...DEFAULT_SERVICE, ID: "web", Service: "web", Proxy }, OPTIONS);
+    return state.services.get("web")?.contentHash;
+  });
+  expect(new Set(hashes).size).toBe(2);
+});

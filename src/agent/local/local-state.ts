@@ -8,6 +8,7 @@ import {
   foldCase,
   isProxyKind,
   sameRecord,
+  stringifyFreeForm,
   tagsOfChecks,
   type CheckDefinition,
   type CheckStatus,
@@ -348,7 +349,10 @@ class LocalService implements ServiceEntry {
 const HASH_DIGITS = 16;
 
 function hashOf(service: NodeService): string {
-  return createHash("sha256").update(JSON.stringify(service)).digest("hex").slice(0, HASH_DIGITS);
+  return createHash("sha256")
+    .update(stringifyFreeForm(service))
+    .digest("hex")
+    .slice(0, HASH_DIGITS);
 }
 
 export interface ServiceChangeQuery {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { milliseconds, numberIn } from "./proxy-settings.ts";
+import { durationIn, milliseconds, numberIn } from "./proxy-settings.ts";
 
 test.each([
   [7, 7],
@@ -20,4 +20,9 @@ test("formats durations without an exponent", () => {
     "1.5s",
     "100s",
   ]);
+});
+
+test("reads the integers of an RPC client", () => {
+  expect(numberIn({ limit: 7n }, "limit")).toBe(7);
+  expect(durationIn({ interval: 2_000_000_000n }, "interval")).toBe("2s");
 });

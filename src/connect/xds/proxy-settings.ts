@@ -14,8 +14,14 @@ const NUMBER_MAX_CHARS = 64;
 const isShortText = (value: unknown): value is string =>
   typeof value === "string" && value.length <= NUMBER_MAX_CHARS;
 
-export function numberIn(config: Config, key: string): number | undefined {
+/** Integers that arrive by RPC are bigints. */
+function valueIn(config: Config, key: string): unknown {
   const value = config?.[key];
+  return typeof value === "bigint" ? Number(value) : value;
+}
+
+export function numberIn(config: Config, key: string): number | undefined {
+  const value = valueIn(config, key);
   const number = isShortText(value) && value.trim() !== "" ? Number(value) : value;
   const isValid = typeof number === "number" && Number.isFinite(number) && number >= 0;
   return isValid ? Math.min(number, UINT32_MAX) : undefined;
@@ -39,7 +45,7 @@ export const milliseconds = (ms: number): string =>
 
 /** Returns a duration in nanoseconds, or as Go's text, as that of a protobuf message. */
 export function durationIn(config: Config, key: string): string | undefined {
-  const value = config?.[key];
+  const value = valueIn(config, key);
   const nanoseconds = isShortText(value) ? parseDuration(value) : value;
   return typeof nanoseconds === "number" ? milliseconds(nanoseconds / 1e6) : undefined;
 }

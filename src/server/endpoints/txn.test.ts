@@ -140,6 +140,7 @@ test.each([
   ["lists", []],
   ["maps", {}],
   ["numbers", 0],
+  ["integers of an RPC client", 0n],
 ])("refuses a transaction that repeats a record with thousands of small %s", async (_, item) => {
   const { delegate } = endpointsUnderTest(1);
   const Config = { items: Array.from({ length: 50_000 }, () => item) };
@@ -160,7 +161,8 @@ test.each([
     Check: null,
   };
   const read = async (count: number) =>
-    (await delegate.call("Txn.Read", query({ Ops: Array<TxnOp>(count).fill(get) }))).value;
+    (await delegate.call("Txn.Read", query({ Ops: Array.from({ length: count }, () => get) })))
+      .value;
   expect((await read(2)).Results?.length).toBe(2);
   expect((await read(128)).Errors?.[0]?.What).toContain("larger than 33554432 bytes");
 });

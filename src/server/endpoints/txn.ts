@@ -19,6 +19,7 @@ import {
   type TxnOp,
   type TxnResponse,
   startsWith,
+  stringifyFreeForm,
   foldCase,
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
@@ -122,7 +123,7 @@ const entryBytes = ({ Key, Value }: DirEntry): number =>
 
 /** Small values are short as JSON, but slow to decode. So a record counts with half of its memory at least, which equals the length of its texts. */
 const recordBytes = (record: object): number =>
-  Math.max(JSON.stringify(record).length, memoryUpTo(record, 2 * READ_MAX_BYTES) / 2);
+  Math.max(stringifyFreeForm(record).length, memoryUpTo(record, 2 * READ_MAX_BYTES) / 2);
 
 function isSmall({ Results }: TxnResponse): boolean {
   let totalBytes = 0;

@@ -26,9 +26,9 @@ const keyOf = (one: Upstream): string =>
 
 const measure = oncePer((value: object) => memoryUpTo(value, REUSED_MAX_BYTES));
 
-export class PreviousUpstreams {
-  readonly #upstreams: readonly UpstreamSnapshot[];
-  readonly #dialed: ReadonlyMap<string, DialedService>;
+export class PreviousUpstreams implements Disposable {
+  #upstreams: readonly UpstreamSnapshot[];
+  readonly #dialed: Map<string, DialedService>;
   #byKey: ReadonlyMap<string, UpstreamSnapshot> | undefined;
   #leftBytes = REUSED_MAX_BYTES;
 
@@ -48,6 +48,13 @@ export class PreviousUpstreams {
   reuseDialed(service: string): DialedService["instances"] {
     const instances = this.#dialed.get(service)?.instances;
     return instances && this.#take(measure(instances)) ? instances : [];
+  }
+
+  /** Releases the snapshot. Queries keep the context in which they started, and with it this object. */
+  [Symbol.dispose](): void {
+    this.#upstreams = [];
+    this.#dialed.clear();
+    this.#byKey = undefined;
   }
 
   #take(sizeBytes: number): boolean {

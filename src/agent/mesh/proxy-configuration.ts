@@ -183,10 +183,11 @@ export class ProxyConfiguration implements Disposable {
   }
 
   #readSnapshot(entry: ServiceEntry, budget: TargetBudget): ProxySnapshot | undefined {
+    using previous = new PreviousUpstreams(this.#previous);
     const generations = new Map<string, Generation>();
     const snapshot = this.#dependencies.run(() =>
       readSnapshot(
-        { ...this.#options, budget, previous: new PreviousUpstreams(this.#previous) },
+        { ...this.#options, budget, previous },
         entry,
         (key, source) => this.#dependencies.read(key, source),
         ({ identity = "", ...access }) => {

@@ -18,7 +18,7 @@ import { countTarget, type TargetBudget } from "./target-budget.ts";
 export interface SnapshotContext extends SourceOptions {
   /** New for each snapshot. */
   readonly budget: TargetBudget;
-  /** New for each snapshot. */
+  /** Valid only while the snapshot is read. */
   readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
     RuntimeConfig,

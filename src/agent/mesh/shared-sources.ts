@@ -27,7 +27,7 @@ const DISCARDED_MIN_BYTES = 16 * 1024 * 1024;
 const READ_AGAIN_MS = 60_000;
 
 export interface Source<T> {
-  /** The token whose memory the value counts as. */
+  /** The memory of the value is charged to this token. */
   readonly token?: string;
   /**
    * Calls `emit` with the value when it is known, and after each change, until `signal` aborts.

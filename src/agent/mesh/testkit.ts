@@ -51,6 +51,8 @@ export async function agentWith(proxy: NodeService, permissions?: PermissionSour
   };
   let stall = { method: "", name: "", ended: Promise.resolve() };
   const running = new Set<{ readonly method: MethodName }>();
+  /** The lists of the instances of `db` that the agent has received. */
+  const instanceLists: WeakRef<object>[] = [];
   const delegate: Delegate = {
     call: async (method, args, options) => {
       const isStalled = method === stall.method && JSON.stringify(args).includes(`"${stall.name}"`);
@@ -61,6 +63,11 @@ export async function agentWith(proxy: NodeService, permissions?: PermissionSour
       const reply = await servers.delegate
         .call(method, args, options)
         .finally(() => running.delete(query));
+      if (method === "Health.ConnectNodes" && JSON.stringify(args).includes('"db"')) {
+        instanceLists.push(
+          new WeakRef((reply as Methods["Health.ConnectNodes"]["reply"]).value.Nodes),
+        );
+      }
       if (method !== "Health.ServiceNodes") return reply;
       const { value, meta } = reply as Methods["Health.ServiceNodes"]["reply"];
       const Nodes = value.Nodes.map((one) => ({
@@ -105,6 +112,7 @@ export async function agentWith(proxy: NodeService, permissions?: PermissionSour
     refusals,
     filters,
     register,
+    instanceLists,
     countRunning: (method: MethodName) =>
       [...running].filter((one) => one.method === method).length,
     /** Returns the upstreams in each configuration, after all rebuilds. */

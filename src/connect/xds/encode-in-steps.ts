@@ -5,7 +5,7 @@
  * encodes some fields of a message, or some items of a field.
  */
 import type { Hash } from "node:crypto";
-import protobuf, { type Field, type MapField } from "protobufjs/light.js";
+import protobuf, { type Field } from "protobufjs/light.js";
 import { memoryUpTo } from "../../model/index.ts";
 import { encodeMessage, typeOf, type Message, type TypedMessage } from "./messages.ts";
 
@@ -59,7 +59,7 @@ function* encode(type: string, message: Message): Steps<Uint8Array> {
 
 const hasMessages = (field: Field): boolean =>
   field.resolvedType instanceof protobuf.Type &&
-  (!field.map || (field as unknown as MapField).keyType === "string");
+  (!("keyType" in field) || field.keyType === "string");
 
 function* encodeLargeField({ id, type, map, repeated }: Field, value: unknown): Steps<Uint8Array> {
   const items = map || repeated ? (value as object) : [value];

@@ -11,7 +11,7 @@ import { largestOf, protectSession, yieldToEvents, type Clock } from "../../plat
 const HEADER_BYTES = 5;
 /** The first message of an Envoy lists its extensions and resources. This is the default limit of gRPC. */
 const MESSAGE_MAX_BYTES = 4 * 1024 * 1024;
-/** Limit of all incomplete messages, on all connections together. Beyond it, the call with the largest one ends; accepted calls last. */
+/** Limit of all incomplete messages, on all connections together. Beyond it, the call with the largest one ends. Calls that are not accepted end first. */
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
 /** Limit of the messages that a client has not read, besides its largest one. Beyond it, its call ends. */
 const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
@@ -68,6 +68,7 @@ interface Connection {
   readonly deadline: Disposable;
 }
 
+/** A call with an incomplete message. */
 interface Receiver {
   readonly sizeBytes: number;
   isAccepted(): boolean;
@@ -138,7 +139,7 @@ export class GrpcServer implements Disposable {
     this.#pending.delete(stream);
   }
 
-  /** A connection whose accepted calls have ended needs a new one in time: its token can be deleted. */
+  /** Restarts the deadline of a connection when its last accepted call ends, for example because its token was deleted. */
   #countAccepted(connection: Duplex, more: 1 | -1): void {
     const count = (this.#acceptedCounts.get(connection) ?? 0) + more;
     this.#acceptedCounts.set(connection, count);

@@ -32,6 +32,7 @@ const CLUSTER_ENDPOINTS = 3;
 /** Each added header becomes two messages, which take 20 µs. `expandedSize` ignores headers with empty values. */
 const HEADER_SIZE = 256;
 
+/** An upstream of a proxy, or a service behind a terminating gateway. */
 export type ReachedService = UpstreamSnapshot | LinkedService;
 
 interface LimitedProxy {

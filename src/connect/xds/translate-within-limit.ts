@@ -28,7 +28,7 @@ export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 
 interface Size {
   readonly bytes: number;
-  /** Of the resource type with the most, in the unit of `measureName`. */
+  /** The largest sum of `measureName` among the resource types. */
   readonly names: number;
 }
 

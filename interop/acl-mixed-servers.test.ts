@@ -183,6 +183,11 @@ describe("one Consul and two Rollcall servers with default deny", () => {
         const archive = await saved.arrayBuffer();
         await write("later");
         expect((await restoreSnapshot(follower, SecretID, archive)).status).toBe(403);
+        // Consul resets a connection with an unread archive, which can truncate its refusal.
+        for (let left = follower === CONSUL ? 0 : 50; left > 0; left -= 1) {
+          const refusal = await restoreSnapshot(follower, SecretID, new ArrayBuffer(100_000));
+          expect(refusal.status, await refusal.text()).toBe(403);
+        }
         expect(await read()).toBe('"later"');
         expect((await restoreSnapshot(follower, ROOT, archive)).status).toBe(200);
         expect(await read()).toBe('"saved"');

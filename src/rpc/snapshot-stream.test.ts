@@ -1,7 +1,7 @@
 import { Duplex, PassThrough } from "node:stream";
 import { assert, asyncProperty, uint8Array } from "fast-check";
 import { expect, test, vi } from "vitest";
-import { RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { noLogger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import {
@@ -216,4 +216,33 @@ test("a server reads the rest of an archive whose beginning is invalid", async (
     await clock.run(10);
   }
   expect(stream.destroyed).toBe(true);
+});
+
+test.each([
+  ["ends", (stream: Duplex) => stream.push(null)],
+  ["is reset", (stream: Duplex) => stream.destroy(new Error("read ECONNRESET"))],
+])("reports an unknown effect if the connection of a restore %s", async (_, interrupt) => {
+  const stream = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
+  stream.once("finish", () => interrupt(stream));
+  await expect(requestRestore(stream, DEFAULT, slices(Buffer.alloc(100)))).rejects.toMatchObject({
+    status: 500,
+    message: expect.stringContaining("may have taken effect") as string,
+  });
+});
+
+test.each([
+  ["omits a delayed archive after a refusal", "Permission denied", 0],
+  ["sends a delayed archive without a refusal", undefined, 1],
+])("%s", async (_, refusal, count) => {
+  const { platform, connect, restored } = await startTransfer(new Uint8Array(), refusal);
+  const { clock } = platform;
+  const open = vi.fn(() => slices(Buffer.from("archive")));
+  const wait = () => new Promise<void>((resolve) => clock.after(1000, resolve));
+  const stream = await clock.until(connect());
+  const archive = { [Symbol.asyncIterator]: open };
+  const outcome = requestRestore(stream, DEFAULT, archive, wait).catch(messageOf);
+  await clock.run(2000);
+  expect(await outcome).toBe(refusal);
+  expect(open).toHaveBeenCalledTimes(count);
+  expect(restored).toHaveLength(count);
 });

@@ -22,7 +22,12 @@ import {
   type ValueOf,
 } from "../msgpack/index.ts";
 import { clientMessageOf, type Clock, type Logger } from "../platform/index.ts";
-import { plainErrorOfText } from "./call-failure.ts";
+import {
+  hasUnknownEffect,
+  plainErrorOfText,
+  unknownOutcome,
+  withUnknownEffect,
+} from "./call-failure.ts";
 import { CONNECTION_TYPE } from "./connection-dispatcher.ts";
 
 export interface SnapshotOptions {
@@ -206,20 +211,29 @@ export async function requestSnapshot(
   }
 }
 
-/** Restores an archive on a server. @param stream as for `requestSnapshot` */
+/**
+ * Restores an archive on a server.
+ * @param stream as for `requestSnapshot`
+ * @param beforeUpload delays the archive. Consul resets a connection with unread bytes, which can discard its refusal.
+ */
 export async function requestRestore(
   stream: Duplex,
   options: SnapshotOptions,
   archive: AsyncIterable<Uint8Array>,
+  beforeUpload?: () => Promise<void>,
 ): Promise<void> {
+  const response = readResponse(stream);
   const upload = async (): Promise<void> => {
     await write(stream, requestOf("restore", options));
+    if (beforeUpload !== undefined) await Promise.race([response, beforeUpload()]);
     for await (const bytes of archive) await write(stream, bytes);
     stream.end();
   };
   try {
     // The server may refuse the archive while its sender pauses, which can last forever.
-    await Promise.all([upload(), readResponse(stream)]);
+    await Promise.all([upload(), response]);
+  } catch (error) {
+    throw hasUnknownEffect(error) ? withUnknownEffect(error) : error;
   } finally {
     stream.destroy();
   }
@@ -241,7 +255,9 @@ function requestOf(
 async function readResponse(
   stream: Duplex,
 ): Promise<{ readonly value: SnapshotResponse; readonly rest: AsyncIterable<Uint8Array> }> {
-  const head = await readHead(stream, responseCodec);
+  const head = await readHead(stream, responseCodec).catch((error: unknown) => {
+    throw unknownOutcome(error);
+  });
   if (head.value.Error !== "") throw plainErrorOfText(head.value.Error);
   return head;
 }

@@ -4,7 +4,7 @@
  * state changes. Nothing is written to disk after the first invalid byte of its state.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, Disk, Logger } from "../platform/index.ts";
+import { type Clock, type Disk, type Logger, pause } from "../platform/index.ts";
 import { forDecoding, nonBlocking } from "../raft/index.ts";
 import {
   notSent,
@@ -57,6 +57,8 @@ const META_VERSION = 1;
  * 100 connections from this one.
  */
 const UNAUTHORIZED_MAX = 8;
+/** Time for the other server to refuse such a token, before it receives the archive. */
+const UNAUTHORIZED_DELAY_MS = 1000;
 
 export class ServerSnapshots implements Snapshots {
   readonly #options: ServerSnapshotsOptions;
@@ -92,9 +94,13 @@ export class ServerSnapshots implements Snapshots {
   }
 
   async restore(archive: AsyncIterable<Uint8Array>, options: SnapshotOptions): Promise<void> {
-    const { logger } = this.#options;
+    const { clock, logger } = this.#options;
     if (!this.#isLocal(options)) {
-      return this.#forward(options, (stream, sent) => requestRestore(stream, sent, archive));
+      const ended = new AbortController();
+      const waitForRefusal = () => pause(clock, UNAUTHORIZED_DELAY_MS, ended.signal);
+      return this.#forward(options, (stream, sent, isAuthorized) =>
+        requestRestore(stream, sent, archive, isAuthorized ? undefined : waitForRefusal),
+      ).finally(() => ended.abort());
     }
     const isStale = options.consistency === "stale";
     await this.#options.authorize(options.token);
@@ -150,23 +156,27 @@ export class ServerSnapshots implements Snapshots {
   /** Sends a request to the leader or another datacenter, on a connection of its own. */
   async #forward<R>(
     options: SnapshotOptions,
-    request: (stream: Duplex, sent: SnapshotOptions) => Promise<R>,
+    request: (stream: Duplex, sent: SnapshotOptions, isAuthorized: boolean) => Promise<R>,
   ): Promise<R> {
     const { authorize, datacenter, tokenForOtherDatacenter } = this.#options;
-    const send = async (): Promise<R> => {
+    const send = async (isAuthorized: boolean): Promise<R> => {
       if (!this.#isRemote(options))
-        return request(await this.#dialLeader(), { ...options, datacenter });
+        return request(await this.#dialLeader(), { ...options, datacenter }, isAuthorized);
       const stream = await this.#dialDatacenter(options.datacenter);
-      return request(stream, { ...options, token: tokenForOtherDatacenter(options.token) });
+      return request(
+        stream,
+        { ...options, token: tokenForOtherDatacenter(options.token) },
+        isAuthorized,
+      );
     };
     try {
       await authorize(options.token);
     } catch (error) {
       if (this.#unauthorizedCount >= UNAUTHORIZED_MAX) throw error;
       this.#unauthorizedCount += 1;
-      return send().finally(() => (this.#unauthorizedCount -= 1));
+      return send(false).finally(() => (this.#unauthorizedCount -= 1));
     }
-    return send();
+    return send(true);
   }
 
   /** Connects to any server of the datacenter. */

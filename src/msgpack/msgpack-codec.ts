@@ -271,7 +271,10 @@ export function writeAny(into: MsgpackWriter, value: AnyValue): void {
 function readAnyList(from: MsgpackReader): AnyValue {
   // Nested lists are as cheap to send as empty maps, and nearly as expensive to decode.
   from.countMap();
-  return Array.from({ length: from.listHeader() }, () => readAny(from));
+  // `Array.from` takes twice as long, and `push` reserves 17 elements for each short list.
+  const items = Array<AnyValue>(from.listHeader());
+  for (let at = 0; at < items.length; at += 1) items[at] = readAny(from);
+  return items;
 }
 
 function readAnyMap(from: MsgpackReader): AnyValue {

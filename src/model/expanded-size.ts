@@ -17,9 +17,10 @@ export function expandedSize(value: unknown, known = new WeakMap<object, number>
   size = VALUE_CHARS;
   if (Array.isArray(value)) for (const item of value) size += expandedSize(item, known);
   else {
+    const isDecodedMap = Object.getPrototypeOf(value) === null;
     for (const [key, item] of entriesOf(value as Readonly<Record<string, unknown>>)) {
-      // Most fields of records are empty, and encodings omit them.
-      if (item) size += key.length + expandedSize(item, known);
+      // Most fields of records are empty, and encodings omit them. Maps keep their empty values.
+      if (item || isDecodedMap) size += key.length + expandedSize(item, known);
     }
   }
   known.set(value, size);

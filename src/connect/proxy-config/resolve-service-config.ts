@@ -41,7 +41,9 @@ export function resolveServiceConfig(
 ): ServiceConfig {
   const global = find("proxy-defaults", GLOBAL);
   const own = find("service-defaults", service);
-  const globalProtocol: unknown = global?.Config?.["protocol"] ?? "";
+  const protocol: unknown = global?.Config?.["protocol"];
+  // Each upstream repeats the protocol, and the limit below counts only texts.
+  const globalProtocol = typeof protocol === "string" ? protocol : "";
   const { Defaults = null, Overrides = null } = own?.UpstreamConfig ?? {};
   const overrides = Overrides === null ? undefined : overridesByName(Overrides);
   let length = 0;
@@ -68,7 +70,8 @@ export function resolveServiceConfig(
     local_request_timeout_ms: own?.LocalRequestTimeoutMs,
     balance_inbound_connections: own?.BalanceInboundConnections,
   });
-  const ProxyConfig = { ...global?.Config, ...ofService };
+  // `expandedSize` counts empty values only in objects without a prototype.
+  const ProxyConfig = { __proto__: null, ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
     AccessLogs: global?.AccessLogs ?? null,

@@ -188,3 +188,36 @@ test("does not convert the name in a request again for each entry or service of 
   await endpoints.delegate.call("Health.ConnectNodes", query({ ...args, Status: "any" as const }));
   expect(folds.mock.contexts.filter((text) => text === "long").length).toBeLessThan(50);
 });
+
+const EMPTY_SETTINGS = Object.fromEntries(
+  Array.from({ length: 400 }, (_, at) => [String(at).padStart(1000, "k"), ""]),
+);
+
+test.each([
+  ["settings", EMPTY_SETTINGS],
+  ["nested settings", { nested: EMPTY_SETTINGS }],
+])("bounds the merge of %s with long names and empty values", async (_, Config) => {
+  const endpoints = server();
+  const { delegate } = endpoints;
+  await put(endpoints, { Kind: "proxy-defaults", Name: "global", Config });
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web" };
+  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
+  for (let i = 0; i < 90; i += 1) {
+    await delegate.call("Catalog.Register", registration(`n${i}`, { service }));
+  }
+  const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
+  const read = delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
+  await expect(read.then(() => "merged")).rejects.toThrow("the merged settings of the proxies");
+});
+
+test("upstreams do not repeat a global protocol that is not a text", async () => {
+  const endpoints = server();
+  const Config = { protocol: EMPTY_SETTINGS };
+  await put(endpoints, { Kind: "proxy-defaults", Name: "global", Config });
+  const upstreams = { UpstreamIDs: [{ ID: "db" }], Upstreams: null, MeshGateway: { Mode: "" } };
+  const { value } = await endpoints.delegate.call(
+    "ConfigEntry.ResolveServiceConfig",
+    query({ Name: "web", ...upstreams }),
+  );
+  expect(value.UpstreamIDConfigs ?? []).toHaveLength(0);
+});

@@ -1169,7 +1169,10 @@ export interface Endpoints {
   };
   /** Get a config entry, or list those of a kind. */
   "GET /v1/config/:kindAndName": {
-    readonly query: ReadQuery;
+    readonly query: ReadQuery & {
+      /** Filter expression that the returned objects must match */
+      readonly filter?: string;
+    };
     readonly body: undefined;
     readonly answer: ServiceConfigEntry | readonly ServiceConfigEntry[] | ProxyConfigEntry | readonly ProxyConfigEntry[] | ServiceRouterConfigEntry | readonly ServiceRouterConfigEntry[] | ServiceSplitterConfigEntry | readonly ServiceSplitterConfigEntry[] | ServiceResolverConfigEntry | readonly ServiceResolverConfigEntry[] | IngressGatewayConfigEntry | readonly IngressGatewayConfigEntry[] | TerminatingGatewayConfigEntry | readonly TerminatingGatewayConfigEntry[] | ServiceIntentionsConfigEntry | readonly ServiceIntentionsConfigEntry[] | MeshConfigEntry | readonly MeshConfigEntry[] | null;
   };
@@ -1202,7 +1205,10 @@ export interface Endpoints {
   };
   /** List intentions. */
   "GET /v1/connect/intentions": {
-    readonly query: ReadQuery;
+    readonly query: ReadQuery & {
+      /** Filter expression that the returned objects must match */
+      readonly filter?: string;
+    };
     readonly body: undefined;
     readonly answer: readonly Intention[] | null;
   };

@@ -188,3 +188,20 @@ test("refuses a config entry with a negative index", async () => {
   const response = await agent.send({ method: "PUT", path: "/v1/config", body });
   expect(response.body).toContain("must not be negative");
 });
+
+test.each([
+  ["/v1/connect/intentions", "DestinationName"],
+  ["/v1/config/service-defaults", "Name"],
+])("%s applies a filter to the readable records only", async (list, field) => {
+  await using agent = await startWith('service_prefix "web" { policy = "read" }');
+  for (const Name of ["web1", "web2", "secret"]) {
+    const Sources = [{ Name: "api", Action: "allow" }];
+    await agent.put("/v1/config", { Kind: "service-intentions", Name, Sources });
+    await agent.put("/v1/config", { Kind: "service-defaults", Name });
+  }
+  const pathOf = (name: string) => `${list}?filter=${field}+==+${name}`;
+  expect(await agent.get(pathOf("web2"))).toMatchObject([{ [field]: "web2" }]);
+  const hidden = await agent.send({ path: pathOf("secret") });
+  expect(hidden.body.trim()).toBe("[]");
+  expect(hidden).toEqual(await agent.send({ path: pathOf("absent") }));
+});

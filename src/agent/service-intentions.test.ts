@@ -64,3 +64,27 @@ test("permissions decide about HTTP requests; other connections are denied", asy
     Allowed: false,
   });
 });
+
+test("a filter does not match the hidden action of an intention with permissions", async () => {
+  await using agent = await startTestAgent("");
+  const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1" } }];
+  await agent.put("/v1/config", { Kind: "service-defaults", Name: "web", Protocol: "http" });
+  await agent.put("/v1/config", intentions({ Name: "api", Permissions }, DB));
+  const list = (filter: string) => agent.get(`/v1/connect/intentions?filter=${filter}`);
+  expect(await list("Action+==+deny")).toMatchObject([{ SourceName: "db" }]);
+  expect(await list("Permissions.Action+==+allow")).toMatchObject([{ SourceName: "api" }]);
+});
+
+test("refuses a filter for the config entries, as Consul does", async () => {
+  await using agent = await startTestAgent("");
+  const { body } = await agent.send({ path: "/v1/config/service-intentions?filter=Name+==+a" });
+  expect(body).toContain("filtering not supported for config entry kind=service-intentions");
+});
+
+test("refuses a long destination, which each source would repeat", async () => {
+  await using agent = await startTestAgent("");
+  const write = (length: number) =>
+    put(agent, "/v1/config", { ...intentions(API, DB), Name: "a".repeat(length) });
+  expect(await write(256)).toBe("true");
+  expect(await write(257)).toContain("Name exceeds maximum length 256");
+});

@@ -73,6 +73,10 @@ export const Intention = struct("Intention", {
 export type Intention = Static<typeof Intention>;
 export const ZERO_INTENTION = zeroValue(Intention);
 
+/** The action of intentions with permissions is for clients that do not know these. Consul omits it. */
+export const withoutFallback = (intention: Intention): Intention =>
+  intention.Permissions?.length ? { ...intention, Action: "" as "deny" } : intention;
+
 /** Names an intention in a reason or an error, as Consul does. */
 export const intentionText = (one: Intention): string =>
   `${one.Action.toUpperCase()} ${one.SourceNS}/${one.SourceName} => ` +

@@ -26,6 +26,7 @@ import {
 
 import {
   DC_PARAMETERS,
+  LIST_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
   refuseNamespace,
@@ -199,8 +200,9 @@ export const configEntryRoutes = [
   defineRoute("/v1/config/:kindAndName", TAG, {
     GET: {
       summary: "Get a config entry, or list those of a kind",
+      description: "Only the list of `service-defaults` supports a filter.",
       permission: "by-server",
-      query: READ_PARAMETERS,
+      query: LIST_PARAMETERS,
       responseHeaders: "index",
       responses: {
         200: {

@@ -12,11 +12,13 @@ import {
   struct,
   text,
   validateUuidPrefix,
+  withoutFallback,
   ZERO_INTENTION,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import {
   DC_PARAMETERS,
+  LIST_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
   TOKEN_PARAMETERS,
@@ -38,9 +40,6 @@ const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
 const AuthorizeResult = struct("connectAuthorizeResp", { Authorized: bool(), Reason: text() });
 const Matches = map(list(Intention));
 
-/** The action of intentions with permissions is for clients that do not know these. Consul omits it. */
-const withoutFallback = (intention: Intention): Intention =>
-  intention.Permissions?.length ? { ...intention, Action: "" as "deny" } : intention;
 const encodeIntention = jsonBody(Intention);
 export const intentionBody = (intention: Intention): Body =>
   encodeIntention(withoutFallback(intention));
@@ -201,7 +200,7 @@ export const intentionRoutes = [
     GET: {
       summary: "List intentions",
       permission: "by-server",
-      query: READ_PARAMETERS,
+      query: LIST_PARAMETERS,
       responseHeaders: "index",
       responses: { 200: { description: "Highest precedence first", schema: list(Intention) } },
       handle: listIntentions,

@@ -16,7 +16,7 @@ const PUBLIC_KINDS: ReadonlySet<string> = new Set(["proxy-defaults", "mesh"]);
 const resourceOf = (kind: string): "intention" | "service" =>
   kind === "service-intentions" ? "intention" : "service";
 
-const canRead = ({ authorizer }: ResolvedToken, { Kind, Name }: ConfigEntry): boolean =>
+export const canReadEntry = ({ authorizer }: ResolvedToken, { Kind, Name }: ConfigEntry): boolean =>
   PUBLIC_KINDS.has(Kind) || authorizer.allows(resourceOf(Kind), Name, "read");
 
 function requireWrite(
@@ -42,7 +42,7 @@ const readableEntries = <V extends { readonly Entries: readonly ConfigEntry[] }>
 ) =>
   filterValue<V>(caller, (value) => ({
     ...value,
-    Entries: value.Entries.filter((entry) => canRead(caller, entry)),
+    Entries: value.Entries.filter((entry) => canReadEntry(caller, entry)),
   }));
 
 export const configEntryAccess: AccessRules<"ConfigEntry"> & AccessRules<"DiscoveryChain"> = {

@@ -27,7 +27,8 @@ export {
   readableInstances,
   readablePart,
 } from "./catalog.ts";
-export { requireIntentionWrite } from "./intention.ts";
+export { canReadEntry } from "./config-entry.ts";
+export { canReadIntention, requireIntentionWrite } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
 export { hasName } from "./prepared-query.ts";
 export { canReadKey, requireKeyWrite } from "./kv.ts";

@@ -5,13 +5,13 @@ import type { Methods } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
-const canRead = ({ authorizer }: ResolvedToken, intention: Intention): boolean =>
+export const canReadIntention = ({ authorizer }: ResolvedToken, intention: Intention): boolean =>
   authorizer.allows("intention", intention.DestinationName, "read") ||
   authorizer.allows("intention", intention.SourceName, "read");
 
 const readableIntentions = (caller: ResolvedToken) =>
   filterValue<{ readonly Intentions: readonly Intention[] }>(caller, ({ Intentions }) => ({
-    Intentions: Intentions.filter((intention) => canRead(caller, intention)),
+    Intentions: Intentions.filter((intention) => canReadIntention(caller, intention)),
   }));
 
 /** @throws {RollcallError} `request/forbidden` */
@@ -35,7 +35,7 @@ export const intentionAccess: AccessRules<"Intention"> = {
   },
   "Intention.Get": (caller) => (reply) => {
     const [intention] = reply.value.Intentions;
-    if (intention !== undefined && !canRead(caller, intention)) {
+    if (intention !== undefined && !canReadIntention(caller, intention)) {
       requireAccessToStored(caller, "intention", intention.DestinationName, "read");
     }
     return reply;

@@ -13,6 +13,7 @@ import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
 import { intentionsOf } from "../../connect/intentions/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
+  CONFIG_ENTRIES,
   expandedSize,
   isConfigEntryKind,
   timeAt,
@@ -22,12 +23,16 @@ import {
 } from "../../model/index.ts";
 import { yieldToEvents, type Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
+import { canReadEntry } from "../access/index.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { caOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { applyIntentions } from "./intention-writes.ts";
+import { FilterCache, readableFilter } from "./list-options.ts";
+
+const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
 
 /** Chains that are compiled in one turn of the event loop. */
 const CHAINS_PER_TURN = 16;
@@ -194,13 +199,17 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
         2 + (kind === INTENTIONS ? ((Entry as ServiceIntentions | null)?.Sources?.length ?? 0) : 0),
     };
   }),
-  "ConfigEntry.List": queryHandler(({ Kind }) => {
+  "ConfigEntry.List": queryHandler(({ Kind, Filter }, caller) => {
     const kind = Kind === "" ? undefined : requireKind(Kind);
+    if (Filter !== "" && kind !== "service-defaults")
+      throw refused(`filtering not supported for config entry kind=${Kind}`);
+    const { matches, filterKey } = readableFilter(filters, Filter, caller, canReadEntry);
     return {
-      cacheKey: cacheKeyOf("ConfigEntry.List", Kind),
+      cacheKey: cacheKeyOf("ConfigEntry.List", Kind, filterKey),
       evaluate: ({ configEntries }) => ({
         Kind,
-        Entries: kind === undefined ? configEntries.stored() : configEntries.list(kind),
+        Entries:
+          kind === undefined ? configEntries.stored() : configEntries.list(kind).filter(matches),
       }),
       ...RESULT,
       index: indexOf(Kind),

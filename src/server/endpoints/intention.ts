@@ -8,14 +8,17 @@ import {
   intentionMatcher,
   normalizeIntention,
 } from "../../connect/intentions/index.ts";
-import { timeAt, validateUuidPrefix, type Intention } from "../../model/index.ts";
-import { requireIntentionWrite } from "../access/index.ts";
+import { Intention, timeAt, validateUuidPrefix, withoutFallback } from "../../model/index.ts";
+import { canReadIntention, requireIntentionWrite } from "../access/index.ts";
 import { indexRow, encodeCommand, intentionCommand, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { applyIntentions } from "./intention-writes.ts";
+import { FilterCache, readableFilter } from "./list-options.ts";
+
+const filters = new FilterCache(Intention, (caller) => caller);
 
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.intentions),
@@ -109,12 +112,23 @@ export const intentionHandlers: Handlers<"Intention"> = {
       ...RESULT,
     };
   }),
-  "Intention.List": queryHandler(() => ({
-    cacheKey: cacheKeyOf("Intention.List"),
-    evaluate: ({ intentions }) => ({ Intentions: intentions.all().toSorted(byPrecedence) }),
-    ...RESULT,
-    weight: ({ Intentions }) => 1 + Intentions.length,
-  })),
+  "Intention.List": queryHandler(({ Filter }, caller) => {
+    const { matches, filterKey } = readableFilter(
+      filters,
+      Filter,
+      caller,
+      canReadIntention,
+      withoutFallback,
+    );
+    return {
+      cacheKey: cacheKeyOf("Intention.List", filterKey),
+      evaluate: ({ intentions }) => ({
+        Intentions: intentions.all().filter(matches).toSorted(byPrecedence),
+      }),
+      ...RESULT,
+      weight: ({ Intentions }) => 1 + Intentions.length,
+    };
+  }),
   "Intention.Match": queryHandler(({ By, Names }) => {
     if (Names.length > MATCHED_NAMES_MAX) throw refused(`more than ${MATCHED_NAMES_MAX} names`);
     return {

@@ -27,8 +27,11 @@ export class FilterCache {
   readonly #compiled = new Map<string, Predicate>();
   #compiledChars = 0;
   readonly #schema: TSchema;
+  /** Returns the caller, unless it is known that it may read all of these records. */
+  readonly readerOf: typeof partialReader;
 
-  constructor(schema: TSchema) {
+  constructor(schema: TSchema, readerOf = partialReader) {
+    this.readerOf = readerOf;
     this.#schema = schema;
   }
   /**
@@ -38,7 +41,7 @@ export class FilterCache {
    */
   get(expression: string, caller: ResolvedToken | undefined): Predicate {
     if (expression === "") return matchAll;
-    const reader = partialReader(caller);
+    const reader = this.readerOf(caller);
     const key = `${reader === undefined ? "" : permissionKeyOf(reader)} ${expression}`;
     this.#compile(key, expression);
     return (record) => this.#compile(key, expression)(record);
@@ -79,7 +82,7 @@ export function readableFilter<R extends object>(
 ): { readonly matches: (record: R) => boolean; readonly filterKey: string } {
   const filter = filters.get(expression, caller);
   const matches = partOf === undefined ? filter : (record: R) => filter(partOf(record));
-  const reader = expression === "" ? undefined : partialReader(caller);
+  const reader = expression === "" ? undefined : filters.readerOf(caller);
   if (reader === undefined) return { matches, filterKey: expression };
   return {
     matches: (record) => canRead(reader, record) && matches(record),

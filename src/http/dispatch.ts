@@ -180,8 +180,8 @@ export class Dispatcher {
     options: ResponseOptions,
   ): Promise<void> {
     const code = error instanceof RollcallError ? error.code : undefined;
-    // The body is too large, and nothing is written yet.
-    if (code === "request/refused") {
+    // The body is too large, or too many others are. Nothing is written yet.
+    if (code === "request/refused" || code === "request/overloaded") {
       return writeResponse(logged.exchange, this.#errorResponse(error, logged, []), options);
     }
     // A bug: the handler returned a value that cannot be encoded, or an invalid header.

@@ -118,3 +118,24 @@ test("refuses a large request for authorizations, which its response would repea
   const response = await server.send({ method: "POST", path: "/v1/internal/acl/authorize", body });
   expect(response.status).toBe(413);
 });
+
+test("refuses further results while many have waited for seconds", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const responses = new LargeResponses(clock, pauseNothing);
+  const { signal } = new AbortController();
+  const statusOf = (encoding = encodingOf("", clock, [])) =>
+    responses.encode(encoding, signal).then(
+      () => 200,
+      (error: RollcallError) => error.status,
+    );
+  const shared = encodingOf("", clock, []);
+  const early = [...Array.from({ length: 200 }, () => statusOf()), statusOf(shared)];
+  await clock.run(4000);
+  expect(await clock.until(Promise.all([statusOf(), statusOf(shared)]))).toEqual([503, 200]);
+  expect(new Set(await Promise.all(early))).toEqual(new Set([200]));
+
+  // Clients of one result need its memory only once.
+  for (let i = 0; i < 200; i += 1) void statusOf(shared);
+  await clock.run(4000);
+  expect(await clock.until(statusOf())).toBe(200);
+});

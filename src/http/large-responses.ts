@@ -3,19 +3,33 @@
  * other requests are handled in between. Nothing is encoded for clients that have disconnected meanwhile. While many wait, encoding
  * takes half of the time at most, so that the agent also receives what the other requests need. It receives no further large
  * replies of servers then: each waiting response keeps a decoded reply in memory.
+ *
+ * A server computes results itself, faster than it encodes them. They share records with the state, so their memory is unknown. It is
+ * limited by time instead: apart from a few, all waiting results were computed within `BACKLOG_MAX_MS`.
  */
-import { pause, yieldToEvents, type Clock } from "../platform/index.ts";
+import { pause, yieldToEvents, type Clock, type Instant } from "../platform/index.ts";
+import { tooManyLargeReplies } from "../rpc/index.ts";
 import type { Pause } from "./response.ts";
 
 /** Number of waiting responses above which encoding slows down. */
 const MANY = 4;
 const PORTION_MS = 5;
+/** Different results that may wait for any time. */
+const FEW_RESULTS = 16;
+const BACKLOG_MAX_MS = 3000;
+
+interface WaitingResult {
+  readonly since: Instant;
+  clientCount: number;
+}
 
 export class LargeResponses {
   readonly #clock: Clock;
   /** Resolves when all responses in the queue are encoded. */
   #last: Promise<unknown> = Promise.resolve();
   #count = 0;
+  /** By encoding; the oldest is first. */
+  readonly #results = new Map<unknown, WaitingResult>();
   readonly #pauseLargeReplies: () => Disposable;
   #paused: Disposable | undefined;
 
@@ -24,13 +38,30 @@ export class LargeResponses {
     this.#pauseLargeReplies = pauseLargeReplies;
   }
 
-  /** @throws the signal's reason if the client disconnects, or the error of the encoding */
+  /**
+   * @param encoding the same function for all clients of one result
+   * @throws `request/overloaded`, the signal's reason if the client disconnects, or the error of the encoding
+   */
   encode<T>(encoding: (pause: Pause) => Promise<T>, signal: AbortSignal): Promise<T> {
+    const result = this.#results.get(encoding) ?? { since: this.#clock.now(), clientCount: 0 };
+    if (result.clientCount === 0 && this.#isFull()) return Promise.reject(tooManyLargeReplies());
+    result.clientCount += 1;
+    this.#results.set(encoding, result);
     this.#addCount(1);
     const encoded = this.#last.then(() => this.#run(encoding, signal));
-    const done = (): void => this.#addCount(-1);
+    const done = (): void => {
+      result.clientCount -= 1;
+      if (result.clientCount === 0) this.#results.delete(encoding);
+      this.#addCount(-1);
+    };
     this.#last = encoded.then(done, done);
     return encoded;
+  }
+
+  #isFull(): boolean {
+    const [oldest] = this.#results.values();
+    if (oldest === undefined || this.#results.size < FEW_RESULTS) return false;
+    return this.#clock.now() - oldest.since > BACKLOG_MAX_MS;
   }
 
   #addCount(step: 1 | -1): void {

@@ -1,7 +1,15 @@
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { int, jsonEncoder, list, struct, text, type Static } from "../model/index.ts";
-import { cachedJsonBody, GZIP, PRETTY, type LargeEncoding, type Variant } from "./response.ts";
+import {
+  bytesBody,
+  cachedJsonBody,
+  GZIP,
+  PRETTY,
+  type Encoded,
+  type LargeEncoding,
+  type Variant,
+} from "./response.ts";
 
 const Lists = struct("Lists", { Names: list(text()), Numbers: list(int()) });
 const value = { Names: ["<ä>", "b"], Numbers: Array.from({ length: 200_000 }, (_, i) => i) };
@@ -44,4 +52,22 @@ test("caches a limited size of bodies, although their values are still in use", 
   expect(first.encode(0) === encoded).toBe(true);
   for (let i = 0; i < 300; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0);
   expect(first.encode(0) === encoded).toBe(false);
+});
+
+test("keeps no encoding beyond the cache for a client that still waits", async () => {
+  const Names = ["x".repeat(1_000_000)];
+  const encoding = bodyOf({ ...value }).encode(0) as LargeEncoding;
+  const first = await encoding(async () => {});
+  for (let i = 0; i < 300; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0);
+  const second = await encoding(async () => {});
+  expect([second === first, second.sizeBytes]).toEqual([false, first.sizeBytes]);
+});
+
+test("compresses few bodies at the same time, and sends the others without waiting", async () => {
+  const bytes = Buffer.alloc(100_000, "value");
+  const encode = () => bytesBody(bytes, "").encode(GZIP) as Encoded | Promise<Encoded>;
+  const encodings = Array.from({ length: 100 }, encode);
+  expect(encodings.filter((one) => one instanceof Promise)).toHaveLength(32);
+  for (const one of encodings) expect(gunzipSync((await one).data).equals(bytes)).toBe(true);
+  expect((await encode()).sizeBytes).toBeLessThan(1000);
 });

@@ -113,8 +113,10 @@ function encodeVariant(json: Json, variant: Variant): Encoding {
   const end = (variant & PRETTY) === 0 ? [] : [NEW_LINE];
   const finish = (variant & GZIP) === 0 ? uncompressed : compress;
   if (Buffer.isBuffer(text)) return finish(end.length === 0 ? text : Buffer.concat([text, ...end]));
+  // Large bodies are encoded one at a time, and even a copy of one would take long.
+  const finishLarge = (variant & GZIP) === 0 ? uncompressed : compressInThread;
   return async (pause) =>
-    finish(await join([...(await encodePortions(text, pause)), ...end], pause));
+    finishLarge(await join([...(await encodePortions(text, pause)), ...end], pause));
 }
 
 /** @throws {RollcallError} `request/refused` above `BODY_MAX_BYTES` */
@@ -145,10 +147,26 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
   return bytes;
 }
 
+/** Each needs its body and 256 KiB, and delays the file operations that use the same threads. */
+const COMPRESSIONS_MAX = 32;
+/** Of the whole process, because it has one pool of threads. */
+let compressionCount = 0;
+
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
   if (bytes.length < GZIP_ASYNC_MIN_BYTES) return encodedBytes(gzipSync(bytes));
-  // A constant of this module would load zlib at each start.
-  return promisify(gzip)(bytes).then(encodedBytes);
+  if (compressionCount < COMPRESSIONS_MAX) return compressInThread(bytes);
+  // Level 0 only copies the bytes.
+  return encodedBytes(gzipSync(bytes, { level: 0 }));
+}
+
+async function compressInThread(bytes: Uint8Array): Promise<Encoded> {
+  compressionCount += 1;
+  try {
+    // A constant of this module would load zlib at each start.
+    return encodedBytes(await promisify(gzip)(bytes));
+  } finally {
+    compressionCount -= 1;
+  }
 }
 
 function encodedBytes(data: Uint8Array): Encoded {
@@ -276,10 +294,12 @@ class CachedBody implements Body {
       return (this.#variants[variant] = encoding.then((done) => this.#store(variant, done)));
     }
     if (typeof encoding !== "function") return this.#store(variant, encoding);
-    let encoded: Encoded | undefined;
-    // Several clients can wait for it. If the first one disconnects, the next one starts again.
-    return (this.#variants[variant] = async (pause: Pause) =>
-      (encoded ??= this.#store(variant, await encoding(pause))));
+    // Several clients can wait for it. The next one starts again if the first has disconnected, or the cache was cleared.
+    return (this.#variants[variant] = async (pause: Pause) => {
+      const stored = longEncodings.get(this, variant) ?? this.#variants[variant];
+      if (stored !== undefined && typeof stored !== "function") return stored;
+      return this.#store(variant, await encoding(pause));
+    });
   }
   #store(variant: Variant, encoded: Encoded): Encoded {
     const isShort = encoded.sizeBytes <= TEXT_MAX_BYTES;

@@ -30,7 +30,14 @@ export type { Sessions } from "./methods/session.ts";
 export { routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
-export { isNoLeader, isOutage, noServers, notSent, outcomeOf } from "./call-failure.ts";
+export {
+  isNoLeader,
+  isOutage,
+  noServers,
+  notSent,
+  outcomeOf,
+  tooManyLargeReplies,
+} from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";
 export { clientDelegate, ServerList } from "./client-delegate.ts";
 export type { ClientDelegateOptions } from "./client-delegate.ts";

@@ -274,3 +274,15 @@ test("writes many records in commands of bounded size", async () => {
   expect(Math.max(...sizes)).toBeLessThan(260 * 1024);
   expect(sizes.length).toBeLessThan(16);
 });
+
+test("deletes a token that a restore has removed between two rounds", async () => {
+  const { primary, clock, start, setToken, expectEqual } = await setUp();
+  const tables = primary.store.snapshot();
+  await setToken({});
+  using _replicator = start();
+  await clock.run(300);
+  expectEqual();
+  primary.store.restore({ tables, lastIndex: primary.store.lastIndex });
+  await clock.run(5000);
+  expectEqual();
+});

@@ -33,8 +33,6 @@ import {
   type BatchLimits,
 } from "./replication-rounds.ts";
 
-/** Maximum blocking time. */
-const WAIT_MS = 300_000;
 /** Maximum number of records in one request for their content, and of deletions in one command. */
 const READ_COUNT_MAX = 512;
 /** Limits of a log command, as in Consul. */
@@ -92,8 +90,8 @@ export class AclReplicator implements Disposable {
   #start<T>(type: RecordType<T>): void {
     const { platform, logger, primaryDatacenter } = this.#options;
     const { clock, random } = platform;
-    const round = async (signal: AbortSignal): Promise<void> => {
-      await this.#round(type, signal);
+    const round = async (signal: AbortSignal, waitMs: number): Promise<void> => {
+      await this.#round(type, signal, waitMs);
       this.#lastResults = { ...this.#lastResults, LastSuccess: timeAt(clock.wallMs()) };
     };
     const onFailure = (failure: unknown): void => {
@@ -105,7 +103,7 @@ export class AclReplicator implements Disposable {
     void repeatRounds({ clock, random, round, onFailure }, this.#stopping.signal);
   }
 
-  async #round<T>(type: RecordType<T>, signal: AbortSignal): Promise<void> {
+  async #round<T>(type: RecordType<T>, signal: AbortSignal, waitMs: number): Promise<void> {
     const { store, delegate, primaryDatacenter, token } = this.#options;
     const call: CallPrimary = (method, args) =>
       delegate.call(
@@ -115,7 +113,7 @@ export class AclReplicator implements Disposable {
       );
     const since = this.#indexes[type.name];
     const { listed, index } = await type
-      .list(call, { MinQueryIndex: since, MaxQueryTimeMs: WAIT_MS })
+      .list(call, { MinQueryIndex: since, MaxQueryTimeMs: waitMs })
       .catch(async (error: unknown) => {
         if (TOO_LONG.test(messageOf(error))) await this.#updateKnown(type, call, signal);
         throw error;

@@ -93,3 +93,29 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
     expect(store.view().configEntries.stored()).toHaveLength(2);
   }
 });
+
+test("deletes an intention that a restore has removed between two rounds", async () => {
+  const primary = await aclUnderTest();
+  const { clock } = primary.platform;
+  const tables = primary.store.snapshot();
+  await primary.call("Intention.Apply", {
+    Op: "create",
+    Intention: { ...ZERO_INTENTION, SourceName: "web", DestinationName: "db", Action: "allow" },
+  });
+  const store = new Store();
+  using _replicator = new MeshReplicator({
+    platform: primary.platform,
+    logger: noLogger,
+    store,
+    primaryDatacenter: "dc1",
+    token: () => MANAGEMENT_SECRET,
+    needsToken: true,
+    delegate: primary.delegate,
+    apply: async (command) => void store.apply(store.lastIndex + 1, command),
+  });
+  await clock.run(300);
+  expect(store.view().intentions.all()).toHaveLength(1);
+  primary.store.restore({ tables, lastIndex: primary.store.lastIndex });
+  await clock.run(5000);
+  expect(store.view().intentions.all()).toEqual([]);
+});

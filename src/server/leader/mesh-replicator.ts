@@ -19,9 +19,6 @@ import { CONSISTENT_QUERY, repeatRounds } from "./replication-rounds.ts";
 /** Entries of the other kind, service-intentions, follow from the intentions. */
 const Kinds = Object.keys(CONFIG_ENTRIES).filter((kind) => kind !== "service-intentions");
 
-/** Maximum blocking time. */
-const WAIT_MS = 300_000;
-
 export interface MeshReplicatorOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
@@ -117,7 +114,7 @@ export class MeshReplicator implements Disposable {
     const { platform, logger, delegate, primaryDatacenter, token, needsToken, apply } =
       this.#options;
     let since = 0;
-    const round = async (signal: AbortSignal): Promise<void> => {
+    const round = async (signal: AbortSignal, waitMs: number): Promise<void> => {
       // Without a token, the list can be empty because of missing permissions.
       if (needsToken && token() === "") throw refused("there is no replication token");
       const query = {
@@ -125,7 +122,7 @@ export class MeshReplicator implements Disposable {
         Datacenter: primaryDatacenter,
         Token: token(),
         MinQueryIndex: since,
-        MaxQueryTimeMs: WAIT_MS,
+        MaxQueryTimeMs: waitMs,
       };
       const call: Delegate["call"] = (method, args) => delegate.call(method, args, { signal });
       const { commands, meta } = await read(call, query);

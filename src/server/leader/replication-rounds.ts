@@ -6,6 +6,9 @@ import { DEFAULT_QUERY } from "../../rpc/index.ts";
 const ROUND_INTERVAL_MIN_MS = 500;
 const RETRY_MIN_MS = 1000;
 const RETRY_MAX_MS = 30_000;
+const WAIT_MS = 300_000;
+/** A restore lowers the index, and ends only the queries that are waiting. The query after a pause must therefore end soon. */
+const WAIT_AFTER_PAUSE_MS = 2000;
 
 /** A default query can be answered by a new leader that has not applied its log yet, and miss records. */
 export const CONSISTENT_QUERY = { ...DEFAULT_QUERY, Consistency: "consistent" } as const;
@@ -13,7 +16,8 @@ export const CONSISTENT_QUERY = { ...DEFAULT_QUERY, Consistency: "consistent" } 
 export interface ReplicationRoundsOptions {
   readonly clock: Clock;
   readonly random: Random;
-  readonly round: (signal: AbortSignal) => Promise<void>;
+  /** @param waitMs maximum blocking time */
+  readonly round: (signal: AbortSignal, waitMs: number) => Promise<void>;
   /** Called after each round that failed. The next one starts after a pause, which grows up to a minute. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -24,11 +28,11 @@ export async function repeatRounds(
   signal: AbortSignal,
 ): Promise<void> {
   let retryMs = RETRY_MIN_MS;
+  let pauseMs = 0;
   while (!signal.aborted) {
     const startedAt = clock.now();
-    let pauseMs = 0;
     try {
-      await round(signal);
+      await round(signal, pauseMs > 0 ? WAIT_AFTER_PAUSE_MS : WAIT_MS);
       retryMs = RETRY_MIN_MS;
       pauseMs = startedAt + ROUND_INTERVAL_MIN_MS - clock.now();
     } catch (error) {

@@ -215,7 +215,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
     Node: node.Node,
     Status: check.Status === "" ? "critical" : check.Status,
     ServiceName: instance?.Service.Service ?? check.ServiceName,
-    ServiceTags: tagsOfChecks(instance?.Service.Tags ?? null) ?? check.ServiceTags,
+    ServiceTags: tagsOfChecks(instance?.Service.Tags ?? check.ServiceTags),
   };
   const known = tables.checks.get(tables.checks.keyOf(record));
   const isUnchanged = known !== undefined && sameRecord(known, record);

@@ -374,3 +374,12 @@ test("any bytes are either a valid snapshot or malformed", async () => {
     { numRuns: FUZZ_RUNS },
   );
 });
+
+test("a check of a node has the same long list of tags after a restore", async () => {
+  const store = new Store();
+  const ServiceTags = Array<string>(100).fill("t".repeat(100));
+  const body = registration("n1", { checks: [{ CheckID: "c", ServiceTags }] });
+  store.apply(1, { type: "Register", body });
+  const tagCountOf = (of: Store) => of.view().checksOfNode("n1")[0]?.ServiceTags?.length;
+  expect([store, await restored(encoded(store))].map(tagCountOf)).toEqual([40, 40]);
+});

@@ -33,6 +33,13 @@ export interface TransparentSettings {
   readonly DialedDirectly: boolean;
 }
 
+/** Returns the port in a free-form setting; 0 if it is invalid. */
+export function portOfSetting(value: unknown): number {
+  // `Number` throws for a decoded map, which has no prototype.
+  const port = typeof value === "object" ? 0 : Number(value);
+  return Number.isInteger(port) && port > 0 && port <= 65_535 ? port : 0;
+}
+
 /** Reads the block of a registration, whose names are in CamelCase or snake_case. Ignores invalid values. */
 export function transparentSettings({
   TransparentProxy,
@@ -43,9 +50,9 @@ export function transparentSettings({
       value,
     ]),
   );
-  const port = Number(values.get("outboundlistenerport"));
+  const port = portOfSetting(values.get("outboundlistenerport"));
   return {
-    OutboundListenerPort: Number.isInteger(port) && port > 0 && port <= 65_535 ? port : 0,
+    OutboundListenerPort: port,
     DialedDirectly: values.get("dialeddirectly") === true,
   };
 }

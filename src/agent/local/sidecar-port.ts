@@ -7,7 +7,7 @@ type PortRange = Pick<RuntimeConfig["ports"], "sidecarMin" | "sidecarMax">;
 
 interface PortsInUse {
   readonly services: ReadonlyMap<string, ServiceEntry>;
-  /** Ports of services that are not registered yet. */
+  /** Ports of services that are not registered yet. They are assigned last, so that clients cannot prevent the start of an agent. */
   readonly reserved: Iterable<number>;
 }
 
@@ -26,8 +26,9 @@ export function sidecarPort(
   if (min < 1 || max < 1) throw refuse("sidecar_service and auto-assignment disabled in config");
   const current = services.get(id)?.service.Port ?? 0;
   if (current >= min && current <= max) return current;
-  const used = new Set(reserved);
-  for (const { service } of services.values()) used.add(service.Port);
-  for (let port = min; port <= max; port += 1) if (!used.has(port)) return port;
+  const used = Array.from(services.values(), ({ service }) => service.Port);
+  for (const avoided of [new Set([...used, ...reserved]), new Set(used)]) {
+    for (let port = min; port <= max; port += 1) if (!avoided.has(port)) return port;
+  }
   throw refuse(`sidecar_service and none left in the configured range [${min}, ${max}]`);
 }

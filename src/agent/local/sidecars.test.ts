@@ -109,3 +109,17 @@ test("sidecars of files and of the API keep their ports after a restart, and end
   await platform.clock.until(agent.put("/v1/agent/service/deregister/api"));
   expect(await ports(agent)).toEqual({ web: 80 });
 });
+
+test("an agent starts again after services of the API have taken all ports for sidecars", async () => {
+  const platform = simPlatform({ seed: 1, hostname: "n1" });
+  const argv = ["-data-dir=/data", "-config-dir=/etc/consul", "-bind=127.0.0.1"];
+  const hcl = `ports { sidecar_min_port = 5000 sidecar_max_port = 5000 }
+    service { name = "web" port = 80 connect { sidecar_service {} } }`;
+  await writeFile(platform, "/etc/consul/services.hcl", hcl);
+  {
+    await using agent = await startTestAgent("", { platform, argv });
+    await platform.clock.until(register(agent, { Name: "other", Port: 5000 }));
+  }
+  await using agent = await startTestAgent("", { platform, argv });
+  expect(await servicesOf(agent)).toMatchObject({ other: {}, "web-sidecar-proxy": { Port: 5000 } });
+});

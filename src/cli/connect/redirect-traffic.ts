@@ -8,6 +8,7 @@ import {
   map,
   struct,
   text,
+  portOfSetting,
   transparentSettings,
 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
@@ -172,7 +173,7 @@ async function registeredPorts(context: CommandContext, id: string): Promise<Por
       .map(({ ExposedPort }) => ExposedPort),
   ];
   return {
-    inboundPort: Number(Proxy.Config?.["bind_port"]) || Port,
+    inboundPort: portOfSetting(Proxy.Config?.["bind_port"]) || Port,
     outboundPort: transparentSettings(Proxy).OutboundListenerPort || DEFAULT_OUTBOUND_PORT,
     excludedInboundPorts: others.filter((port) => port > 0).map(String),
   };

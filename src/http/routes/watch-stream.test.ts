@@ -2,6 +2,7 @@ import { setImmediate as afterTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { StreamPiece, StreamSink } from "../response.ts";
+import type { Clock, Random } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { SharedWatches, Subscriber, type WatchEvent, type WatchResult } from "./watch-stream.ts";
 
@@ -140,4 +141,28 @@ test("sends a change to many clients in portions, and the events of each in thei
     new Set(["state 1,change 2,change 3"]),
   );
   expect(received[100]).toEqual(["state 2", "change 3"]);
+});
+
+test("repeats the slow queries of many watches in portions", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  let [busyMs, readCount, togetherCount, togetherMax] = [0, 0, 0, 0];
+  const slowClock = {
+    now: () => clock.now() + busyMs,
+    after: clock.after.bind(clock),
+  } as Clock;
+  // Without jitter, all retries are due together, as after a long iteration of the event loop.
+  const watches = new SharedWatches(slowClock, { float: () => 0 } as Random);
+  const read = async (minIndex: number): Promise<WatchResult> => {
+    if (minIndex === 0) return { index: 1, items: new Map() };
+    busyMs += 200;
+    readCount += 1;
+    togetherCount += 1;
+    togetherMax = Math.max(togetherMax, togetherCount);
+    clock.after(0, () => (togetherCount = 0));
+    throw new RollcallError("request/refused", "Filter takes too long");
+  };
+  for (let i = 0; i < 100; i += 1) watches.get(String(i), read).subscribe();
+  await clock.run(2000);
+  expect(readCount).toBeGreaterThan(200);
+  expect(togetherMax).toBeLessThan(5);
 });

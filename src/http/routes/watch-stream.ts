@@ -3,7 +3,13 @@
  * and encoded once. The query goes through the delegate, so watches work on client agents too.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { EventLoopQueue, pause, type Clock, type Random } from "../../platform/index.ts";
+import {
+  EventLoopQueue,
+  pause,
+  RequestScheduler,
+  type Clock,
+  type Random,
+} from "../../platform/index.ts";
 import { streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
 
 export const HEARTBEAT_MS = 15_000;
@@ -166,6 +172,10 @@ export interface SharedWatchOptions {
   readonly onEnd: () => void;
   /** What is sent to the subscribers of all watches: a change can have thousands of them. */
   readonly sends: EventLoopQueue;
+  /** Starts the queries of all watches after their first: thousands can be due together. */
+  readonly scheduler: RequestScheduler;
+  /** The watches of one client share their time in the scheduler. */
+  readonly client: string;
 }
 
 export class SharedWatch {
@@ -251,10 +261,11 @@ export class SharedWatch {
   }
 
   async #run(): Promise<void> {
-    const { clock, random, read } = this.#options;
+    const { clock, random, read, scheduler, client } = this.#options;
     const { signal } = this.#ending;
     for (let failureCount = 0; !signal.aborted;) {
       try {
+        if (!scheduler.mayStart()) await scheduler.waitForStart("", client, signal);
         const next = await read(this.#last.index, signal);
         if (!this.#hasSpaceFor(next)) return;
         this.#update(next);
@@ -344,19 +355,21 @@ export class SharedWatches {
   readonly #random: Random;
   readonly #watches = new Map<string, SharedWatch>();
   readonly #sends: EventLoopQueue;
+  readonly #scheduler: RequestScheduler;
   #totalBytes = 0;
 
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
     this.#random = random;
     this.#sends = new EventLoopQueue(clock);
+    this.#scheduler = new RequestScheduler(clock);
   }
 
   /**
    * Returns the running watch with this key, or starts one.
    * @throws {RollcallError} `request/rate-limited` if the running watches are too large together
    */
-  get(key: string, read: SharedWatchOptions["read"]): SharedWatch {
+  get(key: string, read: SharedWatchOptions["read"], client = ""): SharedWatch {
     const running = this.#watches.get(key);
     if (running !== undefined) return running;
     if (this.#totalBytes >= WATCHED_MAX_BYTES) throw tooLarge();
@@ -364,6 +377,8 @@ export class SharedWatches {
       clock: this.#clock,
       random: this.#random,
       sends: this.#sends,
+      scheduler: this.#scheduler,
+      client,
       read,
       resize: (beforeBytes, afterBytes) => this.#resize(beforeBytes, afterBytes),
       onEnd: () => {

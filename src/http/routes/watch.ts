@@ -12,7 +12,7 @@ import {
   struct,
   text,
 } from "../../model/index.ts";
-import { hashableKeyOf } from "../../platform/index.ts";
+import { clientOfToken, hashableKeyOf } from "../../platform/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import type { LargeResponses } from "../large-responses.ts";
 import {
@@ -175,7 +175,7 @@ async function watch<M extends ListMethod>(
   request.errorHeaders = FAILED_READ_HEADERS;
   if (request.config.acl.enabled)
     await request.watches.unshareIfForbidden(key, () => read(0, request.signal));
-  const shared = request.watches.get(key, read);
+  const shared = request.watches.get(key, read, clientOfToken(args.Token));
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();
   if (request.signal.aborted) unsubscribe();

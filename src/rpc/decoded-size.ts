@@ -1,9 +1,10 @@
 /**
- * The approximate memory of large replies that were decoded from another server. The results of a server's own queries only refer to its
- * state, but each decoded reply is a copy. So code that keeps replies must limit their total size.
+ * The approximate memory of large replies. Each reply that was decoded from another server is a copy. A server's own results contain
+ * joins, and records that the state may have replaced since. So code that keeps replies must limit their total size.
  */
+import { memoryUpTo, oncePer } from "../model/index.ts";
 import type { MsgpackReader } from "../msgpack/index.ts";
-import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
+import { SMALL_REPLY_BYTES, type ResultMemory } from "./memory-limits.ts";
 
 /** The memory of a decoded element and of a decoded map, in addition to their bytes in the message. */
 const ELEMENT_BYTES = 32;
@@ -24,9 +25,18 @@ export function readWithSize<T>(from: MsgpackReader, read: (from: MsgpackReader)
 /** Returns the size in bytes; 0 for a reply that is small, or that was not decoded. */
 export const decodedSizeOf = (reply: unknown): number => sizes.get(reply as object) ?? 0;
 
-/** Returns `holder`, which keeps `reply` in memory and now has its size. */
-export function withDecodedSizeOf<T>(reply: unknown, holder: T): T {
+/** Limits the time for measuring a result. */
+const MEASURED_MAX_BYTES = 128 * 1024 * 1024;
+const measure = oncePer((result: object): ResultMemory => ({
+  sizeBytes: memoryUpTo(result, MEASURED_MAX_BYTES),
+}));
+
+/** Returns the same object for all replies with the same cached result; undefined for a small reply. */
+export function resultMemoryOf(reply: unknown): ResultMemory | undefined {
   const sizeBytes = decodedSizeOf(reply);
-  if (sizeBytes > 0 && holder instanceof Object) sizes.set(holder, sizeBytes);
-  return holder;
+  if (sizeBytes > 0) return { sizeBytes };
+  const result = (reply as { readonly value?: unknown } | null | undefined)?.value ?? reply;
+  if (typeof result !== "object" || result === null) return undefined;
+  const memory = measure(result);
+  return memory.sizeBytes > SMALL_REPLY_BYTES ? memory : undefined;
 }

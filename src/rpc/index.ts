@@ -37,6 +37,7 @@ export {
   notSent,
   outcomeOf,
   tooManyLargeReplies,
+  tooManyWaitingRequests,
 } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";
 export { clientDelegate, ServerList } from "./client-delegate.ts";

@@ -5,8 +5,7 @@
  * clients keep many of them open, idle or for blocking queries. Beyond `maxStreams`, a connection that has its
  * equal share of `maxStreams` cannot open more. At `STREAMS_EXCESS` times `maxStreams`, a connection is closed.
  *
- * Replies are encoded only while little is unsent (`ReplyQueue`). Until then they are references to records of the
- * state store, or copies that were received from another server; these have a limit of their own.
+ * Replies are encoded only while little is unsent (`ReplyQueue`). The results that wait until then have a limit of their own.
  */
 import { largestOf, type Clock } from "../platform/index.ts";
 
@@ -164,8 +163,13 @@ const ALL_BYTES_MAX = 64 * 1024 * 1024;
 export const SMALL_REPLY_BYTES = 32_768;
 /** For each connection. */
 const SMALL_REPLIES_BYTES_MAX = 512 * 1024;
-/** Replies of other servers that wait to be encoded, for all connections together. */
-const FORWARDED_BYTES_MAX = 512 * 1024 * 1024;
+/** Results that wait to be encoded, for all connections together. */
+const RESULTS_BYTES_MAX = 512 * 1024 * 1024;
+
+/** The memory of a large result. Replies with the same object count once. */
+export interface ResultMemory {
+  readonly sizeBytes: number;
+}
 
 const smallPartOf = (replyBytes: number): number =>
   replyBytes <= SMALL_REPLY_BYTES ? replyBytes : 0;
@@ -175,8 +179,9 @@ export class UnsentReplies {
   readonly clock: Clock;
   /** Connections with replies to encode. */
   readonly waiting = new Set<ReplyQueue>();
-  /** The size of the waiting replies that other servers have sent. */
-  forwardedBytes = 0;
+  /** With the number of waiting replies that contain each. */
+  readonly results = new Map<ResultMemory, number>();
+  resultBytes = 0;
   #totalBytes = 0;
 
   constructor(clock: Clock) {
@@ -202,9 +207,8 @@ export class UnsentReplies {
  */
 export class ReplyQueue {
   readonly #all: UnsentReplies;
-  /** With the size of each reply that another server has sent. */
-  readonly #waiting = new Map<() => void, number>();
-  #forwardedBytes = 0;
+  readonly #waiting = new Map<() => void, ResultMemory | undefined>();
+  #resultBytes = 0;
   #bytes = 0;
   #timer: Disposable | undefined;
   /** The part of `#bytes` in small replies. */
@@ -235,25 +239,25 @@ export class ReplyQueue {
     this.encodeSoon();
   }
 
-  /** Whether one more reply of another server may wait. Beyond the limit, a connection gets only its equal share; beyond 1.5 times the limit, nothing. */
-  get hasRoomForForwarded(): boolean {
-    const { forwardedBytes, waiting } = this.#all;
-    const shareBytes = FORWARDED_BYTES_MAX / (waiting.size + 1);
-    if (forwardedBytes >= 1.5 * FORWARDED_BYTES_MAX) return false;
-    return forwardedBytes < FORWARDED_BYTES_MAX || this.#forwardedBytes < shareBytes;
+  /** Whether one more result may wait. Beyond the limit, a connection gets only its equal share; beyond 1.5 times the limit, nothing. */
+  hasRoomForResult(result: ResultMemory): boolean {
+    const { results, resultBytes, waiting } = this.#all;
+    if (resultBytes < RESULTS_BYTES_MAX || results.has(result)) return true;
+    const shareBytes = RESULTS_BYTES_MAX / (waiting.size + 1);
+    return resultBytes < 1.5 * RESULTS_BYTES_MAX && this.#resultBytes < shareBytes;
   }
 
-  /** Calls `reply` once it may be encoded, in the order of the calls. @param forwardedBytes see `decodedSizeOf` */
-  wait(reply: () => void, forwardedBytes = 0): void {
-    this.#waiting.set(reply, forwardedBytes);
-    this.#addForwarded(forwardedBytes);
+  /** Calls `reply` once it may be encoded, in the order of the calls. */
+  wait(reply: () => void, result?: ResultMemory): void {
+    this.#waiting.set(reply, result);
+    this.#countResult(result, 1);
     this.#all.waiting.add(this);
     this.encodeSoon();
   }
 
   /** Removes a reply that is not needed any more. */
   remove(reply: () => void): void {
-    this.#addForwarded(-(this.#waiting.get(reply) ?? 0));
+    this.#countResult(this.#waiting.get(reply), -1);
     this.#waiting.delete(reply);
     if (this.#waiting.size > 0) return;
     this.#all.waiting.delete(this);
@@ -261,9 +265,15 @@ export class ReplyQueue {
     this.#timer = undefined;
   }
 
-  #addForwarded(bytes: number): void {
-    this.#forwardedBytes += bytes;
-    this.#all.forwardedBytes += bytes;
+  #countResult(result: ResultMemory | undefined, step: 1 | -1): void {
+    if (result === undefined) return;
+    const { results } = this.#all;
+    const before = results.get(result) ?? 0;
+    const after = before + step;
+    if (after === 0) results.delete(result);
+    else results.set(result, after);
+    this.#resultBytes += step * result.sizeBytes;
+    if (before === 0 || after === 0) this.#all.resultBytes += step * result.sizeBytes;
   }
 
   /** Encodes one reply per iteration of the event loop, so that other connections make progress. */

@@ -13,7 +13,7 @@ import {
 } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { tooManyLargeReplies, tooManyWaitingRequests } from "./call-failure.ts";
-import { decodedSizeOf } from "./decoded-size.ts";
+import { resultMemoryOf } from "./decoded-size.ts";
 import {
   SMALL_REPLY_BYTES,
   type AbandonedCalls,
@@ -27,6 +27,7 @@ import {
   serverCodecOf,
   type DecodedCall,
   type MethodScope,
+  type WriteReply,
 } from "./methods/server-codecs.ts";
 import type { RpcHandlers } from "./methods/table.ts";
 import {
@@ -276,7 +277,7 @@ export class ServerStream implements StreamEvents {
     this.#reply(header, clientMessageOf(error) || NO_TEXT, nothing);
   }
 
-  #reply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
+  #reply(header: RpcRequestHeader, error: string, write: WriteReply): void {
     const { replies } = this.#options;
     if (
       this.#isStopped ||
@@ -286,13 +287,13 @@ export class ServerStream implements StreamEvents {
       this.#sendReply(header, error, write);
       return;
     }
-    const forwardedBytes = decodedSizeOf(write);
-    if (forwardedBytes > 0 && !replies.hasRoomForForwarded) {
+    const memory = resultMemoryOf(write.reply);
+    if (memory !== undefined && !replies.hasRoomForResult(memory)) {
       this.#reply(header, tooManyLargeReplies().message, nothing);
       return;
     }
     this.#delayed = () => this.#sendReply(header, error, write);
-    replies.wait(this.#delayed, forwardedBytes);
+    replies.wait(this.#delayed, memory);
   }
 
   #sendReply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {

@@ -7,7 +7,6 @@ import {
   refuseLongNames,
 } from "../../model/index.ts";
 import type { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
-import { withDecodedSizeOf } from "../decoded-size.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
 import { OPERATOR_ALIASES } from "./operator.ts";
@@ -27,22 +26,16 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
   return {
     args: args.codec,
     reply: reply.codec,
+    toWire: reply.toWire?.bind(reply),
     requestMaxBytes:
       definition.isQuery === true && name !== "Txn.Read" ? QUERY_MAX_BYTES : undefined,
     respond: (server, wire, signal) => {
       const given = args.fromWire(wire);
-      if (definition.handle !== undefined)
-        return convert(definition.handle(server.hooks, given, signal), wire);
+      if (definition.handle !== undefined) return definition.handle(server.hooks, given, signal);
       const method = (definition.target ?? definition.targetFor?.(wire) ?? name) as MethodName;
-      return convert(server.call(method, given as never, { signal }), wire);
+      return server.call(method, given as never, { signal });
     },
   };
-  function convert(result: unknown, wire: unknown): unknown {
-    if (reply.toWire === undefined) return result;
-    return Promise.resolve(result).then((value) =>
-      withDecodedSizeOf(value, reply.toWire?.(value, wire)),
-    );
-  }
 }
 
 const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
@@ -71,7 +64,11 @@ export function serverCodecOf(name: string, scope: MethodScope = "all"): ServerC
 
 const refused = (why: string): RollcallError => new RollcallError("request/refused", why);
 
-export type WriteReply = (into: MsgpackWriter) => void;
+export interface WriteReply {
+  (into: MsgpackWriter): void;
+  /** What the handler has returned. */
+  reply?: unknown;
+}
 export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<WriteReply>;
 
 /** @throws {RollcallError} `wire/malformed` for arguments of another method */
@@ -87,7 +84,11 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
       refuseLargeCollections(args);
     }
     const reply = await codec.respond(server, args, signal);
-    return withDecodedSizeOf<WriteReply>(reply, (into) => codec.reply.write(into, reply));
+    // Converts only when it writes, so that waiting replies share a cached result.
+    const write: WriteReply = (into) =>
+      codec.reply.write(into, codec.toWire === undefined ? reply : codec.toWire(reply, args));
+    write.reply = reply;
+    return write;
   };
 }
 

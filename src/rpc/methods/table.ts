@@ -98,5 +98,7 @@ export interface ServerCodec<A = unknown, R = unknown> {
   readonly reply: Codec<R>;
   /** Limit of a request, if it is lower than that of a write. */
   readonly requestMaxBytes?: number | undefined;
-  respond(server: RpcHandlers, args: A, signal: AbortSignal): Promise<R> | R;
+  respond(server: RpcHandlers, args: A, signal: AbortSignal): unknown;
+  /** Converts the result of `respond`, unless `reply` encodes it as it is. */
+  readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
 }

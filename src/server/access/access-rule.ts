@@ -75,7 +75,7 @@ export const requires =
  * Cache of filtered values, by complete value and permissions. Equal requests get the same object, so that callers can
  * cache its encoded bytes.
  */
-const filteredValues = new WeakMap<
+let filteredValues = new WeakMap<
   object,
   WeakMap<Authorizer, FilteredValue | Promise<FilteredValue>>
 >();
@@ -83,6 +83,21 @@ interface FilteredValue {
   readonly value: object;
   /** Whether the filter left out anything. */
   readonly isPartial: boolean;
+}
+
+/** The weights of cached results do not count these copies, so this cache clears itself. An item has up to about 400 bytes. */
+const CACHED_ITEMS_MAX = 1_000_000;
+let cachedItemCount = 0;
+
+function countCachedItems(value: object): void {
+  if (cachedItemCount > CACHED_ITEMS_MAX) {
+    filteredValues = new WeakMap();
+    cachedItemCount = 0;
+  }
+  for (const field of Object.values(value) as readonly unknown[]) {
+    if (typeof field !== "object" || field === null) continue;
+    cachedItemCount += (Array.isArray(field) ? field : Object.keys(field)).length;
+  }
 }
 
 /**
@@ -99,10 +114,10 @@ export const filterValue =
     if (byAuthorizer === undefined) filteredValues.set(value, (byAuthorizer = new WeakMap()));
     let filtered = byAuthorizer.get(authorizer);
     if (filtered === undefined) {
-      const compare = (part: V): FilteredValue => ({
-        value: part,
-        isPartial: !sameRecord(value, part),
-      });
+      const compare = (part: V): FilteredValue => {
+        countCachedItems(part);
+        return { value: part, isPartial: !sameRecord(value, part) };
+      };
       const part = filter(value);
       filtered = part instanceof Promise ? part.then(compare) : compare(part);
       byAuthorizer.set(authorizer, filtered);

@@ -1,6 +1,8 @@
 /** Summarizes the catalog in portions: 10,000 services take about 50 ms, and other requests must not wait that long. */
+import { RollcallError } from "../../errors/index.ts";
 import {
   CatalogSummarizer,
+  oncePer,
   type CatalogSummary,
   type NodeInfo,
   type StatusTimes,
@@ -42,4 +44,31 @@ export async function summarizeInPortions(
     if (step.done === true) return step.value;
     await yieldToEvents(clock);
   }
+}
+
+const WAITING_MAX = 128;
+/** Returns the queue for a clock, which stands for a process. */
+const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
+
+/**
+ * Like `summarizeInPortions`, but one at a time: each set of permissions needs a summary of its own.
+ * @throws {RollcallError} `request/overloaded`, without a promise, which callers would cache
+ */
+export function summarizeAfterOthers(
+  view: ReadView,
+  clock: Clock,
+  options: SummaryOptions,
+): Promise<CatalogSummary> {
+  const queue = queueOf(clock);
+  if (queue.count >= WAITING_MAX) {
+    throw new RollcallError(
+      "request/overloaded",
+      "Too many summaries of the catalog at the same time. Retry later.",
+    );
+  }
+  queue.count += 1;
+  const summary = queue.last.then(() => summarizeInPortions(view, clock, options));
+  const finish = (): void => void (queue.count -= 1);
+  queue.last = summary.then(finish, finish);
+  return summary;
 }

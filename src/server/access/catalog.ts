@@ -11,7 +11,7 @@ import {
 } from "../../model/index.ts";
 import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
 import { NAME_MAX_LENGTH } from "../state/index.ts";
-import { summarizeInPortions } from "./catalog-summary.ts";
+import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
 import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
 import { canReadKey } from "./kv.ts";
@@ -230,7 +230,7 @@ export const internalAccess: AccessRules<"Internal"> = {
     canReadCatalog(caller.authorizer)
       ? undefined
       : filterValue(caller, ({ FailingChecks }) =>
-          summarizeInPortions(view, clock, {
+          summarizeAfterOthers(view, clock, {
             timeOf: statusTimes(FailingChecks ?? []),
             select: (node) => readablePart(caller, node),
           }),

@@ -139,18 +139,27 @@ const tagsOf = oncePer(
 
 type Pair = readonly [key: string, value: string];
 
-const findMissing = (meta: Metadata, wanted: Metadata): Pair | undefined =>
-  pairsOf(wanted).find(([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value);
-/** Thousands of checks and instances can belong to the same node. */
-const findMissingOnce = oncePer((wanted: Metadata) =>
-  oncePer((meta: Metadata) => findMissing(meta, wanted)),
-);
+/** Stands for a filter without keeping its texts in memory. */
+const identityOf = oncePer((_wanted: Metadata) => ({}));
+/**
+ * Thousands of checks and instances can belong to the same node. Only its last comparison is cached, because thousands of blocking
+ * queries can each have a filter.
+ */
+const lastComparisons = new WeakMap<Metadata, Readonly<{ filter: object; missingAt: number }>>();
 
 /** Returns the first wanted pair that the metadata does not contain. */
 export function missingMeta(meta: Metadata | null, wanted: Metadata): Pair | undefined {
-  const [first] = pairsOf(wanted);
-  if (meta === null || first === undefined) return first;
-  return findMissingOnce(wanted)(meta);
+  const pairs = pairsOf(wanted);
+  if (meta === null || pairs.length === 0) return pairs[0];
+  const filter = identityOf(wanted);
+  let last = lastComparisons.get(meta);
+  if (last?.filter !== filter) {
+    const missingAt = pairs.findIndex(
+      ([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value,
+    );
+    lastComparisons.set(meta, (last = { filter, missingAt }));
+  }
+  return last.missingAt === -1 ? undefined : pairs[last.missingAt];
 }
 export const metaCacheKey = (wanted: Metadata): string => JSON.stringify(entriesOf(wanted));
 

@@ -8,6 +8,8 @@ import {
   foldCase,
   createUuid,
   durationError,
+  memoryUpTo,
+  oncePer,
   parseDuration,
   validateMetadata,
   validateUuidPrefix,
@@ -16,12 +18,13 @@ import {
   type PreparedQuery,
 } from "../../model/index.ts";
 import type { Random } from "../../platform/index.ts";
-import type {
-  Answer,
-  Methods,
-  PreparedQueryExecution,
-  PreparedQueryRemoteExecution,
-  PreparedQueryResult,
+import {
+  tooManyWaitingRequests,
+  type Answer,
+  type Methods,
+  type PreparedQueryExecution,
+  type PreparedQueryRemoteExecution,
+  type PreparedQueryResult,
 } from "../../rpc/index.ts";
 import { hasName, readableInstances } from "../access/index.ts";
 import {
@@ -180,9 +183,24 @@ function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   throw new RollcallError("request/not-found", "Query not found");
 }
 
+/** Each call to another datacenter contains the whole query. Smaller queries than `SMALL_QUERY_BYTES` are never refused. */
+const SENT_QUERIES_MAX_BYTES = 128 * 1024 * 1024;
+const SMALL_QUERY_BYTES = 8192;
+const sentQueriesOf = oncePer(() => ({ sizeBytes: 0 }));
+
+/** @throws {RollcallError} `request/overloaded` */
+function reserveMemory(store: EndpointContext["store"], query: PreparedQuery): Disposable {
+  const sent = sentQueriesOf(store);
+  const sizeBytes = memoryUpTo(query, SENT_QUERIES_MAX_BYTES);
+  if (sizeBytes > SMALL_QUERY_BYTES && sent.sizeBytes > SENT_QUERIES_MAX_BYTES)
+    throw tooManyWaitingRequests();
+  sent.sizeBytes += sizeBytes;
+  return { [Symbol.dispose]: () => void (sent.sizeBytes -= sizeBytes) };
+}
+
 /** Returns the result of the first other datacenter that has an instance, in the order that the query defines. */
 async function failOver(
-  { datacenters, datacenter }: EndpointContext,
+  { datacenters, datacenter, store }: EndpointContext,
   query: PreparedQuery,
   args: PreparedQueryExecution,
   local: Answer<PreparedQueryResult>,
@@ -194,6 +212,7 @@ async function failOver(
   let Failovers = 0;
   for (const Datacenter of new Set([...others.slice(0, Math.max(0, NearestN)), ...named])) {
     Failovers += 1;
+    using _memory = reserveMemory(store, query);
     try {
       answer = await datacenters.execute({ ...args, Datacenter, Query: query });
     } catch {

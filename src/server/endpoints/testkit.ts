@@ -34,7 +34,12 @@ export interface EndpointsUnderTest {
   readonly platform: ReturnType<typeof simPlatform>;
   apply(command: Command): ApplyResult;
   /** The other servers of the cluster, and the time until they have stored a command. */
-  readonly others: { consulServer: string | undefined; commitMs: number };
+  readonly others: {
+    consulServer: string | undefined;
+    commitMs: number;
+    /** Runs prepared queries in a second datacenter. */
+    executeInDc2?: () => Promise<never>;
+  };
 }
 
 type Parts = Pick<EndpointsUnderTest, "platform" | "store">;
@@ -87,8 +92,8 @@ export function endpointsUnderTest(
       removePeer: () => Promise.resolve(),
     },
     datacenters: {
-      names: () => ["dc1"],
-      execute: () => Promise.reject(new RollcallError("dc/unknown")),
+      names: () => (others.executeInDc2 === undefined ? ["dc1"] : ["dc1", "dc2"]),
+      execute: () => others.executeInDc2?.() ?? Promise.reject(new RollcallError("dc/unknown")),
     },
     changesAfter: (index) => changes.after(index),
     keyVersions: (key) => versions.of(key),

@@ -5,7 +5,7 @@
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { expandedSize, type ServiceConfig } from "../../model/index.ts";
-import { pause } from "../../platform/index.ts";
+import { clientOfToken, pause, RequestScheduler } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
@@ -32,9 +32,12 @@ export class ProxySettings implements Disposable {
   readonly #watched = new Map<string, string>();
   /** The sizes of the large settings, by service ID. Can contain deregistered proxies. */
   readonly #sizes = new Map<string, number>();
+  /** The queries of hundreds of proxies can be due together. */
+  readonly #scheduler: RequestScheduler;
 
   constructor(options: ProxySettingsOptions) {
     this.#options = options;
+    this.#scheduler = new RequestScheduler(options.platform.clock);
   }
 
   /**
@@ -153,6 +156,8 @@ export class ProxySettings implements Disposable {
     let isRefused = firstIndex === undefined;
     while (!signal.aborted) {
       try {
+        if (!this.#scheduler.mayStart())
+          await this.#scheduler.waitForStart("", clientOfToken(request.Token), signal);
         const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
         // A lower index: the servers have restored a snapshot.
         MinQueryIndex = index < MinQueryIndex ? 0 : index;

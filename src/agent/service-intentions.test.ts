@@ -88,3 +88,10 @@ test("refuses a long destination, which each source would repeat", async () => {
   expect(await write(256)).toBe("true");
   expect(await write(257)).toContain("Name exceeds maximum length 256");
 });
+
+test("a filter does not prevent the deletion of an intention by its names", async () => {
+  await using agent = await startTestAgent("");
+  await agent.put("/v1/config", intentions(API));
+  await agent.send({ method: "DELETE", path: `${EXACT}api&filter=Action+==+deny` });
+  expect(await agent.get("/v1/connect/intentions")).toEqual([]);
+});

@@ -28,7 +28,7 @@ export class LargeResponses {
   /** Resolves when all responses in the queue are encoded. */
   #last: Promise<unknown> = Promise.resolve();
   #count = 0;
-  /** By encoding; the oldest is first. */
+  /** The waiting results by their keys; the oldest is first. */
   readonly #results = new Map<unknown, WaitingResult>();
   readonly #pauseLargeReplies: () => Disposable;
   #paused: Disposable | undefined;
@@ -39,19 +39,23 @@ export class LargeResponses {
   }
 
   /**
-   * @param encoding the same function for all clients of one result
+   * @param key the same object for all clients of one result
    * @throws `request/overloaded`, the signal's reason if the client disconnects, or the error of the encoding
    */
-  encode<T>(encoding: (pause: Pause) => Promise<T>, signal: AbortSignal): Promise<T> {
-    const result = this.#results.get(encoding) ?? { since: this.#clock.now(), clientCount: 0 };
+  encode<T>(
+    encoding: (pause: Pause) => Promise<T>,
+    signal: AbortSignal,
+    key: unknown = encoding,
+  ): Promise<T> {
+    const result = this.#results.get(key) ?? { since: this.#clock.now(), clientCount: 0 };
     if (result.clientCount === 0 && this.#isFull()) return Promise.reject(tooManyLargeReplies());
     result.clientCount += 1;
-    this.#results.set(encoding, result);
+    this.#results.set(key, result);
     this.#addCount(1);
     const encoded = this.#last.then(() => this.#run(encoding, signal));
     const done = (): void => {
       result.clientCount -= 1;
-      if (result.clientCount === 0) this.#results.delete(encoding);
+      if (result.clientCount === 0) this.#results.delete(key);
       this.#addCount(-1);
     };
     this.#last = encoded.then(done, done);

@@ -71,3 +71,12 @@ test("compresses few bodies at the same time, and sends the others without waiti
   for (const one of encodings) expect(gunzipSync((await one).data).equals(bytes)).toBe(true);
   expect((await encode()).sizeBytes).toBeLessThan(1000);
 });
+
+test("does not cache a body whose compression was skipped", async () => {
+  const Names = ["x".repeat(100_000)];
+  const last = bodyOf({ Names, Numbers: [] });
+  const others = Array.from({ length: 32 }, () => bodyOf({ Names, Numbers: [] }));
+  const sizeOf = async (body: typeof last) => ((await body.encode(GZIP)) as Encoded).sizeBytes;
+  expect((await Promise.all([...others, last].map(sizeOf))).at(-1)).toBeGreaterThan(100_000);
+  expect(await sizeOf(last)).toBeLessThan(1000);
+});

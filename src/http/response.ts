@@ -147,9 +147,9 @@ async function join(portions: readonly Buffer[], pause: Pause): Promise<Buffer> 
   return bytes;
 }
 
-/** Each needs its body and 256 KiB, and delays the file operations that use the same threads. */
+/** Each compression needs its body and 256 KiB, and delays the file operations that use the same threads. */
 const COMPRESSIONS_MAX = 32;
-/** Of the whole process, because it has one pool of threads. */
+/** The running compressions of the whole process, which has one pool of threads. */
 let compressionCount = 0;
 
 function compress(bytes: Uint8Array): Encoded | Promise<Encoded> {
@@ -293,7 +293,11 @@ class CachedBody implements Body {
     if (encoding instanceof Promise) {
       return (this.#variants[variant] = encoding.then((done) => this.#store(variant, done)));
     }
-    if (typeof encoding !== "function") return this.#store(variant, encoding);
+    if (typeof encoding !== "function") {
+      const isCompressionSkipped =
+        (variant & GZIP) !== 0 && encoding.sizeBytes > GZIP_ASYNC_MIN_BYTES;
+      return isCompressionSkipped ? encoding : this.#store(variant, encoding);
+    }
     // Several clients can wait for it. The next one starts again if the first has disconnected, or the cache was cleared.
     return (this.#variants[variant] = async (pause: Pause) => {
       const stored = longEncodings.get(this, variant) ?? this.#variants[variant];

@@ -8,6 +8,7 @@ import { RollcallError, type ErrorCode } from "../errors/index.ts";
 const PREFIX = "rpc error making call: ";
 
 const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later.";
+const TOO_MANY_SUMMARIES = "Too many summaries of the catalog at the same time. Retry later.";
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
 
@@ -41,6 +42,7 @@ const CODES: CodesByText = [
   ["Rate limit reached, try again later", "request/rate-limited"],
   ["rate limit exceeded, try again later or against a different server", "request/rate-limited"],
   ["rate limit exceeded for operation that can only be performed by", "request/overloaded"],
+  [TOO_MANY_SUMMARIES, "request/overloaded"],
   [TOO_MANY_WAITING, "request/overloaded"],
   [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
   ["The request needs a log entry of", "request/too-large"],
@@ -75,6 +77,10 @@ export function tooManyLargeReplies(): RollcallError {
 
 export function tooManyWaitingRequests(): RollcallError {
   return new RollcallError("request/overloaded", TOO_MANY_WAITING);
+}
+
+export function tooManySummaries(): RollcallError {
+  return new RollcallError("request/overloaded", TOO_MANY_SUMMARIES);
 }
 
 export function noServers(): RollcallError {

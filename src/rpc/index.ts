@@ -37,6 +37,7 @@ export {
   notSent,
   outcomeOf,
   tooManyLargeReplies,
+  tooManySummaries,
   tooManyWaitingRequests,
 } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";

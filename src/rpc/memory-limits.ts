@@ -179,7 +179,7 @@ export class UnsentReplies {
   readonly clock: Clock;
   /** Connections with replies to encode. */
   readonly waiting = new Set<ReplyQueue>();
-  /** With the number of waiting replies that contain each. */
+  /** The number of waiting replies for each result. */
   readonly results = new Map<ResultMemory, number>();
   resultBytes = 0;
   #totalBytes = 0;
@@ -240,7 +240,7 @@ export class ReplyQueue {
   }
 
   /** Whether one more result may wait. Beyond the limit, a connection gets only its equal share; beyond 1.5 times the limit, nothing. */
-  hasRoomForResult(result: ResultMemory): boolean {
+  canQueueResult(result: ResultMemory): boolean {
     const { results, resultBytes, waiting } = this.#all;
     if (resultBytes < RESULTS_BYTES_MAX || results.has(result)) return true;
     const shareBytes = RESULTS_BYTES_MAX / (waiting.size + 1);

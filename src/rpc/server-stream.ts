@@ -288,7 +288,7 @@ export class ServerStream implements StreamEvents {
       return;
     }
     const memory = resultMemoryOf(write.reply);
-    if (memory !== undefined && !replies.hasRoomForResult(memory)) {
+    if (memory !== undefined && !replies.canQueueResult(memory)) {
       this.#reply(header, tooManyLargeReplies().message, nothing);
       return;
     }

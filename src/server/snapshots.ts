@@ -57,7 +57,7 @@ const META_VERSION = 1;
  * 100 connections from this one.
  */
 const UNAUTHORIZED_MAX = 8;
-/** Time for the other server to refuse such a token, before it receives the archive. */
+/** Time for the other server to refuse an unauthorized token, before it receives the archive. */
 const UNAUTHORIZED_DELAY_MS = 1000;
 
 export class ServerSnapshots implements Snapshots {

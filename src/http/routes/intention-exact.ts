@@ -26,7 +26,7 @@ function pairOf({ query }: HttpRequest): Pair {
 const trueBody = jsonBody(bool())(true);
 
 async function find(request: HttpRequest, { SourceName, DestinationName }: Pair) {
-  const query = { ...queryOptions(request), MinQueryIndex: 0 };
+  const query = { ...queryOptions(request), MinQueryIndex: 0, Filter: "" };
   const { value, meta } = await request.context.delegate.call("Intention.List", query);
   const source = foldCase(SourceName);
   const destination = foldCase(DestinationName);

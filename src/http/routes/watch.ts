@@ -81,18 +81,19 @@ const ITEMS_MAX_CHARS = 128 * 1024 * 1024;
  * Encodes a small result at once, and a large one in portions.
  * @throws {RollcallError} `request/refused` above `ITEMS_MAX_CHARS`
  */
-function encodeItems(
+function encodeItems<V>(
   queue: LargeResponses,
-  start: () => LazyItems,
+  value: V,
+  itemsOf: (value: V) => LazyItems,
   signal: AbortSignal,
 ): Items | Promise<Items> {
   const items = new Map<string, string>();
   let sizeChars = 0;
-  for (const [key, item] of start()) {
+  for (const [key, item] of itemsOf(value)) {
     sizeChars += item.length;
     // Starts again, so that a waiting result keeps no text in memory.
     if (sizeChars > AT_ONCE_MAX_CHARS)
-      return queue.encode((pause) => encodeLargeItems(start(), pause), signal);
+      return queue.encode((pause) => encodeLargeItems(itemsOf(value), pause), signal, value);
     items.set(key, item);
   }
   return items;
@@ -168,7 +169,7 @@ async function watch<M extends ListMethod>(
       value: Value<M>;
       meta: { readonly Index: number };
     };
-    const items = await encodeItems(request.largeResponses, () => itemsOf(value), signal);
+    const items = await encodeItems(request.largeResponses, value, itemsOf, signal);
     return { index: meta.Index, items, keyJson };
   };
   const key = hashableKeyOf(JSON.stringify([method, args]));

@@ -66,7 +66,7 @@ const refused = (why: string): RollcallError => new RollcallError("request/refus
 
 export interface WriteReply {
   (into: MsgpackWriter): void;
-  /** What the handler has returned. */
+  /** The result of the handler. */
   reply?: unknown;
 }
 export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<WriteReply>;

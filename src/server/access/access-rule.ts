@@ -89,6 +89,15 @@ interface FilteredValue {
 const CACHED_ITEMS_MAX = 1_000_000;
 let cachedItemCount = 0;
 
+/** Reports whether a filter has only copied the lists of a value. Callers can then share its memory and its encoding. */
+function hasSameItems(value: object, part: object): boolean {
+  return Object.keys({ ...value, ...part }).every((key) => {
+    const [all, kept]: readonly unknown[] = [Reflect.get(value, key), Reflect.get(part, key)];
+    if (!Array.isArray(all) || !Array.isArray(kept)) return all === kept;
+    return all.length === kept.length && all.every((item, at) => item === kept[at]);
+  });
+}
+
 function countCachedItems(value: object): void {
   if (cachedItemCount > CACHED_ITEMS_MAX) {
     filteredValues = new WeakMap();
@@ -115,6 +124,7 @@ export const filterValue =
     let filtered = byAuthorizer.get(authorizer);
     if (filtered === undefined) {
       const compare = (part: V): FilteredValue => {
+        if (hasSameItems(value, part)) return { value, isPartial: false };
         countCachedItems(part);
         return { value: part, isPartial: !sameRecord(value, part) };
       };

@@ -1,5 +1,4 @@
 /** Summarizes the catalog in portions: 10,000 services take about 50 ms, and other requests must not wait that long. */
-import { RollcallError } from "../../errors/index.ts";
 import {
   CatalogSummarizer,
   oncePer,
@@ -8,6 +7,7 @@ import {
   type StatusTimes,
 } from "../../model/index.ts";
 import { yieldToEvents, type Clock } from "../../platform/index.ts";
+import { tooManySummaries } from "../../rpc/index.ts";
 import { nodeInfo, type ReadView } from "../state/index.ts";
 
 /** Services and checks that are summarized at once, in about 2 ms. */
@@ -51,7 +51,7 @@ const WAITING_MAX = 128;
 const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
 
 /**
- * Like `summarizeInPortions`, but one at a time: each set of permissions needs a summary of its own.
+ * Summarizes the catalog for one caller at a time: each set of permissions needs a summary of its own.
  * @throws {RollcallError} `request/overloaded`, without a promise, which callers would cache
  */
 export function summarizeAfterOthers(
@@ -60,12 +60,7 @@ export function summarizeAfterOthers(
   options: SummaryOptions,
 ): Promise<CatalogSummary> {
   const queue = queueOf(clock);
-  if (queue.count >= WAITING_MAX) {
-    throw new RollcallError(
-      "request/overloaded",
-      "Too many summaries of the catalog at the same time. Retry later.",
-    );
-  }
+  if (queue.count >= WAITING_MAX) throw tooManySummaries();
   queue.count += 1;
   const summary = queue.last.then(() => summarizeInPortions(view, clock, options));
   const finish = (): void => void (queue.count -= 1);

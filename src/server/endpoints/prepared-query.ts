@@ -183,7 +183,7 @@ function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   throw new RollcallError("request/not-found", "Query not found");
 }
 
-/** Each call to another datacenter contains the whole query. Smaller queries than `SMALL_QUERY_BYTES` are never refused. */
+/** Each call to another datacenter contains the whole query. Queries up to `SMALL_QUERY_BYTES` are never refused. */
 const SENT_QUERIES_MAX_BYTES = 128 * 1024 * 1024;
 const SMALL_QUERY_BYTES = 8192;
 const sentQueriesOf = oncePer(() => ({ sizeBytes: 0 }));

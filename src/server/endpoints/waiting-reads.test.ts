@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import type { ResolvedToken } from "../../acl/index.ts";
 import type { RollcallError } from "../../errors/index.ts";
 import { PreparedQuery, ZERO_TOKEN, zeroValue } from "../../model/index.ts";
+import { errorOfText } from "../../rpc/call-failure.ts";
 import { filterValue } from "../access/access-rule.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { missingMeta } from "./list-options.ts";
@@ -15,7 +16,8 @@ const listOf = <T>(length: number, create: (at: number) => T): T[] =>
 const statusOf = (reply: Promise<unknown>): Promise<number> =>
   reply.then(
     () => 200,
-    (error: RollcallError) => error.status,
+    // Another agent receives only the text.
+    (error: RollcallError) => errorOfText(error.message).status,
   );
 
 test("a filter for node metadata keeps no memory for each node", () => {
@@ -82,4 +84,15 @@ test("caches a limited size of the results for different permissions", async () 
   expect((await read(caller)) === first).toBe(true);
   for (const other of listOf(20, createCaller)) await read(other);
   expect((await read(caller)) === first).toBe(false);
+});
+
+test("callers share a result from which their permissions remove nothing", async () => {
+  const value = { Items: [{ Secret: "s" }] };
+  const meta = { Index: 1, KnownLeader: true, LastContactMs: 0 };
+  const read = async (Items: typeof value.Items) =>
+    (await filterValue({ authorizer: {} } as ResolvedToken, () => ({ Items }))({ value, meta }))
+      .value;
+  expect(await read([...value.Items])).toBe(value);
+  expect(await read([{ Secret: "" }])).toEqual({ Items: [{ Secret: "" }] });
+  expect(await read([])).toEqual({ Items: [] });
 });

@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { ZERO_INTENTION, ZERO_TOKEN, type Intention } from "../../model/index.ts";
-import { noLogger } from "../../platform/index.ts";
+import { noLogger, type Clock } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import type { Delegate, QueryOptions } from "../../rpc/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
 import { encodeCommand, Store } from "../state/index.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
@@ -118,4 +120,39 @@ test("deletes an intention that a restore has removed between two rounds", async
   primary.store.restore({ tables, lastIndex: primary.store.lastIndex });
   await clock.run(5000);
   expect(store.view().intentions.all()).toEqual([]);
+});
+
+test("compares thousands of intentions in portions", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  let [busyMs, blockedMs, blockedMaxMs, appliedCount] = [0, 0, 0, 0];
+  const Intentions = Array.from({ length: 2000 }, (_, at) => ({
+    ...ZERO_INTENTION,
+    ID: String(at),
+    // Each read takes a millisecond.
+    get SourceName() {
+      busyMs += 1;
+      blockedMs += 1;
+      blockedMaxMs = Math.max(blockedMaxMs, blockedMs);
+      clock.after(0, () => (blockedMs = 0));
+      return `s${at}`;
+    },
+  }));
+  const call = async (_method: string, { MinQueryIndex }: QueryOptions) =>
+    MinQueryIndex > 0
+      ? new Promise(() => {})
+      : { value: { Entries: [], Intentions }, meta: { Index: 1 } };
+  const slowClock = { now: () => clock.now() + busyMs, after: clock.after.bind(clock) } as Clock;
+  using _replicator = new MeshReplicator({
+    platform: { clock: slowClock, random },
+    logger: noLogger,
+    store: new Store(),
+    primaryDatacenter: "dc1",
+    token: () => "",
+    needsToken: false,
+    delegate: { call } as Delegate,
+    apply: async () => void (appliedCount += 1),
+  });
+  await clock.run(1000);
+  expect(appliedCount).toBe(2000);
+  expect(blockedMaxMs).toBeLessThan(100);
 });

@@ -11,7 +11,7 @@ import {
   type ConfigEntry,
   type Intention,
 } from "../../model/index.ts";
-import type { Logger, Platform } from "../../platform/index.ts";
+import { runInPortions, type Logger, type Platform } from "../../platform/index.ts";
 import type { Delegate, QueryMeta } from "../../rpc/index.ts";
 import { configEntryCommand, intentionCommand, type Store } from "../state/index.ts";
 import { CONSISTENT_QUERY, repeatRounds } from "./replication-rounds.ts";
@@ -34,8 +34,13 @@ export interface MeshReplicatorOptions {
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/** Returns the commands that make the records here equal to those of the primary datacenter. */
-function commandsFor<T extends object>(
+type Commands = Generator<Command | undefined, void>;
+
+/**
+ * Yields the commands that make the records here equal to those of the primary datacenter. Yields undefined for each other step, so
+ * that the caller can pause: there can be hundreds of thousands of intentions.
+ */
+function* commandsFor<T extends object>(
   known: readonly T[],
   listed: readonly T[],
   {
@@ -50,16 +55,21 @@ function commandsFor<T extends object>(
     readonly put: (record: T) => Command;
     readonly remove: (record: T) => Command;
   },
-): readonly Command[] {
-  const knownByKey = new Map(known.map((record) => [keyOf(record), record]));
-  const subjects = new Map(listed.map((record) => [keyOf(record), subjectOf(record)]));
-  const removed = known.filter((record) => subjects.get(keyOf(record)) !== subjectOf(record));
-  const changed = listed.filter((record) => {
-    const current = knownByKey.get(keyOf(record));
-    return current === undefined || !sameRecord(current, record);
-  });
-  // First, since two intentions for the same services are refused: each of two can have got the services of the other.
-  return [...removed.map(remove), ...changed.map(put)];
+): Commands {
+  const changed = new Map<string, T>();
+  for (const record of listed) {
+    changed.set(keyOf(record), record);
+    yield undefined;
+  }
+  // Removals are first, since two intentions for the same services are refused: each of two can have got the services of the other.
+  for (const record of known) {
+    const key = keyOf(record);
+    const next = changed.get(key);
+    if (next !== undefined && sameRecord(record, next)) changed.delete(key);
+    else if (next === undefined || subjectOf(next) !== subjectOf(record)) yield remove(record);
+    yield undefined;
+  }
+  for (const record of changed.values()) yield put(record);
 }
 
 const keyOfEntry = ({ Kind, Name }: ConfigEntry): string => `${Kind}/${foldCase(Name)}`;
@@ -109,7 +119,7 @@ export class MeshReplicator implements Disposable {
     read: (
       call: Delegate["call"],
       query: typeof CONSISTENT_QUERY,
-    ) => Promise<{ readonly commands: readonly Command[]; readonly meta: QueryMeta }>,
+    ) => Promise<{ readonly commands: Commands; readonly meta: QueryMeta }>,
   ): void {
     const { platform, logger, delegate, primaryDatacenter, token, needsToken, apply } =
       this.#options;
@@ -130,13 +140,14 @@ export class MeshReplicator implements Disposable {
       if (meta.IsFilteredByAcls === true) throw refused("the replication token may not read all");
       // The owner of one record must not stop the replication of the others.
       let refusal: RollcallError | undefined;
-      for (const command of commands) {
+      await runInPortions(platform.clock, commands, (command) => {
         signal.throwIfAborted();
-        await apply(command).catch((error: unknown) => {
+        if (command === undefined) return undefined;
+        return apply(command).catch((error: unknown) => {
           if (!isRefusal(error)) throw error;
           refusal ??= error;
         });
-      }
+      });
       if (refusal !== undefined) throw refusal;
       since = meta.Index;
     };

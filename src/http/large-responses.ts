@@ -14,7 +14,7 @@ import type { Pause } from "./response.ts";
 /** Number of waiting responses above which encoding slows down. */
 const MANY = 4;
 const PORTION_MS = 5;
-/** Different results that may wait for any time. */
+/** The queue always accepts this number of different results. */
 const FEW_RESULTS = 16;
 const BACKLOG_MAX_MS = 3000;
 

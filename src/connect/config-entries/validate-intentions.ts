@@ -28,7 +28,7 @@ export function normalizeIntentions(entry: ServiceIntentions): ServiceIntentions
 const INTENTION_BYTES = 1000;
 /** Servers write the intentions of an entry at once, 0.1 ms for each, and each repeats the name and the metadata. */
 const INTENTIONS_MAX_BYTES = 2_500_000;
-/** Servers keep four copies of the name for each source. A longer name does not fit into the SNI of a connection anyway. */
+/** Servers keep several copies of the name for each source. A longer name does not fit into the SNI of a connection anyway. */
 const NAME_MAX = 256;
 
 export function validateIntentions(entry: ServiceIntentions): string | undefined {

@@ -52,7 +52,7 @@ const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
 
 /**
  * Summarizes the catalog for one caller at a time: each set of permissions needs a summary of its own.
- * @throws {RollcallError} `request/overloaded`, without a promise, which callers would cache
+ * @throws {RollcallError} `request/overloaded`, synchronously: callers would cache a rejected promise
  */
 export function summarizeAfterOthers(
   view: ReadView,

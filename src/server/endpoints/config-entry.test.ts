@@ -143,6 +143,17 @@ test("bounds the settings that are merged into hundreds of proxies", async () =>
   await expect(registerAndRead(50, 200)).rejects.toThrow("the merged settings of the proxies");
 });
 
+/** Registers 90 proxies, and reads them with the settings of config entries. */
+async function mergeProxies({ delegate }: ReturnType<typeof server>, settings: object = {}) {
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", ...settings };
+  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
+  for (let i = 0; i < 90; i += 1) {
+    await delegate.call("Catalog.Register", registration(`n${i}`, { service }));
+  }
+  const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
+  return delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
+}
+
 const MANY_SETTINGS = Object.fromEntries(
   Array.from({ length: 2000 }, (_, at) => [`k${at}`, "x".repeat(200)]),
 );
@@ -155,14 +166,7 @@ test.each([
   ["settings", { Config: MANY_SETTINGS }],
   ["settings of an upstream", { Upstreams: [upstreamTo("db", 2, { Config: MANY_SETTINGS })] }],
 ])("bounds the merge for proxies that each have thousands of %s", async (_, settings) => {
-  const { delegate } = server();
-  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", ...settings };
-  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
-  for (let i = 0; i < 90; i += 1) {
-    await delegate.call("Catalog.Register", registration(`n${i}`, { service }));
-  }
-  const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
-  const read = delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
+  const read = mergeProxies(server(), settings);
   await expect(read.then(() => "merged")).rejects.toThrow("the merged settings of the proxies");
 });
 
@@ -198,15 +202,8 @@ test.each([
   ["nested settings", { nested: EMPTY_SETTINGS }],
 ])("bounds the merge of %s with long names and empty values", async (_, Config) => {
   const endpoints = server();
-  const { delegate } = endpoints;
   await put(endpoints, { Kind: "proxy-defaults", Name: "global", Config });
-  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web" };
-  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
-  for (let i = 0; i < 90; i += 1) {
-    await delegate.call("Catalog.Register", registration(`n${i}`, { service }));
-  }
-  const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
-  const read = delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
+  const read = mergeProxies(endpoints);
   await expect(read.then(() => "merged")).rejects.toThrow("the merged settings of the proxies");
 });
 

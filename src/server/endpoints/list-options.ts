@@ -142,7 +142,7 @@ type Pair = readonly [key: string, value: string];
 /** Stands for a filter without keeping its texts in memory. */
 const identityOf = oncePer((_wanted: Metadata) => ({}));
 /**
- * Thousands of checks and instances can belong to the same node. Only its last comparison is cached, because thousands of blocking
+ * Thousands of checks and instances can belong to the same node. Only the last comparison of each node is cached, because thousands of blocking
  * queries can each have a filter.
  */
 const lastComparisons = new WeakMap<Metadata, Readonly<{ filter: object; missingAt: number }>>();

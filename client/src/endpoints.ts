@@ -386,6 +386,8 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
+      /** List the instances that this peer exports instead */
+      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -409,6 +411,8 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
+      /** List the instances that this peer exports instead */
+      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -432,6 +436,8 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
+      /** List the instances that this peer exports instead */
+      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -959,6 +965,8 @@ export interface Endpoints {
       readonly role?: string;
       /** Auth method whose logins created the tokens */
       readonly authmethod?: string;
+      /** Service identity that the tokens must have */
+      readonly servicename?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ACLTokenListStub[] | null;
@@ -1232,6 +1240,8 @@ export interface Endpoints {
   /** Check whether a service may connect to another one. */
   "GET /v1/connect/intentions/check": {
     readonly query: ReadQuery & {
+      /** Only `consul` */
+      readonly "source-type"?: string;
       /** Name of the service that connects */
       readonly source?: string;
       /** Name of the service that receives the connection */
@@ -3125,7 +3135,7 @@ export interface QueryDatacenterOptions {
   readonly NearestN: number;
   /** Datacenters to try after the nearest ones */
   readonly Datacenters: readonly string[] | null;
-  /** Stored, but not used */
+  /** Datacenters to try, instead of the other two fields */
   readonly Targets?: readonly QueryFailoverTarget[] | null;
 }
 
@@ -3134,7 +3144,7 @@ export interface QueryDatacenterOptionsInput {
   readonly NearestN?: number;
   /** Datacenters to try after the nearest ones */
   readonly Datacenters?: readonly string[];
-  /** Stored, but not used */
+  /** Datacenters to try, instead of the other two fields */
   readonly Targets?: readonly QueryFailoverTargetInput[];
 }
 

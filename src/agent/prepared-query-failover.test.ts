@@ -46,6 +46,14 @@ test("a prepared query fails over to the nearest datacenter with an instance, ov
   }
   const Service = { Service: "web", Failover: { NearestN: 2, Datacenters: ["k", "z"] } };
   await send(0, "POST", "/v1/query", JSON.stringify({ Name: "web", Service }));
+  const Targets = [{ Datacenter: "unknown" }, { Datacenter: "k" }, { Datacenter: "z" }];
+  const targeted = { Name: "db", Service: { Service: "db", Failover: { Targets } } };
+  await send(0, "POST", "/v1/query", JSON.stringify(targeted));
+  for (const at of [1, 3]) await send(at, "PUT", "/v1/agent/service/register", '{"Name":"db"}');
+  expect(JSON.parse(await send(0, "GET", "/v1/query/db/execute"))).toMatchObject({
+    Datacenter: "k",
+    Failovers: 1,
+  });
   const signal = new AbortController().signal;
   const query = dnsPacket.encode({
     type: "query",

@@ -34,3 +34,33 @@ test("check -explain exits with 2 if the token may not read the intentions", asy
   expect(result).toMatchObject({ stdout: "Allowed\n", exitCode: 2 });
   expect(result.stderr).toContain("Permission denied");
 });
+
+const STORED = [{ ID: "1", SourceName: "a", DestinationName: "b", Action: "deny" }];
+
+test("names can have the default namespace and partition", async () => {
+  const names = ["default/a", "default/default/b"];
+  const run = (command: readonly string[], ...bodies: readonly unknown[]) =>
+    runScripted({
+      args: ["intention", ...command, ...names],
+      responses: bodies.map((body) => ({ status: 200, body: JSON.stringify(body) })),
+    });
+  const created = await run(["create", "-deny"], {});
+  expect(JSON.parse(created.requests[0]?.body ?? "")).toMatchObject({ ...STORED[0], ID: "" });
+  const deleted = await run(["delete"], STORED, true);
+  expect(deleted.requests[1]?.request).toBe("DELETE /v1/connect/intentions/1");
+  const explained = await run(["check", "-explain"], { Allowed: false }, { b: STORED });
+  expect(explained.stdout).toContain("The intention a => b (deny) decides");
+});
+
+test.each([
+  [["create", "team/a", "b"], 1],
+  [["create", "-file", "peer.json"], 1],
+  [["get", "a", "eu/default/b"], 1],
+  [["match", "peer:eu/a"], 1],
+  [["check", "team/a", "b"], 2],
+])("%j is refused", async (args, exitCode) => {
+  const files = { "peer.json": JSON.stringify({ ...STORED[0], SourcePeer: "eu" }) };
+  const result = await runScripted({ args: ["intention", ...args], files });
+  expect(result).toMatchObject({ exitCode, requests: [] });
+  expect(result.stderr).toMatch(/Enterprise|peering/);
+});

@@ -1,5 +1,10 @@
 /** `rollcall intention`: manages intentions, which define the services that may connect to each other. */
-import { decidingIntention } from "../connect/intentions/index.ts";
+import {
+  decidingIntention,
+  IntentionBody,
+  parseServiceName,
+  toLocalIntention,
+} from "../connect/intentions/index.ts";
 import { refused } from "../errors/index.ts";
 import {
   bool,
@@ -35,6 +40,7 @@ const encodeIntention = jsonEncoder(
   struct("Intention", { ...Intention.properties, Action: text(), Hash: bytes() }),
 );
 const decodeIntention = jsonDecoder(Intention, { unknown: "ignore" });
+const decodeFile = jsonDecoder(IntentionBody, { unknown: "ignore" });
 const decodeIntentions = jsonDecoder(list(Intention), { unknown: "ignore" });
 const decodeMatches = jsonDecoder(map(list(Intention)), { unknown: "ignore" });
 const decodeCheck = jsonDecoder(struct("Check", { Allowed: bool() }), { unknown: "ignore" });
@@ -51,6 +57,12 @@ const listIntentions = async (api: ApiClient): Promise<readonly Intention[]> =>
 
 type Services = Pick<Intention, "SourceName" | "DestinationName">;
 
+/** @throws {RollcallError} if a service is not local */
+const parseServices = ([source = "", destination = ""]: readonly string[]): Services => ({
+  SourceName: parseServiceName(source),
+  DestinationName: parseServiceName(destination),
+});
+
 async function findIntention(
   api: ApiClient,
   { SourceName, DestinationName }: Services,
@@ -63,11 +75,11 @@ async function findIntention(
 
 /** Returns the ID that the arguments denote: an ID, or source and destination. @throws {Failure} */
 async function idFrom(args: readonly string[], api: ApiClient): Promise<string> {
-  const [SourceName = "", DestinationName] = args;
   if (args.length === 0 || args.length > 2) {
     throw new Failure("Error: command requires exactly 1 or 2 arguments");
   }
-  if (DestinationName === undefined) return SourceName;
+  if (args.length === 1) return args[0] ?? "";
+  const { SourceName, DestinationName } = parseServices(args);
   const found = await prefixErrors("Error", findIntention(api, { SourceName, DestinationName }));
   if (found !== undefined) return found.ID;
   const services = `source "${SourceName}" and destination "${DestinationName}"`;
@@ -83,17 +95,16 @@ async function newIntentions(context: CommandContext): Promise<readonly Intentio
   if (flags.bool("file")) {
     const read = async (path: string): Promise<Intention> => {
       const file = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
-      return decodeIntention(Buffer.from(await file).toString("utf8"));
+      return toLocalIntention(decodeFile(Buffer.from(await file).toString("utf8")));
     };
     return await prefixErrors("Error", Promise.all(args.map(read)));
   }
-  const [SourceName = "", DestinationName = ""] = args;
   if (args.length !== 2) {
     throw new Failure("Error: Must specify two arguments: source and destination");
   }
   const Meta = flags.pairs("meta").size === 0 ? null : Object.fromEntries(flags.pairs("meta"));
   const Action = flags.bool("deny") ? "deny" : "allow";
-  return [{ ...ZERO_INTENTION, SourceName, DestinationName, SourceType: "consul", Action, Meta }];
+  return [{ ...ZERO_INTENTION, ...parseServices(args), SourceType: "consul", Action, Meta }];
 }
 
 export const intentionCreate: Command = {
@@ -258,7 +269,7 @@ Usage: rollcall intention match [options] SERVICE
   ],
   async run(context) {
     const { args, flags, stdout } = context;
-    const [name = ""] = args;
+    const name = parseServiceName(args[0] ?? "");
     if (args.length !== 1) {
       throw new Failure("Error: command requires exactly one argument: src or dst");
     }
@@ -323,15 +334,16 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
   ],
   async run(context) {
     const { args, flags, stdout } = context;
-    const [source = "", destination = ""] = args;
     if (args.length !== 2) {
       const text = "Error: command requires exactly two arguments: src and dst";
       throw new Failure(text, CHECK_FAILED);
     }
+    const parsing = prefixErrors("Error", Promise.resolve(args).then(parseServices));
+    const services = await parsing.catch(failCheck);
     using api = await createApiClient(context);
     const query = [
-      ["destination", destination],
-      ["source", source],
+      ["destination", services.DestinationName],
+      ["source", services.SourceName],
       ["source-type", "consul"],
     ] as const;
     const request = api.fetch("GET", `${PATH}/check`, { query }).then(decodeCheck);
@@ -339,7 +351,7 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
     const { Allowed } = await checking.catch(failCheck);
     stdout(`${Allowed ? "Allowed" : "Denied"}\n`);
     if (flags.bool("explain")) {
-      const explaining = explain(api, { SourceName: source, DestinationName: destination });
+      const explaining = explain(api, services);
       stdout(await prefixErrors("Error matching the connection", explaining).catch(failCheck));
     }
     return Allowed ? 0 : 1;

@@ -109,7 +109,14 @@ nearest.web.query.dc2.consul       A     query nearest.web in dc2
 web.query.a.b.consul               A     nxdomain
 query.consul                       A     empty-non-terminal
 web.connect.consul                 A     connect web
-x.web.virtual.dc2.consul           A     virtual web in dc2
+x.web.virtual.dc2.dc.consul        A     virtual web in dc2
+web.virtual.eu.consul              A     nxdomain
+web.virtual.eu.peer.consul         A     nxdomain
+web.connect.eu.peer.consul         A     nxdomain
+n1.node.eu.peer.consul             A     nxdomain
+web.service.eu.ap.dc1.dc.consul    A     nxdomain
+web.service.team.ns.consul         A     nxdomain
+web.service.group.sg.consul        A     nxdomain
 web.ingress.consul                 A     ingress web
 web.query.dc2.dc.consul            A     query web in dc2
 _web._tcp.query.consul             SRV   query web

@@ -108,13 +108,19 @@ const parseQueryLookup = inScope((name, scope) => {
 const parseMeshLookup = (kind: MeshKeyword): LookupParser =>
   inScope((name, scope) => ({ kind, service: name.at(-1) ?? "", ...scope }));
 
+const parseVirtualLookup = parseMeshLookup("virtual");
+
 const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>([
   ["service", parseServiceLookup],
   ["node", inScope((name, scope) => ({ kind: "node", node: name.join("."), ...scope }))],
   ["query", parseQueryLookup],
   ["addr", parseAddressLookup],
   ["connect", parseMeshLookup("connect")],
-  ["virtual", parseMeshLookup("virtual")],
+  // A single label after this keyword is a peer, not a datacenter.
+  [
+    "virtual",
+    (name, suffix) => (suffix.length === 1 ? NXDOMAIN : parseVirtualLookup(name, suffix)),
+  ],
   ["ingress", parseMeshLookup("ingress")],
 ]);
 

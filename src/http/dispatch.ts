@@ -39,6 +39,7 @@ import {
   SECRET_PARAMETER,
   type Query,
 } from "./query-string.ts";
+import { refuseOtherScopes } from "./request-scope.ts";
 import { HttpRequest } from "./request.ts";
 import { ResponseCache } from "./response-cache.ts";
 import { respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
@@ -228,6 +229,7 @@ export class Dispatcher {
       }
       settings.browserRequests.checkWrite(method, headers);
     }
+    refuseOtherScopes(request, operation);
     const { counter, permission } = operation;
     if (typeof permission === "function" && this.#context.permissions !== undefined) {
       return requirePermission(request, permission)

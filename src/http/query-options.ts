@@ -184,18 +184,6 @@ export function givenTokenOf(request: HttpRequest): string {
   return scheme.toLowerCase() === "bearer" ? token : "";
 }
 
-/** Most endpoints reject namespaces, as Consul's community edition does. */
-export function refuseNamespace(request: HttpRequest): void {
-  const source =
-    request.header("x-consul-namespace") !== ""
-      ? 'header: "X-Consul-Namespace"'
-      : request.query.get("ns") !== ""
-        ? 'query parameter: "ns"'
-        : undefined;
-  if (source === undefined) return;
-  throw badRequest(`Bad request: Invalid ${source} - Namespaces are a Consul Enterprise feature`);
-}
-
 /** Returns the filters of `?node-meta=key:value`, which can be repeated. */
 export function nodeMetaFilters({ query }: HttpRequest): Readonly<Record<string, string>> {
   const filters = Object.create(null) as Record<string, string>;

@@ -74,6 +74,9 @@ export function parseQuery(raw: string): Query | undefined {
     if (name === undefined || value === undefined || pairs.length === MAX_PAIRS) return undefined;
     pairs.push([partOf(raw, name), partOf(raw, value)]);
   }
+  // Consul prefers `datacenter` to its short form, wherever that is accepted.
+  const datacenter = pairs.find(([name]) => name === "datacenter")?.[1] ?? "";
+  if (datacenter !== "") pairs.unshift(["dc", datacenter]);
   return new Query(pairs);
 }
 

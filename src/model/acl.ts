@@ -1,4 +1,5 @@
 /** Tokens, policies, roles, binding rules and auth methods of access control (Consul HTTP API, "ACLs"). */
+import { foldCase } from "./fold-case.ts";
 import {
   any,
   bool,
@@ -291,3 +292,11 @@ export const AclRecording = struct("ACLRecording", {
   Missing: map(text(), { description: "Servers that do not record: the reason, by name" }),
 });
 export type AclRecording = Static<typeof AclRecording>;
+
+/** Whether a token has the identity of this service. An empty name matches every token. */
+export const matchesServiceIdentity = (
+  { ServiceIdentities }: Pick<AclToken, "ServiceIdentities">,
+  name: string,
+): boolean =>
+  name === "" ||
+  (ServiceIdentities ?? []).some(({ ServiceName }) => foldCase(ServiceName) === foldCase(name));

@@ -20,6 +20,7 @@ export * from "./duration.ts";
 export * from "./go-strconv.ts";
 export * from "./host-port.ts";
 export * from "./intention.ts";
+export * from "./local-scope.ts";
 export * from "./fold-case.ts";
 export * from "./gateway-service.ts";
 export * from "./ip.ts";

@@ -19,7 +19,11 @@ const FailoverTarget = struct("QueryFailoverTarget", {
 const QueryDatacenterOptions = struct("QueryDatacenterOptions", {
   NearestN: int({ description: "Number of other datacenters to try, nearest first" }),
   Datacenters: list(text(), { description: "Datacenters to try after the nearest ones" }),
-  Targets: extension(omitEmpty(list(FailoverTarget, { description: "Stored, but not used" }))),
+  Targets: extension(
+    omitEmpty(
+      list(FailoverTarget, { description: "Datacenters to try, instead of the other two fields" }),
+    ),
+  ),
 });
 
 const ServiceQuery = struct("ServiceQuery", {

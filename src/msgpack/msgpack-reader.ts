@@ -63,6 +63,8 @@ export class MsgpackReader {
   returnsViews = false;
   /** Limit of `mapCount`. */
   mapsMax = Infinity;
+  /** Called for each field that a struct does not have, before its value is skipped. It must not consume the value. */
+  onUnknownField: ((name: string, from: MsgpackReader) => void) | undefined;
   readonly #end: number;
   readonly #arena: ByteArena | undefined;
   #elementsLeft: number;
@@ -225,6 +227,7 @@ export class MsgpackReader {
   readEmbedded<T>(bytes: Uint8Array, shape: { read(from: MsgpackReader): T }): T {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
     inner.mapsMax = this.mapsMax - this.#mapCount;
+    inner.onUnknownField = this.onUnknownField;
     const value = shape.read(inner);
     this.#elementsLeft = inner.#elementsLeft;
     this.#mapCount += inner.#mapCount;

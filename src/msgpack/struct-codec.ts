@@ -63,8 +63,11 @@ export function structCodec(
       const field = sorted[at];
       if (field !== undefined && from.takeBytes(field.key)) return at;
     }
-    const field = byName.get(from.text());
-    return field === undefined ? -1 : sorted.indexOf(field);
+    const name = from.text();
+    const field = byName.get(name);
+    if (field !== undefined) return sorted.indexOf(field);
+    from.onUnknownField?.(name, from);
+    return -1;
   };
   /** A struct counts with all of its fields: otherwise a message of few bytes could fill the memory. */
   const countFields = (from: MsgpackReader, count: number): number => {

@@ -1,6 +1,7 @@
 /** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import {
+  requireLocalScope,
   validateGatewayMode,
   type ConfigEntry,
   type ConfigEntryKind,
@@ -20,6 +21,8 @@ interface Rules<E> {
   readonly normalize?: (entry: E) => E;
   /** Returns Consul's text for the first error. */
   readonly validate?: (entry: E) => string | undefined;
+  /** Returns the parts that refer to a service in a namespace. */
+  readonly targets?: (entry: E) => readonly ({ readonly Namespace: string } | null)[] | null;
 }
 
 const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
@@ -31,9 +34,20 @@ const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
     normalize: (entry) => ({ ...entry, Name: GLOBAL }),
     validate: (entry) => validateProxyMode(entry) ?? validateAccessLogs(entry),
   },
-  "service-router": { normalize: normalizeRouter, validate: validateRouter },
-  "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },
-  "service-resolver": { validate: validateResolver },
+  "service-router": {
+    normalize: normalizeRouter,
+    validate: validateRouter,
+    targets: ({ Routes }) => (Routes ?? []).map(({ Destination }) => Destination),
+  },
+  "service-splitter": {
+    normalize: normalizeSplitter,
+    validate: validateSplitter,
+    targets: ({ Splits }) => Splits,
+  },
+  "service-resolver": {
+    validate: validateResolver,
+    targets: ({ Redirect, Failover }) => [Redirect, ...Object.values(Failover ?? {})],
+  },
   "ingress-gateway": {
     normalize: (entry) => ({
       ...entry,
@@ -59,7 +73,7 @@ const META_VALUE_MAX = 512;
 /**
  * Returns the entry as servers store it.
  *
- * @throws {RollcallError} `request/refused` with Consul's text
+ * @throws {RollcallError} `request/refused` with Consul's text; `request/bad` for another namespace
  */
 export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const rules = RULES[entry.Kind as ConfigEntryKind] as Rules<E>;
@@ -69,6 +83,7 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const error =
     rules.validate?.(normalized) ?? (normalized.Name === "" ? "Name is required" : undefined);
   if (error !== undefined) throw refused(error);
+  for (const target of rules.targets?.(normalized) ?? []) requireLocalScope(target ?? {});
   return normalized;
 }
 

@@ -5,6 +5,7 @@ import {
   normalizePermissions,
   precedenceOf,
   validatePermissions,
+  validateServiceName,
   WILDCARD,
 } from "../intentions/index.ts";
 
@@ -33,8 +34,8 @@ const NAME_MAX = 256;
 
 export function validateIntentions(entry: ServiceIntentions): string | undefined {
   const { Name, Sources, Meta } = entry;
-  if (Name === "") return "Name is required";
-  if (isPartialWildcard(Name)) return PARTIAL_WILDCARD;
+  const nameError = validateName(Name);
+  if (nameError !== undefined) return nameError;
   if (Name.length > NAME_MAX) return `Name exceeds maximum length ${NAME_MAX}`;
   if (!Sources?.length) return "At least one source is required";
   const sizeBytes = Sources.length * (INTENTION_BYTES + JSON.stringify([Name, Meta]).length);
@@ -53,14 +54,19 @@ export function validateIntentions(entry: ServiceIntentions): string | undefined
 }
 
 const DESCRIPTION_MAX = 512;
-const PARTIAL_WILDCARD = "Name: wildcard character '*' cannot be used with partial values";
-const isPartialWildcard = (name: string): boolean => name !== WILDCARD && name.includes(WILDCARD);
+
+function validateName(name: string): string | undefined {
+  if (name === "") return "Name is required";
+  return name !== WILDCARD && name.includes(WILDCARD)
+    ? "Name: wildcard character '*' cannot be used with partial values"
+    : validateServiceName(name);
+}
 
 function validateSource(source: Source, destination: string): string | undefined {
   const { Name, Action, Type, Description, LegacyMeta } = source;
   const permissions = source.Permissions ?? [];
-  if (Name === "") return "Name is required";
-  if (isPartialWildcard(Name)) return PARTIAL_WILDCARD;
+  const nameError = validateName(Name);
+  if (nameError !== undefined) return nameError;
   if (Description.length > DESCRIPTION_MAX) {
     return `Description exceeds maximum length ${DESCRIPTION_MAX}`;
   }

@@ -9,6 +9,12 @@ export {
   type IntentionSide,
 } from "./match-intentions.ts";
 export { entriesOf, entryOf, intentionsOf } from "./intention-entries.ts";
+export {
+  IntentionBody,
+  parseServiceName,
+  toLocalIntention,
+  validateServiceName,
+} from "./intention-names.ts";
 export { normalizeIntention } from "./validate-intention.ts";
 export {
   isAction,

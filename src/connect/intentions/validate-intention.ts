@@ -1,6 +1,7 @@
 /** Normalizes and validates intentions (Consul: agent/structs/intention.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import type { Intention, IntentionPermission } from "../../model/index.ts";
+import { validateServiceName } from "./intention-names.ts";
 import { WILDCARD } from "./match-intentions.ts";
 import { isAction, normalizePermissions, validatePermissions } from "./validate-permissions.ts";
 
@@ -58,6 +59,8 @@ function validateName(side: "Source" | "Destination", namespace: string, name: s
   if (name !== WILDCARD && name.includes(WILDCARD)) {
     return [`${side}Name: wildcard character '*' cannot be used with partial values`];
   }
+  const error = validateServiceName(name);
+  if (error !== undefined) return [`${side}${error}`];
   return namespace === "default" || namespace === WILDCARD
     ? []
     : [`${side}NS: Namespaces are a Consul Enterprise feature`];

@@ -2,13 +2,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import { bool, type Static, type TSchema } from "../../model/index.ts";
 import type { QueryMeta } from "../../rpc/index.ts";
-import {
-  DC_PARAMETERS,
-  READ_PARAMETERS,
-  refuseNamespace,
-  requireParameter,
-  tokenOf,
-} from "../query-options.ts";
+import { DC_PARAMETERS, READ_PARAMETERS, requireParameter, tokenOf } from "../query-options.ts";
 import { indexHeaders } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond } from "../response.ts";
@@ -26,7 +20,6 @@ export function aclOperation(operation: Omit<Operation, "query"> & Partial<Opera
       if (!request.config.acl.enabled) {
         throw new RollcallError("feature/disabled", "ACL support disabled");
       }
-      refuseNamespace(request);
       return operation.handle(request);
     },
   };

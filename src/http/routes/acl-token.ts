@@ -38,11 +38,6 @@ const readBody = jsonBodyReader(AclToken, {
 
 async function listTokens(request: HttpRequest): Promise<HttpResponse> {
   const { query } = request;
-  if (query.has("authmethod-ns")) {
-    const text =
-      'Invalid query parameter: "authmethod-ns" - Namespaces are a Consul Enterprise feature';
-    throw badRequest(`Bad request: ${text}`);
-  }
   const { value, meta } = await read(request, "ACL.TokenList", {
     ...queryOptions(request),
     IncludeLocal: true,
@@ -50,6 +45,7 @@ async function listTokens(request: HttpRequest): Promise<HttpResponse> {
     Policy: query.get("policy"),
     Role: query.get("role"),
     AuthMethod: query.get("authmethod"),
+    ServiceName: query.get("servicename"),
   });
   return respond(tokensBody(value), indexHeaders(meta));
 }
@@ -157,6 +153,7 @@ export const aclTokenRoutes = [
         policy: { description: "ID of a policy that the tokens must have", type: "text" },
         role: { description: "ID of a role that the tokens must have", type: "text" },
         authmethod: { description: "Auth method whose logins created the tokens", type: "text" },
+        servicename: { description: "Service identity that the tokens must have", type: "text" },
       },
       responses: { 200: { description: "The tokens", schema: TOKENS } },
       handle: listTokens,

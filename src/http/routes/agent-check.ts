@@ -10,12 +10,7 @@ import {
   type CheckStatus,
 } from "../../model/index.ts";
 import { callerOf } from "../permission.ts";
-import {
-  FILTER_PARAMETERS,
-  refuseNamespace,
-  TOKEN_PARAMETERS,
-  givenTokenOf,
-} from "../query-options.ts";
+import { FILTER_PARAMETERS, TOKEN_PARAMETERS, givenTokenOf } from "../query-options.ts";
 import { filteredHeaders } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { checkWithNonNullTags } from "../response-records.ts";
@@ -33,7 +28,6 @@ const readDefinition = jsonBodyReader(CheckDefinition, { unknown: "refuse" });
 const readUpdate = jsonBodyReader(CheckUpdate, { unknown: "refuse" });
 
 async function listChecks(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const matches = compileCheckFilter(request.query.get("filter"));
   const caller = await callerOf(request);
   const found = Object.create(null) as Record<string, HealthCheck>;
@@ -69,7 +63,6 @@ function isStatus(status: string): status is CheckStatus {
 }
 
 async function register(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const check = await readDefinition(request);
   if (check.Name === "") throw badRequest("Missing check name");
   if (check.Status !== "" && !isStatus(check.Status)) throw badRequest("Bad check status");
@@ -80,7 +73,6 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   if (request.pathParameter === "") throw new RollcallError("request/refused", "CheckID missing");
   await authorizeCheckChange(request, request.pathParameter);
   await request.context.agent.deregisterCheck(request.pathParameter);
@@ -90,7 +82,6 @@ async function deregister(request: HttpRequest): Promise<HttpResponse> {
 async function updateStatus(request: HttpRequest): Promise<HttpResponse> {
   const { Status, Output } = await readUpdate(request);
   if (!isStatus(Status)) throw badRequest(`Invalid check status: '${Status}'`);
-  refuseNamespace(request);
   await authorizeCheckChange(request, request.pathParameter);
   await request.context.agent.updateTtl(request.pathParameter, Status, Output);
   return EMPTY_RESPONSE;
@@ -107,7 +98,6 @@ function statusRoute(verb: string, status: CheckStatus): Route {
       query: { ...TOKEN_PARAMETERS, note: { description: "Output of the check", type: "text" } },
       responses: CHANGE_RESPONSES,
       handle: async (request) => {
-        refuseNamespace(request);
         await authorizeCheckChange(request, request.pathParameter);
         await request.context.agent.updateTtl(
           request.pathParameter,

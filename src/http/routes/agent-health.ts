@@ -23,7 +23,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { callerOf } from "../permission.ts";
-import { refuseNamespace, TOKEN_PARAMETERS } from "../query-options.ts";
+import { TOKEN_PARAMETERS } from "../query-options.ts";
 import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, textBody, type HttpResponse } from "../response.ts";
 import { defineRoute, type Operation, type Parameters } from "../route.ts";
@@ -125,7 +125,6 @@ async function getHealthById(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
   if (pathParameter === "")
     throw new RollcallError("request/refused", "Bad request: Missing serviceID");
-  refuseNamespace(request);
   const found = await readableService(request);
   if (found === undefined) {
     const reason = `ServiceId ${pathParameter} not found`;
@@ -145,7 +144,6 @@ async function getHealthByName(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
   if (pathParameter === "")
     throw new RollcallError("request/refused", "Bad request: Missing service Name");
-  refuseNamespace(request);
   const caller = await callerOf(request);
   const { agent } = request.context;
   const { nodeName } = request.config;

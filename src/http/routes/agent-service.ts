@@ -30,7 +30,6 @@ import {
   blockingOf,
   blockingTimeoutMs,
   FILTER_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   TOKEN_PARAMETERS,
   givenTokenOf,
@@ -121,7 +120,6 @@ const serviceBody = jsonBody(AgentService);
 const readDefinition = jsonBodyReader(ServiceDefinition, { unknown: "refuse" });
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const filter = request.query.get("filter");
   const matches = filter === "" ? undefined : compileFilter(filter, NodeService);
   const { authorizer } = await callerOf(request);
@@ -141,7 +139,6 @@ async function listServices(request: HttpRequest): Promise<HttpResponse> {
 /** With `hash`, a blocking query that waits until the definition has another hash. */
 async function getService(request: HttpRequest): Promise<HttpResponse> {
   const { MaxQueryTimeMs } = blockingOf(request);
-  refuseNamespace(request);
   const { agent, platform } = request.context;
   const hash = request.query.get("hash");
   if (hash !== "" && (await requireService(request)).contentHash === hash) {
@@ -161,7 +158,6 @@ async function requireService(request: HttpRequest): Promise<LocalService> {
 }
 
 async function register(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const service = await readDefinition(request);
   if (service.Name === "") throw badRequest("Missing service name");
   await authorizeService(request, service);
@@ -181,7 +177,6 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   if (request.pathParameter === "") throw new RollcallError("request/refused", "ServiceID missing");
   await authorizeServiceChange(request, request.pathParameter);
   await request.context.agent.deregisterService(request.pathParameter);
@@ -191,7 +186,6 @@ async function deregister(request: HttpRequest): Promise<HttpResponse> {
 async function setMaintenance(request: HttpRequest): Promise<HttpResponse> {
   const serviceId = requireParameter(request, "Missing service ID");
   const options = maintenanceOptions(request);
-  refuseNamespace(request);
   await authorizeServiceChange(request, serviceId);
   await request.context.agent.setServiceMaintenance(serviceId, options);
   return EMPTY_RESPONSE;

@@ -12,6 +12,7 @@ import {
   omitEmpty,
   pointer,
   RegisterRequest,
+  requireLocalScope,
   ServiceNode,
   struct,
   text,
@@ -28,7 +29,6 @@ import {
   nodeMetaFilters,
   queryOptions,
   READ_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   TOKEN_PARAMETERS,
   tokenOf,
@@ -94,14 +94,13 @@ function servicesWithNonNullTags({ Services }: NodeServices): NodeServices["Serv
 }
 
 async function register(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const body = await readRegistration(request);
+  requireLocalScope({ PeerName: body.Service?.PeerName ?? "" });
   await request.context.delegate.call("Catalog.Register", { ...body, Token: tokenOf(request) });
   return respond(doneBody(true));
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { Address: _obsolete, ...body } = await readDeregistration(request);
   await request.context.delegate.call("Catalog.Deregister", { ...body, Token: tokenOf(request) });
   return respond(doneBody(true));
@@ -131,7 +130,6 @@ async function listNodes(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = { ...queryOptions(request), NodeMetaFilters: nodeMetaFilters(request) };
   const { value, meta } = await read(request, "Catalog.ListServices", args);
   const cache = cacheHeaders(request, "Catalog.ListServices", args);
@@ -142,7 +140,6 @@ async function listInstances(
   request: HttpRequest,
   method: "Catalog.ServiceNodes" | "Catalog.ConnectNodes",
 ): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = {
     ...queryOptions(request),
     ...nearOf(request),
@@ -160,7 +157,6 @@ async function listInstances(
 }
 
 async function getNode(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Catalog.NodeServices", args);
   const translated = translateAddresses(
@@ -175,7 +171,6 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listNodeServices(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Catalog.NodeServiceList", args);
   const translated = translateAddresses(
@@ -193,7 +188,6 @@ const GATEWAY_SERVICES = list(GatewayService);
 const gatewayServicesBody = jsonBody(GATEWAY_SERVICES);
 
 async function listGatewayServices(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = {
     ...queryOptions(request),
     ServiceName: requireParameter(request, "Missing gateway name"),

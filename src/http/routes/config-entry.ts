@@ -29,7 +29,6 @@ import {
   LIST_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   tokenOf,
 } from "../query-options.ts";
@@ -62,7 +61,6 @@ const writtenBody = jsonBody(bool());
 
 async function putEntry(request: HttpRequest): Promise<HttpResponse> {
   const { query, context } = request;
-  refuseNamespace(request);
   const body = await request.readBody();
   request.reserveMemory(estimateDecodedBytes(body));
   const entry = decodeBody(body);
@@ -96,7 +94,6 @@ function decodeBody(body: Uint8Array): ConfigEntry {
 }
 
 async function getEntries(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const [Kind = "", ...names] = request.pathParameter.split("/");
   if (!isConfigEntryKind(Kind)) throw refused(`invalid config entry kind: ${Kind}`);
   const Name = names.join("/");

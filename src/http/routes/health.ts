@@ -19,7 +19,6 @@ import {
   NODE_META_PARAMETERS,
   nodeMetaFilters,
   queryOptions,
-  refuseNamespace,
   requireParameter,
 } from "../query-options.ts";
 import { cacheHeaders, discoveryHeaders, read } from "../read.ts";
@@ -71,14 +70,12 @@ const explainedBody = cachedJsonBody(EXPLAINED, ({ Nodes, Excluded }: Instances)
 const explainedForDnsBody = jsonBody(EXPLAINED_FOR_DNS);
 
 async function listNodeChecks(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Health.NodeChecks", args);
   return respond(checksBody(value), discoveryHeaders(meta, args));
 }
 
 async function listServiceChecks(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = {
     ...queryOptions(request),
     ...nearOf(request),
@@ -92,7 +89,6 @@ async function listServiceChecks(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listChecksInState(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = {
     ...queryOptions(request),
     ...nearOf(request),
@@ -107,7 +103,6 @@ async function listInstances(
   request: HttpRequest,
   method: "Health.ServiceNodes" | "Health.ConnectNodes" | "Health.IngressNodes",
 ): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { query } = request;
   const args = {
     ...queryOptions(request),
@@ -118,6 +113,7 @@ async function listInstances(
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
+    ...(query.get("peer") === "" ? {} : { PeerName: query.get("peer") }),
   };
   const { value, meta } = await read(request, method, args);
   const translated = translateAddresses(request, args.Datacenter, value, (found) => ({
@@ -161,6 +157,7 @@ const TAG = "Health";
 const SERVICE_PARAMETERS: Parameters = {
   ...INSTANCES_PARAMETERS,
   passing: { description: "Only healthy instances; true if empty", type: "boolean" },
+  peer: { description: "List the instances that this peer exports instead", type: "text" },
   explain: {
     description: "Also list the excluded instances and the reasons; with dns, for a DNS response",
     type: "text",

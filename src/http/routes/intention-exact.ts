@@ -2,10 +2,12 @@
  * `/v1/connect/intentions/exact` (Consul HTTP API, "Intentions - Connect"): intentions by their source and destination. Uses only
  * methods that servers of Consul 1.8 have too.
  */
+import { parseServiceName } from "../../connect/intentions/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { bool, foldCase, Intention, ZERO_INTENTION } from "../../model/index.ts";
-import { DC_PARAMETERS, queryOptions, READ_PARAMETERS } from "../query-options.ts";
-import { indexHeaders } from "../read.ts";
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { DC_PARAMETERS, queryOptions, READ_PARAMETERS, tokenOf } from "../query-options.ts";
+import { indexHeaders, sendRead } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
@@ -20,14 +22,20 @@ function pairOf({ query }: HttpRequest): Pair {
   for (const name of ["source", "destination"]) {
     if (query.get(name) === "") throw badRequest(`required query parameter '${name}' not set`);
   }
-  return { SourceName: query.get("source"), DestinationName: query.get("destination") };
+  return {
+    SourceName: parseServiceName(query.get("source")),
+    DestinationName: parseServiceName(query.get("destination")),
+  };
 }
 
 const trueBody = jsonBody(bool())(true);
 
-async function find(request: HttpRequest, { SourceName, DestinationName }: Pair) {
-  const query = { ...queryOptions(request), MinQueryIndex: 0, Filter: "" };
-  const { value, meta } = await request.context.delegate.call("Intention.List", query);
+async function find(
+  request: HttpRequest,
+  { SourceName, DestinationName }: Pair,
+  options = { ...DEFAULT_QUERY, Datacenter: request.query.get("dc"), Token: tokenOf(request) },
+) {
+  const { value, meta } = await sendRead(request, "Intention.List", { ...options, Filter: "" });
   const source = foldCase(SourceName);
   const destination = foldCase(DestinationName);
   const intention = value.Intentions.find(
@@ -37,7 +45,7 @@ async function find(request: HttpRequest, { SourceName, DestinationName }: Pair)
 }
 
 async function get(request: HttpRequest): Promise<HttpResponse> {
-  const { intention, meta } = await find(request, pairOf(request));
+  const { intention, meta } = await find(request, pairOf(request), queryOptions(request));
   if (intention !== undefined) return respond(intentionBody(intention), indexHeaders(meta));
   throw new RollcallError("request/not-found", "Intention not found");
 }

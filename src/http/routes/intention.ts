@@ -1,10 +1,16 @@
 /** `/v1/connect/intentions` and `/v1/agent/connect/authorize` (Consul HTTP API, "Intentions - Connect", "Connect - Agent"). */
 import { requireAccess } from "../../acl/index.ts";
-import { decidingIntention } from "../../connect/intentions/index.ts";
+import {
+  decidingIntention,
+  IntentionBody,
+  parseServiceName,
+  toLocalIntention,
+} from "../../connect/intentions/index.ts";
 import { parseSpiffeId, type SpiffeId } from "../../connect/csr/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
   bool,
+  goQuote,
   Intention,
   intentionText,
   list,
@@ -50,10 +56,12 @@ const createdBody = jsonBody(CreatedIntention);
 const checkBody = jsonBody(CheckResult);
 const trueBody = jsonBody(bool())(true);
 const authorizeBody = jsonBody(AuthorizeResult);
-export const readIntention = jsonBodyReader(Intention, {
+const readBody = jsonBodyReader(IntentionBody, {
   unknown: "refuse",
   errorPrefix: "Failed to decode request body: ",
 });
+export const readIntention = async (request: HttpRequest): Promise<Intention> =>
+  toLocalIntention(await readBody(request));
 const readAuthorizeRequest = jsonBodyReader(AuthorizeRequest, { unknown: "refuse" });
 
 async function listIntentions(request: HttpRequest): Promise<HttpResponse> {
@@ -117,10 +125,10 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
     throw refused("'by' parameter must be one of 'source' or 'destination'");
   }
   requireQueryParameter(request, "name");
-  const Names = request.query.all("name");
-  const query = { ...queryOptions(request), By, Names } as const;
+  const names = request.query.all("name");
+  const query = { ...queryOptions(request), By, Names: names.map(parseServiceName) } as const;
   const { value, meta } = await read(request, "Intention.Match", query);
-  const found = Names.map((name, i) => {
+  const found = names.map((name, i) => {
     const matches = value.Matches[i] ?? [];
     return [name, matches.length === 0 ? null : matches.map(withoutFallback)] as const;
   });
@@ -128,8 +136,10 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function checkIntentions(request: HttpRequest): Promise<HttpResponse> {
-  const Source = requireQueryParameter(request, "source");
-  const Destination = requireQueryParameter(request, "destination");
+  const type = request.query.get("source-type") || "consul";
+  if (type !== "consul") throw refused(`unsupported SourceType: ${goQuote(type)}`);
+  const Source = parseServiceName(requireQueryParameter(request, "source"));
+  const Destination = parseServiceName(requireQueryParameter(request, "destination"));
   const query = { ...queryOptions(request), Source, Destination };
   return respond(checkBody(await request.context.delegate.call("Intention.Check", query)));
 }
@@ -190,6 +200,7 @@ const MATCH: Parameters = {
   name: { description: "Name of a service", type: "text", repeatable: true },
 };
 const CHECK: Parameters = {
+  "source-type": { description: "Only `consul`", type: "text" },
   source: { description: "Name of the service that connects", type: "text" },
   destination: { description: "Name of the service that receives the connection", type: "text" },
 };

@@ -19,7 +19,6 @@ import {
   DC_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   toIndex,
 } from "../query-options.ts";
@@ -55,7 +54,6 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
   if (request.query.has("keys")) return listKeys(request, options);
   const recurse = request.query.has("recurse");
   if (!recurse && !request.query.has("count")) requireKey(request);
-  refuseNamespace(request);
   const args = { ...options, Key: request.pathParameter };
   if (request.query.has("count")) return countKeys(request, args);
   if (recurse && isPage(request)) return listPage(request, args);
@@ -76,7 +74,6 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listKeys(request: HttpRequest, options: QueryOptions): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { query, pathParameter } = request;
   // Consul accepts both spellings.
   const separator = query.get("seperator") || query.get("separator");
@@ -173,7 +170,6 @@ async function put(request: HttpRequest): Promise<HttpResponse> {
   const { query } = request;
   const options = queryOptions(request);
   const key = requireKey(request);
-  refuseNamespace(request);
   rejectCombined(request, ["cas", "acquire", "release"]);
   rejectCombined(request, ["fence", "ttl", "acquire", "release"]);
   const flags = query.has("flags") ? parseUnsigned(query.get("flags")) : 0n;
@@ -248,7 +244,6 @@ async function applyFenced(
 async function remove(request: HttpRequest): Promise<HttpResponse> {
   const { query } = request;
   const options = queryOptions(request);
-  refuseNamespace(request);
   rejectCombined(request, ["recurse", "cas"]);
   const key = query.has("recurse") ? request.pathParameter : requireKey(request);
   const cas = query.has("cas") ? parseUnsigned(query.get("cas")) : 0n;

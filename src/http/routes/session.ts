@@ -5,7 +5,6 @@ import {
   DC_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   tokenOf,
 } from "../query-options.ts";
@@ -49,7 +48,6 @@ const readSession = jsonBodyReader(Session, {
 });
 
 async function create(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const session = await readSession(request);
   const ID = await request.context.delegate.call("Session.Apply", {
     Datacenter: request.query.get("dc"),
@@ -79,7 +77,6 @@ function checksOf({ NodeChecks, Checks }: Session): Pick<Session, "NodeChecks" |
 }
 
 async function destroy(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const ID = requireParameter(request, "Missing session");
   await request.context.delegate.call("Session.Apply", {
     Datacenter: request.query.get("dc"),
@@ -91,7 +88,6 @@ async function destroy(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function renew(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { Datacenter, Token } = queryOptions(request);
   const SessionID = requireParameter(request, "Missing session");
   const found = await request.context.delegate.call("Session.Renew", {
@@ -104,7 +100,6 @@ async function renew(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getSession(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const options = queryOptions(request);
   const SessionID = requireParameter(request, "Missing session");
   const { value, meta } = await read(request, "Session.Get", { ...options, SessionID });
@@ -112,13 +107,11 @@ async function getSession(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listSessions(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { value, meta } = await read(request, "Session.List", queryOptions(request));
   return respond(sessionsBody(value), indexHeaders(meta));
 }
 
 async function listNodeSessions(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const options = queryOptions(request);
   const Node = requireParameter(request, "Missing node name");
   const { value, meta } = await read(request, "Session.NodeSessions", { ...options, Node });

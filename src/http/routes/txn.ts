@@ -5,6 +5,7 @@ import {
   DEFAULT_SERVICE,
   goQuote,
   isTxnWrite,
+  requireLocalScope,
   TxnResponse,
   ZERO_CHECK,
   ZERO_CHECK_DEFINITION,
@@ -126,6 +127,7 @@ function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullabl
 
 function serviceOp(op: NonNullable<ApiTxnOp["Service"]>): NonNullable<TxnOp["Service"]> {
   const { ContentHash: _hash, Datacenter: _datacenter, CreateIndex: _index, ...given } = op.Service;
+  requireLocalScope({ PeerName: given.PeerName });
   const Proxy = given.Proxy ?? DEFAULT_SERVICE.Proxy;
   const Connect = given.Connect ?? DEFAULT_SERVICE.Connect;
   return {

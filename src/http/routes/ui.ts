@@ -19,7 +19,6 @@ import {
   FILTER_PARAMETERS,
   queryOptions,
   READ_PARAMETERS,
-  refuseNamespace,
   requireParameter,
   tokenOf,
 } from "../query-options.ts";
@@ -70,13 +69,11 @@ const summariesBody = cachedJsonBody(
 );
 
 async function listNodes(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { value, meta } = await read(request, "Internal.NodeDump", queryOptions(request));
   return respond(nodesBody(value), indexHeaders(meta));
 }
 
 async function getNode(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Internal.NodeInfo", args);
   const [found] = value.Dump;
@@ -86,7 +83,6 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const { value, meta } = await read(request, "Internal.ServiceDump", queryOptions(request));
   return respond(summariesBody(value), indexHeaders(meta));
 }
@@ -174,7 +170,6 @@ async function listChanges(request: HttpRequest): Promise<HttpResponse> {
 const readAgentChange = jsonBodyReader(AgentChange, { unknown: "refuse" });
 
 async function changeAgent(request: HttpRequest): Promise<HttpResponse> {
-  refuseNamespace(request);
   const Node = requireParameter(request, "Missing node name");
   const change = await readAgentChange(request);
   const caller = { Datacenter: request.query.get("dc"), Token: tokenOf(request) };

@@ -5,12 +5,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import { any, list, map, type Static, type TSchema } from "../../model/index.ts";
 import type { QueryMeta } from "../../rpc/index.ts";
-import {
-  queryOptions,
-  READ_PARAMETERS,
-  refuseNamespace,
-  requireParameter,
-} from "../query-options.ts";
+import { queryOptions, READ_PARAMETERS, requireParameter } from "../query-options.ts";
 import { FAILED_READ_HEADERS, indexHeaders } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
@@ -60,10 +55,7 @@ function emptyRead<T extends TSchema>(
 ): Operation {
   const body = jsonBody(schema)(value);
   const handle: Operation["handle"] = async (request) => {
-    if (missing !== undefined) {
-      refuseNamespace(request);
-      requireParameter(request, missing);
-    }
+    if (missing !== undefined) requireParameter(request, missing);
     const options = queryOptions(request);
     request.errorHeaders = FAILED_READ_HEADERS;
     const meta = await emptyMeta(request, options.Datacenter);

@@ -22,7 +22,6 @@ import {
   NODE_META_PARAMETERS,
   nodeMetaFilters,
   queryOptions,
-  refuseNamespace,
   requireParameter,
   TAG_PARAMETERS,
 } from "../query-options.ts";
@@ -149,7 +148,6 @@ function watchKeys(request: HttpRequest): Promise<HttpResponse> {
 
 /** Returns options without index and wait time, because clients with the same options share a watch. */
 function watchOptions(request: HttpRequest): QueryOptions {
-  refuseNamespace(request);
   return { ...queryOptions(request), MinQueryIndex: 0, MaxQueryTimeMs: 0 };
 }
 

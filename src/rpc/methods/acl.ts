@@ -20,6 +20,7 @@ import {
   int,
   LegacyAcl,
   list,
+  matchesServiceIdentity,
   msgpackCodec,
   pointer,
   struct,
@@ -29,6 +30,7 @@ import {
 } from "../../model/index.ts";
 import {
   answer,
+  convertedQueryArgs,
   DATACENTER_ARGS,
   listAnswer,
   listReply,
@@ -41,7 +43,7 @@ import {
   unconvertedReply,
   type ReplyCodec,
 } from "./method.ts";
-import type { Answer, QueryOptions } from "./query.ts";
+import { toQuery, type Answer, type QueryOptions } from "./query.ts";
 
 export interface TokenQuery extends QueryOptions {
   readonly TokenID: string;
@@ -62,7 +64,22 @@ export interface TokenListQuery extends QueryOptions {
   readonly Policy: string;
   readonly Role: string;
   readonly AuthMethod: string;
+  /** Of a service identity. */
+  readonly ServiceName?: string;
 }
+const TOKEN_LIST_FIELDS = {
+  AuthMethod: text(),
+  IncludeGlobal: bool(),
+  IncludeLocal: bool(),
+  Policy: text(),
+  Role: text(),
+  ServiceName: extension(text()),
+};
+function tokenListFields(query: Omit<TokenListQuery, keyof QueryOptions>) {
+  const { AuthMethod, IncludeGlobal, IncludeLocal, Policy, Role, ServiceName = "" } = query;
+  return { AuthMethod, IncludeGlobal, IncludeLocal, Policy, Role, ServiceName };
+}
+
 export interface TokenBatch {
   readonly Tokens: readonly AclToken[];
   readonly Redacted: boolean;
@@ -148,14 +165,20 @@ export const ACL = {
     ),
   }),
   "ACL.TokenList": query<TokenListQuery, { readonly Tokens: readonly AclTokenListStub[] }>({
-    args: queryArgs({
-      AuthMethod: text(),
-      IncludeGlobal: bool(),
-      IncludeLocal: bool(),
-      Policy: text(),
-      Role: text(),
+    args: convertedQueryArgs(TOKEN_LIST_FIELDS, {
+      toWire: (args: TokenListQuery) => tokenListFields(args),
+      fromWire: (wire) => ({ ...toQuery(wire), ...tokenListFields(wire) }),
     }),
-    reply: listAnswer("Tokens", AclTokenListStub),
+    reply: answer(
+      { Tokens: list(AclTokenListStub) },
+      {
+        toWire: (value) => value,
+        // Servers of Consul 1.8 ignore `ServiceName`.
+        fromWire: ({ Tokens }, { ServiceName = "" }) => ({
+          Tokens: (Tokens ?? []).filter((token) => matchesServiceIdentity(token, ServiceName)),
+        }),
+      },
+    ),
   }),
   "ACL.TokenBatchRead": query<
     QueryOptions & { readonly AccessorIDs: readonly string[] | null },

@@ -13,6 +13,7 @@ import {
   NodeServices,
   pointer,
   RegisterRequest,
+  requireLocalScope,
   ServiceNode,
   struct,
   text,
@@ -127,7 +128,13 @@ const SERVICE_NODES = listAnswer("ServiceNodes", ServiceNode);
 export const CATALOG = {
   "Catalog.Register": method<RegisterRequest, void>({
     routing: "leader",
-    args: requestArgs(RegisterRequest),
+    args: {
+      ...requestArgs(RegisterRequest),
+      fromWire: (wire: RegisterRequest) => {
+        requireLocalScope({ PeerName: wire.Service?.PeerName ?? "" });
+        return wire;
+      },
+    },
     reply: NO_REPLY,
   }),
   "Catalog.Deregister": method<DeregisterRequest, void>({

@@ -30,6 +30,8 @@ import { NODE_QUERY, type NodeQuery, type Values, type WireQuery } from "./query
 export interface HealthServiceQuery extends ServiceQuery {
   /** "any" returns all instances; "not-critical" is the rule of DNS; "passing" is `?passing`. */
   readonly Status: "any" | "not-critical" | "passing";
+  /** Selects the instances that are imported from this peer. Only Consul's servers can have some. */
+  readonly PeerName?: string;
 }
 /** A reason why an instance is not in the result. An instance may have several. */
 export type Reason =
@@ -58,6 +60,7 @@ export interface Checks {
 const INSTANCE_QUERY = {
   ...SERVICE_QUERY,
   Status: extension(text<HealthServiceQuery["Status"] | "">()),
+  PeerName: extension(text()),
 };
 type WireInstanceQuery = WireQuery & Values<typeof INSTANCE_QUERY>;
 
@@ -68,10 +71,12 @@ const instanceArgs = (kind: "service" | "connect" | "ingress") =>
       Connect: kind === "connect",
       Ingress: kind === "ingress",
       Status: args.Status === "any" ? "" : args.Status,
+      PeerName: args.PeerName ?? "",
     }),
     fromWire: (wire) => ({
       ...toServiceQuery(wire),
       Status: wire.Status === "" ? "any" : wire.Status,
+      ...(wire.PeerName === "" ? {} : { PeerName: wire.PeerName }),
     }),
   });
 
@@ -109,8 +114,13 @@ const INSTANCES = answer(
         })),
       };
     },
-    fromWire: (wire, { Status }: HealthServiceQuery) => {
+    fromWire: (wire, { Status, PeerName }: HealthServiceQuery) => {
       const Nodes = wire.Nodes ?? [];
+      if (PeerName !== undefined) {
+        // Servers without peering ignore the name, and return local instances.
+        const imported = Nodes.filter(({ Service }) => Service.PeerName !== "");
+        return filterByStatus(imported, Status);
+      }
       if (wire.StatusKept !== 1) return filterByStatus(Nodes, Status);
       const Excluded = (wire.Excluded ?? []).map(({ Node, ServiceID, Reasons }) => ({
         Node,

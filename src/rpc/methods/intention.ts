@@ -6,6 +6,7 @@ import {
   list,
   msgpackCodec,
   pointer,
+  requireLocalScope,
   struct,
   text,
   type Static,
@@ -82,11 +83,12 @@ const matchArgs: ArgsCodec<IntentionMatch> = convertedQueryArgs(QUERY_FIELDS, {
     ...NO_FIELDS,
     Match: { Type: By, Entries: names.map((Name) => ({ Name, Namespace: "default" })) },
   }),
-  fromWire: (wire) => ({
-    ...toQuery(wire),
-    By: wire.Match?.Type ?? "destination",
-    Names: (wire.Match?.Entries ?? []).map(({ Name }) => Name),
-  }),
+  fromWire: (wire) => {
+    const entries = wire.Match?.Entries ?? [];
+    for (const entry of entries) requireLocalScope(entry);
+    const By = wire.Match?.Type ?? "destination";
+    return { ...toQuery(wire), By, Names: entries.map(({ Name }) => Name) };
+  },
 });
 
 const checkArgs: ArgsCodec<IntentionCheck> = convertedQueryArgs(QUERY_FIELDS, {
@@ -100,11 +102,11 @@ const checkArgs: ArgsCodec<IntentionCheck> = convertedQueryArgs(QUERY_FIELDS, {
       SourceType: "consul",
     },
   }),
-  fromWire: (wire) => ({
-    ...toQuery(wire),
-    Source: wire.Check?.SourceName ?? "",
-    Destination: wire.Check?.DestinationName ?? "",
-  }),
+  fromWire: (wire) => {
+    requireLocalScope(wire.Check ?? {});
+    const { SourceName: Source = "", DestinationName: Destination = "" } = wire.Check ?? {};
+    return { ...toQuery(wire), Source, Destination };
+  },
 });
 
 export const INTENTION = {

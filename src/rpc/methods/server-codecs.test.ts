@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { any, codecOf, MsgpackReader, MsgpackWriter, type AnyValue } from "../../msgpack/index.ts";
 import { decodeCall, serverCodecOf } from "./server-codecs.ts";
-import type { RpcHandlers } from "./table.ts";
+import { METHODS, type RpcHandlers } from "./table.ts";
 
 const REQUEST_ELEMENTS = 262_144;
 
@@ -74,3 +74,47 @@ test.each(["KVS.Apply", "Txn.Read"])(
     );
   },
 );
+
+const NODE = { Node: "n", Address: "10.0.0.1" };
+const intentions = (source: Record<string, AnyValue>): Uint8Array =>
+  encode("service-intentions", {
+    Entry: { Kind: "service-intentions", Name: "b", Sources: [{ Name: "a", ...source }] },
+  });
+
+test.each<[string, AnyValue, string]>([
+  ["Catalog.Register", { ...NODE, PeerName: "eu" }, "PeerName"],
+  ["Catalog.Register", { ...NODE, Service: { PeerName: "eu" } }, "PeerName"],
+  ["Catalog.Register", { ...NODE, Checks: [{ PeerName: "eu" }] }, "PeerName"],
+  ["Catalog.Deregister", { Node: "n", PeerName: "eu" }, "PeerName"],
+  ["Catalog.NodeServices", { Node: "n", PeerName: "eu" }, "PeerName"],
+  ["Catalog.ServiceNodes", { ServiceName: "db", PeerName: "eu" }, "PeerName"],
+  ["Internal.ServiceDump", { PeerName: "eu" }, "PeerName"],
+  ["KVS.Get", { Key: "a", Partition: "eu" }, "Partition"],
+  ["KVS.Get", { Key: "a", Namespace: "team" }, "Namespace"],
+  ["Txn.Apply", { Ops: [{ Node: { Node: { PeerName: "eu" } } }] }, "PeerName"],
+  ["Txn.Read", { Ops: [{ Service: { Service: { PeerName: "eu" } } }] }, "PeerName"],
+  ["PreparedQuery.Apply", { Query: { Service: { Peer: "eu" } } }, "Peer"],
+  ["PreparedQuery.ExecuteRemote", { Query: { Service: { SamenessGroup: "g" } } }, "SamenessGroup"],
+  ["Intention.Apply", { Intention: { SourcePeer: "eu" } }, "SourcePeer"],
+  ["Intention.Check", { Check: { SourcePartition: "eu" } }, "SourcePartition"],
+  ["Intention.Check", { Check: { SourceNS: "team" } }, "SourceNS"],
+  ["Intention.Match", { Match: { Entries: [{ Name: "a", Namespace: "team" }] } }, "Namespace"],
+  ["ConfigEntry.Apply", intentions({ Peer: "eu" }), "Peer"],
+  ["ConfigEntry.Apply", intentions({ SamenessGroup: "g" }), "SamenessGroup"],
+  ["ConfigEntry.Apply", intentions({ Permissions: [{ JWT: { Providers: [] } }] }), "JWT"],
+])("%s refuses a request that is not for local records: %#", async (method, args, field) => {
+  await expect(call(method, args)).rejects.toThrow(new RegExp(`^Invalid ${field}\\b`));
+});
+
+test("accepts empty and default scopes, and metadata with the names of such fields", async () => {
+  const args = { ...NODE, PeerName: "", Partition: "default", JWT: null, NodeMeta: { Peer: "eu" } };
+  await expect(call("Catalog.Register", args)).rejects.toThrow("server.call is not a function");
+});
+
+test("a server that does not know peers returns no instances for one", () => {
+  const { reply } = METHODS["Health.ServiceNodes"];
+  const Nodes = ["", "eu"].map((PeerName) => ({ Service: { PeerName } }));
+  const wire = reply.codec.decode(encode({ Nodes }));
+  const found = reply.fromWire?.(wire, { PeerName: "eu", Status: "any" } as never);
+  expect(found?.value.Nodes).toMatchObject([{ Service: { PeerName: "eu" } }]);
+});

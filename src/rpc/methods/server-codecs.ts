@@ -3,10 +3,12 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   COMMAND_BYTES_MAX,
   HASHED_CHARS_MAX,
+  isScopeField,
   refuseLargeCollections,
   refuseLongNames,
+  requireLocalScope,
 } from "../../model/index.ts";
-import type { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
+import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
 import { OPERATOR_ALIASES } from "./operator.ts";
@@ -71,8 +73,18 @@ export interface WriteReply {
 }
 export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<WriteReply>;
 
-/** @throws {RollcallError} `wire/malformed` for arguments of another method */
+/** Without such a field of a later Consul, a request would apply to other records, or allow more. Other fields are skipped. */
+function checkUnknownField(name: string, from: MsgpackReader): void {
+  if (name !== "JWT" && !isScopeField(name)) return;
+  const value = new MsgpackReader(from.bytes, from.offset);
+  if (value.takeNil()) return;
+  if (name === "JWT") throw refused("Invalid JWT: requirements for JWTs are not supported");
+  requireLocalScope({ [name]: value.text() });
+}
+
+/** @throws {RollcallError} `wire/malformed` for arguments of another method; `request/…` for a field that must not be ignored */
 export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall {
+  from.onUnknownField = checkUnknownField;
   const args = codec.args.read(from);
   const { offset: sizeBytes } = from;
   const { requestMaxBytes = WRITE_MAX_BYTES } = codec;

@@ -2,6 +2,7 @@
 import {
   list,
   msgpackCodec,
+  requireLocalScope,
   TxnError,
   TxnOp,
   TxnRequest,
@@ -24,13 +25,21 @@ export interface Transaction {
   readonly Ops: readonly TxnOp[];
 }
 
+/** @throws {RollcallError} `request/bad` for a service of a peer */
+function localOps(ops: TxnRequest["Ops"]): readonly TxnOp[] {
+  for (const { Service } of ops ?? []) {
+    if (Service !== null) requireLocalScope({ PeerName: Service.Service.PeerName });
+  }
+  return ops ?? [];
+}
+
 export const TXN = {
   /** The response lists an error for each operation that failed; then nothing was written. */
   "Txn.Apply": method<Transaction, TxnResponse>({
     routing: "leader",
     args: {
       ...requestArgs(TxnRequest),
-      fromWire: (wire: TxnRequest) => ({ ...wire, Ops: wire.Ops ?? [] }),
+      fromWire: (wire: TxnRequest) => ({ ...wire, Ops: localOps(wire.Ops) }),
     },
     reply: unconvertedReply(msgpackCodec(TxnResponse)),
   }),
@@ -41,7 +50,7 @@ export const TXN = {
       {
         toWire: ({ Ops }) => ({ Ops }),
         // A transaction never blocks.
-        fromWire: (wire) => ({ ...toQuery(wire), MinQueryIndex: 0, Ops: wire.Ops ?? [] }),
+        fromWire: (wire) => ({ ...toQuery(wire), MinQueryIndex: 0, Ops: localOps(wire.Ops) }),
       },
     ),
     reply: answer(

@@ -3,6 +3,7 @@ import { requireAccess } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   isExpired,
+  matchesServiceIdentity,
   REDACTED_SECRET,
   validateUuid,
   ZERO_TOKEN,
@@ -48,18 +49,20 @@ const readTokens = queryHandler(({ AccessorIDs }: BatchArgs) => ({
 type BatchArgs = Parameters<Handlers<"ACL">["ACL.TokenBatchRead"]>[1];
 
 const listTokens = queryHandler((args: TokenListQuery) => {
-  const { IncludeGlobal, IncludeLocal, Policy, Role, AuthMethod } = args;
-  if ([Policy, Role, AuthMethod].filter((filter) => filter !== "").length > 1) {
-    throw refused("can only filter by one of policy, role, or methodName at a time");
+  const { IncludeGlobal, IncludeLocal, Policy, Role, AuthMethod, ServiceName = "" } = args;
+  if ([Policy, Role, AuthMethod, ServiceName].filter((filter) => filter !== "").length > 1) {
+    const service = ServiceName === "" ? "" : "serviceName, ";
+    throw refused(`can only filter by one of policy, role, ${service}or methodName at a time`);
   }
   const isListed = (token: AclToken): boolean =>
     (token.Local ? IncludeLocal : IncludeGlobal) &&
     (Policy === "" || hasLink(token.Policies, Policy)) &&
     (Role === "" || hasLink(token.Roles, Role)) &&
+    matchesServiceIdentity(token, ServiceName) &&
     (AuthMethod === "" || token.AuthMethod === AuthMethod);
   const scope = `${IncludeGlobal} ${IncludeLocal}`;
   return {
-    cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod),
+    cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod, ServiceName),
     evaluate: ({ acl }) => ({ Tokens: acl.tokens().filter(isListed).map(stubOf) }),
     ...TOKEN_RESULT,
     weight: ({ Tokens }) => Tokens.length / 4,

@@ -109,6 +109,7 @@ function instancesQuery(
       method,
       nodes.cacheKey,
       args.ServiceName,
+      args.PeerName ?? "",
       args.Status,
       JSON.stringify(args.ServiceTags),
       metaCacheKey(args.NodeMetaFilters),
@@ -120,7 +121,8 @@ function instancesQuery(
       const Nodes: CheckServiceNode[] = [];
       const Excluded: ExcludedInstance[] = [];
       const join = new InstanceJoin(view, withNonNullServiceTags);
-      for (const record of withCentralConfig(view, args, caller, instances(view))) {
+      const records = args.PeerName === undefined ? instances(view) : [];
+      for (const record of withCentralConfig(view, args, caller, records)) {
         if (!nodes.has(record.Node)) continue;
         const found = join.get(record);
         if (found === undefined) continue;

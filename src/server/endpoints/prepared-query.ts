@@ -11,6 +11,7 @@ import {
   memoryUpTo,
   oncePer,
   parseDuration,
+  requireLocalScope,
   validateMetadata,
   validateUuidPrefix,
   type CheckServiceNode,
@@ -121,6 +122,7 @@ async function write(
   if (Op !== "delete") {
     const fault = faultOf(given);
     if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
+    for (const target of given.Service.Failover.Targets ?? []) requireLocalScope(target);
     // A query without a name needs no permission, so it must not fill the log before it is refused.
     requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
   }
@@ -157,7 +159,10 @@ function faultOf({
     return `Bad Token '${Token}', it looks like a query definition with a redacted token was submitted`;
   }
   if (Service.Service === "") return "Must provide a Service name to query";
-  const { NearestN } = Service.Failover;
+  const { NearestN, Datacenters, Targets } = Service.Failover;
+  if (Targets?.length && (NearestN !== 0 || Datacenters?.length)) {
+    return "Targets cannot be populated with NearestN or Datacenters";
+  }
   if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
   return validateMetadata(Service.NodeMeta, { allowConsulPrefix: true }) ?? ttlFault(DNS.TTL);
 }
@@ -205,9 +210,10 @@ async function failOver(
   args: PreparedQueryExecution,
   local: Answer<PreparedQueryResult>,
 ): Promise<Answer<PreparedQueryResult>> {
-  const { NearestN, Datacenters } = query.Service.Failover;
+  const { NearestN, Datacenters, Targets } = query.Service.Failover;
   const others = datacenters.names().filter((name) => name !== datacenter);
-  const named = (Datacenters ?? []).filter((name) => others.includes(name));
+  const targets = (Targets ?? []).filter(({ Peer }) => Peer === "").map((one) => one.Datacenter);
+  const named = [...(Datacenters ?? []), ...targets].filter((name) => others.includes(name));
   let answer = local;
   let Failovers = 0;
   for (const Datacenter of new Set([...others.slice(0, Math.max(0, NearestN)), ...named])) {

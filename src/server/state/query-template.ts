@@ -139,6 +139,11 @@ function mapTexts(service: ServiceQuery, map: MapText): ServiceQuery {
     Failover: {
       ...Failover,
       Datacenters: list(Failover.Datacenters, "Service.Failover.Datacenters"),
+      Targets:
+        Failover.Targets?.map((target, i) => ({
+          ...target,
+          Datacenter: map(target.Datacenter, `Service.Failover.Targets[${i}].Datacenter`),
+        })) ?? null,
     },
     OnlyPassing: service.OnlyPassing,
     IgnoreCheckIDs: list(service.IgnoreCheckIDs, "Service.IgnoreCheckIDs"),

@@ -1,0 +1,173 @@
+/** Requests that name a namespace, a partition or a peer never read or change local records by mistake. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { ROUTES } from "../http/routes/routes.ts";
+import { startTestAgent, type TestAgent } from "./testkit.ts";
+
+let agent: TestAgent;
+beforeAll(async () => {
+  agent = await startTestAgent(
+    'acl { enabled = true tokens { master = "root" default = "root" } }',
+  );
+  await agent.platform.clock.run(1000);
+  await send("PUT /v1/catalog/register", { ...NODE, Service: { Service: "db" } });
+});
+afterAll(() => agent[Symbol.asyncDispose]());
+
+const NODE = { Node: "n", Address: "10.0.0.1" };
+const INTENTIONS = "/v1/connect/intentions";
+
+async function send(line: string, body?: unknown, headers = {}): Promise<string> {
+  const [method = "", path = ""] = line.split(" ");
+  const response = await agent.platform.clock.until(
+    agent.send({ method, path, headers, body: body === undefined ? "" : JSON.stringify(body) }),
+  );
+  return `${response.status} ${response.body.trim()}`;
+}
+
+test.each(["default/", "default/default/", "Default/"])(
+  "an intention for %sa denies connections of a",
+  async (prefix) => {
+    const [a, b] = [`${prefix}a`, `${prefix}b`];
+    const exact = `${INTENTIONS}/exact?source=${a}&destination=${b}`;
+    const check = `${INTENTIONS}/check?source=a&destination=b`;
+    for (const create of [
+      () => send(`PUT ${exact}`, { Action: "deny", SourcePartition: "default" }),
+      () => send(`POST ${INTENTIONS}`, { SourceName: a, DestinationName: b, Action: "deny" }),
+    ]) {
+      expect(await agent.get(check)).toEqual({ Allowed: true });
+      expect(await create()).toMatch(/^200/);
+      expect(await agent.get(check)).toEqual({ Allowed: false });
+      expect(await agent.get(`${INTENTIONS}/check?source=${a}&destination=${b}`)).toEqual({
+        Allowed: false,
+      });
+      const stored = { SourceName: "a", DestinationName: "b" };
+      expect(await agent.get(exact)).toMatchObject(stored);
+      expect(await agent.get(`${INTENTIONS}/match?by=source&name=${a}`)).toMatchObject({
+        [a]: [stored],
+      });
+      await send(`DELETE ${exact}`);
+    }
+    expect(await agent.get(INTENTIONS)).toEqual([]);
+  },
+);
+
+test.each([
+  ["team/a", "Namespaces are a Consul Enterprise feature"],
+  ["eu/default/a", "Partitions are a Consul Enterprise feature"],
+  ["peer:eu/a", "cluster peering is not supported"],
+  ["default/default/default/a", "at most two '/'"],
+])("refuses %s in intentions", async (name, reason) => {
+  const pair = `source=${name}&destination=b`;
+  for (const response of [
+    await send(`PUT ${INTENTIONS}/exact?${pair}`, { Action: "allow" }),
+    await send(`GET ${INTENTIONS}/exact?${pair}`),
+    await send(`DELETE ${INTENTIONS}/exact?${pair}`),
+    await send(`GET ${INTENTIONS}/check?${pair}`),
+    await send(`GET ${INTENTIONS}/match?by=source&name=${name}`),
+    await send(`POST ${INTENTIONS}`, { SourceName: "a", DestinationName: name, Action: "allow" }),
+  ]) {
+    expect(response).toMatch(new RegExp(`^400 .*${reason}`));
+  }
+});
+
+test.each(["SourceNS", "SourcePartition", "DestinationPartition", "SourcePeer"])(
+  "refuses an intention with another %s",
+  async (field) => {
+    const body = { SourceName: "a", DestinationName: "b", Action: "allow", [field]: "eu" };
+    expect(await send(`POST ${INTENTIONS}`, body)).toMatch(/^[45]00 .*(Enterprise|peering)/s);
+  },
+);
+
+const sources = (source: object) => ({
+  Kind: "service-intentions",
+  Name: "b",
+  Sources: [{ Name: "a", Action: "deny", ...source }],
+});
+const resolver = (fields: object) => ({ Kind: "service-resolver", Name: "b", ...fields });
+const OTHER = { Service: "db", Namespace: "team" };
+
+test.each<[object, string]>([
+  [sources({ Name: "default/a" }), "Sources[0].Name must be the name of a service"],
+  [{ ...sources({}), Name: "default/b" }, "Name must be the name of a service"],
+  [sources({ Peer: "eu" }), 'invalid config key "Sources[0].Peer"'],
+  [sources({ Partition: "eu" }), 'invalid config key "Sources[0].Partition"'],
+  [sources({ SamenessGroup: "eu" }), 'invalid config key "Sources[0].SamenessGroup"'],
+  [resolver({ Redirect: { Peer: "eu" } }), 'invalid config key "Redirect.Peer"'],
+  [resolver({ Redirect: OTHER }), "Namespaces are"],
+  [resolver({ Failover: { "*": OTHER } }), "Namespaces are"],
+  [{ Kind: "service-router", Name: "b", Routes: [{ Destination: OTHER }] }, "Namespaces are"],
+  [{ Kind: "service-splitter", Name: "b", Splits: [{ ...OTHER, Weight: 100 }] }, "Namespaces are"],
+])("refuses the config entry %j", async (entry, reason) => {
+  expect(await send("PUT /v1/config", entry)).toContain(reason);
+});
+
+test("lists only the tokens with a service identity", async () => {
+  for (const ServiceName of ["web", "db"]) {
+    await send("PUT /v1/acl/token", { ServiceIdentities: [{ ServiceName }] });
+  }
+  expect(await agent.get("/v1/acl/tokens?servicename=WEB")).toMatchObject([
+    { ServiceIdentities: [{ ServiceName: "web" }] },
+  ]);
+  expect(await send("GET /v1/acl/tokens?servicename=web&authmethod=x")).toContain("only filter");
+});
+
+test("a peer has no instances of a local service", async () => {
+  expect(await agent.get("/v1/health/service/db")).toHaveLength(1);
+  expect(await agent.get("/v1/health/service/db?peer=other")).toEqual([]);
+  expect(await agent.get("/v1/health/service/db?peer=other&explain")).toEqual({
+    Instances: [],
+    Excluded: [],
+  });
+});
+
+const OPERATIONS = ROUTES.flatMap(({ prefix, parameter, operations }) =>
+  [...operations].map(([method, { query }]) => ({
+    line: `${method} ${prefix}${parameter === undefined ? "" : "x"}`,
+    hasPeer: "peer" in query,
+  })),
+);
+
+test("every operation refuses another namespace, partition or sameness group, and a peer that it cannot query", async () => {
+  for (const { line, hasPeer } of OPERATIONS) {
+    const responses = [
+      await send(`${line}?partition=x`),
+      await send(line, undefined, { "X-Consul-Partition": "x" }),
+      await send(`${line}?ns=x`),
+      await send(line, undefined, { "X-Consul-Namespace": "x" }),
+      await send(`${line}?sameness-group=x`),
+      ...(hasPeer ? [] : [await send(`${line}?peer=x`)]),
+    ];
+    for (const response of responses) expect(response, line).toMatch(/^400 Invalid (query|header)/);
+  }
+});
+
+test("accepts the default namespace and partition only where Consul does", async () => {
+  expect(await send("GET /v1/status/leader?ns=default&partition=default")).toMatch(/^200/);
+  expect(await send("GET /v1/kv/a?partition=default")).toBe(
+    '400 Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature',
+  );
+});
+
+const IMPORTED = { ID: "db", Service: "db", PeerName: "eu" };
+const failover = (target: object) => ({
+  Name: "q",
+  Service: { Service: "db", Failover: { Targets: [target] } },
+});
+
+test.each<[string, unknown]>([
+  ["PUT /v1/catalog/register", { ...NODE, Service: IMPORTED }],
+  ["PUT /v1/catalog/register", { ...NODE, PeerName: "eu" }],
+  ["PUT /v1/catalog/register", { ...NODE, Partition: "eu" }],
+  ["PUT /v1/catalog/deregister", { Node: "n", PeerName: "eu" }],
+  ["PUT /v1/txn", [{ Service: { Verb: "get", Node: "n", Service: IMPORTED } }]],
+  ["PUT /v1/txn", [{ Service: { Verb: "delete", Node: "n", Service: IMPORTED } }]],
+  ["PUT /v1/txn", [{ Node: { Verb: "delete", Node: { Node: "n", PeerName: "eu" } } }]],
+  ["PUT /v1/txn", [{ KV: { Verb: "get", Key: "a", Partition: "eu" } }]],
+  ["PUT /v1/agent/service/register", { Name: "db", Partition: "eu" }],
+  ["POST /v1/query", { Name: "q", Service: { Service: "db", Peer: "eu" } }],
+  ["POST /v1/query", failover({ Peer: "eu" })],
+  ["POST /v1/query", failover({ Partition: "eu" })],
+])("%s refuses %j", async (line, body) => {
+  expect(await send(line, body)).toMatch(/^[45]00 .*(Peer|Partition)/);
+  expect(await agent.get("/v1/catalog/service/db")).toHaveLength(1);
+});

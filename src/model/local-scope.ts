@@ -1,0 +1,49 @@
+/**
+ * The fields that place a record in a namespace, a partition, a peer or a sameness group. Rollcall has only local records, so
+ * a request with such a field would read or change another record than the one that it names.
+ */
+import { RollcallError } from "../errors/index.ts";
+import { goQuote } from "./go-strconv.ts";
+
+/** Why each scope is refused. The first two texts are Consul's. */
+export const SCOPE_REASONS = {
+  namespace: "Namespaces are a Consul Enterprise feature",
+  partition: "Partitions are a Consul Enterprise feature",
+  samenessGroup: "Sameness groups are a Consul Enterprise feature",
+  peer: "cluster peering is not supported",
+} as const;
+export type Scope = keyof typeof SCOPE_REASONS;
+
+const SCOPES = {
+  Namespace: "namespace",
+  SourceNS: "namespace",
+  DestinationNS: "namespace",
+  Partition: "partition",
+  SourcePartition: "partition",
+  DestinationPartition: "partition",
+  SamenessGroup: "samenessGroup",
+  SourceSamenessGroup: "samenessGroup",
+  Peer: "peer",
+  PeerName: "peer",
+  SourcePeer: "peer",
+} as const satisfies Readonly<Record<string, Scope>>;
+type ScopeField = keyof typeof SCOPES;
+
+export const isScopeField = (name: string): name is ScopeField => Object.hasOwn(SCOPES, name);
+
+export const isLocalScope = (scope: Scope, value: string): boolean =>
+  value === "" ||
+  ((scope === "namespace" || scope === "partition") && value.toLowerCase() === "default");
+
+/** Characters of a value in an error text. */
+const QUOTED_CHARS = 200;
+
+/** @throws {RollcallError} `request/bad` if one of the fields names another scope than the local one */
+export function requireLocalScope(fields: { readonly [F in ScopeField]?: string }): void {
+  for (const field of Object.keys(fields).filter(isScopeField)) {
+    const value = fields[field] ?? "";
+    if (isLocalScope(SCOPES[field], value)) continue;
+    const text = `Invalid ${field} ${goQuote(value.slice(0, QUOTED_CHARS))}`;
+    throw new RollcallError("request/bad", `${text}: ${SCOPE_REASONS[SCOPES[field]]}`);
+  }
+}

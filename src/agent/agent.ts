@@ -259,7 +259,7 @@ async function startTls(
   logger: Logger,
 ): Promise<TlsConfigurator> {
   const loaded = await loadTls(platform.disk, config.tls);
-  for (const warning of tlsWarnings(loaded, config.ports.https)) logger.warn(warning);
+  for (const warning of tlsWarnings(loaded, config.ports)) logger.warn(warning);
   return new TlsConfigurator({ platform, logger, config, loaded });
 }
 

@@ -109,6 +109,12 @@ test("server selects the role; bootstrap and bootstrap_expect determine how a cl
   }
 });
 
+test("-dev starts with -bootstrap-expect=1", async () => {
+  const argv = ["-dev", "-server", "-bootstrap-expect=1"];
+  await using running = await startTestAgent("", { argv });
+  expect(await running.get("/v1/status/leader")).toBe("127.0.0.1:8300");
+});
+
 test("data_dir stores the node's ID and the agent's services", async () => {
   const platform = simPlatform({ seed: "data", hostname: "n1" });
   const settings = 'server = true, bootstrap = true, data_dir = "/data"';

@@ -62,6 +62,14 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
     'config_entries { bootstrap { kind = "service-splitter" name = "web" } }',
     "config_entries.bootstrap[0]: no splits configured",
   ],
+  [
+    'server = true connect { ca_provider = "vault" }',
+    'connect.ca_provider "vault" is not supported',
+  ],
+  [
+    'server = true connect { ca_config { leaf_cert_ttl = "1m" } }',
+    "connect.ca_config: error configuring provider: leaf cert TTL must be greater",
+  ],
   // Services and checks.
   ["service { port = 80 }", 'Failed to register service "": Missing service name'],
   ['service { name = "web" address = "0.0.0.0" }', "Invalid service address"],
@@ -96,7 +104,7 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   ['retry_join_wan = ["provider=zz"]', "retry_join_wan: unknown provider zz"],
   [
     "connect { enable_mesh_gateway_wan_federation = true }",
-    "connect.enable_mesh_gateway_wan_federation is not supported yet",
+    "connect.enable_mesh_gateway_wan_federation is not supported",
   ],
 ])("%s: %s", async (hcl, error, files = {}) => {
   const refusal = await validate(await machineWith(hcl, files));

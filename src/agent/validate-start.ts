@@ -32,6 +32,10 @@ export async function validateStart(platform: Platform, config: RuntimeConfig): 
     const { validateAutoConfig } = await import("../server/index.ts");
     await validateAutoConfig(config);
   }
+  if (config.server && Object.keys(config.connect.caConfig).length > 0) {
+    const { validateCaConfig } = await import("../server/index.ts");
+    await validateCaConfig(config);
+  }
   for (const pool of poolsOf(config)) {
     await ifReadable(readKeyring(disk, noLogger, config, pool));
     validateMemberName(poolNodeName(config, pool));

@@ -10,7 +10,7 @@ import type { Platform } from "../platform/index.ts";
 import { deriveAddresses, deriveRecursors } from "./addresses.ts";
 import { combineErrors } from "./decode.ts";
 import { deriveAcl } from "./derive-acl.ts";
-import { deriveTls } from "./derive-tls.ts";
+import { defaultGrpcPorts, deriveTls, wantsGrpcTls } from "./derive-tls.ts";
 import { deriveAutoConfig } from "./derive-auto-config.ts";
 import { deriveAudit } from "./derive-audit.ts";
 import { deriveConnect } from "./derive-connect.ts";
@@ -70,6 +70,10 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   }
   for (const [field, value] of Object.entries(tls)) {
     putAt(copied, `tls.${field}` as RuntimePath, value);
+  }
+  const grpcPorts = defaultGrpcPorts(settings, wantsGrpcTls(tls, settings), devMode);
+  for (const [name, port] of Object.entries(grpcPorts)) {
+    putAt(copied, `ports.${name}` as RuntimePath, port);
   }
   for (const [pool, poolAddresses] of Object.entries(pools)) {
     for (const [field, value] of Object.entries(poolAddresses)) {

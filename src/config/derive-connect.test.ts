@@ -38,7 +38,7 @@ test("a development agent has a certificate authority", async () => {
 });
 
 test("connect.ca_config has the names of the API", async () => {
-  const { config } = await load(
+  const { config, warnings } = await load(
     "-server",
     `-hcl=connect { enabled = true ca_config { leaf_cert_ttl = "24h" PrivateKeyType = "rsa" private_key_bits = 4096 other = "x" } }`,
   );
@@ -48,13 +48,11 @@ test("connect.ca_config has the names of the API", async () => {
     PrivateKeyBits: 4096,
     other: "x",
   });
+  expect(warnings).toEqual([expect.stringContaining("connect.ca_config.other has no effect")]);
 });
 
-test("another connect.ca_provider disables the authority, with a warning", async () => {
-  const hcl = 'connect { enabled = true ca_provider = "vault" }';
-  const { config, warnings } = await load("-server", `-hcl=${hcl}`);
-  expect(config.connect.isEnabled).toBe(false);
-  expect(warnings).toEqual([
-    'connect.ca_provider "vault" is not supported: the servers issue no certificates for the service mesh',
-  ]);
+test.each(["vault", "aws-pca"])("refuses connect.ca_provider %s", async (provider) => {
+  await expect(load("-server", `-hcl=connect { ca_provider = "${provider}" }`)).rejects.toThrow(
+    `connect.ca_provider "${provider}" is not supported`,
+  );
 });

@@ -1,21 +1,21 @@
 /** Derives the settings of the service mesh from `connect.*`. */
-import type { PlainMap } from "../hcl/index.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
 
-/** The names that the API has for the settings of `connect.ca_config`. */
-const API_NAMES: Readonly<Record<string, string>> = {
-  cluster_id: "ClusterID",
-  csr_max_concurrent: "CSRMaxConcurrent",
-  csr_max_per_second: "CSRMaxPerSecond",
-  intermediate_cert_ttl: "IntermediateCertTTL",
-  leaf_cert_ttl: "LeafCertTTL",
-  private_key: "PrivateKey",
-  private_key_bits: "PrivateKeyBits",
-  private_key_type: "PrivateKeyType",
-  root_cert: "RootCert",
-  rotation_period: "RotationPeriod",
-};
+/** The settings of `connect.ca_config`, by their names in the API. Files can also have them in snake_case. */
+const API_NAMES = [
+  "ClusterID",
+  "CSRMaxConcurrent",
+  "CSRMaxPerSecond",
+  "IntermediateCertTTL",
+  "LeafCertTTL",
+  "PrivateKey",
+  "PrivateKeyBits",
+  "PrivateKeyType",
+  "RootCert",
+  "RootCertTTL",
+  "RotationPeriod",
+];
 
 export function deriveConnect(settings: Settings, warnings: string[]): RuntimeConfig["connect"] {
   const signsClientAgents = settings.flag("server") && settings.flag("auto_encrypt.allow_tls");
@@ -25,19 +25,28 @@ export function deriveConnect(settings: Settings, warnings: string[]): RuntimeCo
     signsClientAgents ||
     settings.flag("auto_config.authorization.enabled");
   const isEnabled = isRequested || hasAuthorityByDefault(settings);
-  const provider = settings.text("connect.ca_provider");
-  if (isEnabled && settings.flag("server") && !["", "consul"].includes(provider)) {
-    warnings.push(
-      `connect.ca_provider "${provider}" is not supported: the servers issue no certificates for the service mesh`,
-    );
-    return { isEnabled: false, isRequested, signsClientAgents, caConfig: {} };
-  }
+  return {
+    isEnabled,
+    isRequested,
+    signsClientAgents,
+    caConfig: deriveCaConfig(settings, warnings),
+  };
+}
+
+function deriveCaConfig(settings: Settings, warnings: string[]): Record<string, unknown> {
   const block = settings.get("connect.ca_config");
-  const config: PlainMap = isPlainMap(block) ? block : {};
-  const caConfig = Object.fromEntries(
-    Object.entries(config).map(([name, value]) => [API_NAMES[name] ?? name, value]),
-  );
-  return { isEnabled, isRequested, signsClientAgents, caConfig };
+  const entries = Object.entries(isPlainMap(block) ? block : {}).map(([given, value]) => {
+    const name = API_NAMES.find(
+      (one) => one.toLowerCase() === given.toLowerCase().replaceAll("_", ""),
+    );
+    if (name === undefined) {
+      warnings.push(
+        `connect.ca_config.${given} has no effect in this version: the built-in provider has no such setting`,
+      );
+    }
+    return [name ?? given, value] as const;
+  });
+  return Object.fromEntries(entries);
 }
 
 /**

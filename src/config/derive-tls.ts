@@ -8,16 +8,17 @@ import type { Settings } from "./settings.ts";
 export function deriveTls(
   settings: Settings,
   nodeName: string,
-): Pick<TlsConfig, "rpc" | "https" | "serverName" | "autoCertificate"> {
-  const verifyServerHostname = flag(settings, "internal_rpc", "verify_server_hostname", []);
+): Pick<TlsConfig, "rpc" | "https" | "grpc" | "serverName" | "autoCertificate"> {
+  const verifyServerHostname = flag(settings, "internal_rpc", "verify_server_hostname");
   return {
     rpc: {
-      ...settingsOf(settings, "internal_rpc", "verify_incoming_rpc"),
+      ...settingsOf(settings, "internal_rpc"),
       verifyServerHostname,
       // A name can only be verified with TLS.
-      verifyOutgoing: verifyServerHostname || flag(settings, "internal_rpc", "verify_outgoing", []),
+      verifyOutgoing: verifyServerHostname || flag(settings, "internal_rpc", "verify_outgoing"),
     },
-    https: settingsOf(settings, "https", "verify_incoming_https"),
+    https: settingsOf(settings, "https"),
+    grpc: settingsOf(settings, "grpc"),
     serverName: settings.text("server_name") || nodeName,
     autoCertificate: deriveAutoCertificate(settings),
   };
@@ -33,34 +34,65 @@ function deriveAutoCertificate(settings: Settings): TlsConfig["autoCertificate"]
   };
 }
 
-type Block = "internal_rpc" | "https";
+const DEV_GRPC_PORT = 8502;
+const GRPC_TLS_PORT = 8503;
 
-function settingsOf(settings: Settings, block: Block, verifyKey: string): TlsSettings {
-  const text = (name: string): string =>
-    settings.text(`tls.${block}.${name}`) ||
-    settings.text(`tls.defaults.${name}`) ||
-    settings.text(name);
+/** Whether the configuration asks for TLS on the gRPC port, which Consul before 1.14 served on `ports.grpc`. */
+export const wantsGrpcTls = (
+  tls: Pick<TlsConfig, "grpc" | "autoCertificate">,
+  settings: Settings,
+): boolean =>
+  tls.grpc.certFile !== "" ||
+  (tls.autoCertificate.isEnabled && settings.flag("tls.grpc.use_auto_cert"));
+
+/**
+ * Returns the gRPC ports that the configuration omits. Consul opens port 8503 on all servers. Here, a server without a
+ * certificate does not, because every handshake would fail.
+ */
+export function defaultGrpcPorts(
+  settings: Settings,
+  isTlsWanted: boolean,
+  devMode: boolean,
+): { readonly grpc?: number; readonly grpcTls?: number } {
+  const hasTlsPort = isTlsWanted && settings.flag("server") && !settings.has("ports.grpc_tls");
+  const hasPlainPort = !isTlsWanted && devMode && !settings.has("ports.grpc");
+  return {
+    ...(hasTlsPort && { grpcTls: GRPC_TLS_PORT }),
+    ...(hasPlainPort && { grpc: DEV_GRPC_PORT }),
+  };
+}
+
+type Block = "internal_rpc" | "https" | "grpc";
+
+function settingsOf(settings: Settings, block: Block): TlsSettings {
+  const text = (name: string): string => settings.text(keyOf(settings, block, name));
   return {
     caFile: text("ca_file"),
     caPath: text("ca_path"),
     certFile: text("cert_file"),
     keyFile: text("key_file"),
     minVersion: text("tls_min_version"),
-    cipherSuites: text("tls_cipher_suites").split(",").filter(Boolean),
+    cipherSuites: text("tls_cipher_suites")
+      .split(/[\s,]+/)
+      .filter(Boolean),
     prefersServerCiphers: settings.flag("tls_prefer_server_cipher_suites"),
-    verifyIncoming: flag(settings, block, "verify_incoming", [verifyKey]),
+    verifyIncoming: verifiesIncoming(settings, block),
   };
 }
 
-/** @param narrower keys of Consul 1.8 for this kind of connection: they can turn the flag on, but not off */
-function flag(
-  settings: Settings,
-  block: Block,
-  name: string,
-  narrower: readonly string[],
-): boolean {
-  if (settings.has(`tls.${block}.${name}`)) return settings.flag(`tls.${block}.${name}`);
-  if (narrower.some((key) => settings.flag(key))) return true;
-  if (settings.has(`tls.defaults.${name}`)) return settings.flag(`tls.defaults.${name}`);
-  return settings.flag(name);
+/** Returns the narrowest key that is set, or else the key of Consul 1.8. */
+const keyOf = (settings: Settings, block: Block, name: string): string =>
+  [`tls.${block}.${name}`, `tls.defaults.${name}`].find((key) => settings.has(key)) ?? name;
+
+const flag = (settings: Settings, block: Block, name: string): boolean =>
+  settings.flag(keyOf(settings, block, name));
+
+function verifiesIncoming(settings: Settings, block: Block): boolean {
+  const key = keyOf(settings, block, "verify_incoming");
+  // The keys of Consul 1.8 never applied to the gRPC port.
+  if (block === "grpc") return key.startsWith("tls.") && settings.flag(key);
+  if (key.startsWith(`tls.${block}.`)) return settings.flag(key);
+  // Its keys for one port can turn the verification on, but not off.
+  const narrower = block === "https" ? "verify_incoming_https" : "verify_incoming_rpc";
+  return settings.flag(narrower) || settings.flag(key);
 }

@@ -7,6 +7,7 @@ const TLS_BLOCKS = [
   ["defaults", "for all kinds of connections"],
   ["internal_rpc", "for port 8300 only"],
   ["https", "for the HTTPS port only"],
+  ["grpc", "for `ports.grpc_tls` only"],
 ] as const;
 const TLS_BLOCK_KEYS = [
   "ca_file",
@@ -115,7 +116,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     cert_file: "The agent's certificate (PEM), followed by intermediate ones.",
     key_file: "Private key of the certificate (PEM), not encrypted.",
     verify_incoming:
-      "Requires TLS with a certificate from clients of port 8300, and a certificate from those of the HTTPS port.",
+      "Requires TLS with a certificate from clients of port 8300, and a certificate from those of the HTTPS port. Applies to the gRPC port only in the `tls` block.",
     verify_incoming_rpc: "Like `verify_incoming`, for port 8300 only.",
     verify_incoming_https: "Like `verify_incoming`, for the HTTPS port only.",
     verify_outgoing: "Calls servers with TLS, and verifies who signed their certificates.",
@@ -127,7 +128,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     tls_prefer_server_cipher_suites:
       "Selects the cipher suite in the agent's order, not in that of the client.",
     "auto_encrypt.tls":
-      "The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS port.",
+      "The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS and gRPC ports.",
     "auto_encrypt.allow_tls":
       "The server issues such certificates, and accepts them on port 8300. Set it on all servers.",
     "auto_encrypt.dns_san": "DNS names of that certificate, besides `localhost`.",
@@ -156,6 +157,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
         TLS_BLOCK_KEYS.map((key) => [`tls.${block}.${key}`, `Like \`${key}\`, ${of}.`]),
       ),
     ),
+    "tls.grpc.use_auto_cert":
+      "Demands TLS for gRPC with the certificate of `auto_encrypt` or `auto_config`: the agent does not start with `ports.grpc` unless `ports.grpc_tls` is set.",
     "tls.defaults.verify_outgoing": "Like `verify_outgoing`.",
     "tls.defaults.verify_server_hostname": "Like `verify_server_hostname`.",
     "tls.internal_rpc.verify_outgoing": "Like `verify_outgoing`.",
@@ -183,8 +186,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "ports.dns": "DNS port, TCP and UDP. -1 disables DNS.",
     "ports.http": "HTTP port. -1 disables HTTP.",
     "ports.grpc":
-      "Port from which Envoys get their configuration, usually 8502. Default: -1 (disabled), 8502 with `-dev`.",
-    "ports.grpc_tls": "The same with TLS, usually 8503. Uses the certificates of `tls.https`.",
+      "Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` and no certificate.",
+    "ports.grpc_tls": "The same with TLS. Servers with a certificate use 8503 unless it is set.",
     "addresses.grpc":
       "Addresses for gRPC. Default: `client_addr`. `unix:///path` is a Unix socket.",
     "addresses.grpc_tls": "Addresses for gRPC with TLS. Default: `client_addr`.",
@@ -378,7 +381,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
   "Service mesh": {
     "connect.enabled":
       "Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`.",
-    "connect.ca_provider": "Only `consul`, the built-in certificate authority.",
+    "connect.ca_provider":
+      "Only `consul`, the built-in certificate authority. The agent does not start with another one.",
     "connect.ca_config":
       "Settings of the certificate authority of a new cluster, such as `leaf_cert_ttl`. Later changes need the API.",
   },

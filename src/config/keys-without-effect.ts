@@ -13,7 +13,7 @@ export function findRefusedKeys(settings: Settings): string | undefined {
   const errors = KEYS.flatMap((row) => {
     const { key, refusedBecause } = row;
     if (refusedBecause === undefined || !isInUse(row, settings)) return [];
-    return [`${key} is not supported yet: ${refusedBecause}`];
+    return [`${key} is not supported: ${refusedBecause}`];
   });
   return errors.length === 0 ? undefined : formatErrorList(errors);
 }

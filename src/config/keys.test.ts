@@ -100,6 +100,10 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       below(`tls.${block}`, "verify_outgoing verify_server_hostname"),
     ),
   ],
+  "src/agent/tls-settings.test.ts": below(
+    "tls.grpc",
+    "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming use_auto_cert",
+  ),
   "src/tls/tls-configurator.test.ts": ["limits.https_handshake_timeout"],
   "src/http/api-changes.test.ts": ["api_compatibility"],
   "src/http/routes/debug-pprof.test.ts": ["enable_debug"],

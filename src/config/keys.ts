@@ -22,8 +22,6 @@ import {
   type KeyRow,
 } from "./key-row.ts";
 
-const HTTPS_TLS = "the gRPC port uses the certificate and ciphers of tls.https";
-
 export const KEYS: readonly KeyRow[] = [
   // Identity
   derived("datacenter", "text", "dc1"),
@@ -308,7 +306,7 @@ export const KEYS: readonly KeyRow[] = [
     (key) => derived(key, "flag", false),
   ),
   derived("tls_prefer_server_cipher_suites", "flag", false),
-  ...["defaults", "internal_rpc", "https"].flatMap((listener) => [
+  ...["defaults", "internal_rpc", "https", "grpc"].flatMap((listener) => [
     ...group(
       `tls.${listener}.`,
       "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites",
@@ -321,25 +319,20 @@ export const KEYS: readonly KeyRow[] = [
       derived(key, "flag", false),
     ),
   ),
+  derived("tls.grpc.use_auto_cert", "flag", false),
   // Calls to other agents use the settings of internal_rpc.
-  ...group("tls.https.", "verify_outgoing verify_server_hostname", (key) => ignored(key, "flag")),
+  ignored("tls.https.verify_outgoing", "flag"),
   ...group(
-    "tls.grpc.",
-    "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites",
-    (key) => unsupported(key, "text", "", HTTPS_TLS),
+    "tls.",
+    "https.verify_server_hostname grpc.verify_server_hostname grpc.verify_outgoing",
+    (key) => refused("it is only valid in tls.internal_rpc", unsupported(key, "flag", false)),
   ),
-  refused(
-    "the gRPC port does not verify the certificates of clients",
-    unsupported("tls.grpc.verify_incoming", "flag", false),
+  ...["defaults", "internal_rpc", "https"].map((block) =>
+    refused(
+      "it is only valid in tls.grpc",
+      unsupported(`tls.${block}.use_auto_cert`, "flag", false),
+    ),
   ),
-  ...group("tls.grpc.", "verify_outgoing verify_server_hostname", (key) =>
-    unsupported(key, "flag", false, HTTPS_TLS),
-  ),
-  // Only gRPC listeners need it: all others use certificates of auto_encrypt.
-  ...["defaults", "internal_rpc", "https"].map((listener) =>
-    ignored(`tls.${listener}.use_auto_cert`, "flag"),
-  ),
-  unsupported("tls.grpc.use_auto_cert", "flag", false, HTTPS_TLS),
   ...group("auto_encrypt.", "tls allow_tls", (key) => derived(key, "flag", false)),
   ...group("auto_encrypt.", "dns_san ip_san", (key) => derived(key, "texts", [])),
   ...group("auto_config.", "enabled authorization.enabled", (key) => derived(key, "flag", false)),

@@ -136,7 +136,6 @@ const DEV_DEFAULTS: Fragment = {
     ["server", true],
     ["ui", true],
     ["connect.enabled", true],
-    ["ports.grpc", 8502],
     ["enable_debug", true],
     ["log_level", "DEBUG"],
     ["performance.raft_multiplier", 1],

@@ -90,6 +90,7 @@ export interface TlsConfig {
     readonly verifyServerHostname: boolean;
   };
   readonly https: TlsSettings;
+  readonly grpc: TlsSettings;
   /** Whether checks use the agent's certificates. */
   readonly isUsedForChecks: boolean;
   /** The name that such checks expect in certificates. */
@@ -206,11 +207,11 @@ export interface RuntimeConfig {
   readonly grpcAddrs: readonly string[];
   readonly grpcTlsAddrs: readonly string[];
   readonly dnsAddrs: readonly string[];
-  /** -1: disabled. */
   /** Where the node runs; both empty if unknown. */
   readonly locality: { readonly region: string; readonly zone: string };
   /** Whether changed configuration files are reloaded without a request. */
   readonly autoReload: boolean;
+  /** -1: disabled. */
   readonly ports: {
     readonly dns: number;
     readonly http: number;

@@ -90,6 +90,7 @@ export const testConfig: RuntimeConfig = {
   tls: {
     rpc: { ...NO_TLS, verifyOutgoing: false, verifyServerHostname: false },
     https: NO_TLS,
+    grpc: NO_TLS,
     isUsedForChecks: false,
     serverName: "n1",
     autoCertificate: { isEnabled: false, dnsNames: [], ipAddresses: [] },

@@ -4,6 +4,7 @@ import { goQuote, validateUuid, validateMetadata } from "../model/index.ts";
 import { isSocket } from "./addresses.ts";
 import { parseBackupLocation } from "./backup-location.ts";
 import { parseLogLevel } from "./derive-config.ts";
+import { wantsGrpcTls } from "./derive-tls.ts";
 import { isAnyAddress, isCidr } from "./ip.ts";
 import { findRefusedKeys } from "./keys-without-effect.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
@@ -65,7 +66,12 @@ const RULES: readonly Rule[] = [
     if (bad === undefined) return undefined;
     return formatErrorList([`allow_write_http_from: invalid cidr: ${bad}`]);
   },
-  ({ tls }) => validateCipherSuites([...tls.rpc.cipherSuites, ...tls.https.cipherSuites]),
+  ({ tls: { rpc, https, grpc } }) =>
+    validateCipherSuites([rpc, https, grpc].flatMap(({ cipherSuites }) => cipherSuites)),
+  ({ tls, ports }, settings) =>
+    ports.grpc > 0 && wantsGrpcTls(tls, settings) && !settings.has("ports.grpc_tls")
+      ? "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. To serve gRPC without TLS, keep `ports.grpc` and set `ports.grpc_tls` to -1"
+      : undefined,
   positive("cache.entry_fetch_rate"),
   positive("cache.entry_fetch_max_burst"),
   ({ server, gossip }) =>
@@ -78,8 +84,10 @@ const RULES: readonly Rule[] = [
       : `limits.request_limits.mode: invalid mode ${goQuote(mode)}, must be disabled, permissive or enforcing`,
   (_, settings) => {
     const provider = settings.text("connect.ca_provider");
-    const known = ["", "consul", "vault", "aws-pca"].includes(provider);
-    return known ? undefined : `${provider} is not a valid CA provider`;
+    if (provider === "" || provider === "consul") return undefined;
+    return provider === "vault" || provider === "aws-pca"
+      ? `connect.ca_provider ${goQuote(provider)} is not supported: only the built-in provider "consul" issues certificates`
+      : `${provider} is not a valid CA provider`;
   },
   ({ ui: { contentPath: path } }) => {
     if (!/^[A-Za-z0-9/_-]+$/.test(path)) {
@@ -98,8 +106,8 @@ const RULES: readonly Rule[] = [
     DATACENTER.test(primaryDatacenter)
       ? undefined
       : `acl_datacenter cannot be ${goQuote(primaryDatacenter)}. Please use only [a-z0-9-_]`,
-  ({ ui }) =>
-    ui.isEnabled && ui.directory !== ""
+  ({ ui, devMode }) =>
+    ui.isEnabled && ui.directory !== "" && !devMode
       ? "Both the ui and ui-dir flags were specified, please provide only one.\nIf trying to use your own web UI resources, use the ui-dir flag.\nThe web UI is included in the binary so use ui to enable it"
       : undefined,
   ({ ports }) =>
@@ -191,7 +199,7 @@ const RULES: readonly Rule[] = [
     }
     if (expect === 0) return undefined;
     if (!server) return "'bootstrap_expect > 0' requires 'server = true'";
-    if (devMode) return "'bootstrap_expect > 0' not allowed in dev mode";
+    if (devMode && expect > 1) return "'bootstrap_expect > 0' not allowed in dev mode";
     if (!settings.flag("bootstrap") || !bootstrap) return undefined;
     return "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive";
   },
@@ -317,6 +325,7 @@ const SUITES = new Set(
   ["ECDHE_RSA", "ECDHE_ECDSA"].flatMap((exchange) =>
     [
       "CHACHA20_POLY1305",
+      "CHACHA20_POLY1305_SHA256",
       "AES_128_GCM_SHA256",
       "AES_256_GCM_SHA384",
       "AES_128_CBC_SHA256",

@@ -36,6 +36,6 @@ test("rejects settings that ask for a protection that is not supported", async (
   // Programs without type checks can pass every key of Consul.
   const settings: object = { connect: { enable_mesh_gateway_wan_federation: true } };
   await expect(startEmbedded(platform, { ports: "standard", settings })).rejects.toThrow(
-    "connect.enable_mesh_gateway_wan_federation is not supported yet",
+    "connect.enable_mesh_gateway_wan_federation is not supported",
   );
 });

@@ -85,9 +85,9 @@ async function choosePorts(
 ): Promise<NonNullable<Settings["ports"]>> {
   const wanted = PORTS.filter((name) => settings?.ports?.[name] === undefined);
   const free = await freePorts(network, wanted.length);
-  // Envoys of other agents may use the standard port.
-  const grpc = settings?.ports?.grpc ?? -1;
-  return { ...Object.fromEntries(wanted.map((name, at) => [name, free[at]])), grpc };
+  // Other agents may use the standard gRPC ports.
+  const { grpc = -1, grpc_tls = -1 } = settings?.ports ?? {};
+  return { ...Object.fromEntries(wanted.map((name, at) => [name, free[at]])), grpc, grpc_tls };
 }
 
 async function start(

@@ -77,9 +77,9 @@ export interface Settings {
     readonly http?: number;
     /** HTTPS port, usually 8501. -1 disables HTTPS. Default: -1. */
     readonly https?: number;
-    /** Port from which Envoys get their configuration, usually 8502. Default: -1 (disabled), 8502 with `-dev`. Default: -1. */
+    /** Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` and no certificate. Default: -1. */
     readonly grpc?: number;
-    /** The same with TLS, usually 8503. Uses the certificates of `tls.https`. Default: -1. */
+    /** The same with TLS. Servers with a certificate use 8503 unless it is set. Default: -1. */
     readonly grpc_tls?: number;
     /** LAN gossip port, TCP and UDP. Default: 8301. */
     readonly serf_lan?: number;
@@ -1092,7 +1092,7 @@ export interface Settings {
   readonly tls_min_version?: string;
   /** Cipher suites of TLS 1.2 and earlier, separated by commas, with the names of Go: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. */
   readonly tls_cipher_suites?: string;
-  /** Requires TLS with a certificate from clients of port 8300, and a certificate from those of the HTTPS port. Default: false. */
+  /** Requires TLS with a certificate from clients of port 8300, and a certificate from those of the HTTPS port. Applies to the gRPC port only in the `tls` block. Default: false. */
   readonly verify_incoming?: boolean;
   /** Like `verify_incoming`, for port 8300 only. Default: false. */
   readonly verify_incoming_rpc?: boolean;
@@ -1161,9 +1161,27 @@ export interface Settings {
       /** Like `verify_incoming`, for the HTTPS port only. Default: false. */
       readonly verify_incoming?: boolean;
     };
+    readonly grpc?: {
+      /** Like `ca_file`, for `ports.grpc_tls` only. */
+      readonly ca_file?: string;
+      /** Like `ca_path`, for `ports.grpc_tls` only. */
+      readonly ca_path?: string;
+      /** Like `cert_file`, for `ports.grpc_tls` only. */
+      readonly cert_file?: string;
+      /** Like `key_file`, for `ports.grpc_tls` only. */
+      readonly key_file?: string;
+      /** Like `tls_min_version`, for `ports.grpc_tls` only. */
+      readonly tls_min_version?: string;
+      /** Like `tls_cipher_suites`, for `ports.grpc_tls` only. */
+      readonly tls_cipher_suites?: string;
+      /** Like `verify_incoming`, for `ports.grpc_tls` only. Default: false. */
+      readonly verify_incoming?: boolean;
+      /** Demands TLS for gRPC with the certificate of `auto_encrypt` or `auto_config`: the agent does not start with `ports.grpc` unless `ports.grpc_tls` is set. Default: false. */
+      readonly use_auto_cert?: boolean;
+    };
   };
   readonly auto_encrypt?: {
-    /** The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS port. Default: false. */
+    /** The client agent gets its certificate from the servers, and renews it. It uses the configured certificate only on the HTTPS and gRPC ports. Default: false. */
     readonly tls?: boolean;
     /** The server issues such certificates, and accepts them on port 8300. Set it on all servers. Default: false. */
     readonly allow_tls?: boolean;
@@ -1292,7 +1310,7 @@ export interface Settings {
   readonly connect?: {
     /** Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`. Default: false. */
     readonly enabled?: boolean;
-    /** Only `consul`, the built-in certificate authority. Default: "consul". */
+    /** Only `consul`, the built-in certificate authority. The agent does not start with another one. Default: "consul". */
     readonly ca_provider?: string;
     /** Settings of the certificate authority of a new cluster, such as `leaf_cert_ttl`. Later changes need the API. */
     readonly ca_config?: Readonly<Record<string, unknown>>;

@@ -1,6 +1,6 @@
 /** Creates what the handlers of ConnectCA methods use, from the server's configuration. */
 import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
@@ -69,4 +69,14 @@ export function createCaContext(options: CaContextOptions): CaContext | undefine
       }
     },
   };
+}
+
+/** @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with `connect.ca_config` */
+export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
+  const { parseCaSettings } = await import("./ca/index.ts");
+  try {
+    parseCaSettings(connect.caConfig);
+  } catch (error) {
+    throw new RollcallError("config/invalid", `connect.ca_config: ${messageOf(error)}`);
+  }
 }

@@ -1,4 +1,5 @@
 export { validateAutoConfig } from "./auto-config-context.ts";
+export { validateCaConfig } from "./ca-context.ts";
 export type { Consensus } from "./consensus.ts";
 export type { ServerPool, WanPool } from "./server-pool.ts";
 export type { ServerRules } from "./server-rules.ts";

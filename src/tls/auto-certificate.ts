@@ -21,11 +21,11 @@ export interface AutoCertificate {
 }
 
 /**
- * Returns the settings that apply with an issued certificate. Connections to servers always use it, with TLS. On the HTTPS port
+ * Returns the settings that apply with an issued certificate. Connections to servers always use it, with TLS. On the HTTPS and gRPC ports
  * the configured certificate has precedence.
  */
 export function withAutoCertificate(
-  { settings, rpc, https }: LoadedTls,
+  { settings, rpc, https, grpc }: LoadedTls,
   issued: AutoCertificate,
 ): LoadedTls {
   const { verifyServerHostname } = settings.rpc;
@@ -39,11 +39,15 @@ export function withAutoCertificate(
       },
     },
     rpc: withCertificate(rpc, issued),
-    https: https.hasCertificate
-      ? { ...https, context: withAuthorities(https.context, issued) }
-      : withCertificate(https, issued),
+    https: withFallback(https, issued),
+    grpc: withFallback(grpc, issued),
   };
 }
+
+const withFallback = (files: TlsFiles, issued: AutoCertificate): TlsFiles =>
+  files.hasCertificate
+    ? { ...files, context: withAuthorities(files.context, issued) }
+    : withCertificate(files, issued);
 
 function withCertificate(files: TlsFiles, issued: AutoCertificate): TlsFiles {
   const { certificate: cert, privateKey: key } = issued;

@@ -40,7 +40,7 @@ export class CertificateMonitor implements Disposable {
   async #check(): Promise<void> {
     const { tls, platform, logger } = this.#options;
     const { loaded } = tls;
-    if (loaded.rpc.certificates.length + loaded.https.certificates.length === 0) return;
+    if (certificatesOf(loaded).length === 0) return;
     try {
       const next = await loadTls(platform.disk, loaded.settings);
       this.#error = "";
@@ -85,11 +85,11 @@ export class CertificateMonitor implements Disposable {
   }
 }
 
-const contentOf = ({ rpc, https }: LoadedTls): string =>
-  JSON.stringify([rpc.context, https.context]);
+const contentOf = ({ rpc, https, grpc }: LoadedTls): string =>
+  JSON.stringify([rpc.context, https.context, grpc.context]);
 
 /** Returns the certificates in use, each once. */
-export function certificatesOf({ rpc, https }: LoadedTls): readonly CertificateInfo[] {
-  const all = [...rpc.certificates, ...https.certificates];
+export function certificatesOf({ rpc, https, grpc }: LoadedTls): readonly CertificateInfo[] {
+  const all = [...rpc.certificates, ...https.certificates, ...grpc.certificates];
   return [...new Map(all.map((one) => [`${one.file} ${one.subject}`, one])).values()];
 }

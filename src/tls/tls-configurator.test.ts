@@ -292,7 +292,7 @@ test("checks use the agent's certificates only if enable_agent_tls_for_checks is
 test("warns about an HTTPS port without a certificate, and a certificate without a key", async () => {
   const { disk } = nodePlatform();
   const warnings = async (...settings: Parameters<typeof tlsConfig>): Promise<readonly string[]> =>
-    tlsWarnings(await loadTls(disk, tlsConfig(...settings)), 8501);
+    tlsWarnings(await loadTls(disk, tlsConfig(...settings)), { https: 8501, grpcTls: -1 });
   expect(await warnings("server")).toEqual([]);
   expect(await warnings("", { certFile: "/cert.pem" })).toEqual([
     "TLS needs both cert_file and key_file: one alone has no effect",

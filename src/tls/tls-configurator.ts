@@ -5,7 +5,7 @@
  * New handshakes use the files that were loaded last; open connections continue.
  */
 import type { Duplex } from "node:stream";
-import type { RuntimeConfig, TlsConfig } from "../config/index.ts";
+import type { RuntimeConfig, TlsConfig, TlsSettings } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import {
   hostPort,
@@ -27,20 +27,27 @@ import { certificateBlocks, readTlsFiles, type LoadedTls, type TlsFiles } from "
 /** @throws {RollcallError} `config/invalid` with Consul's text, or `disk/failed` */
 export async function loadTls(disk: Disk, settings: TlsConfig): Promise<LoadedTls> {
   const { isEnabled } = settings.autoCertificate;
-  const rpc = await readTlsFiles(disk, settings.rpc, isEnabled);
-  return { settings, rpc, https: await readTlsFiles(disk, settings.https, isEnabled) };
+  const read = (of: TlsSettings): Promise<TlsFiles> => readTlsFiles(disk, of, isEnabled);
+  const { rpc, https, grpc } = settings;
+  return { settings, rpc: await read(rpc), https: await read(https), grpc: await read(grpc) };
 }
 
 /** Returns warnings about settings that Consul accepts, but that do not do what they seem to. */
-export function tlsWarnings({ settings, https }: LoadedTls, httpsPort: number): readonly string[] {
-  const incomplete = [settings.rpc, settings.https].some(
+export function tlsWarnings(
+  { settings, https, grpc }: LoadedTls,
+  ports: Pick<RuntimeConfig["ports"], "https" | "grpcTls">,
+): readonly string[] {
+  const incomplete = [settings.rpc, settings.https, settings.grpc].some(
     ({ certFile, keyFile }) => (certFile === "") !== (keyFile === ""),
   );
+  const failing = (key: string, port: number, { hasCertificate }: TlsFiles): string[] =>
+    port > 0 && !hasCertificate && !settings.autoCertificate.isEnabled
+      ? [`${key} is set without cert_file and key_file: every TLS handshake fails`]
+      : [];
   return [
     ...(incomplete ? ["TLS needs both cert_file and key_file: one alone has no effect"] : []),
-    ...(httpsPort > 0 && !https.hasCertificate && !settings.autoCertificate.isEnabled
-      ? ["ports.https is set without cert_file and key_file: every TLS handshake fails"]
-      : []),
+    ...failing("ports.https", ports.https, https),
+    ...failing("ports.grpc_tls", ports.grpcTls, grpc),
   ];
 }
 
@@ -196,16 +203,14 @@ export class TlsConfigurator {
     });
   }
 
-  /**
-   * Performs the handshake of a connection to the gRPC port, with the certificate of the HTTPS port. Callers are authorized by
-   * their tokens. @returns undefined if it failed
-   */
+  /** Performs the handshake of a connection to the gRPC port. @returns undefined if it failed */
   async acceptGrpc(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined> {
     const timeoutMs = this.#options.config.limits.httpsHandshakeTimeoutMs;
     const incoming: Incoming = { stream, peer, port: "gRPC" };
-    const accepted = await this.#withDeadline(incoming, timeoutMs, (signal) =>
-      this.#handshake(incoming, this.#loaded.https, false, signal),
-    );
+    const accepted = await this.#withDeadline(incoming, timeoutMs, (signal) => {
+      const { grpc, settings } = this.#loaded;
+      return this.#handshake(incoming, grpc, settings.grpc.verifyIncoming, signal);
+    });
     return accepted?.stream;
   }
 

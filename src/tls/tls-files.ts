@@ -28,10 +28,12 @@ export interface LoadedTls {
   readonly settings: TlsConfig;
   readonly rpc: TlsFiles;
   readonly https: TlsFiles;
+  readonly grpc: TlsFiles;
 }
 
 const VERSIONS: Readonly<Record<string, TlsVersion>> = {
   "": "TLSv1.2",
+  TLS_AUTO: "TLSv1.2",
   tls10: "TLSv1",
   tls11: "TLSv1.1",
   tls12: "TLSv1.2",
@@ -190,6 +192,7 @@ function cipherList(names: readonly string[], version: TlsVersion): string {
       .replace(/^TLS_/, "")
       .replace("_WITH_", "_")
       .replace(/^RSA_/, "")
+      .replace("POLY1305_SHA256", "POLY1305")
       .replace(/AES_(128|256)_CBC/, "AES$1")
       .replace(/AES_(128|256)/, "AES$1")
       .replaceAll("_", "-"),

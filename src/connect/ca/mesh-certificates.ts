@@ -93,6 +93,7 @@ const AUTHORITY = {
 export function issueRoot(
   privateKey: KeyObject,
   { commonName, trustDomain, ...issue }: Issue & { commonName: string; trustDomain: string },
+  lifetimeMs = ROOT_DAYS * DAY_MS,
 ): string {
   const content: CertificateContent = {
     ...AUTHORITY,
@@ -100,7 +101,7 @@ export function issueRoot(
     subject: [[COMMON_NAME, commonName]],
     publicKey: createPublicKey(privateKey),
     notBeforeMs: issue.nowMs,
-    notAfterMs: issue.nowMs + ROOT_DAYS * DAY_MS,
+    notAfterMs: issue.nowMs + lifetimeMs,
     uris: [authorityUri(trustDomain)],
   };
   return issueCertificate(content, { certificate: undefined, privateKey });

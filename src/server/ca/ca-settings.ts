@@ -12,6 +12,8 @@ import {
 export interface CaSettings {
   readonly leafLifetimeMs: number;
   readonly intermediateLifetimeMs: number;
+  /** Applies to roots that are created later. Undefined: ten years. */
+  readonly rootLifetimeMs: number | undefined;
   /** 0: no limit. */
   readonly csrMaxPerSecond: number;
   /** Applies without `csrMaxPerSecond`. 0: no limit. */
@@ -44,9 +46,14 @@ export function parseCaSettings(config: CaConfiguration["Config"]): CaSettings {
   const intermediateNs = durationIn(all, "IntermediateCertTTL");
   const fault = faultOfLifetimes(leafNs, intermediateNs);
   if (fault !== undefined) throw invalid(fault);
+  const rootNs = all["RootCertTTL"] === undefined ? undefined : durationIn(all, "RootCertTTL");
+  if (rootNs !== undefined && rootNs < intermediateNs) {
+    throw invalid("root cert TTL is set and is not greater than intermediate cert ttl");
+  }
   return {
     leafLifetimeMs: leafNs / MILLISECOND,
     intermediateLifetimeMs: intermediateNs / MILLISECOND,
+    rootLifetimeMs: rootNs === undefined ? undefined : rootNs / MILLISECOND,
     csrMaxPerSecond: numberIn(all, "CSRMaxPerSecond", 50),
     csrMaxConcurrent: numberIn(all, "CSRMaxConcurrent", 0),
     key: keySettingsIn(all),

@@ -285,8 +285,20 @@ describe("a rotation", () => {
     });
   });
 
+  test("gives a new root the lifetime RootCertTTL", async () => {
+    const { authority, store } = authorityUnderTest();
+    await authority.configure({
+      ...rotation,
+      Config: { PrivateKeyBits: 384, RootCertTTL: "9000h" },
+    });
+    const root = readRoot(store.view().ca.roots().at(-1)?.RootCert ?? "");
+    expect(root.notAfterMs - root.notBeforeMs).toBe(9000 * 3_600_000);
+  });
+
   test.each([
     [{ Provider: "zz" }, 'could not initialize provider: unknown CA provider "zz"'],
+    [{ Provider: "vault" }, 'unknown CA provider "vault": only "consul" is supported'],
+    [{ Config: { RootCertTTL: "100h" } }, "root cert TTL is set and is not greater"],
     [{ Config: { RootCert: "junk" } }, "error parsing root fingerprint: no PEM-encoded data found"],
     [{ Config: { PrivateKey: "junk" } }, "error configuring provider: error parsing private key"],
     [{ Config: { PrivateKeyType: "dsa" } }, "private key type must be either 'ec' or 'rsa'"],

@@ -126,7 +126,9 @@ export class CertificateAuthority {
     await this.initialize();
     const { Provider, ModifyIndex } = configuration;
     if (Provider !== "consul") {
-      throw refused(`could not initialize provider: unknown CA provider "${Provider}"`);
+      throw refused(
+        `could not initialize provider: unknown CA provider "${Provider}": only "consul" is supported`,
+      );
     }
     if (ModifyIndex !== 0 && ModifyIndex !== this.#state.configuration.ModifyIndex) {
       throw configurationChanged();

@@ -116,12 +116,13 @@ export class RootAuthority implements DatacenterAuthority {
     const trustDomain = trustDomainOf(ClusterID);
     // As in Consul, serial numbers start near the index of the first provider state.
     if (this.#state.provider?.ID !== ID) await this.#state.setProvider({ ID });
-    const RootCert = issueRoot(privateKey, {
+    const issue = {
       commonName: authorityName("pri", platform.random, trustDomain),
       trustDomain,
       serialNumber: await this.#state.nextSerial(),
       nowMs: platform.clock.wallMs(),
-    });
+    };
+    const RootCert = issueRoot(privateKey, issue, settings.rootLifetimeMs);
     return this.#state.setProvider({ ID, PrivateKey, RootCert });
   }
 

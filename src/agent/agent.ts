@@ -153,7 +153,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (devMode) await synced;
 
   const audit = await openAuditLog({ platform, logger, config }, scope);
-  const watches = new Watches({ platform, logger, config: core.config });
+  const watches = new Watches({ platform, logger, connect: () => http.connect() });
   // One at a time: two concurrent reloads would mix their registrations.
   const queue = scope.use(new KeyedQueue());
   let lastChange = Promise.resolve();
@@ -192,7 +192,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const agent = createLocalAgent(core, registrations, userEvents, actions);
   scope.use(await startDnsServer({ ...serverOptions, delegate: core.dnsDelegate }));
   if (config.dnsAddrs.length > 0) watchDnsAccess(core);
-  scope.use(
+  const http = scope.use(
     await startHttpServer({
       ...serverOptions,
       snapshots: role.snapshots,

@@ -6,7 +6,7 @@
  * select HTTP/2. All pass requests to the same function: it resolves the target
  * (target.ts), finds the route (route.ts), and has the dispatcher run its handler (dispatch.ts).
  */
-import type { Duplex } from "node:stream";
+import { duplexPair, type Duplex } from "node:stream";
 import { FairReading, type IpAddress, type SocketPath } from "../platform/index.ts";
 import { Connections } from "./connection/connections.ts";
 import type { Exchange } from "./connection/exchange.ts";
@@ -24,7 +24,11 @@ import { webUiRoutes } from "./web-ui.ts";
 
 export interface HttpServer extends AsyncDisposable {
   readonly addresses: ReadonlyArray<IpAddress | SocketPath>;
+  /** Opens a connection inside the process, which needs neither a listener nor a certificate. Requests still need their tokens. */
+  connect(): Duplex;
 }
+
+const OWN_PEER: IpAddress = { host: "", port: 0 };
 
 /**
  * Disposing the server stops listening, gives unfinished responses one second, and closes the connections.
@@ -70,6 +74,13 @@ export async function startHttpServer(context: HttpContext): Promise<HttpServer>
   let closing: Promise<void> | undefined;
   return {
     addresses: listeners.map((listener) => listener.address),
+    connect() {
+      const [client, stream] = duplexPair();
+      client.once("close", () => stream.destroy());
+      stream.once("close", () => client.destroy());
+      if (connections.admitSecured(stream, OWN_PEER)) fastPath.accept(stream, OWN_PEER);
+      return client;
+    },
     [Symbol.asyncDispose]: () => (closing ??= close()),
   };
 }
@@ -87,8 +98,7 @@ function requestHandler(context: HttpContext): (exchange: Exchange) => void {
     const target = resolveTarget(exchange, rules);
     if (target === undefined) return;
     const route = router.find(target.path);
-    const { apiCompatibility } = context.config().http;
-    if (route === undefined) respondWithoutRoute(exchange, target.path, apiCompatibility);
+    if (route === undefined) respondWithoutRoute(exchange, target.path, context.config());
     else dispatcher.handle(route, exchange, target);
   };
 }

@@ -5,6 +5,7 @@
  *
  * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path (model/key-text.ts).
  */
+import type { RuntimeConfig } from "../config/index.ts";
 import { encodeKeyText, percentDecodeKey } from "../model/index.ts";
 import type { ApiGeneration } from "./api-changes.ts";
 import type { Exchange } from "./connection/exchange.ts";
@@ -103,10 +104,14 @@ const UI_DISABLED =
 export function respondWithoutRoute(
   exchange: Exchange,
   path: string,
-  generation: ApiGeneration,
+  { http, ui }: Pick<RuntimeConfig, "http" | "ui">,
 ): void {
-  const home = generation === "current" ? UI_DISABLED : "Consul Agent";
-  const response = path === "/" ? respond(textBody(home)) : missingPath(path, generation);
+  const isCurrent = http.apiCompatibility === "current";
+  const home = textBody(isCurrent ? UI_DISABLED : "Consul Agent");
+  // An enabled UI has routes for all of its paths.
+  const isOfUi = isCurrent && `${path}/`.startsWith(ui.contentPath) && !path.startsWith("/v1/");
+  let response = respond(home, [], path === "/" ? 200 : 404);
+  if (path !== "/" && !isOfUi) response = missingPath(path, http.apiCompatibility);
   void writeResponse(exchange, response, NO_OPTIONS);
 }
 

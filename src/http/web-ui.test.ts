@@ -114,8 +114,11 @@ test.each([
   ["ui_config.enabled", { ui_config: { enabled: false } }],
 ])("serves no UI if %s is false", async (_, settings) => {
   await using server = await serve(settings);
-  expect((await server.send({ path: "/ui/" })).status).toBe(404);
-  expect((await server.send({ path: "/" })).body).toMatch(/^Consul Agent: UI disabled/);
+  const { body } = await server.send({ path: "/" });
+  expect(body).toMatch(/^Consul Agent: UI disabled/);
+  for (const path of ["/ui", "/ui/", "/ui/dc1/services"]) {
+    expect(await server.send({ path })).toMatchObject({ status: 404, body });
+  }
 });
 
 test.each([

@@ -1,11 +1,9 @@
-/** Sends one HTTP request over the platform's network. */
+/** Sends one HTTP request on a connection of its own. */
 import { request as startRequest, type IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
-import type { IpAddress, Network, SocketPath, TlsOptions } from "../../platform/index.ts";
 
 export interface HttpRequest {
-  readonly remote: IpAddress | SocketPath;
-  readonly tls?: TlsOptions;
   readonly method: string;
   /** Escaped path and query. */
   readonly target: string;
@@ -25,12 +23,12 @@ const BODY_MAX_BYTES = 256 * 1024 * 1024;
 
 /** @throws {RollcallError} `net/dial` without a response, `request/aborted` if `signal` aborts */
 export async function sendHttpRequest(
-  network: Network,
+  connect: (signal: AbortSignal) => Duplex | Promise<Duplex>,
   request: HttpRequest,
 ): Promise<HttpResponse> {
-  const { remote, tls, method, target, headers, body, signal } = request;
+  const { method, target, headers, body, signal } = request;
   try {
-    const stream = await network.connect(remote, { signal, ...(tls === undefined ? {} : { tls }) });
+    const stream = await connect(signal);
     using _open = { [Symbol.dispose]: () => void stream.destroy() };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = startRequest(

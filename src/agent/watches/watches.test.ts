@@ -2,7 +2,8 @@
 import { createServer } from "node:http";
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { pem } from "../../tls/testkit.ts";
+import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
 
 interface Run {
   readonly argv: readonly string[];
@@ -247,8 +248,34 @@ test.each([
   await expect(startTestAgent(`watches = [${watch}]`)).rejects.toThrow(reason);
 });
 
-test("watches require the agent's HTTP API", async () => {
-  await expect(startTestAgent(`ports { http = -1 } ${KEY_WATCH}`)).rejects.toThrow(
-    "watch plans require an HTTP or HTTPS endpoint",
+test("watches work with only HTTPS, client certificates, and the permissions of their tokens", async () => {
+  const { platform, runs } = machine();
+  for (const name of ["ca.pem", "server.pem", "server.key"]) {
+    await writeFile(platform, `/tls/${name}`, pem(name));
+  }
+  await using running = await startTestAgent(
+    `ports { http = -1, https = 8501 }
+     ca_file = "/tls/ca.pem", cert_file = "/tls/server.pem", key_file = "/tls/server.key"
+     verify_incoming = true
+     acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }
+     watches = [
+       { type = "key", key = "k", token = "root", args = ["handle", "with a token"] },
+       { type = "key", key = "k", args = ["handle", "without one"] },
+     ]`,
+    { platform },
   );
+  const isDenied = (line: string): boolean => /Watch errored.*403 \(Permission denied/.test(line);
+  await until(running, () => runs.length > 0 && running.lines.some(isDenied));
+  expect(runs.map(({ argv }) => argv[1])).toEqual(["with a token"]);
+});
+
+test("watches do not count as connections of local clients", async () => {
+  const { platform, runs } = machine();
+  const hcl = `limits { http_max_conns_per_client = 1 } ${KEY_WATCH}`;
+  await using running = await startTestAgent(hcl, { platform });
+  await until(running, () => runs.length === 1);
+  await platform.clock.run(100);
+  await running.put("/v1/kv/k", "1");
+  await until(running, () => runs.length === 2);
+  expect(running.lines.filter((line) => line.includes("Watch errored"))).toEqual([]);
 });

@@ -2,16 +2,11 @@
  * Runs the `watches` of the configuration: calls a program or a URL after each change. As in Consul, watches
  * send their requests to the agent's HTTP API, with the ACL token of the watch.
  */
+import type { Duplex } from "node:stream";
 import { hideSecrets, withoutSecretParts, type RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { encodeKeyText } from "../../model/index.ts";
-import type {
-  IpAddress,
-  Logger,
-  Platform,
-  ProcessResult,
-  SocketPath,
-} from "../../platform/index.ts";
+import type { Logger, Platform, ProcessResult } from "../../platform/index.ts";
 import { sendHttpRequest } from "./http-request.ts";
 import { watchChanges, type WatchResponse, type WatchChange } from "./watch-changes.ts";
 import {
@@ -26,7 +21,8 @@ import type { WatchPlan } from "./watch-plan.ts";
 export interface WatchesOptions {
   readonly platform: Platform;
   readonly logger: Logger;
-  readonly config: () => RuntimeConfig;
+  /** Opens a connection to the agent's HTTP API. */
+  readonly connect: () => Duplex;
 }
 
 /** Maximum size of a handler's output in the log. The end is kept. */
@@ -34,17 +30,9 @@ const OUTPUT_MAX_BYTES = 4096;
 const DEPRECATED_HANDLER =
   "The 'handler' field in watches has been deprecated and replaced with the 'args' field. See https://www.consul.io/docs/agent/watches.html";
 
-/** @throws {RollcallError} `config/invalid` for an invalid watch, or if HTTP is disabled */
-export function parseWatches({
-  watches,
-  httpAddrs,
-  ports,
-}: RuntimeConfig): readonly WatchDefinition[] {
-  const definitions = watches.map(watchDefinition);
-  const hasHttp = ports.http >= 0 && httpAddrs.length > 0;
-  if (definitions.length === 0 || hasHttp) return definitions;
-  throw new RollcallError("config/invalid", "watch plans require an HTTP or HTTPS endpoint");
-}
+/** @throws {RollcallError} `config/invalid` for an invalid watch */
+export const parseWatches = ({ watches }: RuntimeConfig): readonly WatchDefinition[] =>
+  watches.map(watchDefinition);
 
 export class Watches implements Disposable {
   readonly #options: WatchesOptions;
@@ -115,8 +103,7 @@ export class Watches implements Disposable {
   ): Promise<WatchResponse> {
     const escaped = path.split("/").map(encodeURIComponent).join("/");
     const search = query.map((pair) => pair.map(encodeURIComponent).join("=")).join("&");
-    const { status, body, headers } = await sendHttpRequest(this.#options.platform.network, {
-      remote: ownApi(this.#options.config()),
+    const { status, body, headers } = await sendHttpRequest(this.#options.connect, {
       method: "GET",
       target: search === "" ? escaped : `${escaped}?${search}`,
       headers: { Host: "localhost", ...(token === "" ? {} : { "X-Consul-Token": token }) },
@@ -166,10 +153,11 @@ export class Watches implements Disposable {
     using _limit = platform.clock.after(timeoutMs, () => timeout.abort());
     const isTls = url.protocol === "https:";
     const host = url.hostname.replace(/^\[|\]$/g, "");
+    const remote = { host, port: Number(url.port) || (isTls ? 443 : 80) };
+    const tls = isTls ? { tls: { serverName: host, skipVerify } } : {};
+    const connect = (signal: AbortSignal) => platform.network.connect(remote, { signal, ...tls });
     try {
-      const { status, statusText, body } = await sendHttpRequest(platform.network, {
-        remote: { host, port: Number(url.port) || (isTls ? 443 : 80) },
-        ...(isTls ? { tls: { serverName: host, skipVerify } } : {}),
+      const { status, statusText, body } = await sendHttpRequest(connect, {
         method,
         target: `${url.pathname}${url.search}`,
         headers: {
@@ -196,14 +184,6 @@ export class Watches implements Disposable {
       logger.error("Failed to invoke http watch handler", { watch: shownUrl, error: reason });
     }
   }
-}
-
-/** Returns the agent's first HTTP address, with loopback instead of a wildcard address. */
-function ownApi({ httpAddrs, ports }: RuntimeConfig): IpAddress | SocketPath {
-  const [address = ""] = httpAddrs;
-  if (address.startsWith("unix://")) return { path: address.slice("unix://".length) };
-  const loopback = { "0.0.0.0": "127.0.0.1", "::": "::1" }[address];
-  return { host: loopback ?? address, port: ports.http };
 }
 
 function faultOf(result: ProcessResult): string | undefined {

@@ -110,7 +110,10 @@ export class Connections implements AsyncDisposable {
     return true;
   }
 
-  /** Admits the decrypted stream of a connection that was counted by `reserve`. @returns false as `admit` */
+  /**
+   * Admits a stream without counting it: the decrypted one of a connection that `reserve` has counted, or one of the agent itself.
+   * @returns false as `admit`
+   */
   admitSecured(stream: Duplex, peer: IpAddress): boolean {
     if (this.#isClosing || stream.destroyed) {
       stream.destroy();

@@ -99,7 +99,7 @@ function startExternalNodes({
       ownName,
       servers: () => externalNodeServers(pools.lan.members(), { datacenter, ownName }),
       outputMaxBytes: checkOutputMaxSizeBytes,
-      apiPort: ports.http,
+      apiPorts: [ports.http, ports.https],
       checkUpdateIntervalMs,
     }),
   );

@@ -21,8 +21,8 @@ export interface CheckContext {
   readonly outputMaxBytes: number;
   /** Returns the TLS options of all checks, which those of a definition override. Default: none. */
   readonly tls?: () => TlsOptions;
-  /** Port of the agent's HTTP API. HTTP checks are not redirected to it. */
-  readonly apiPort?: number;
+  /** Ports of the agent's API, with and without TLS. HTTP checks are not redirected to them. */
+  readonly apiPorts?: readonly number[];
   /** Returns the address of a proxy to which the next run of an HTTP or gRPC check connects instead of its target. */
   readonly exposedAt?: () => IpAddress | undefined;
   /** Receives every result that passes the thresholds, even if nothing changed. */

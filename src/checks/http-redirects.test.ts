@@ -76,6 +76,7 @@ describe("a redirect", () => {
     ["http://0.0.0.0/to", "from another host to a loopback address"],
     ["http://rebound.test/to", "from another host to a loopback address"],
     ["http://10.0.0.6:8500/v1/kv/a?raw", "to the port of the agent's API"],
+    ["https://10.0.0.5:8501/v1/kv/a?raw", "to the port of the agent's API"],
     ["http://10.0.0.5:8500/v1/kv/a?raw", "to the port of the agent's API"],
   ])("from a service on another machine to %s is not followed", async (location, problem) => {
     const { report, urls } = await reportOfService({ location });
@@ -120,7 +121,7 @@ describe("a redirect", () => {
     platform.network.addName("rebound.test", "127.0.0.1");
     platform.network.addName("balancer.test", "10.0.0.6");
     const fields = { HTTP: "http://10.0.0.5/from", Method: method, Timeout: SECOND };
-    using run = start(platform, fields, { apiPort: 8500 });
+    using run = start(platform, fields, { apiPorts: [8500, 8501] });
     while (run.reports.length === 0) await platform.clock.run(100);
     return { report: run.reports[0], urls };
   }

@@ -155,7 +155,7 @@ const READ_METHODS = new Set(["GET", "HEAD"]);
  * the first request, which the operator has chosen.
  */
 async function restrictRedirect(
-  { platform: { network }, apiPort }: CheckContext,
+  { platform: { network }, apiPorts = [] }: CheckContext,
   first: OutgoingRequest,
   next: OutgoingRequest,
 ): Promise<OutgoingRequest | string> {
@@ -164,7 +164,8 @@ async function restrictRedirect(
   if (typeof from === "string" || typeof to === "string") return next;
   const refuse = (problem: string): string =>
     clientError(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);
-  if (to.port === apiPort && from.port !== apiPort) return refuse("to the port of the agent's API");
+  if (apiPorts.includes(to.port) && to.port !== from.port)
+    return refuse("to the port of the agent's API");
   if (to.host.toLowerCase() === from.host.toLowerCase()) return next;
   if (!READ_METHODS.has(next.method)) return refuse(`of ${next.method} to another host`);
   const startsOnLoopback = await isLoopbackHost(network, from.host).catch(() => false);

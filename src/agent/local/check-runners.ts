@@ -77,7 +77,7 @@ export class CheckRunners implements Disposable {
       outputMaxBytes: ownMax > 0 ? Math.min(ownMax, outputMaxBytes) : outputMaxBytes,
       tls: this.#options.checkTls,
       exposedAt: () => this.#options.exposedAt(CheckID),
-      apiPort: ports.http,
+      apiPorts: [ports.http, ports.https],
       report: (result) => this.#report(CheckID, result),
       localChecks: this.#localChecks(CheckID, definition),
       catalogChecks: this.#catalogChecks(definition),

@@ -52,7 +52,7 @@ export interface ExternalNodeOptions {
   readonly datacenter: string;
   readonly timetable: Timetable;
   readonly outputMaxBytes: number;
-  readonly apiPort: number;
+  readonly apiPorts: readonly number[];
   readonly checkUpdateIntervalMs: number;
 }
 
@@ -152,7 +152,7 @@ export class ExternalNode implements Disposable {
   }
 
   #start(check: HealthCheck): void {
-    const { platform, logger, timetable, outputMaxBytes, apiPort } = this.#options;
+    const { platform, logger, timetable, outputMaxBytes, apiPorts } = this.#options;
     const { CheckID, Definition } = check;
     const definition = definitionForAgent(Definition);
     if (!SUPPORTED_TYPES.has(checkTypeOf(definition))) return;
@@ -164,7 +164,7 @@ export class ExternalNode implements Disposable {
       timetable,
       group: check.Node,
       outputMaxBytes,
-      apiPort,
+      apiPorts,
       report: (result) => this.#report(CheckID, result),
     });
     const isCritical = check.Status === "critical";

@@ -32,7 +32,7 @@ function datacenter(...names: readonly string[]) {
         ownName,
         servers: () => [...alive],
         outputMaxBytes: 4096,
-        apiPort: 8500,
+        apiPorts: [8500],
         checkUpdateIntervalMs: UPDATE_INTERVAL_MS,
       });
       return [ownName, monitor] as const;

@@ -30,3 +30,24 @@ test("uses another server if the current one does not know a leader", async () =
   const other = withoutLeader === "s1" ? "s2" : "s1";
   expect(called).toEqual([withoutLeader, other, other]);
 });
+
+test("reports the missing servers that a server without a quorum names", async () => {
+  const { clock, random } = simPlatform({ seed: "client" });
+  using servers = new ServerList({ clock, random, memberCount: () => 3, ping: async () => {} });
+  servers.add({ name: "s1", address: "s1:8300" });
+  const text = "No cluster leader: 1 of 3 voters are alive, quorum is 2; missing: s2, s3";
+  const delegate = clientDelegate({
+    clock,
+    random,
+    logger: noLogger,
+    holdTimeoutMs: 7000,
+    servers,
+    pool: { call: () => Promise.reject(errorOfText(text)) },
+    isLeaving: () => false,
+  });
+  const args = { Datacenter: "dc1", Node: "n1", ServiceID: "", CheckID: "" };
+  await expect(clock.until(delegate.call("Catalog.Deregister", args))).rejects.toMatchObject({
+    code: "raft/no-leader",
+    message: text,
+  });
+});

@@ -26,7 +26,14 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
   const retries: LeaderRetryOptions = {
     ...options,
     onChange: (listener) => servers.onJoinProgress(listener),
-    noLeader: () => (servers.count === 0 ? noServers() : new RollcallError("raft/no-leader")),
+    noLeader: (failure) => {
+      if (servers.count === 0) return noServers();
+      // A server without a quorum names the missing ones.
+      return new RollcallError(
+        "raft/no-leader",
+        /No cluster leader: .*/.exec(messageOf(failure))?.[0],
+      );
+    },
   };
   const send = async <M extends MethodName>(
     server: RemoteServer,

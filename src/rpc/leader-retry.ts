@@ -29,8 +29,8 @@ export interface LeaderRetryOptions {
   readonly onChange: (listener: () => void) => Disposable;
   /** Whether this agent is shutting down: calls must not wait. */
   readonly isLeaving: () => boolean;
-  /** Creates the error after the timeout. */
-  readonly noLeader: () => RollcallError;
+  /** Creates the error after the timeout, from that of the last attempt, if any. */
+  readonly noLeader: (failure: unknown) => RollcallError;
 }
 
 const RETRIES_PER_TIMEOUT = 16;
@@ -70,7 +70,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
     if (isLeaving() || leftMs <= 0) {
       if (unknown !== undefined) throw withUnknownEffect(unknown);
       const hasNoLeader = failure === undefined || isNoLeader(failure);
-      throw hasNoLeader ? noLeader() : failure;
+      throw hasNoLeader ? noLeader(failure) : failure;
     }
     await pauseFor(options, signal, leftMs);
   }

@@ -108,6 +108,9 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     await page.getByRole("link", { name: /^Policies/ }).click();
     await page.getByRole("link", { name: "team-pay" }).click();
     await page.getByText("Used by ada.").waitFor();
+    await page.getByLabel("Rules").fill(Rules.replace("read", "reed"));
+    await page.getByRole("button", { name: "Review" }).click();
+    await page.getByText('Line 1: "reed" is not a valid value of policy.').waitFor();
     await page.getByLabel("Rules").fill(Rules.replace("read", "write"));
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByText('+   key_prefix "app/" { policy = "write" }').waitFor();

@@ -212,3 +212,20 @@ export function answerReason({ Policy, Rule, Allowed }: ACLExplanation): string 
   }
   return `Policy ${Policy} decides, with \`${Rule}\`.`;
 }
+
+/** Matches comments, the levels of rules in HCL and JSON, and other strings. */
+const RULE_PARTS =
+  /#.*|\/\/.*|\/\*[^]*?\*\/|"?\b(policy|intentions|acl|operator|keyring|mesh|peering)"?\s*[=:]\s*"([^"\n]+)"|"(?:\\.|[^"\\\n])*"/gi;
+
+/** Describes the first invalid level in the rules of a policy; "" if there is none. The servers find all other errors. */
+export function describeInvalidLevel(rules: string): string {
+  for (const { 1: field = "", 2: level, index } of rules.matchAll(RULE_PARTS)) {
+    if (level === undefined || /^(read|write|deny)$/i.test(level)) continue;
+    const mayList = field.toLowerCase() === "policy";
+    if (mayList && level.toLowerCase() === "list") continue;
+    const line = rules.slice(0, index).split("\n").length;
+    const valid = `"read", "write" or "deny"${mayList ? ', and for keys also "list"' : ""}`;
+    return `Line ${line}: "${level}" is not a valid value of ${field}. Use ${valid}.`;
+  }
+  return "";
+}

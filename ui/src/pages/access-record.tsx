@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import {
   ACCESS_FIELDS,
   ACCESS_KINDS,
+  describeInvalidLevel,
   draftOfRecord,
   draftText,
   fieldsOfDraft,
@@ -128,6 +129,7 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
   const [draft, setDraft] = useState<AccessDraft>(saved);
   const [isLocal, setLocal] = useState(false);
   const [isReviewing, setReviewing] = useState(false);
+  const [problem, setProblem] = useState("");
   const isNew = id === "";
   const name = nameOf(kind, record);
   const isReadOnly = kind === "policies" && isBuiltIn(id);
@@ -167,7 +169,9 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
         class="editor"
         onSubmit={(event) => {
           event.preventDefault();
-          setReviewing(true);
+          const found = kind === "policies" ? describeInvalidLevel(draft.rules) : "";
+          setProblem(found);
+          setReviewing(found === "");
         }}
       >
         {FIELDS_OF[kind].map((field) => (
@@ -188,6 +192,11 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
             />
             Only for {dc}
           </label>
+        )}
+        {problem !== "" && (
+          <p class="field-error" role="alert">
+            {problem}
+          </p>
         )}
         <p class="actions">
           <button

@@ -10,6 +10,7 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import {
   agentFlagsOf,
+  expectedOutcome,
   parseTranscript,
   printTranscript,
   type Outcome,
@@ -95,7 +96,7 @@ describe.each(transcripts)("%s", (name) => {
     const steps = readTranscript(name);
     await using runner = await startRollcallCli(CONSUL_AGENT, "consul", agentFlagsOf(steps));
     await replayTranscript(steps, runner, (step, outcome) => {
-      expect.soft(maskOutcome(outcome), step.command).toEqual(maskOutcome(step.outcome));
+      expect.soft(maskOutcome(outcome), step.command).toEqual(maskOutcome(expectedOutcome(step)));
     });
   });
 

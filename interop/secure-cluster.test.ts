@@ -97,8 +97,18 @@ test.each<[string, readonly string[], number, RegExp]>([
     1,
     /x509: certificate is valid for server\.dc1\.consul, localhost, not server\.dc2\.consul/,
   ],
-  ["without the authority", files.slice(1), 1, /x509: certificate signed by unknown authority/],
-  ["without a certificate", files.slice(0, 1), 1, /Get "https:.*": /],
+  [
+    "without the authority",
+    files.slice(1),
+    1,
+    /x509: certificate signed by unknown authority\. Set -ca-file/,
+  ],
+  [
+    "without a certificate",
+    files.slice(0, 1),
+    1,
+    /Get "https:.*": remote error: tls: [a-z ]+\. .*-client-cert and -client-key\n$/,
+  ],
   ["without the key", files.slice(0, 2), 1, /both client cert and client key must be provided/],
 ])("a command connects over HTTPS %s", async (_, flags, code, text) => {
   const result = await run([ROLLCALL, "catalog", "datacenters", `-http-addr=${address}`, ...flags]);

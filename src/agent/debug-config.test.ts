@@ -42,6 +42,9 @@ function namesOf(value: unknown): unknown {
 test("has all names of Consul, in its order, also in nested objects", async () => {
   const own = await debugConfigFor();
   const consul = recorded();
+  // Consul has it since version 1.14.
+  expect(own).toHaveProperty("GRPCTLSAddrs");
+  delete own["GRPCTLSAddrs"];
   expect(Object.keys(own)).toEqual(Object.keys(consul).filter((name) => !OMITTED.includes(name)));
   for (const name of ["DNSSOA", "Logging", "Telemetry"]) {
     expect(namesOf(own[name]), name).toEqual(namesOf(consul[name]));
@@ -51,7 +54,7 @@ test("has all names of Consul, in its order, also in nested objects", async () =
 test("the values have Consul's types", async () => {
   const own = await debugConfigFor();
   const typeOf = (value: unknown): string => (Array.isArray(value) ? "list" : typeof value);
-  const consul = recorded();
+  const consul: Record<string, unknown> = { ...recorded(), GRPCTLSAddrs: [] };
   for (const [name, value] of Object.entries(own)) {
     expect(`${name}: ${typeOf(value)}`).toBe(`${name}: ${typeOf(consul[name])}`);
   }

@@ -101,6 +101,7 @@ test.each<[flags: readonly string[], lines: readonly string[]]>([
   ],
   [["-dev", `-encrypt=${KEY}`], ["Encrypt: Gossip: true, TLS-Outgoing: false"]],
   [["-dev", `-encrypt=${KEY}`, "-hcl=encrypt_verify_outgoing=false"], ["Encrypt: Gossip: false"]],
+  [["-dev", "-http-port=-1", "-https-port=8501"], ["Web UI: https://127.0.0.1:8501/ui/"]],
   [["-data-dir=/data"], ["Cluster Addr: 127.0.0.1 (LAN: 8301, WAN: -1)"]],
   [
     ["-dev", "-dns-port=-1", '-hcl=addresses { http = "127.0.0.2 unix:///http.sock" }'],

@@ -276,11 +276,12 @@ function banner({ config, nodeId, isGossipEncrypted }: Agent): string {
 }
 
 /** Returns an address that a browser on this machine can open; "" if there is none. */
-function uiAddress({ httpAddrs, ports, ui }: RuntimeConfig): string {
-  const address = httpAddrs.find((one) => !one.startsWith("unix:"));
-  if (!ui.isEnabled || ports.http <= 0 || address === undefined) return "";
+function uiAddress({ httpAddrs, httpsAddrs, ports, ui }: RuntimeConfig): string {
+  const scheme = ports.http > 0 ? "http" : "https";
+  const address = (ports.http > 0 ? httpAddrs : httpsAddrs).find((one) => !one.startsWith("unix:"));
+  if (!ui.isEnabled || ports[scheme] <= 0 || address === undefined) return "";
   const host = WILDCARDS.has(address) ? "127.0.0.1" : address;
-  return `http://${hostPort({ host, port: ports.http })}${ui.contentPath}`;
+  return `${scheme}://${hostPort({ host, port: ports[scheme] })}${ui.contentPath}`;
 }
 
 async function writePid({ disk, host }: Platform, path: string): Promise<void> {

@@ -132,7 +132,8 @@ export class ApiClient implements Disposable {
     } catch (error) {
       if (!(error instanceof RollcallError) || error.code !== "net/dial") throw error;
       const verb = `${request.method.slice(0, 1)}${request.method.slice(1).toLowerCase()}`;
-      const text = `${verb} "${this.#config.origin}${target}": ${messageOf(error)}`;
+      const { origin, tls } = this.#config;
+      const text = `${verb} "${origin}${target}": ${withTlsAdvice(messageOf(error), tls)}`;
       throw new RollcallError("net/dial", text, { cause: error });
     }
   }
@@ -220,10 +221,26 @@ const decodeSelf = jsonDecoder(
   { unknown: "ignore" },
 );
 
-/** Consul's commands send this request first. @throws {Failure} with `errorPrefix` */
+const SELF_ERROR_PREFIX = "Error querying Consul agent";
+
+/**
+ * Returns the body of `/v1/agent/self`; undefined if the token lacks `agent:read`, which most commands do not need. Commands that
+ * retry their requests call it first, so that a wrong address or an unknown token ends them.
+ * @throws {Failure}
+ */
+export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
+  const request = api.send({ method: "GET", path: "/v1/agent/self" }).then(({ status, body }) => {
+    if (status === 200) return body;
+    if (status === 403 && body.includes("Permission denied")) return undefined;
+    throw unexpectedStatus(status, body);
+  });
+  return prefixErrors(SELF_ERROR_PREFIX, request);
+}
+
+/** Needs `agent:read`. @throws {Failure} with `errorPrefix` */
 export async function readAgentSelf(
   api: ApiClient,
-  errorPrefix = "Error querying Consul agent",
+  errorPrefix = SELF_ERROR_PREFIX,
 ): Promise<AgentSelf> {
   const request = api.fetch("GET", "/v1/agent/self").then(decodeSelf);
   const { Config } = await prefixErrors(errorPrefix, request);
@@ -267,11 +284,22 @@ function redirectTarget({ status, headers }: HttpResponse): string {
   return location;
 }
 
+/** Names the flags that are missing for a failed handshake. */
+function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
+  const { ca, cert } = tls?.context ?? {};
+  // Servers of Go send the alert "bad certificate" too if there is none.
+  if (cert === undefined && /tls: (certificate required|bad certificate|handshake f)/.test(message))
+    return `${message}. If the agent requires a client certificate, set -client-cert and -client-key`;
+  if (ca === undefined && message.endsWith("certificate signed by unknown authority"))
+    return `${message}. Set -ca-file to the authority of the agent's certificate`;
+  return message;
+}
+
 function failed(message: string, cause?: unknown): RollcallError {
   return new RollcallError("net/dial", message, { cause });
 }
 
-function unexpectedStatus(status: number, body: string): RollcallError {
+export function unexpectedStatus(status: number, body: string): RollcallError {
   return new RollcallError("request/refused", `Unexpected response code: ${status} (${body})`);
 }
 

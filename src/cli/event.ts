@@ -1,6 +1,6 @@
 /** `rollcall event`: sends a user event to the agents of a datacenter. */
 import { jsonDecoder, struct, text } from "../model/index.ts";
-import { createApiClient, readAgentSelf, type ApiClient } from "./api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, Failure, type Command } from "./command.ts";
 import { failWithUsage } from "./command-usage.ts";
@@ -68,7 +68,7 @@ Usage: rollcall event [options] [payload]
     const query = readEventFilters(flags);
     if (args.length > 1) return failWithUsage(context, event, "Too many command line arguments.");
     using api = await createApiClient(context);
-    await readAgentSelf(api);
+    await readSelfIfAllowed(api);
     const request = fireEvent(api, name, { query, body: args[0] ?? "" });
     stdout(`Event ID: ${await prefixErrors("Error firing event", request)}\n`);
     return 0;

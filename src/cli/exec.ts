@@ -14,7 +14,13 @@ import {
   text,
 } from "../model/index.ts";
 import { pause, type Clock } from "../platform/index.ts";
-import { createApiClient, readAgentSelf, type AgentSelf, type ApiClient } from "./api-client.ts";
+import {
+  createApiClient,
+  readAgentSelf,
+  readSelfIfAllowed,
+  type AgentSelf,
+  type ApiClient,
+} from "./api-client.ts";
 import { shellFlag } from "./child-program.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
@@ -89,12 +95,14 @@ Usage: rollcall exec [options] [-|command...]
       if (flags.bool("verbose")) stdout(`${line}\n`);
     };
     using api = await createApiClient(context);
-    const self = await readAgentSelf(api);
+    const datacenter = flags.text("datacenter");
+    const self = datacenter === "" ? undefined : await readAgentSelf(api);
+    if (self === undefined) await readSelfIfAllowed(api);
     using interrupted = abortOnSignal(context);
 
     const session = await prefixErrors(
       "Failed to create session",
-      describeSession(api, self, flags.text("datacenter"), log).then((definition) =>
+      describeSession(api, self, datacenter, log).then((definition) =>
         openSession(api, platform.clock, { ...definition, behavior: "delete" }),
       ),
     );
@@ -147,11 +155,11 @@ async function readJob(
 /** A session in another datacenter belongs to a server there. */
 async function describeSession(
   api: ApiClient,
-  self: AgentSelf,
+  self: AgentSelf | undefined,
   datacenter: string,
   log: (line: string) => void,
 ): Promise<{ readonly name: string; readonly node?: string }> {
-  if (datacenter === "" || datacenter === self.datacenter) return { name: "Remote Exec" };
+  if (self === undefined || datacenter === self.datacenter) return { name: "Remote Exec" };
   log("Remote exec in foreign datacenter, using Session TTL");
   const failure = "Failed to find Consul server in remote datacenter";
   const request = api.fetch("GET", "/v1/health/service/consul", { query: [["passing", "1"]] });

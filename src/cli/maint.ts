@@ -1,6 +1,6 @@
 /** `rollcall maint`: lists, enables and disables the maintenance mode of a node and its services. */
 import { HealthCheck, jsonDecoder, map } from "../model/index.ts";
-import { createApiClient, readAgentSelf, type ApiClient } from "./api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api-client.ts";
 import { clientFlags } from "./client-flags.ts";
 import { prefixErrors, Failure, type Command, type CommandContext } from "./command.ts";
 import { flag } from "./flags.ts";
@@ -70,14 +70,14 @@ Usage: rollcall maint [options]
 };
 
 async function listMaintenance(api: ApiClient, { stdout }: CommandContext): Promise<number> {
-  const { nodeName } = await readAgentSelf(api);
+  await readSelfIfAllowed(api);
   const checks = await prefixErrors(
     "Error querying checks",
     api.fetch("GET", "/v1/agent/checks").then(decodeChecks),
   );
   for (const check of Object.values(checks ?? {})) {
     if (check.CheckID === NODE_CHECK) {
-      stdout(`Node:\n  Name:   ${nodeName}\n  Reason: ${check.Notes}\n\n`);
+      stdout(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n\n`);
     } else if (check.CheckID.startsWith(SERVICE_CHECK_PREFIX)) {
       stdout(`Service:\n  ID:     ${check.ServiceID}\n  Reason: ${check.Notes}\n\n`);
     }

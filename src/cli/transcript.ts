@@ -253,3 +253,10 @@ export function withoutUsageTexts(text: string): string {
   }
   return lines.join("\n");
 }
+
+/** Returns the recorded outcome with the body of a failed read of keys, which Consul prints only in later versions. */
+export function expectedOutcome({ outcome, exchanges }: Run): Outcome {
+  const reason = exchanges.at(-1)?.body;
+  const stderr = outcome.stderr.replace(/response code: \d+$/m, (text) => `${text} (${reason})`);
+  return { ...outcome, stderr };
+}

@@ -5,7 +5,12 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { runScripted } from "./testkit.ts";
-import { parseTranscript, listInvocations, withoutUsageTexts } from "./transcript.ts";
+import {
+  expectedOutcome,
+  parseTranscript,
+  listInvocations,
+  withoutUsageTexts,
+} from "./transcript.ts";
 
 /** Clients encode the fields of config entries in different orders. */
 const comparable = (request: string, body: string): unknown =>
@@ -16,25 +21,23 @@ const transcripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
 describe.each(transcripts)("%s", (name) => {
   const steps = parseTranscript(readFileSync(new URL(name, folder), "utf8"));
-  test.each(listInvocations(steps))(
-    "$command",
-    async ({ args, env, files, stdin, exchanges, outcome }) => {
-      const actual = await runScripted({ args, env, files, stdin, responses: exchanges });
-      expect({
-        requests: actual.requests.map(({ request, body }) => ({
-          request,
-          body: comparable(request, body),
-        })),
-        exitCode: actual.exitCode,
-        stdout: withoutUsageTexts(actual.stdout),
-        stderr: withoutUsageTexts(actual.stderr),
-      }).toEqual({
-        requests: exchanges.map(({ request, requestBody }) => ({
-          request,
-          body: comparable(request, requestBody),
-        })),
-        ...outcome,
-      });
-    },
-  );
+  test.each(listInvocations(steps))("$command", async (run) => {
+    const { args, env, files, stdin, exchanges } = run;
+    const actual = await runScripted({ args, env, files, stdin, responses: exchanges });
+    expect({
+      requests: actual.requests.map(({ request, body }) => ({
+        request,
+        body: comparable(request, body),
+      })),
+      exitCode: actual.exitCode,
+      stdout: withoutUsageTexts(actual.stdout),
+      stderr: withoutUsageTexts(actual.stderr),
+    }).toEqual({
+      requests: exchanges.map(({ request, requestBody }) => ({
+        request,
+        body: comparable(request, requestBody),
+      })),
+      ...expectedOutcome(run),
+    });
+  });
 });

@@ -2,7 +2,7 @@
 import { encodeKeyText, parseBool, prettyJson } from "../model/index.ts";
 import { lineLogger, type Logger } from "../platform/index.ts";
 import { watchChanges, planWatch, type WatchParameter } from "../agent/watches/index.ts";
-import { createApiClient, readAgentSelf } from "./api-client.ts";
+import { createApiClient, readSelfIfAllowed } from "./api-client.ts";
 import { toChildArgv, describeExitError, shellFlag, startProgram } from "./child-program.ts";
 import { clientFlags, serverFlags } from "./client-flags.ts";
 import {
@@ -78,7 +78,7 @@ Usage: rollcall watch [options] [child...]
     if (AGENT_ONLY.has(type)) throw new Failure(`Type ${type} is not supported in the CLI tool`);
     const plan = planWatch(type, readParameters(context));
     using api = await createApiClient(context);
-    await readAgentSelf(api);
+    await readSelfIfAllowed(api);
     using interrupted = abortOnSignal(context);
     const { signal } = interrupted;
     const changes = watchChanges({

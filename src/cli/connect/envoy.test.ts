@@ -1,6 +1,6 @@
 /** `rollcall connect envoy -bootstrap` beside a complete agent, on a simulated machine. */
 import { beforeAll, expect, test } from "vitest";
-import { startTestAgent } from "../../agent/testkit.ts";
+import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { encodeMessage, parseTyped, typed } from "../../connect/xds/messages.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
@@ -111,3 +111,54 @@ test("a template replaces everything", () => {
     "envoy_bootstrap_json_tpl contains {{ if .Token }}, which is not supported",
   );
 });
+
+const WEB = `service { name = "web", port = 8080, token = "root", connect { sidecar_service {} } }`;
+
+/** Runs the command for the sidecar of `web`, and returns the address from which Envoy gets its configuration. */
+async function findGrpcAddress({ platform }: TestAgent, ...flags: readonly string[]) {
+  const { host, output } = createTestHost(platform);
+  const args = ["connect", "envoy", "-sidecar-for=web", "-bootstrap", ...flags];
+  const code = await platform.clock.until(runCli(args, host));
+  const [, ip, port] = /"local_agent".*?"address": "(.*?)".*?(\d+)/s.exec(output.stdout) ?? [];
+  return { code, ...output, address: `${ip}:${port}` };
+}
+
+test("needs only the service identity of the proxy", async () => {
+  await using agent = await startTestAgent(`${WEB}
+    acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }`);
+  const SecretID = "11111111-2222-3333-4444-555555555555";
+  const token = { SecretID, ServiceIdentities: [{ ServiceName: "web" }] };
+  await agent.platform.clock.until(agent.put("/v1/acl/token?token=root", token));
+  expect(await findGrpcAddress(agent, `-token=${SecretID}`, "-grpc-addr=10.0.0.1:1")).toMatchObject(
+    {
+      code: 0,
+      address: "10.0.0.1:1",
+      stdout: expect.stringContaining('"dc1"'),
+      stderr: "",
+    },
+  );
+  expect(await findGrpcAddress(agent, `-token=${SecretID}`)).toMatchObject({
+    code: 0,
+    address: "127.0.0.1:8502",
+    stderr: expect.stringMatching(/agent:read.*8502.*-grpc-addr/),
+  });
+});
+
+test.each(["current", "1.8"])(
+  "follows the gRPC settings of an agent with the API %s",
+  async (api) => {
+    const common = `${WEB} api_compatibility = "${api}"`;
+    {
+      await using agent = await startTestAgent(`${common} ports { grpc = -1, grpc_tls = -1 }`);
+      expect(await findGrpcAddress(agent)).toMatchObject({
+        code: 1,
+        stdout: "",
+        stderr: expect.stringContaining("ports.grpc"),
+      });
+    }
+    await using agent = await startTestAgent(
+      `${common} ports { grpc = 9502 } addresses { grpc = "127.0.0.2" }`,
+    );
+    expect(await findGrpcAddress(agent)).toMatchObject({ code: 0, address: "127.0.0.2:9502" });
+  },
+);

@@ -1,16 +1,7 @@
 /** `rollcall connect envoy`: runs Envoy as the proxy or gateway of the service mesh that is registered with the agent. */
-import {
-  any,
-  int,
-  jsonDecoder,
-  map,
-  splitHostPort,
-  struct,
-  text,
-  type Static,
-} from "../../model/index.ts";
+import { any, jsonDecoder, map, struct, text, type Static } from "../../model/index.ts";
 import { hostPort, pause, type Platform } from "../../platform/index.ts";
-import { createApiClient, type ApiClient } from "../api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
 import { readApiConfig } from "../api-config.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
@@ -18,15 +9,14 @@ import {
   abortOnSignal,
   Failure,
   prefixErrors,
-  readNamedFile,
   type CommandContext,
   type Command,
 } from "../command.ts";
 import { flag } from "../flags.ts";
-import { bootstrap, type BootstrapOptions, type GrpcAddress } from "./envoy-bootstrap.ts";
+import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
 import { GATEWAYS, registerGateway } from "./gateway-registration.ts";
+import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 
-const DEFAULT_GRPC_PORT = 8502;
 /** Interval at which the command checks whether Envoy has read its file, and the time after which it is removed anyway. */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
 /**
@@ -39,6 +29,7 @@ const Service = struct("AgentService", {
   ID: text(),
   Kind: text(),
   Service: text(),
+  Datacenter: text(),
   Proxy: struct("ConnectProxyConfig", {
     DestinationServiceName: text(),
     DestinationServiceID: text(),
@@ -48,10 +39,7 @@ const Service = struct("AgentService", {
 const decodeService = jsonDecoder(Service, { unknown: "ignore" });
 const decodeServices = jsonDecoder(map(Service), { unknown: "ignore" });
 const decodeSelf = jsonDecoder(
-  struct("Self", {
-    Config: struct("Config", { Datacenter: text() }),
-    xDS: struct("XDS", { Ports: struct("Ports", { Plaintext: int(), TLS: int() }) }),
-  }),
+  struct("Self", { Config: struct("Config", { Datacenter: text() }) }),
   { unknown: "ignore" },
 );
 
@@ -214,21 +202,21 @@ async function findId(
 async function bootstrapOptions(
   context: CommandContext,
   api: ApiClient,
-  { ID, Service: name, Proxy }: ServiceRecord,
+  { ID, Service: name, Datacenter, Proxy }: ServiceRecord,
 ): Promise<BootstrapOptions> {
   const { flags, platform } = context;
   const { headers } = await readApiConfig(context);
-  const self = decodeSelf(await prefixErrors("Error", api.fetch("GET", "/v1/agent/self")));
   const ready = readyAddress(context);
   return {
     proxyId: ID,
     service: Proxy.DestinationServiceName || name,
-    datacenter: self.Config.Datacenter,
+    // Agents of Consul 1.8 omit the field.
+    datacenter: Datacenter || (await readDatacenter(api)),
     token: headers["X-Consul-Token"] ?? "",
-    grpc: await grpcAddress(context, self.xDS.Ports),
-    admin: await resolve(context, flags.text("admin-bind") || "localhost:19000"),
+    grpc: await findGrpcAddress(context, api),
+    admin: await resolveAddress(context, flags.text("admin-bind") || "localhost:19000"),
     adminAccessLog: flags.text("admin-access-log-path") || "/dev/null",
-    ...(ready === "" ? {} : { ready: await resolve(context, ready) }),
+    ...(ready === "" ? {} : { ready: await resolveAddress(context, ready) }),
     prometheus: {
       path: flags.text("prometheus-scrape-path") || "/metrics",
       backendPort: flags.int("prometheus-backend-port"),
@@ -237,6 +225,11 @@ async function bootstrapOptions(
     config: flags.bool("no-central-config") ? {} : (Proxy.Config ?? {}),
     env: (variable) => platform.host.env(variable),
   };
+}
+
+/** Returns "" if the token may not read it. Envoy needs it only for the tags of metrics. */
+async function readDatacenter(api: ApiClient): Promise<string> {
+  return decodeSelf((await readSelfIfAllowed(api)) ?? "{}").Config.Datacenter;
 }
 
 /** Returns "" if Envoy serves no `/ready`. An ingress gateway always does: its health check needs a listener. */
@@ -249,55 +242,6 @@ function readyAddress({ flags }: CommandContext): string {
     throw new Failure("-envoy-ready-bind-address and -envoy-ready-bind-port must be set together");
   }
   return host === "" ? "" : hostPort({ host, port });
-}
-
-async function grpcAddress(
-  context: CommandContext,
-  ports: { readonly Plaintext: number; readonly TLS: number },
-): Promise<GrpcAddress> {
-  const { flags, platform } = context;
-  const { remote, tls } = await readApiConfig(context);
-  const given = flags.text("grpc-addr") || platform.host.env("CONSUL_GRPC_ADDR") || "";
-  const [, scheme = "", rest = given] = /^(\w+):\/\/(.*)$/.exec(given) ?? [];
-  const ofGrpc = await readAuthorities(context, "grpc-ca-file", "CONSUL_GRPC_CACERT");
-  // The address of a socket cannot request TLS.
-  if (scheme === "unix")
-    return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
-  const isTls = scheme === "https" || (given === "" && ports.Plaintext <= 0 && ports.TLS > 0);
-  const port = isTls ? ports.TLS : ports.Plaintext;
-  const host = "path" in remote ? "127.0.0.1" : remote.host;
-  const own = hostPort({ host, port: port > 0 ? port : DEFAULT_GRPC_PORT });
-  const address = await resolve(context, rest === "" ? own : rest);
-  if (!isTls) return { address };
-  // The HTTP client ignores its flag for a plaintext address.
-  const authorities =
-    ofGrpc || (tls?.context?.ca ?? (await readAuthorities(context, "ca-file", "CONSUL_CACERT")));
-  if (authorities === "") throw new Failure("gRPC with TLS needs the CA certificate: set -ca-file");
-  return { address, authorities };
-}
-
-/** Reads the file that a flag or an environment variable names; "" if both are unset. */
-async function readAuthorities(
-  { flags, platform }: CommandContext,
-  name: "ca-file" | "grpc-ca-file",
-  variable: string,
-): Promise<string> {
-  const path = flags.text(name) || (platform.host.env(variable) ?? "");
-  if (path === "") return "";
-  const pem = await prefixErrors("Error reading CA file", readNamedFile(path, platform.disk));
-  return Buffer.from(pem).toString();
-}
-
-/** Parses `host:port`. Envoy needs an IP address. */
-async function resolve(
-  { platform }: CommandContext,
-  given: string,
-): Promise<{ readonly host: string; readonly port: number }> {
-  const parsed = splitHostPort(given);
-  if (typeof parsed === "string") throw new Failure(`Invalid address ${given}: ${parsed}`);
-  const name = parsed.host === "localhost" ? "127.0.0.1" : parsed.host;
-  const [host] = await prefixErrors("Error", platform.network.resolve(name));
-  return { host, port: Number(parsed.port) };
 }
 
 /** Resolves when Envoy's admin interface accepts connections: then it has read its configuration. */

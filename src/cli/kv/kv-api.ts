@@ -8,7 +8,12 @@ import {
   list,
   text,
 } from "../../model/index.ts";
-import type { ApiClient, ApiRequest, ApiResponse } from "../api-client.ts";
+import {
+  unexpectedStatus,
+  type ApiClient,
+  type ApiRequest,
+  type ApiResponse,
+} from "../api-client.ts";
 import type { Query } from "../go-url.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
 
@@ -187,11 +192,11 @@ function readRequest(
   };
 }
 
-/** Returns undefined for status 404. The error for other statuses omits the body, as Consul's client does. */
+/** Returns undefined for status 404. */
 function decodeFound<T>({ status, body }: ApiResponse, decode: (json: string) => T): T | undefined {
   if (status === 404) return undefined;
   if (status === 200) return decode(body);
-  throw new RollcallError("request/refused", `Unexpected response code: ${status}`);
+  throw unexpectedStatus(status, body);
 }
 
 const keyPath = (key: string): string => `/v1/kv/${key}`;

@@ -2,7 +2,6 @@
  * Operations on keys that have no path (`isRedirectedKey`). The body of a transaction (Consul HTTP API, "Transactions") can
  * contain any key.
  */
-import { RollcallError } from "../../errors/index.ts";
 import {
   ApiTxnOps,
   isRedirectedKey,
@@ -11,7 +10,7 @@ import {
   TxnResponse,
   type DirEntry,
 } from "../../model/index.ts";
-import type { ApiClient } from "../api-client.ts";
+import { unexpectedStatus, type ApiClient } from "../api-client.ts";
 import { Failure } from "../command.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);
@@ -64,6 +63,5 @@ export async function runKeyOperations(
   if (errors.length > 0 && unexpected === undefined) {
     return { entries: [], failed: errors.map(({ OpIndex }) => OpIndex) };
   }
-  const reason = unexpected?.What ?? (status === 409 ? "" : body);
-  throw new RollcallError("request/refused", `Unexpected response code: ${status} (${reason})`);
+  throw unexpectedStatus(status, unexpected?.What ?? body);
 }

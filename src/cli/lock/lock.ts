@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause } from "../../platform/index.ts";
-import { createApiClient, readAgentSelf } from "../api-client.ts";
+import { createApiClient, readSelfIfAllowed } from "../api-client.ts";
 import { toChildArgv, describeExitError, shellFlag, startProgram } from "../child-program.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import {
@@ -80,7 +80,7 @@ Usage: rollcall lock [options] prefix child...
     const keyPrefix = prefix.replace(/^\//, "").replace(/\/$/, "");
     checkCanWaitFor(keyPrefix);
     using api = await createApiClient(context);
-    await readAgentSelf(api);
+    await readSelfIfAllowed(api);
     const { clock } = platform;
     const options = {
       api,

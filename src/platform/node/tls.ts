@@ -235,7 +235,9 @@ function limitRecords(secured: TLSSocket): void {
   recordLimit.add(secured);
   // After an invalid record or an alert, Node buffers all further bytes. A server's socket emits no other event then.
   secured.on("_tlsError", (error: Error) => {
-    if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", errorText(error, "")));
+    // A client's socket emits this object as its `error` next, before the one of `destroy`.
+    error.message = errorText(error, "");
+    if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", error.message));
   });
 }
 

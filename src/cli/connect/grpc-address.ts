@@ -1,0 +1,93 @@
+/** Finds the gRPC port of the agent, from which Envoy gets its configuration. */
+import { jsonDecoder, list, splitHostPort, struct, text } from "../../model/index.ts";
+import { hostPort } from "../../platform/index.ts";
+import { readSelfIfAllowed, type ApiClient } from "../api-client.ts";
+import { readApiConfig } from "../api-config.ts";
+import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../command.ts";
+import type { GrpcAddress } from "./envoy-bootstrap.ts";
+
+const DEFAULT_PORT = 8502;
+const WILDCARD = /^tcp:\/\/(?:0\.0\.0\.0|\[::\]):(\d+)$/;
+
+const decodeSelf = jsonDecoder(
+  struct("Self", {
+    DebugConfig: struct("DebugConfig", { GRPCAddrs: list(text()), GRPCTLSAddrs: list(text()) }),
+  }),
+  { unknown: "ignore" },
+);
+
+/** @throws {Failure} if the agent has no gRPC port, or its authority is unknown */
+export async function findGrpcAddress(
+  context: CommandContext,
+  api: ApiClient,
+): Promise<GrpcAddress> {
+  const { flags, platform } = context;
+  const { remote, tls } = await readApiConfig(context);
+  const url =
+    flags.text("grpc-addr") ||
+    platform.host.env("CONSUL_GRPC_ADDR") ||
+    (await askAgent(context, api, "path" in remote ? "127.0.0.1" : remote.host));
+  const [, scheme = "", rest = url] = /^(\w+):\/\/(.*)$/.exec(url) ?? [];
+  const ofGrpc = await readAuthorities(context, "grpc-ca-file", "CONSUL_GRPC_CACERT");
+  // The address of a socket cannot request TLS.
+  if (scheme === "unix")
+    return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
+  const address = await resolveAddress(context, rest);
+  if (scheme !== "https") return { address };
+  // The HTTP client ignores its flag for a plaintext address.
+  const authorities =
+    ofGrpc || (tls?.context?.ca ?? (await readAuthorities(context, "ca-file", "CONSUL_CACERT")));
+  if (authorities !== "") return { address, authorities };
+  throw new Failure(
+    "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
+  );
+}
+
+/**
+ * Returns the URL of a gRPC listener. One without TLS comes first, since it needs no certificates.
+ * @param host of the agent's HTTP API
+ */
+async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string): Promise<string> {
+  const self = await readSelfIfAllowed(api);
+  if (self === undefined) {
+    const guess = hostPort({ host, port: DEFAULT_PORT });
+    stderr(
+      `The token lacks agent:read to look up the gRPC port. Using ${guess} without TLS; -grpc-addr sets another address.\n`,
+    );
+    return guess;
+  }
+  const { GRPCAddrs, GRPCTLSAddrs } = decodeSelf(self).DebugConfig;
+  const isTls = (GRPCAddrs ?? []).length === 0;
+  const urls = ((isTls ? GRPCTLSAddrs : GRPCAddrs) ?? []).map((url) =>
+    url.replace(WILDCARD, (_, port: string) => `tcp://${hostPort({ host, port: Number(port) })}`),
+  );
+  const url = urls.find((one) => one.startsWith(`tcp://${host}:`)) ?? urls[0];
+  if (url !== undefined) return isTls ? url.replace("tcp:", "https:") : url;
+  throw new Failure(
+    "The agent has no gRPC port, from which Envoy gets its configuration. Set ports.grpc or ports.grpc_tls, and restart the agent.",
+  );
+}
+
+/** Reads the file that a flag or an environment variable names; "" if both are unset. */
+async function readAuthorities(
+  { flags, platform }: CommandContext,
+  name: "ca-file" | "grpc-ca-file",
+  variable: string,
+): Promise<string> {
+  const path = flags.text(name) || (platform.host.env(variable) ?? "");
+  if (path === "") return "";
+  const pem = await prefixErrors("Error reading CA file", readNamedFile(path, platform.disk));
+  return Buffer.from(pem).toString();
+}
+
+/** Parses `host:port`. Envoy needs an IP address. */
+export async function resolveAddress(
+  { platform }: CommandContext,
+  given: string,
+): Promise<{ readonly host: string; readonly port: number }> {
+  const parsed = splitHostPort(given);
+  if (typeof parsed === "string") throw new Failure(`Invalid address ${given}: ${parsed}`);
+  const name = parsed.host === "localhost" ? "127.0.0.1" : parsed.host;
+  const [host] = await prefixErrors("Error", platform.network.resolve(name));
+  return { host, port: Number(parsed.port) };
+}

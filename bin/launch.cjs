@@ -190,8 +190,31 @@ function cacheOf(name) {
   }
 }
 
+/**
+ * Variables that change how Node runs, prints or verifies. They are set for other programs, such as the one that `lock` runs.
+ * bin/rollcall has the same list. OPENSSL_CONF applies, because it enables FIPS.
+ */
+const NODE_VARIABLES = `NODE_COMPILE_CACHE NODE_DEBUG NODE_DEBUG_NATIVE NODE_EXTRA_CA_CERTS NODE_ICU_DATA NODE_OPTIONS
+  NODE_PENDING_DEPRECATION NODE_REDIRECT_WARNINGS NODE_TLS_REJECT_UNAUTHORIZED NODE_USE_ENV_PROXY NODE_USE_SYSTEM_CA
+  NODE_V8_COVERAGE UV_THREADPOOL_SIZE UV_USE_IO_URING`.split(/\s+/);
+
+/**
+ * Renames these variables for the child processes (src/platform/node/processes.ts). Node has read some of them already, so the
+ * executable starts again in the same process, except on Windows.
+ */
+function hideNodeVariables() {
+  const names = NODE_VARIABLES.filter((name) => name in process.env);
+  for (const name of names) {
+    process.env[`ROLLCALL_CHILD_${name}`] = process.env[name];
+    delete process.env[name];
+  }
+  if (names.length === 0 || process.platform === "win32") return;
+  process.execve?.(process.execPath, [process.argv0, ...process.argv.slice(2)], process.env);
+}
+
 module.exports = { adaptHeapToLoad, CACHE_DIR, DIR, load, loaded, withDefaultBudget };
 if (require.main === module) {
+  if (isSea()) hideNodeVariables();
   setInterval(adaptHeapToLoad, LOAD_INTERVAL_MS).unref();
   load("rollcall.cjs");
 }

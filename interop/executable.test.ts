@@ -1,15 +1,17 @@
 /** `npm run build:exe`: the single executable, in a root directory that contains only the C libraries. */
 import { execFileSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { testNodeDefaults } from "./node-defaults.ts";
 import { eventually, Program, run } from "./programs.ts";
 
 const EXECUTABLE = fileURLToPath(new URL("../dist/rollcall", import.meta.url));
 const ADDRESS = "127.0.35.2";
+const BLOB_MAGIC = Buffer.from("20da4301", "hex");
 
 const root = mkdtempSync(join(tmpdir(), "rollcall-root-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -62,11 +64,19 @@ test("contains the licenses of Rollcall, its packages and Node", async () => {
 
 test("V8 accepts the embedded code cache", async () => {
   const report = join(root, "report.cjs");
-  const hook = `const vm = require("node:vm");
+  const hook = `delete process.env.NODE_OPTIONS;
+    const vm = require("node:vm");
     vm.Script = class extends vm.Script {
       constructor(...all) { super(...all); console.log("rejected:", this.cachedDataRejected); }
     };`;
   writeFileSync(report, hook);
-  const { stdout } = await run(["env", `NODE_OPTIONS=--require=${report}`, EXECUTABLE, "version"]);
+  // A copy that reads NODE_OPTIONS. The setting follows the magic number and the flags in the head of Node's blob.
+  const program = readFileSync(EXECUTABLE);
+  program[program.lastIndexOf(BLOB_MAGIC, program.indexOf("bin/launch.cjs")) + 8] = 1;
+  const copy = join(root, "with-options");
+  writeFileSync(copy, program, { mode: 0o755 });
+  const { stdout } = await run(["env", "-i", `NODE_OPTIONS=--require=${report}`, copy, "version"]);
   expect(new Set(stdout.match(/^rejected: .*/gm))).toEqual(new Set(["rejected: false"]));
 });
+
+testNodeDefaults(EXECUTABLE, "127.0.35.42");

@@ -7,6 +7,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFileSync, readdirSync } from "node:fs";
 import { Socket } from "node:net";
+import { fileURLToPath } from "node:url";
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -256,10 +257,15 @@ test(
     });
     for await (const part of parts) archive.push(Uint8Array.from(part));
 
-    const argv = [ROLLCALL, "agent", "-dev", `-bind=${SMALL_AGENT}`, `-client=${SMALL_AGENT}`];
-    await using small = new Program(argv, {
-      NODE_OPTIONS: `--max-old-space-size=${SMALL_HEAP_MB}`,
-    });
+    await using small = new Program([
+      process.execPath,
+      `--max-old-space-size=${SMALL_HEAP_MB}`,
+      fileURLToPath(new URL("../bin/launch.cjs", import.meta.url)),
+      "agent",
+      "-dev",
+      `-bind=${SMALL_AGENT}`,
+      `-client=${SMALL_AGENT}`,
+    ]);
     const closed = once(small.child, "close");
     await eventually(
       "the small agent responds",

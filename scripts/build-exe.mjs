@@ -92,7 +92,12 @@ function blobIn(directory) {
       "--max-semi-space-size=16",
       // One thread less than there are cores, instead of four. On two cores, the threads of V8 would displace the event loop.
       "--v8-pool-size=0",
+      // As in bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.
+      "--inspect-port=..:0",
+      "--",
     ],
+    // Ignores NODE_OPTIONS.
+    execArgvExtension: "none",
     assets: {
       "licenses.txt": licenses,
       "web-ui.json": join(DIR, "web-ui.json"),

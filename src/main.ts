@@ -7,10 +7,23 @@ import { writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildRequest, type CliHost } from "./cli/index.ts";
-import { nodePlatform } from "./platform/node/index.ts";
+import { nodePlatform, originalEnv } from "./platform/node/index.ts";
 
 /** Maximum size of unread input of a child process. Further input is dropped. */
 const INPUT_MAX_BYTES = 1024 * 1024;
+
+/** Signals without an effect on a Go program. Without a listener, SIGUSR1 starts Node's debugger, and the others end the process. */
+const IGNORED_SIGNALS = [
+  "SIGUSR1",
+  "SIGUSR2",
+  "SIGALRM",
+  "SIGVTALRM",
+  "SIGPROF",
+  "SIGXCPU",
+  "SIGIO",
+  "SIGPWR",
+];
+for (const name of IGNORED_SIGNALS) process.on(name, () => {});
 
 const host: CliHost = {
   platform: nodePlatform(),
@@ -85,7 +98,7 @@ async function startChild({ argv, env, stdin }: ChildRequest): Promise<Child> {
   const [program, ...args] = argv;
   const input = stdin === "inherit" ? "inherit" : stdin === "none" ? "ignore" : "pipe";
   const child = process.getBuiltinModule("node:child_process").spawn(program, args, {
-    env: { ...process.env, ...env },
+    env: { ...originalEnv(), ...env },
     stdio: [input, "inherit", "inherit"],
   });
   const ended = new Promise<Awaited<Child["ended"]>>((resolve) =>

@@ -37,7 +37,7 @@ import { loadServer, startRole, type Role } from "./role.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
 import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tls/index.ts";
-import { metricsNaming, sendMetrics } from "./telemetry/index.ts";
+import { dumpMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
 import { withNewToken, withPersistedTokens } from "./tokens.ts";
 import { validateStart } from "./validate-start.ts";
 import { Watches } from "./watches/index.ts";
@@ -57,6 +57,8 @@ export interface Agent extends AsyncDisposable {
   readonly nodeId: string;
   /** Whether the agent encrypts its LAN gossip, with the configured key or with those of a keyring file. */
   readonly isGossipEncrypted: boolean;
+  /** Returns the metrics of the last interval as lines of text. */
+  dumpMetrics(): string;
   /** @throws if the new configuration is invalid; the old one stays in use */
   reload(): Promise<void>;
   /**
@@ -225,6 +227,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     },
     nodeId,
     isGossipEncrypted: pools.lan.stats().encrypted && config.gossip.verifyOutgoing,
+    dumpMetrics: () => dumpMetrics(metrics.measured()),
     reload,
     joinConfigured: (pool) => joiner.joinOnce(pool),
     leave,

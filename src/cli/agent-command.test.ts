@@ -146,6 +146,31 @@ test("SIGHUP reloads a running agent, and is an error while the agent starts", a
   await exitCode();
 });
 
+test("SIGUSR1 prints the metrics to standard error", async () => {
+  const { output, signals, exitCode, waitUntilRunning } = start(createPlatform(), "-dev");
+  await waitUntilRunning();
+  signals.get("SIGUSR1")?.();
+  const time = "[2026-01-01 00:00:00 +0000 UTC]";
+  expect(output.stderr).toContain(`${time}[G] 'consul.runtime.alloc_bytes': `);
+  expect(output.stderr).toContain(`${time}[C] 'consul.raft.state.leader': Count: 1 Sum: 1.000\n`);
+  signals.get("SIGTERM")?.();
+  await exitCode();
+});
+
+test("SIGTERM ends an agent that still joins, and removes its pid_file", async () => {
+  const platform = createPlatform();
+  // Accepts the connection, and does not respond.
+  await platform.network.listen({ host: "127.0.0.2", port: 8301 }, () => {});
+  const flags = ["-data-dir=/data", "-pid-file=/agent.pid", "-join=127.0.0.2"];
+  const { signals, immediateExitCodes, exitCode } = start(platform, ...flags);
+  while ((await platform.disk.read("/agent.pid")) === undefined) await platform.clock.settle();
+  await platform.clock.run(1000);
+  signals.get("SIGTERM")?.();
+  await platform.clock.settle();
+  expect([immediateExitCodes, await platform.disk.read("/agent.pid")]).toEqual([[1], undefined]);
+  await exitCode();
+});
+
 test("exits with 0 after a leave request over HTTP", async () => {
   const platform = createPlatform();
   const { output, exitCode, waitUntilRunning } = start(platform, "-dev");

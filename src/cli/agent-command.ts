@@ -45,6 +45,8 @@ async function run(context: CommandContext): Promise<number> {
   const { platform, argv } = context;
   // The agent continues if the program that reads its log exits.
   context.ignoreReader();
+  // Otherwise a request to reload would end an agent that still reads its configuration.
+  using _hangup = context.onSignal("SIGHUP", () => {});
   const readConfig = (received?: ReceivedSettings): Promise<LoadedConfig> =>
     loadConfig({ argv, platform, received });
   let loaded: LoadedConfig;
@@ -99,8 +101,22 @@ async function runLogged(
 
   let running: Agent | undefined;
   let hasPidFile = false;
-  // First, since an unhandled SIGHUP ends the process.
-  const hangup = context.onSignal("SIGHUP", () => reloadOnceStarted(running, log));
+  using _hangup = context.onSignal("SIGHUP", () => reloadOnceStarted(running, log));
+  using _dump = context.onSignal("SIGUSR1", () => context.stderr(running?.dumpMetrics() ?? ""));
+  let isStarting = true;
+  const onStop = async (name: StopSignal): Promise<void> => {
+    log.info("Caught", { signal: GO_SIGNAL_NAMES[name] });
+    if (running !== undefined && !isStarting) {
+      stopRequest.send(leavesOn(name, running.config) ? "graceful" : "immediate");
+      return;
+    }
+    // The start can wait for servers without a limit.
+    output.startLog();
+    if (hasPidFile) await removePid(platform, config.pidFile, log);
+    context.exit(1);
+  };
+  using _interrupt = context.onSignal("SIGINT", () => void onStop("SIGINT"));
+  using _terminate = context.onSignal("SIGTERM", () => void onStop("SIGTERM"));
   // sd_notify needs a Unix datagram socket, which Node does not have.
   if (platform.host.env("NOTIFY_SOCKET") !== undefined) {
     log.warn("systemd notification is not supported; set Type=exec in the unit file");
@@ -132,20 +148,18 @@ async function runLogged(
     log.error("Error starting agent", { error: messageOf(error) });
     await running?.[Symbol.asyncDispose]();
     if (hasPidFile) await removePid(platform, config.pidFile, log);
-    hangup[Symbol.dispose]();
     return { code: 1, isStopped: true };
   }
   output.print(banner(running));
   output.startLog();
   output.print("==> Rollcall agent running!");
-  const signals = [hangup, ...stopOnSignals(context, running, log, stopRequest)];
+  isStarting = false;
 
   const reason = await stopRequest.first;
   if (reason === "graceful") log.info("Gracefully shutting down agent...");
   if (reason === "immediate") log.info("Graceful shutdown disabled. Exiting");
   const stopped = stop(running, reason, log).then(() => true as const);
   const isStopped = await withinStopLimit(context, [stopped, stopRequest.second]);
-  for (const signal of signals) signal[Symbol.dispose]();
   if (hasPidFile) await removePid(platform, config.pidFile, log);
   log.info("shutdown complete");
   const code = LEAVES.has(reason) && isStopped ? 0 : 1;
@@ -306,23 +320,10 @@ async function removePid({ disk }: Platform, path: string, log: LineLogger): Pro
 
 const GO_SIGNAL_NAMES = { SIGINT: "interrupt", SIGTERM: "terminated", SIGHUP: "hangup" } as const;
 
-function stopOnSignals(
-  context: CommandContext,
-  running: Agent,
-  log: LineLogger,
-  stopRequest: StopRequest,
-): readonly Disposable[] {
-  const leaves: Readonly<Record<"SIGINT" | "SIGTERM", () => boolean>> = {
-    SIGINT: () => !running.config.skipLeaveOnInterrupt,
-    SIGTERM: () => running.config.leaveOnTerminate,
-  };
-  return (["SIGINT", "SIGTERM"] as const).map((name) =>
-    context.onSignal(name, () => {
-      log.info("Caught", { signal: GO_SIGNAL_NAMES[name] });
-      stopRequest.send(leaves[name]() ? "graceful" : "immediate");
-    }),
-  );
-}
+type StopSignal = "SIGINT" | "SIGTERM";
+
+const leavesOn = (name: StopSignal, config: RuntimeConfig): boolean =>
+  name === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
 
 function reloadOnceStarted(running: Agent | undefined, log: LineLogger): void {
   const caught = { signal: GO_SIGNAL_NAMES.SIGHUP };

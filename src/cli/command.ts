@@ -32,7 +32,7 @@ export interface CliHost {
   /** @throws {NodeJS.ErrnoException} if the program cannot be started */
   readonly startChild: (request: ChildRequest) => Promise<Child>;
 }
-export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP";
+export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGUSR1";
 
 /** A program that a command runs. It inherits stdout and stderr. */
 export interface ChildRequest {

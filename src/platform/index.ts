@@ -1,6 +1,12 @@
 export { AfterBurst } from "./after-burst.ts";
 export type * from "./platform.ts";
-export { Metrics, METRICS_INTERVAL_MS, noMeter } from "./metrics.ts";
+export {
+  Metrics,
+  METRICS_INTERVAL_MS,
+  intervalTimestamp,
+  standardDeviation,
+  noMeter,
+} from "./metrics.ts";
 export type {
   Aggregate,
   Gauge,

@@ -5,6 +5,7 @@
  * Names are never freed, so they must come from a finite set, such as routes or methods, and never from user input. Labels
  * can contain user input. Both have a limit, and measurements beyond it are ignored.
  */
+import { secondsTimestamp } from "./log-timestamp.ts";
 import type { Clock } from "./platform.ts";
 
 export const METRICS_INTERVAL_MS = 10_000;
@@ -48,6 +49,15 @@ export interface MetricsInterval {
   readonly counters: readonly Aggregate[];
   readonly samples: readonly SampleAggregate[];
 }
+
+export function standardDeviation({ count, sum, sumOfSquares }: Aggregate): number {
+  const variance = count > 1 ? (count * sumOfSquares - sum * sum) / (count * (count - 1)) : 0;
+  return Math.sqrt(Math.max(0, variance));
+}
+
+/** Returns the start of an interval as Go prints a time: `2026-11-23 13:22:40 +0000 UTC`. */
+export const intervalTimestamp = ({ beginMs }: MetricsInterval): string =>
+  secondsTimestamp(beginMs).replace("T", " ").replace("Z", " +0000 UTC");
 
 /** Records the metrics of a component. */
 export interface Meter {

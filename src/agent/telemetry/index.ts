@@ -1,1 +1,2 @@
 export { metricsNaming, sendMetrics } from "./telemetry.ts";
+export { dumpMetrics } from "./dump-metrics.ts";

@@ -15,7 +15,8 @@ import {
   processText,
   PROMETHEUS_TYPE,
   prometheusText,
-  secondsTimestamp,
+  intervalTimestamp,
+  standardDeviation,
   type Aggregate,
   type MetricsInterval,
 } from "../../platform/index.ts";
@@ -91,9 +92,8 @@ function streamMetrics({ context }: HttpRequest): HttpResponse {
 }
 
 function summarize(measured: MetricsInterval): Static<typeof MetricsSummary> {
-  const timestamp = secondsTimestamp(measured.beginMs).replace("T", " ").replace("Z", "");
   return {
-    Timestamp: `${timestamp} +0000 UTC`,
+    Timestamp: intervalTimestamp(measured),
     Gauges: measured.gauges.map(({ name, value }) => ({ Name: name, Value: value, Labels: {} })),
     Points: [],
     Counters: measured.counters.map(sampledValue),
@@ -102,8 +102,7 @@ function summarize(measured: MetricsInterval): Static<typeof MetricsSummary> {
 }
 
 function sampledValue(aggregate: Aggregate): Static<typeof SampledValue> {
-  const { name, labels, count, sum, sumOfSquares, min, max } = aggregate;
-  const variance = count > 1 ? (count * sumOfSquares - sum * sum) / (count * (count - 1)) : 0;
+  const { name, labels, count, sum, min, max } = aggregate;
   return {
     Name: name,
     Count: count,
@@ -112,7 +111,7 @@ function sampledValue(aggregate: Aggregate): Static<typeof SampledValue> {
     Min: min,
     Max: max,
     Mean: count === 0 ? 0 : sum / count,
-    Stddev: Math.sqrt(Math.max(0, variance)),
+    Stddev: standardDeviation(aggregate),
     Labels: Object.fromEntries(labels),
   };
 }

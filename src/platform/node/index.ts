@@ -1,1 +1,2 @@
 export { nodePlatform } from "./node-platform.ts";
+export { originalEnv } from "./processes.ts";

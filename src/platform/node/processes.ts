@@ -34,8 +34,18 @@ function start({ argv: [program, ...args], env, stdin }: ProcessRequest): ChildP
   });
 }
 
+/** Returns the environment with which the command was started. bin/rollcall and bin/launch.cjs rename the variables of Node. */
+export function originalEnv(): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    Object.entries(process.env).map(([name, value]) => [
+      name.replace(/^ROLLCALL_CHILD_/, ""),
+      value,
+    ]),
+  );
+}
+
 function inheritedEnv(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !SECRET.test(name)));
+  return Object.fromEntries(Object.entries(originalEnv()).filter(([name]) => !SECRET.test(name)));
 }
 
 /** Resolves after the process has exited and its output is closed. Rejects if it could not be started. */

@@ -10,6 +10,8 @@ const FILES = {
   "/cert.pem": pem("server.pem"),
   "/key.pem": pem("server.key"),
   "/other.key": pem("client.key"),
+  "/no-subject.pem": pem("no-subject.pem"),
+  "/no-subject.key": pem("no-subject.key"),
   "/text": "hello",
   "/encrypted.key":
     "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
@@ -103,4 +105,9 @@ test.each([
   const { context } = await read({ cipherSuites: names, minVersion: version });
   expect(context.minVersion).toBe(minVersion);
   expect(context.ciphers?.split(":").slice(3).join(":")).toBe(list);
+});
+
+test("reads a certificate without a subject, as the servers of Consul 1.16 issue them", async () => {
+  const { certificates } = await read({ certFile: "/no-subject.pem", keyFile: "/no-subject.key" });
+  expect(certificates).toMatchObject([{ subject: "DNS:server.dc1.consul" }]);
 });

@@ -1,5 +1,6 @@
 /** `rollcall tls`. interop/certificates.test.ts compares its certificates with those of `consul tls`. */
 import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { runScripted, type ScriptedResult } from "../testkit.ts";
 
@@ -97,4 +98,20 @@ test("refuses a certificate that cannot sign, and the key of another authority",
   expect(otherKey.stderr).toMatch(
     /^x509: certificate signed by unknown authority \(possibly because of "x509: ECDSA verification failure" while trying to verify candidate authority certificate "Consul Agent CA \d+"\)\n$/,
   );
+});
+
+/** The authorities in testdata/ are valid until 2126, and not used anywhere else. */
+const fixture = (name: string): string =>
+  readFileSync(new URL(`testdata/${name}`, import.meta.url), "utf8");
+
+test.each([
+  ["the parameters of its curve before the key", "p384-ca.pem"],
+  ["an Ed25519 key", "ed25519-ca.pem"],
+])("signs with an authority of OpenSSL that has %s", async (_, name) => {
+  // The file has the certificate, then the key.
+  const both = fixture(name);
+  const result = await create({ [CA]: both, [CA_KEY]: both }, "-server");
+  expect(result.stderr).toBe("");
+  const server = new X509Certificate(await textOf(result, "dc1-server-consul-0.pem"));
+  expect(server.verify(new X509Certificate(both).publicKey)).toBe(true);
 });

@@ -203,15 +203,13 @@ function readCertificate(pem: string): X509Certificate {
   return parseWith((text) => new X509Certificate(text), pem);
 }
 
-const KEY_LABELS: ReadonlySet<string> = new Set([
-  "EC PRIVATE KEY",
-  "RSA PRIVATE KEY",
-  "PRIVATE KEY",
-]);
+const KEY_BLOCK = /^-----BEGIN (EC |RSA )?PRIVATE KEY-----$/m;
 
+/** Skips other blocks, such as the parameters that `openssl ecparam -genkey` writes first. */
 function readPrivateKey(pem: string): KeyObject {
-  const label = firstLabel(pem);
-  if (!KEY_LABELS.has(label)) throw invalid(`unknown PEM block type for signing key: ${label}`);
+  if (!KEY_BLOCK.test(pem)) {
+    throw invalid(`unknown PEM block type for signing key: ${firstLabel(pem)}`);
+  }
   return parseWith(createPrivateKey, pem);
 }
 

@@ -41,13 +41,8 @@ import {
   Validity,
   Version,
 } from "@peculiar/asn1-x509";
-import {
-  createHash,
-  createPublicKey,
-  sign,
-  type KeyObject,
-  type X509Certificate,
-} from "node:crypto";
+import { createHash, sign, type KeyObject, type X509Certificate } from "node:crypto";
+import { RollcallError } from "../../errors/index.ts";
 import { toPem } from "../csr/index.ts";
 
 /** Attributes of a subject by their object identifier (X.520), in order. */
@@ -130,10 +125,11 @@ export function crossSign(
 
 function signCertificate(tbsCertificate: TBSCertificate, privateKey: KeyObject): string {
   const signed = Buffer.from(AsnConvert.serialize(tbsCertificate));
+  const digest = privateKey.asymmetricKeyType === "ed25519" ? null : "sha256";
   const certificate = new Certificate({
     tbsCertificate,
     signatureAlgorithm: tbsCertificate.signature,
-    signatureValue: toArrayBuffer(sign("sha256", signed, privateKey)),
+    signatureValue: toArrayBuffer(sign(digest, signed, privateKey)),
   });
   return toPem("CERTIFICATE", new Uint8Array(AsnConvert.serialize(certificate)));
 }
@@ -273,12 +269,20 @@ const keyIdOf = (publicKey: KeyObject): ArrayBuffer =>
 
 const spkiOf = (publicKey: KeyObject): Buffer => publicKey.export({ type: "spki", format: "der" });
 
-/** RFC 5758 §3.2, RFC 4055 §5. */
-function algorithmOf(privateKey: KeyObject): ConstructorParameters<typeof AlgorithmIdentifier>[0] {
-  const isRsa = createPublicKey(privateKey).asymmetricKeyType === "rsa";
-  return isRsa
-    ? { algorithm: "1.2.840.113549.1.1.11", parameters: Uint8Array.of(5, 0).buffer }
-    : { algorithm: "1.2.840.10045.4.3.2" };
+type Algorithm = ConstructorParameters<typeof AlgorithmIdentifier>[0];
+
+/** Signature algorithms by the type of the key (RFC 4055 §5, RFC 5758 §3.2, RFC 8410 §3). */
+const ALGORITHMS: Readonly<Record<string, Algorithm>> = {
+  rsa: { algorithm: "1.2.840.113549.1.1.11", parameters: Uint8Array.of(5, 0).buffer },
+  ec: { algorithm: "1.2.840.10045.4.3.2" },
+  ed25519: { algorithm: "1.3.101.112" },
+};
+
+function algorithmOf({ asymmetricKeyType }: KeyObject): Algorithm {
+  const algorithm = ALGORITHMS[asymmetricKeyType ?? ""];
+  if (algorithm !== undefined) return algorithm;
+  const text = `cannot sign with a key of type ${asymmetricKeyType}; use an RSA, EC or Ed25519 key`;
+  throw new RollcallError("config/invalid", text);
 }
 
 /** Encodes a positive number: without leading zeros, and with one if the first bit is set. */

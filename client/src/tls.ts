@@ -56,6 +56,8 @@ export function createTlsFetch(options: TlsOptions): Runtime["fetch"] {
   const agent = new https.Agent({
     keepAlive: true,
     rejectUnauthorized: verify,
+    // As for agents and commands, `ca` can be an intermediate authority without its root.
+    allowPartialTrustChain: true,
     ...(ca === undefined ? {} : { ca }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),

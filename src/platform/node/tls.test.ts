@@ -1,6 +1,8 @@
+import { delimiter } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { expect, test } from "vitest";
-import { pem } from "../../tls/testkit.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { pem, simulatedNetwork, testFile } from "../../tls/testkit.ts";
+import type { Network, TlsContext } from "../platform.ts";
 import { nodePlatform } from "./index.ts";
 
 test("clients and servers prefer X25519, whatever the OpenSSL configuration of the machine says", async () => {
@@ -17,4 +19,43 @@ test("clients and servers prefer X25519, whatever the OpenSSL configuration of t
   expect((stream as TLSSocket).getEphemeralKeyInfo()).toMatchObject({ name: "X25519" });
   await accepted;
   stream.destroy();
+});
+
+/** Connects to a server with `no-subject.pem`. @returns the error of the client or the server; "" if there is none */
+async function handshake(network: Network, client: TlsContext, serverCa?: string): Promise<string> {
+  const { signal } = new AbortController();
+  const pair = { cert: pem("no-subject.pem"), key: pem("no-subject.key") };
+  let accepted: Promise<string> | undefined;
+  await using listener = await network.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
+    const context = { ...pair, ca: serverCa ?? "" };
+    const tls = { context, requiresCertificate: serverCa !== undefined };
+    accepted = network.secureAccepted(stream, { signal, tls }).then(() => "", String);
+  });
+  const tls = { context: { ...pair, ...client }, serverName: "server.dc1.consul" };
+  const error = await network.connect(listener.address, { signal, tls }).then(() => "", String);
+  return error || ((await accepted) ?? "no connection");
+}
+
+test.each([
+  ["real", () => nodePlatform().network],
+  ["simulated", simulatedNetwork],
+])(
+  "an intermediate authority is trusted without its root, on the %s network",
+  async (_, create) => {
+    const network = create();
+    const [ca, sibling] = [pem("intermediate-ca.pem"), pem("sibling-ca.pem")];
+    expect(await handshake(network, { ca }, ca)).toBe("");
+    expect(await handshake(network, { ca: sibling }, ca)).toContain("unknown authority");
+    expect(await handshake(network, { ca }, sibling)).toContain("unknown authority");
+  },
+);
+
+test("the authorities of the system include the files in SSL_CERT_DIR", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { network } = nodePlatform();
+  vi.stubEnv("SSL_CERT_FILE", testFile("other-ca.pem"));
+  vi.stubEnv("SSL_CERT_DIR", "/no/such/directory");
+  expect(await handshake(network, {})).toContain("unknown authority");
+  vi.stubEnv("SSL_CERT_DIR", ["/no/such/directory", testFile("")].join(delimiter));
+  expect(await handshake(network, {})).toBe("");
 });

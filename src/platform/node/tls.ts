@@ -1,5 +1,4 @@
 /** TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and Go's error texts. */
-import { promises as fs } from "node:fs";
 import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -7,16 +6,8 @@ import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
 import { RecordLimit } from "./record-limit.ts";
+import { readSystemAuthorities } from "./system-authorities.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
-
-/** Locations of the bundle in Linux distributions. */
-const SYSTEM_BUNDLES = [
-  "/etc/ssl/certs/ca-certificates.crt",
-  "/etc/pki/tls/certs/ca-bundle.crt",
-  "/etc/ssl/ca-bundle.pem",
-  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-  "/etc/ssl/cert.pem",
-];
 
 export const certificateBlocks = (pem: string): readonly string[] =>
   pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
@@ -182,6 +173,8 @@ async function createContext(options: TlsContext): Promise<SecureContext> {
   try {
     return process.getBuiltinModule("node:tls").createSecureContext({
       ...(authorities === undefined ? {} : { ca: authorities }),
+      // As in Go, each authority is trusted, also an intermediate one without its root.
+      allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key }),
       ...(minVersion === undefined ? {} : { minVersion }),
@@ -215,16 +208,11 @@ function withIssuer(cert: string, ca = ""): string {
   return issuer === undefined ? cert : `${leaf}\n${issuer}\n`;
 }
 
-/** Returns undefined if there is no bundle. Then Node's own list applies. */
-async function systemAuthorities(): Promise<string | undefined> {
-  const configured = process.env["SSL_CERT_FILE"];
-  for (const path of configured === undefined || configured === ""
-    ? SYSTEM_BUNDLES
-    : [configured]) {
-    const bundle = await fs.readFile(path, "utf8").catch(() => undefined);
-    if (bundle !== undefined) return bundle;
-  }
-  return undefined;
+/** Returns undefined if the system has none. Then Node's own list applies. */
+async function systemAuthorities(): Promise<string[] | undefined> {
+  // Most certificates are in several files. In one text, an invalid one would hide all later ones.
+  const blocks = new Set((await readSystemAuthorities()).flatMap(certificateBlocks));
+  return blocks.size === 0 ? undefined : [...blocks];
 }
 
 /** Of all connections, because they share the event loop. */

@@ -149,7 +149,7 @@ function chainError(
   const [leaf, ...intermediates] = chain;
   if (leaf === undefined) return { code: "UNABLE_TO_GET_ISSUER_CERT" };
   const trusted = certificatesIn(ca);
-  const paths = pathsToRoots([leaf], [...trusted, ...intermediates], trusted);
+  const paths = pathsToTrusted([leaf], [...trusted, ...intermediates], trusted);
   if (paths.length === 0) return { code: "UNABLE_TO_GET_ISSUER_CERT_LOCALLY" };
   if (!paths.some((path) => path.every((one) => isValidAt(one, nowMs)))) {
     return { code: "CERT_HAS_EXPIRED" };
@@ -162,18 +162,17 @@ function chainError(
 
 type Path = readonly [X509Certificate, ...X509Certificate[]];
 
-/** Returns all ways from a certificate to trusted ones that sign themselves. The last element is the newest. */
-function pathsToRoots(
+/** Returns all ways from a certificate to trusted ones. The last element is the newest. */
+function pathsToTrusted(
   path: Path,
   issuers: readonly X509Certificate[],
   trusted: readonly X509Certificate[],
 ): readonly Path[] {
   const last = path.at(-1) ?? path[0];
-  const isRoot = last.checkIssued(last);
-  if (isRoot) return trusted.some(({ raw }) => raw.equals(last.raw)) ? [path] : [];
+  if (trusted.some(({ raw }) => raw.equals(last.raw))) return [path];
   return issuers
     .filter((issuer) => !path.includes(issuer) && isIssuedBy(last, issuer))
-    .flatMap((issuer) => pathsToRoots([...path, issuer], issuers, trusted));
+    .flatMap((issuer) => pathsToTrusted([...path, issuer], issuers, trusted));
 }
 
 const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): boolean =>

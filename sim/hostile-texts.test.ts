@@ -6,7 +6,7 @@ import { encodeName } from "../src/dns/index.ts";
 import { parseHcl, parseJson } from "../src/hcl/index.ts";
 import { PlainRequestParser } from "../src/http/connection/plain-request.ts";
 import { parseQuery } from "../src/http/query-string.ts";
-import { parseCacheControl } from "../src/http/response-cache.ts";
+import { parseCacheControl } from "../src/http/cache-control.ts";
 import { parseTarget } from "../src/http/target.ts";
 import { compileFilter, regexMatcher } from "../src/model/filter/index.ts";
 import { HealthCheck, parseDuration, parseInt64, parseIp } from "../src/model/index.ts";

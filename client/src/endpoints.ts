@@ -257,7 +257,10 @@ export interface Endpoints {
   };
   /** List the known datacenters. */
   "GET /v1/catalog/datacenters": {
-    readonly query: {};
+    readonly query: {
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
+    };
     readonly body: undefined;
     readonly answer: readonly string[] | null;
   };
@@ -281,6 +284,8 @@ export interface Endpoints {
       readonly filter?: string;
       /** Node metadata that must match, as key:value; can be repeated */
       readonly "node-meta"?: string | readonly string[];
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
     };
     readonly body: undefined;
     readonly answer: Readonly<Record<string, readonly string[] | null>> | null;
@@ -1196,6 +1201,8 @@ export interface Endpoints {
   /** Get the discovery chain of a service: how proxies reach it. */
   "GET /v1/discovery-chain/:service": {
     readonly query: ReadQuery & {
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
       /** Datacenter whose proxies use the chain */
       readonly "compile-dc"?: string;
     };
@@ -1205,6 +1212,8 @@ export interface Endpoints {
   /** Get the discovery chain of a service: how proxies reach it. */
   "POST /v1/discovery-chain/:service": {
     readonly query: ReadQuery & {
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
       /** Datacenter whose proxies use the chain */
       readonly "compile-dc"?: string;
     };
@@ -1229,6 +1238,8 @@ export interface Endpoints {
   /** List the intentions that can apply to a service. */
   "GET /v1/connect/intentions/match": {
     readonly query: ReadQuery & {
+      /** Allow a result from the agent's cache */
+      readonly cached?: boolean;
       /** `source` or `destination` */
       readonly by?: string;
       /** Name of a service */

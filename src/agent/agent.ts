@@ -197,6 +197,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const http = scope.use(
     await startHttpServer({
       ...serverOptions,
+      cache: core.cache,
       snapshots: role.snapshots,
       pauseLargeReplies: () => role.pauseLargeReplies(),
       acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),

@@ -4,10 +4,9 @@
  */
 import type { CaRoots } from "../model/index.ts";
 import { pause, type Clock } from "../platform/index.ts";
-import { DEFAULT_QUERY, type Answer, type Delegate } from "../rpc/index.ts";
+import { DEFAULT_QUERY, LastReply, type Answer, type Delegate } from "../rpc/index.ts";
 
-const RETRY_MS = 5000;
-/** Shorter: client agents cannot connect to a server before it knows the roots. */
+/** Short: client agents cannot connect to a server before it knows the roots. */
 const FIRST_RETRY_MS = 1000;
 
 export interface CaRootsOptions {
@@ -19,13 +18,13 @@ export interface BlockingOptions {
   readonly minIndex: number;
   readonly waitMs: number;
 }
-export type RootsAnswer = Answer<CaRoots>;
+export type RootsAnswer = Answer<CaRoots> & { readonly ageMs: number };
 
 export class CaRootsCache implements Disposable {
   readonly #options: CaRootsOptions;
   readonly #stopped = new AbortController();
   readonly #listeners = new Set<(roots: CaRoots) => void>();
-  #latest: RootsAnswer | undefined;
+  #last: LastReply<Answer<CaRoots>> | undefined;
 
   constructor(options: CaRootsOptions) {
     this.#options = options;
@@ -36,24 +35,14 @@ export class CaRootsCache implements Disposable {
    * @throws {RollcallError} the error of the servers, as long as they have never returned roots
    */
   async wait({ minIndex, waitMs }: BlockingOptions, signal: AbortSignal): Promise<RootsAnswer> {
-    const known = await this.get();
-    if (minIndex === 0 || known.meta.Index > minIndex) return known;
-    const changed = new AbortController();
-    using _subscription = this.subscribe(() => changed.abort());
-    await pause(this.#options.clock, waitMs, AbortSignal.any([signal, changed.signal]));
+    await (await this.#load()).waitForChange(minIndex, waitMs, signal);
     return this.get();
   }
 
   /** @throws {RollcallError} the error of the servers, as long as they have never returned roots */
   async get(): Promise<RootsAnswer> {
-    if (this.#latest !== undefined) return this.#latest;
-    const answer = await this.#read(0);
-    // Another call may have been faster.
-    if (this.#latest === undefined) {
-      this.#latest = answer;
-      void this.#watch(answer);
-    }
-    return this.#latest;
+    const { reply, ageMs } = await this.#load();
+    return { ...reply, ageMs };
   }
 
   /** Calls the listener with the roots once the servers return them, and after each change. */
@@ -84,28 +73,28 @@ export class CaRootsCache implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stopped.abort();
+    this.#listeners.clear();
+    this.#last?.[Symbol.dispose]();
   }
 
-  #read(MinQueryIndex: number): Promise<RootsAnswer> {
+  async #load(): Promise<LastReply<Answer<CaRoots>>> {
+    if (this.#last !== undefined) return this.#last;
     const { signal } = this.#stopped;
-    const query = { ...DEFAULT_QUERY, MinQueryIndex };
-    return this.#options.delegate.call("ConnectCA.Roots", query, { signal });
+    const first = await this.#options.delegate.call("ConnectCA.Roots", DEFAULT_QUERY, { signal });
+    signal.throwIfAborted();
+    // Another call may have been faster.
+    return (this.#last ??= this.#watch(first));
   }
 
-  async #watch(first: RootsAnswer): Promise<void> {
-    const { signal } = this.#stopped;
-    let { Index } = first.meta;
-    while (!signal.aborted) {
-      try {
-        const answer = await this.#read(Index);
-        // A lower index: the servers have restored a snapshot.
-        Index = answer.meta.Index < Index ? 0 : answer.meta.Index;
-        this.#latest = answer;
-        for (const listener of this.#listeners) listener(answer.value);
-      } catch {
-        // The last roots stay valid. Requests of other kinds report that no server responds.
-        if (!signal.aborted) await pause(this.#options.clock, RETRY_MS, signal);
-      }
-    }
+  #watch(first: Answer<CaRoots>): LastReply<Answer<CaRoots>> {
+    const { clock, delegate } = this.#options;
+    const last = new LastReply(clock, first);
+    last.follow((wait, signal) =>
+      delegate.call("ConnectCA.Roots", { ...DEFAULT_QUERY, ...wait }, { signal }),
+    );
+    last.subscribe(() => {
+      for (const listener of this.#listeners) listener(last.reply.value);
+    });
+    return last;
   }
 }

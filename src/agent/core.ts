@@ -1,12 +1,13 @@
 /** The options of an agent, and the components that the later phases of its start share. */
 import type { PermissionSource } from "../acl/index.ts";
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig, TokenSlots } from "../config/index.ts";
+import { cachingDelegate } from "../dns/index.ts";
 import type { HttpContext } from "../http/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
-import { withMetrics, withToken } from "./delegate-decorators.ts";
+import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
 import { CaRootsCache } from "./ca-roots.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
 import { toNodeInfo, type NodeInfo } from "./node-info.ts";
@@ -61,6 +62,7 @@ export interface Core {
   readonly agentDelegate: Delegate;
   /** Calls the servers for DNS queries, with `acl.tokens.dns`. */
   readonly dnsDelegate: Delegate;
+  readonly cache: AgentCache;
   /** Resolves the tokens of requests that this agent answers; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   /** Returns the public ID of a token, for the log; "" if it cannot be resolved. */
@@ -75,6 +77,7 @@ export function replaceableConfig(initial: RuntimeConfig): Pick<Core, "config" |
 /** The properties that `createCore` derives from the others. */
 type DerivedKeys =
   | "node"
+  | "cache"
   | "dnsDelegate"
   | "delegate"
   | "tokenlessDelegate"
@@ -84,21 +87,25 @@ type DerivedKeys =
 
 export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const { role, platform, metrics, config } = parts;
-  const tokenlessDelegate = withMetrics(role.delegate, platform.clock, metrics);
+  const tokenlessDelegate = withMaxStale(withMetrics(role.delegate, platform.clock, metrics));
   const { server, acl } = config();
   // This agent's own server requires no token without access control.
-  const withOwnToken = (slot: keyof TokenSlots): Delegate =>
-    server && !acl.enabled
-      ? tokenlessDelegate
-      : withToken(tokenlessDelegate, () => config().tokens[slot]);
+  const withOwnToken = (slot: keyof TokenSlots, delegate = tokenlessDelegate): Delegate =>
+    server && !acl.enabled ? delegate : withToken(delegate, () => config().tokens[slot]);
+  const permissions = role.permissions && withRecoveryToken(role.permissions, config);
+  const cache = parts.scope.use(
+    new AgentCache({ clock: platform.clock, config, delegate: tokenlessDelegate, permissions }),
+  );
+  const dnsDelegate = cachingDelegate(tokenlessDelegate, cache, () => config().dns);
   return {
     ...parts,
     node: () => toNodeInfo(config(), parts.nodeId),
     delegate: withOwnToken("default"),
     tokenlessDelegate,
     agentDelegate: withOwnToken("agent"),
-    dnsDelegate: withOwnToken("dns"),
-    permissions: role.permissions && withRecoveryToken(role.permissions, config),
+    dnsDelegate: withOwnToken("dns", dnsDelegate),
+    cache,
+    permissions,
     accessorOf: async (token) => {
       try {
         return (await role.permissions?.resolve(token))?.accessor ?? "";

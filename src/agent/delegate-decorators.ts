@@ -1,6 +1,13 @@
-/** Delegates that add metrics or a token to another delegate's calls. */
+/** Delegates that add metrics, a token or a limit of staleness to another delegate's calls. */
 import type { Clock, Labels, Meter } from "../platform/index.ts";
-import type { Delegate, MethodName, Methods, ServiceQuery } from "../rpc/index.ts";
+import type {
+  Answer,
+  Delegate,
+  MethodName,
+  Methods,
+  QueryOptions,
+  ServiceQuery,
+} from "../rpc/index.ts";
 
 /** Calls whose duration is measured, with the metric's name. */
 const TIMED: Partial<Readonly<Record<MethodName, string>>> = {
@@ -126,6 +133,27 @@ export function withToken(delegate: Delegate, ownToken: () => string): Delegate 
       const Token = ownToken();
       const isNeeded = Token !== "" && !("Token" in args && args.Token !== "");
       return delegate.call(method, isNeeded ? withOwnToken(args, Token) : args, options);
+    },
+  };
+}
+
+/** Repeats a stale query on the leader if its result is older than `MaxStaleMs`. As in Consul, servers do not check this. */
+export function withMaxStale(delegate: Delegate): Delegate {
+  return {
+    call(method, args, options) {
+      const { Consistency, MaxStaleMs } = args as Partial<QueryOptions>;
+      const reply = delegate.call(method, args, options);
+      if (Consistency !== "stale" || MaxStaleMs === undefined) return reply;
+      return reply.then((stale) => {
+        const { meta } = stale as Partial<Answer<object>>;
+        if (meta === undefined || meta.LastContactMs <= MaxStaleMs) return stale;
+        // The query has waited already.
+        const again = { ...args, Consistency: "default", MinQueryIndex: 0 };
+        return delegate.call(method, again, options).then((current) => {
+          const { value, meta: leaders } = current as Answer<object>;
+          return { value, meta: { ...leaders, IsRepeatedOnLeader: true } } as typeof stale;
+        });
+      });
     },
   };
 }

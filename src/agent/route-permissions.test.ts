@@ -10,12 +10,19 @@ import {
   aService,
   fakeAgent,
   startTestServer,
+  META,
   type FakeAgent,
   type Handlers,
   type TestServer,
   type WireRequest,
 } from "../http/testkit.ts";
-import { ZERO_ISSUED_CERTIFICATE, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
+import {
+  CaRoots,
+  ZERO_ISSUED_CERTIFICATE,
+  ZERO_POLICY,
+  ZERO_TOKEN,
+  zeroValue,
+} from "../model/index.ts";
 import type { MethodName } from "../rpc/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import {
@@ -56,6 +63,7 @@ async function setUp(): Promise<{
     members: () => [{ ...MEMBER, ...PROTOCOLS, ...DELEGATES }],
     events: () => [{ ...EVENT, Payload: null, Version: 1, LTime: 1 }],
     metrics: () => METRICS,
+    caRoots: async () => ({ value: zeroValue(CaRoots), meta: META, ageMs: 0 }),
     self: () => ({ Config: MARK }),
     fireEvent: async (event) => {
       agent.log.push("fireEvent");

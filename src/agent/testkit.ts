@@ -262,6 +262,8 @@ export interface AgentCluster extends AsyncDisposable {
   leader(among?: readonly ClusterAgent[]): Promise<ClusterAgent>;
   /** Stops an agent, and starts it again with the same disk. */
   restart(agent: ClusterAgent): Promise<ClusterAgent>;
+  /** Starts the client agent `c1`, `c2`, … at 10.0.1.1, 10.0.1.2, …. It is not among `agents`. */
+  addClient(hcl: string): Promise<ClusterAgent>;
 }
 export interface ClusterAgent extends TestAgent {
   readonly name: string;
@@ -276,12 +278,14 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
   const hosts = Array.from({ length: count }, (_, i) => `10.0.0.${i + 1}`);
   const agents: ClusterAgent[] = [];
   type Machine = Pick<ClusterAgent, "name" | "host" | "platform">;
-  const start = async ({ name, host, platform }: Machine): Promise<ClusterAgent> => {
-    const running = await startTestAgent(hcl, {
+  const clients: ClusterAgent[] = [];
+  const server = ["-server", `-bootstrap-expect=${count}`];
+  const start = async (machine: Machine, text = hcl, role = server): Promise<ClusterAgent> => {
+    const { name, host, platform } = machine;
+    const running = await startTestAgent(text, {
       platform,
       argv: [
-        "-server",
-        `-bootstrap-expect=${count}`,
+        ...role,
         "-data-dir=/data",
         `-node=${name}`,
         `-bind=${host}`,
@@ -291,11 +295,12 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
     });
     return { ...running, name, host };
   };
-  for (const [i, host] of hosts.entries()) {
-    const name = `s${i + 1}`;
+  const createMachine = (name: string, host: string): Machine => {
     const own = simPlatform({ seed: name, hostname: name, beside: world });
-    agents.push(await start({ name, host, platform: { ...own, network: world.network.at(host) } }));
-  }
+    return { name, host, platform: { ...own, network: world.network.at(host) } };
+  };
+  for (const [i, host] of hosts.entries())
+    agents.push(await start(createMachine(`s${i + 1}`, host)));
   const joined = agents.map(({ agent }) => agent.joinConfigured("lan"));
   await world.clock.until(Promise.all(joined));
   const { clock } = world;
@@ -322,8 +327,14 @@ export async function startAgentCluster(count: number, hcl: string): Promise<Age
       agents.splice(agents.indexOf(agent), 1, restarted);
       return restarted;
     },
+    addClient: async (text) => {
+      const number = clients.length + 1;
+      const client = await start(createMachine(`c${number}`, `10.0.1.${number}`), text, []);
+      clients.push(client);
+      return client;
+    },
     async [Symbol.asyncDispose]() {
-      const ended = agents.map((agent) => agent[Symbol.asyncDispose]());
+      const ended = [...clients, ...agents].map((agent) => agent[Symbol.asyncDispose]());
       await clock.until(Promise.all(ended));
     },
   };

@@ -275,6 +275,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     recursors: "Upstream DNS servers for all other domains.",
     "dns_config.allow_stale": "Lets any server answer DNS queries, not only the leader.",
     "dns_config.max_stale": "Maximum age of a stale result. Older ones are read from the leader.",
+    "dns_config.use_cache":
+      "Answers from the [agent cache](agent-cache.md), also while no server responds.",
+    "dns_config.cache_max_age": "Maximum age of a result from the agent cache. 0: no limit.",
     "dns_config.node_ttl": "TTL of node lookups.",
     "dns_config.service_ttl":
       "TTL of service lookups by service name. `*` matches all services, `web*` a prefix.",
@@ -304,6 +307,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     api_compatibility:
       "The HTTP API that the agent follows: that of the latest Consul (`current`), or that of Consul 1.8 (`1.8`). [The differences](http-api.md#compatibility).",
     "http_config.use_cache": "Enables `?cached` in HTTP requests.",
+    "cache.entry_fetch_rate":
+      "Maximum refreshes per second of each result in the [agent cache](agent-cache.md). Default: no limit.",
+    "cache.entry_fetch_max_burst": "Refreshes that can exceed `cache.entry_fetch_rate` at once.",
     "http_config.max_header_bytes": "Maximum size of a request's headers, in bytes.",
     disable_http_unprintable_char_filter: "Accepts request paths with unprintable characters.",
     default_query_time: "Default wait time of a blocking query.",

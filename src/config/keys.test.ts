@@ -107,6 +107,8 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
   "src/tls/tls-configurator.test.ts": ["limits.https_handshake_timeout"],
   "src/http/api-changes.test.ts": ["api_compatibility"],
   "src/http/routes/debug-pprof.test.ts": ["enable_debug"],
+  "src/agent/outage.test.ts": below("dns_config", "use_cache cache_max_age"),
+  "src/rpc/agent-cache.test.ts": below("cache", "entry_fetch_rate entry_fetch_max_burst"),
   "src/dns/recursors.test.ts": ["recursors", "dns_config.recursor_strategy"],
   "src/http/web-ui.test.ts": [
     ...words("ui ui_dir ui_content_path"),
@@ -150,7 +152,7 @@ const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
 
 /** Keys without an effect, by reason. `parent.*` matches all keys below `parent`. */
 const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
-  "the default behavior cannot be changed": words(`dns_config.use_cache dns_config.cache_max_age
+  "the default behavior cannot be changed": words(`
     disable_update_check disable_anonymous_signature use_streaming_backend rpc.enable_streaming
     snapshot_agent disable_kv_key_validation telemetry.retry_failed_connection raft_prevote_disabled
     http_config.read_timeout http_config.read_header_timeout http_config.write_timeout http_config.idle_timeout`),
@@ -168,9 +170,9 @@ const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   "there is only one protocol version": words("protocol raft_protocol"),
   "only used by Consul Enterprise": words(`autopilot.disable_upgrade_migration
     autopilot.redundancy_zone_tag autopilot.upgrade_version_tag`),
-  "clients do not limit or cache RPCs":
-    words(`limits.rpc_client_timeout limits.rpc_rate limits.rpc_max_burst
-    cache.entry_fetch_max_burst cache.entry_fetch_rate`),
+  "clients do not limit RPCs": words(
+    "limits.rpc_client_timeout limits.rpc_rate limits.rpc_max_burst",
+  ),
   "not implemented": words(`server_rejoin_age_max disable_host_node_id telemetry.enable_host_metrics
     telemetry.certificate`),
   "there are no such features": words("experiments cloud"),

@@ -176,9 +176,8 @@ export const KEYS: readonly KeyRow[] = [
   copied("dns_config.soa.retry", "uint32", 600, "dns.soa.retryS"),
   copied("dns_config.soa.expire", "uint32", 86400, "dns.soa.expireS"),
   copied("dns_config.soa.min_ttl", "uint32", 0, "dns.soa.minTtlS"),
-  // Cached results are invalidated when the data changes, so they are never stale.
-  ignored("dns_config.use_cache", "flag"),
-  ignored("dns_config.cache_max_age", "duration"),
+  copied("dns_config.use_cache", "flag", false, "dns.useCache"),
+  copied("dns_config.cache_max_age", "duration", "0s", "dns.cacheMaxAgeMs"),
   enterprise("dns_config.prefer_namespace", "flag"),
 
   // HTTP, queries, limits
@@ -218,8 +217,8 @@ export const KEYS: readonly KeyRow[] = [
   copied("limits.request_limits.mode", "text", "disabled", "requestLimits.mode"),
   copied("limits.request_limits.read_rate", "float", -1, "requestLimits.readRate"),
   copied("limits.request_limits.write_rate", "float", -1, "requestLimits.writeRate"),
-  unsupported("cache.entry_fetch_max_burst", "int", 2),
-  unsupported("cache.entry_fetch_rate", "float"),
+  copied("cache.entry_fetch_max_burst", "int", 2, "cache.fetchMaxBurst"),
+  copied("cache.entry_fetch_rate", "float", -1, "cache.fetchRate"),
 
   // Services and checks
   derived("service", "service"),

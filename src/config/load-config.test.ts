@@ -56,6 +56,8 @@ test("loads defaults for a server with a data directory", async () => {
       nodeTtlS: 0,
       serviceTtlS: {},
       udpAnswerLimit: 3,
+      useCache: false,
+      cacheMaxAgeMs: 0,
       soa: { refreshS: 3600, retryS: 600, expireS: 86400, minTtlS: 0 },
     },
     limits: { httpMaxConnsPerClient: 200, kvMaxValueSizeBytes: 524288, txnMaxReqLenBytes: 524288 },

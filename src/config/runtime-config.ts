@@ -4,6 +4,9 @@ import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model
 export interface DnsConfig {
   readonly allowStale: boolean;
   readonly maxStaleMs: number;
+  readonly useCache: boolean;
+  /** 0: no limit. */
+  readonly cacheMaxAgeMs: number;
   readonly nodeTtlS: number;
   /** Exact names, `prefix*` entries and `*`. */
   readonly serviceTtlS: Readonly<Record<string, number>>;
@@ -289,6 +292,8 @@ export interface RuntimeConfig {
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly discoveryMaxStaleMs: number;
+  /** Limits the background queries of each cached result. The rate is per second; -1: no limit. */
+  readonly cache: { readonly fetchRate: number; readonly fetchMaxBurst: number };
   readonly sessionTtlMinMs: number;
   readonly checkUpdateIntervalMs: number;
   readonly checkOutputMaxSizeBytes: number;
@@ -423,6 +428,7 @@ export function withReloadableKeys(running: RuntimeConfig, next: RuntimeConfig):
     bootstrapEntries: next.bootstrapEntries,
     nodeMeta: next.nodeMeta,
     dns: next.dns,
+    cache: next.cache,
     discardCheckOutput: next.discardCheckOutput,
     discoveryMaxStaleMs: next.discoveryMaxStaleMs,
     telemetry: {

@@ -26,6 +26,8 @@ export const TEST_DNS: DnsConfig = {
   onlyPassing: false,
   aRecordLimit: 0,
   udpAnswerLimit: 3,
+  useCache: false,
+  cacheMaxAgeMs: 0,
   enableTruncate: false,
   disableCompression: false,
   enableAdditionalNodeMetaTxt: true,

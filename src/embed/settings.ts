@@ -255,6 +255,10 @@ export interface Settings {
       /** Minimum TTL in the SOA record, in seconds. Resolvers cache negative responses for this time. Default: 0. */
       readonly min_ttl?: number;
     };
+    /** Answers from the agent cache, also while no server responds. Default: false. */
+    readonly use_cache?: boolean;
+    /** Maximum age of a result from the agent cache. 0: no limit. Default: "0s". */
+    readonly cache_max_age?: string;
   };
   readonly http_config?: {
     /** Path prefixes of HTTP endpoints to block. */
@@ -305,6 +309,12 @@ export interface Settings {
       /** The same for writes, which only the leader handles. Default: -1. */
       readonly write_rate?: number;
     };
+  };
+  readonly cache?: {
+    /** Refreshes that can exceed `cache.entry_fetch_rate` at once. Default: 2. */
+    readonly entry_fetch_max_burst?: number;
+    /** Maximum refreshes per second of each result in the agent cache. Default: no limit. Default: -1. */
+    readonly entry_fetch_rate?: number;
   };
   /** A service of this node. May occur more than once. */
   readonly service?: {

@@ -41,7 +41,6 @@ import {
 } from "./query-string.ts";
 import { refuseOtherScopes } from "./request-scope.ts";
 import { HttpRequest } from "./request.ts";
-import { ResponseCache } from "./response-cache.ts";
 import { respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
 import type { Operation, Route } from "./route.ts";
 import { SharedWatches } from "./routes/watch-stream.ts";
@@ -63,7 +62,6 @@ export class Dispatcher {
   readonly #context: HttpContext;
   readonly #logger: Logger;
   readonly #denied: DeniedRequests;
-  readonly #cache: ResponseCache;
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
   readonly #scheduler: RequestScheduler;
@@ -73,7 +71,6 @@ export class Dispatcher {
 
   constructor(context: HttpContext) {
     this.#context = context;
-    this.#cache = new ResponseCache(context.platform.clock);
     this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
     this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
     this.#scheduler = new RequestScheduler(context.platform.clock);
@@ -125,7 +122,6 @@ export class Dispatcher {
       request = new HttpRequest(exchange, this.#memory, {
         context: this.#context,
         config: settings.config,
-        cache: this.#cache,
         watches: this.#watches,
         largeResponses: this.#largeResponses,
         path: target.path,

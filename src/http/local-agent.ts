@@ -23,6 +23,7 @@ import type {
   Platform,
 } from "../platform/index.ts";
 import type {
+  AgentCache,
   Answer,
   DatacenterMap,
   Delegate,
@@ -130,7 +131,10 @@ export interface LocalAgent {
   ): Promise<void>;
 
   /** Returns the roots of the service mesh from the agent's cache. */
-  caRoots(options: BlockingOptions, signal: AbortSignal): Promise<Answer<CaRoots>>;
+  caRoots(
+    options: BlockingOptions,
+    signal: AbortSignal,
+  ): Promise<Answer<CaRoots> & { readonly ageMs: number }>;
   /** Returns a service's certificate. `ageMs` is undefined if it was issued for this request. */
   leafCertificate(
     request: BlockingOptions & { readonly service: string; readonly token: string },
@@ -182,6 +186,7 @@ export interface HttpContext {
   readonly meter: Meter;
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
+  readonly cache: AgentCache;
   readonly snapshots: Snapshots;
   /** Receives no large replies of servers until the result is disposed. */
   readonly pauseLargeReplies: () => Disposable;

@@ -6,7 +6,7 @@ import { goQuote, MILLISECOND, MINUTE, parseDuration, parseUint } from "../model
 import type { Random } from "../platform/index.ts";
 import type { QueryOptions } from "../rpc/index.ts";
 import { badRequest, type HttpRequest } from "./request.ts";
-import { parseCacheControl } from "./response-cache.ts";
+import { parseCacheControl } from "./cache-control.ts";
 import type { Parameters } from "./route.ts";
 
 export const TOKEN_PARAMETERS: Parameters = {

@@ -1,4 +1,5 @@
 /** Reads from the servers, and the response headers that describe their results. */
+import { RollcallError } from "../errors/index.ts";
 import type {
   Answer,
   Delegate,
@@ -7,9 +8,9 @@ import type {
   QueryMeta,
   QueryOptions,
 } from "../rpc/index.ts";
-import { tokenOf } from "./query-options.ts";
+import { cacheHeaders, parseCacheControl } from "./cache-control.ts";
+import { blockingTimeoutMs, tokenOf } from "./query-options.ts";
 import type { HttpRequest } from "./request.ts";
-import { cacheKey } from "./response-cache.ts";
 
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<infer _> ? M : never;
@@ -45,7 +46,7 @@ export function discoveryHeaders(meta: QueryMeta, options: QueryOptions): string
   return [
     ...indexHeaders(meta),
     "X-Consul-Effective-Consistency",
-    CONSISTENCY_LEVELS[options.Consistency],
+    CONSISTENCY_LEVELS[meta.IsRepeatedOnLeader === true ? "default" : options.Consistency],
   ];
 }
 
@@ -57,14 +58,39 @@ export const filteredHeaders = (request: HttpRequest, isPartial: boolean): reado
 
 export const FAILED_READ_HEADERS = indexHeaders({ Index: 1, KnownLeader: false, LastContactMs: 0 });
 
-/** Returns `X-Cache` and `Age` for a read that supports `?cached`; nothing if the request is without it. */
-export function cacheHeaders(
+/** Sets the headers of a failed read, and returns its error. The response for an unknown prepared query has none. */
+function failRead(request: HttpRequest, error: unknown): unknown {
+  const isUnknown = error instanceof RollcallError && error.code === "request/not-found";
+  if (!isUnknown) request.errorHeaders = FAILED_READ_HEADERS;
+  return error;
+}
+
+/** Like `read`, for endpoints that support `?cached`. Also returns the cache headers. */
+export async function readCacheable<M extends ReadName>(
   request: HttpRequest,
-  method: string,
-  args: Parameters<typeof cacheKey>[1],
-): readonly string[] {
-  if (!request.wantsCached) return NO_HEADERS;
-  return request.cache.currentResultHeaders(cacheKey(method, args));
+  method: M,
+  args: Methods[M]["args"] & QueryOptions,
+): Promise<{ readonly reply: Methods[M]["reply"]; readonly cache: readonly string[] }> {
+  try {
+    if (!request.wantsCached) {
+      return { reply: await sendRead(request, method, args), cache: NO_HEADERS };
+    }
+    const { cache, platform } = request.context;
+    const control = parseCacheControl(request.header("cache-control"));
+    // As in Consul, any server refreshes the cache. But a blocking query does not report that its follower has fallen behind.
+    const needsLeader = request.query.has("leader") || args.MaxStaleMs !== undefined;
+    const query = {
+      ...args,
+      Consistency: needsLeader ? "default" : "stale",
+      MaxQueryTimeMs: blockingTimeoutMs(args.MaxQueryTimeMs, platform.random),
+    } as const;
+    const { reply, ageMs } = await (args.MinQueryIndex > 0
+      ? cache.wait(method, query, control, request.signal)
+      : cache.read(method, query, control));
+    return { reply, cache: cacheHeaders(ageMs) };
+  } catch (error) {
+    throw failRead(request, error);
+  }
 }
 
 /** Like `sendRead`, for endpoints whose error responses have index headers too. */
@@ -76,8 +102,7 @@ export async function read<M extends ReadName>(
   try {
     return await sendRead(request, method, args);
   } catch (error) {
-    request.errorHeaders = FAILED_READ_HEADERS;
-    throw error;
+    throw failRead(request, error);
   }
 }
 

@@ -22,7 +22,6 @@ import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/
 import type { HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
-import type { ResponseCache } from "./response-cache.ts";
 import type { LargeResponses } from "./large-responses.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
 
@@ -33,7 +32,6 @@ export class HttpRequest {
   /** The path after the prefix of its route: the `:key` of `/v1/kv/:key`. */
   readonly pathParameter: string;
   readonly query: Query;
-  readonly cache: ResponseCache;
   readonly watches: SharedWatches;
   readonly largeResponses: LargeResponses;
   /** IP address of the client; empty on a Unix socket. */
@@ -52,14 +50,7 @@ export class HttpRequest {
     memory: HandlerMemory,
     parts: Pick<
       HttpRequest,
-      | "context"
-      | "config"
-      | "path"
-      | "pathParameter"
-      | "query"
-      | "cache"
-      | "watches"
-      | "largeResponses"
+      "context" | "config" | "path" | "pathParameter" | "query" | "watches" | "largeResponses"
     >,
   ) {
     this.context = parts.context;
@@ -67,7 +58,6 @@ export class HttpRequest {
     this.path = parts.path;
     this.pathParameter = parts.pathParameter;
     this.query = parts.query;
-    this.cache = parts.cache;
     this.watches = parts.watches;
     this.largeResponses = parts.largeResponses;
     this.peerHost = exchange.peer.host;

@@ -16,7 +16,14 @@ import {
   type Meter,
   type Platform,
 } from "../platform/index.ts";
-import type { Delegate, MethodName, Methods, QueryMeta, Snapshots } from "../rpc/index.ts";
+import {
+  AgentCache,
+  type Delegate,
+  type MethodName,
+  type Methods,
+  type QueryMeta,
+  type Snapshots,
+} from "../rpc/index.ts";
 import type { HttpContext, LocalAgent, LocalService, LogSource } from "./local-agent.ts";
 import { startHttpServer } from "./server.ts";
 
@@ -199,6 +206,8 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
   const lines: LoggedLine[] = [];
   const delegate = fakeDelegate(options.handlers ?? {});
   const agent = options.agent ?? fakeAgent();
+  const { permissions } = options;
+  const cache = new AgentCache({ ...platform, config: () => config, delegate, permissions });
   const context: HttpContext = {
     platform,
     logger: recordingLogger(lines),
@@ -206,10 +215,11 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     logs: options.logs ?? { subscribe: () => ({ [Symbol.dispose]: () => {} }) },
     config: () => config,
     delegate,
+    cache,
     snapshots: options.snapshots ?? noSnapshots,
     acceptTls: options.acceptTls ?? (async (stream) => ({ stream, protocol: "h2" })),
     agent,
-    permissions: options.permissions,
+    permissions,
     audit: undefined,
     readWebUi: options.readWebUi ?? (async () => undefined),
     pauseLargeReplies: () => ({ [Symbol.dispose]: () => {} }),
@@ -236,7 +246,10 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     connect,
     exchange,
     send: async (request) => parseResponse(await exchange(requestText(request))),
-    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => {
+      cache[Symbol.dispose]();
+      return server[Symbol.asyncDispose]();
+    },
   };
 }
 

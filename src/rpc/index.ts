@@ -51,6 +51,10 @@ export { dialServer, plaintextRpc, type RpcTls, type SecuredConnection } from ".
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
 export { callWithLeaderRetry } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";
+export { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
+export { followQuery } from "./follow-query.ts";
+export { LastReply } from "./last-reply.ts";
+export { filterByStatus } from "./methods/health.ts";
 export { decodedSizeOf } from "./decoded-size.ts";
 export { RpcPool } from "./rpc-pool.ts";
 export { RpcServer } from "./rpc-server.ts";

@@ -10,6 +10,7 @@ import {
 } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
+  followQuery,
   type Answer,
   type Delegate,
   type MethodName,
@@ -20,8 +21,6 @@ import type { CaRootsCache } from "../ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
 import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
 
-const RETRY_MS = 1000;
-const RETRY_MAX_MS = 30_000;
 const WAIT_MS = 600_000;
 
 export interface SourceOptions {
@@ -139,28 +138,22 @@ export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value stays in use.
  * @param value its name for the log, and the token that reads it. Tokens and their methods are served round robin.
  */
-export async function repeat(
+export function repeat(
   { clock, logger, scheduler }: SourceOptions,
   value: { readonly name: string; readonly token?: string | undefined },
   signal: AbortSignal,
   read: (minIndex: number) => Promise<number>,
 ): Promise<void> {
   const { name, token = "" } = value;
-  let index = 0;
-  let retryMs = RETRY_MS;
-  while (!signal.aborted) {
-    try {
+  return followQuery(clock, signal, {
+    read: async (minIndex) => {
       await scheduler.waitForStart(clientOfToken(token), name, signal);
-      index = await read(index);
-      retryMs = RETRY_MS;
-    } catch (error) {
-      if (signal.aborted) return;
+      return read(minIndex);
+    },
+    onError: (error) =>
       logger.warn("Cannot read the state of the service mesh; proxies keep their configuration", {
         name,
         error: messageOf(error),
-      });
-      await pause(clock, retryMs, signal);
-      retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
-    }
-  }
+      }),
+  });
 }

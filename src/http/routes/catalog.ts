@@ -19,6 +19,7 @@ import {
 } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import {
+  CACHED_PARAMETERS,
   consistencyOf,
   DATACENTERS_PARAMETERS,
   INSTANCES_PARAMETERS,
@@ -33,9 +34,9 @@ import {
   TOKEN_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
-import { cacheHeaders, discoveryHeaders, read } from "../read.ts";
+import { discoveryHeaders, read, readCacheable } from "../read.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";
-import { parseCacheControl } from "../response-cache.ts";
+import { cacheHeaders, parseCacheControl } from "../cache-control.ts";
 import {
   nodeWithWanAddress,
   serviceNodeWithNonNullLists,
@@ -110,10 +111,10 @@ async function listDatacenters(request: HttpRequest): Promise<HttpResponse> {
   consistencyOf(request);
   const cacheControl = parseCacheControl(request.header("cache-control"));
   const method = "Catalog.ListDatacenters";
-  const fetch = () => request.context.delegate.call(method, {});
-  if (!request.wantsCached) return respond(datacentersBody(await fetch()));
-  const { result, headers } = await request.cache.fetch(method, cacheControl, fetch);
-  return respond(datacentersBody(result), headers);
+  const { delegate, cache } = request.context;
+  if (!request.wantsCached) return respond(datacentersBody(await delegate.call(method, {})));
+  const { reply, ageMs } = await cache.read(method, {}, cacheControl);
+  return respond(datacentersBody(reply), cacheHeaders(ageMs));
 }
 
 async function listNodes(request: HttpRequest): Promise<HttpResponse> {
@@ -131,8 +132,8 @@ async function listNodes(request: HttpRequest): Promise<HttpResponse> {
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
   const args = { ...queryOptions(request), NodeMetaFilters: nodeMetaFilters(request) };
-  const { value, meta } = await read(request, "Catalog.ListServices", args);
-  const cache = cacheHeaders(request, "Catalog.ListServices", args);
+  const { reply, cache } = await readCacheable(request, "Catalog.ListServices", args);
+  const { value, meta } = reply;
   return respond(servicesBody(value), [...discoveryHeaders(meta, args), ...cache]);
 }
 
@@ -148,11 +149,11 @@ async function listInstances(
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
   };
-  const { value, meta } = await read(request, method, args);
+  const { reply, cache } = await readCacheable(request, method, args);
+  const { value, meta } = reply;
   const translated = translateAddresses(request, args.Datacenter, value, ({ ServiceNodes }) => ({
     ServiceNodes: ServiceNodes.map(serviceNodeWithWanAddress),
   }));
-  const cache = cacheHeaders(request, method, args);
   return respond(serviceNodesBody(translated), [...discoveryHeaders(meta, args), ...cache]);
 }
 
@@ -228,7 +229,7 @@ export const catalogRoutes = [
     GET: {
       summary: "List the known datacenters",
       permission: "none",
-      query: DATACENTERS_PARAMETERS,
+      query: { ...DATACENTERS_PARAMETERS, ...CACHED_PARAMETERS },
       responses: { 200: { description: "The agent's own datacenter first", schema: DATACENTERS } },
       counter: "catalog_datacenters",
       handle: listDatacenters,
@@ -249,7 +250,7 @@ export const catalogRoutes = [
     GET: {
       summary: "List all services, with the tags of their instances",
       permission: "by-server",
-      query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS },
+      query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS, ...CACHED_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Tags by service name", schema: SERVICES } },
       counter: "catalog_services",

@@ -25,6 +25,7 @@ import {
 } from "../../model/index.ts";
 
 import {
+  CACHED_PARAMETERS,
   DC_PARAMETERS,
   LIST_PARAMETERS,
   queryOptions,
@@ -32,7 +33,7 @@ import {
   requireParameter,
   tokenOf,
 } from "../query-options.ts";
-import { discoveryHeaders, indexHeaders, read } from "../read.ts";
+import { discoveryHeaders, indexHeaders, read, readCacheable } from "../read.ts";
 import {
   badRequest,
   estimateDecodedBytes,
@@ -152,15 +153,15 @@ async function getChain(
     throw badRequest("Bad request: Invalid OverrideMeshGateway.Mode parameter");
   }
   const options = queryOptions(request);
-  const { value, meta } = await read(request, "DiscoveryChain.Get", {
+  const { reply, cache } = await readCacheable(request, "DiscoveryChain.Get", {
     ...options,
     ...overrides,
     Name,
     EvaluateInDatacenter: request.query.get("compile-dc"),
     EvaluateInNamespace: "",
   });
-  const Chain = value.Chain ?? zeroValue(DiscoveryChain);
-  return respond(chainBody({ Chain }), discoveryHeaders(meta, options));
+  const Chain = reply.value.Chain ?? zeroValue(DiscoveryChain);
+  return respond(chainBody({ Chain }), [...discoveryHeaders(reply.meta, options), ...cache]);
 }
 
 const TAG = "Service mesh";
@@ -176,6 +177,7 @@ const chain = {
   permission: "by-server",
   query: {
     ...READ_PARAMETERS,
+    ...CACHED_PARAMETERS,
     "compile-dc": { description: "Datacenter whose proxies use the chain", type: "text" },
   },
   responseHeaders: "index and consistency",

@@ -8,6 +8,7 @@ import {
   type CaRoots as Roots,
 } from "../../model/index.ts";
 import { refused } from "../../errors/index.ts";
+import { cacheHeaders } from "../cache-control.ts";
 import {
   blockingOf,
   blockingTimeoutMs,
@@ -73,11 +74,11 @@ async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {
   const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
   const { context } = request;
   const waitMs = blockingTimeoutMs(MaxQueryTimeMs, context.platform.random);
-  const { value, meta } = await context.agent.caRoots(
+  const { value, meta, ageMs } = await context.agent.caRoots(
     { minIndex: MinQueryIndex, waitMs },
     MinQueryIndex > 0 ? request.signal : NEVER,
   );
-  return respond(rootsBody(value), ["X-Cache", "HIT", "Age", "0", ...indexHeaders(meta)]);
+  return respond(rootsBody(value), [...cacheHeaders(ageMs), ...indexHeaders(meta)]);
 }
 
 async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
@@ -94,12 +95,8 @@ async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
     },
     MinQueryIndex > 0 ? request.signal : NEVER,
   );
-  const cache =
-    ageMs === undefined
-      ? ["X-Cache", "MISS"]
-      : ["X-Cache", "HIT", "Age", String(Math.floor(ageMs / 1000))];
   return respond(leafBody(certificate), [
-    ...cache,
+    ...cacheHeaders(ageMs),
     "X-Consul-Index",
     String(certificate.ModifyIndex),
   ]);

@@ -6,11 +6,12 @@ import {
   CheckServiceNode,
   HealthCheck,
   list,
+  oncePer,
   parseBool,
   struct,
   text,
 } from "../../model/index.ts";
-import type { ExcludedInstance, HealthServiceQuery } from "../../rpc/index.ts";
+import { filterByStatus, type ExcludedInstance, type HealthServiceQuery } from "../../rpc/index.ts";
 import {
   INSTANCES_PARAMETERS,
   LIST_PARAMETERS,
@@ -21,7 +22,7 @@ import {
   queryOptions,
   requireParameter,
 } from "../query-options.ts";
-import { cacheHeaders, discoveryHeaders, read } from "../read.ts";
+import { discoveryHeaders, read, readCacheable } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import {
   checkWithNonNullTags,
@@ -115,15 +116,21 @@ async function listInstances(
     Status: requestedStatus(request),
     ...(query.get("peer") === "" ? {} : { PeerName: query.get("peer") }),
   };
-  const { value, meta } = await read(request, method, args);
+  // As in Consul, requests with and without `?passing` share a cached result.
+  const isFilteredHere = request.wantsCached && args.Status === "passing" && !query.has("explain");
+  const sent = isFilteredHere ? ({ ...args, Status: "any" } as const) : args;
+  const { reply, cache } = await readCacheable(request, method, sent);
+  const { meta } = reply;
+  const value = isFilteredHere ? passingOf(reply.value) : reply.value;
   const translated = translateAddresses(request, args.Datacenter, value, (found) => ({
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
-  const cache = cacheHeaders(request, method, args);
   const headers = [...discoveryHeaders(meta, args), ...cache];
   return respond(serviceBody(request, translated), headers);
 }
+
+const passingOf = oncePer(({ Nodes }: Instances) => filterByStatus(Nodes, "passing"));
 
 const isForDns = ({ query }: HttpRequest): boolean => query.get("explain") === "dns";
 

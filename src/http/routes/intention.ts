@@ -22,7 +22,9 @@ import {
   ZERO_INTENTION,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { cacheHeaders, parseCacheControl } from "../cache-control.ts";
 import {
+  CACHED_PARAMETERS,
   DC_PARAMETERS,
   LIST_PARAMETERS,
   queryOptions,
@@ -31,7 +33,7 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { callerOf } from "../permission.ts";
-import { indexHeaders, read } from "../read.ts";
+import { indexHeaders, read, readCacheable } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
@@ -127,12 +129,13 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   requireQueryParameter(request, "name");
   const names = request.query.all("name");
   const query = { ...queryOptions(request), By, Names: names.map(parseServiceName) } as const;
-  const { value, meta } = await read(request, "Intention.Match", query);
+  const { reply, cache } = await readCacheable(request, "Intention.Match", query);
+  const { value, meta } = reply;
   const found = names.map((name, i) => {
     const matches = value.Matches[i] ?? [];
     return [name, matches.length === 0 ? null : matches.map(withoutFallback)] as const;
   });
-  return respond(matchesBody(Object.fromEntries(found)), indexHeaders(meta));
+  return respond(matchesBody(Object.fromEntries(found)), [...indexHeaders(meta), ...cache]);
 }
 
 async function checkIntentions(request: HttpRequest): Promise<HttpResponse> {
@@ -158,27 +161,30 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
   if (Target === "") throw badRequest("Bad request: Target service must be specified");
   const caller = identityOf(ClientCertURI);
   requireAccess(await callerOf(request), "service", Target, "write");
-  return respond(authorizeBody(await decide(request, caller, Target)), ["X-Cache", "MISS"]);
+  const control = parseCacheControl(request.header("cache-control"));
+  const { cache, agent } = request.context;
+  const Token = tokenOf(request);
+  const query = { ...DEFAULT_QUERY, Token, By: "destination", Names: [Target] } as const;
+  const { reply, ageMs } = await cache.read("Intention.Match", query, control);
+  const roots = await agent.caRoots({ minIndex: 0, waitMs: 0 }, request.disconnectSignal);
+  const known = { trustDomain: roots.value.TrustDomain, intentions: reply.value.Matches[0] ?? [] };
+  return respond(authorizeBody(decide(request, caller, Target, known)), cacheHeaders(ageMs));
 }
 
-async function decide(
+function decide(
   request: HttpRequest,
   caller: SpiffeId,
   Target: string,
-): Promise<{ readonly Authorized: boolean; readonly Reason: string }> {
+  known: { readonly trustDomain: string; readonly intentions: readonly Intention[] },
+): { readonly Authorized: boolean; readonly Reason: string } {
   if (caller.kind !== "service") {
     return { Authorized: false, Reason: "Client agents cannot connect to services" };
   }
-  const { delegate } = request.context;
-  const roots = await delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
-  if (roots.value.TrustDomain.toLowerCase() !== caller.trustDomain.toLowerCase()) {
+  if (known.trustDomain.toLowerCase() !== caller.trustDomain.toLowerCase()) {
     const Reason = `Identity from an external trust domain: ${caller.trustDomain}`;
     return { Authorized: false, Reason };
   }
-  const Token = tokenOf(request);
-  const query = { ...DEFAULT_QUERY, Token, By: "destination", Names: [Target] } as const;
-  const { value } = await delegate.call("Intention.Match", query);
-  const deciding = decidingIntention(value.Matches[0] ?? [], caller.service, Target);
+  const deciding = decidingIntention(known.intentions, caller.service, Target);
   if (deciding !== undefined) {
     const Reason = `Matched intention: ${intentionText(deciding)}`;
     return { Authorized: deciding.Action === "allow", Reason };
@@ -229,7 +235,7 @@ export const intentionRoutes = [
     GET: {
       summary: "List the intentions that can apply to a service",
       permission: "by-server",
-      query: { ...READ_PARAMETERS, ...MATCH },
+      query: { ...READ_PARAMETERS, ...CACHED_PARAMETERS, ...MATCH },
       responses: { 200: { description: "By name; the first one decides", schema: Matches } },
       handle: matchIntentions,
     },

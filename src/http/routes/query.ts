@@ -15,7 +15,6 @@ import {
   ZERO_QUERY,
 } from "../../model/index.ts";
 import type { PreparedQueryExecution, QueryMeta, QueryOptions } from "../../rpc/index.ts";
-import { callerOf } from "../permission.ts";
 import {
   CACHED_PARAMETERS,
   DC_PARAMETERS,
@@ -24,9 +23,8 @@ import {
   READ_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
-import { CONSISTENCY_LEVELS, discoveryHeaders, FAILED_READ_HEADERS, sendRead } from "../read.ts";
+import { CONSISTENCY_LEVELS, discoveryHeaders, read, readCacheable } from "../read.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";
-import { cacheKey, parseCacheControl } from "../response-cache.ts";
 import { instanceWithWanAddress, translateAddresses } from "../response-records.ts";
 import {
   cachedJsonBody,
@@ -85,7 +83,7 @@ function apply(request: HttpRequest, Op: "create" | "update" | "delete", Query: 
 
 async function listQueries(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
-  const { value, meta } = await readQuery(request, "PreparedQuery.List", options);
+  const { value, meta } = await read(request, "PreparedQuery.List", options);
   return respond(queriesBody(value), discoveryHeaders(meta, options));
 }
 
@@ -94,7 +92,7 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
   if (action !== undefined) return ACTIONS[action](request);
   const options = queryOptions(request);
   const args = { ...options, QueryID: request.pathParameter };
-  const { value, meta } = await readQuery(request, "PreparedQuery.Get", args);
+  const { value, meta } = await read(request, "PreparedQuery.Get", args);
   if (value.Queries.length === 0) throw new RollcallError("request/not-found", "Query not found");
   return respond(queriesBody(value), discoveryHeaders(meta, options));
 }
@@ -110,33 +108,20 @@ async function execute(request: HttpRequest): Promise<HttpResponse> {
     Source: { Node: nearOf(request), Ip: sourceIp(request) },
     Agent: { Node: config.nodeName },
   };
-  const method = "PreparedQuery.Execute";
-  const fetch = () => readQuery(request, method, args);
-  const cacheControl = parseCacheControl(request.header("cache-control"));
-  const fetchCached = async () => {
-    const { authorizer } = await callerOf(request);
-    // The query can have a token of its own, which may have been deleted since.
-    const { enabled, tokenTtlMs } = config.acl;
-    const maxAgeMs = Math.min(cacheControl.maxAgeMs, enabled ? tokenTtlMs : Infinity);
-    const control = { ...cacheControl, maxAgeMs };
-    return request.cache.fetch(cacheKey(method, args), control, fetch, authorizer);
-  };
-  const { result, headers } = request.wantsCached
-    ? await fetchCached()
-    : { result: await fetch(), headers: [] };
-  const { value, meta } = result;
+  const { reply, cache } = await readCacheable(request, "PreparedQuery.Execute", args);
+  const { value, meta } = reply;
   const translated = translateAddresses(request, value.Datacenter, value, (found) => ({
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
   const body = executedBody({ ...translated, ...metaFields(meta, options) });
-  return respond(body, [...discoveryHeaders(meta, options), ...headers]);
+  return respond(body, [...discoveryHeaders(meta, options), ...cache]);
 }
 
 async function explain(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const args = { ...options, QueryIDOrName: nameOf(request, "explain") };
-  const { value, meta } = await readQuery(request, "PreparedQuery.Explain", args);
+  const { value, meta } = await read(request, "PreparedQuery.Explain", args);
   const body = explainedBody({ ...value, ...metaFields(meta, options) });
   return respond(body, discoveryHeaders(meta, options));
 }
@@ -152,17 +137,6 @@ function nameOf({ pathParameter }: HttpRequest, action: keyof typeof ACTIONS): s
   const suffix = `/${action}`;
   return pathParameter.endsWith(suffix) ? pathParameter.slice(0, -suffix.length) : pathParameter;
 }
-
-/** Error responses have index headers, except for an unknown query. */
-const readQuery: typeof sendRead = async (request, method, args) => {
-  try {
-    return await sendRead(request, method, args);
-  } catch (error) {
-    const isUnknown = error instanceof RollcallError && error.code === "request/not-found";
-    if (!isUnknown) request.errorHeaders = FAILED_READ_HEADERS;
-    throw error;
-  }
-};
 
 /** Consul sets the index and last contact only in the headers; in the body they are 0. */
 function metaFields({ KnownLeader }: QueryMeta, { Consistency }: QueryOptions) {

@@ -138,7 +138,7 @@ function methodOf({ Ingress, Connect, TagFilter }: WireInstanceQuery) {
   return Ingress && !TagFilter ? "Health.IngressNodes" : "Health.ServiceNodes";
 }
 
-function filterByStatus(
+export function filterByStatus(
   nodes: readonly CheckServiceNode[],
   status: HealthServiceQuery["Status"],
 ): Instances {

@@ -51,6 +51,8 @@ export interface QueryMeta {
   readonly LastContactMs: number;
   /** Whether entries were left out that the token may not read. Only set for callers with a token. */
   readonly IsFilteredByAcls?: boolean;
+  /** Whether the first result was older than `MaxStaleMs`. Set by the agent. */
+  readonly IsRepeatedOnLeader?: boolean;
 }
 
 /**

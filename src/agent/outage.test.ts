@@ -1,0 +1,200 @@
+/** Settings that exist for the time when servers are unreachable, with ACLs that deny. */
+import { describe, expect, test } from "vitest";
+import { query, showMessage } from "../dns/testkit.ts";
+import { headerOf } from "../http/testkit.ts";
+import { startAgentCluster, type AgentCluster, type ClusterAgent } from "./testkit.ts";
+
+const ROOT = "11111111-1111-4111-8111-111111111111";
+const TOKEN = "22222222-2222-4222-8222-222222222222";
+const acl = (more: string): string => `connect { enabled = true }
+  acl { enabled = true, default_policy = "deny", ${more} }`;
+
+function connect({ world }: AgentCluster, agent: ClusterAgent, token: string) {
+  const send = (method: string, path: string, body?: object, control = "") => {
+    const headers = {
+      "X-Consul-Token": token,
+      ...(control !== "" && { "Cache-Control": control }),
+    };
+    const request = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
+    return world.clock.until(agent.send(request, agent.host));
+  };
+  return {
+    send,
+    get: (path: string, control = "") => send("GET", path, undefined, control),
+    dig: async (name: string): Promise<string> => {
+      const { signal } = new AbortController();
+      const address = { host: agent.host, port: 8600 };
+      const sent = agent.platform.network.exchangeDatagram(address, query(name, "A"), { signal });
+      const { rcode, answer } = showMessage(await world.clock.until(sent));
+      return answer[0]?.split(/\s/).at(-1) ?? rcode;
+    },
+  };
+}
+
+/** Starts a server with the service `db`, and a client agent whose token may read the catalog and act as `db`. */
+async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
+  const cluster = await startAgentCluster(1, acl(`tokens { initial_management = "${ROOT}" }`));
+  const server = await cluster.leader();
+  const { clock, network } = cluster.world;
+  await clock.run(1000);
+  const root = connect(cluster, server, ROOT);
+  const Rules = `node_prefix "" { policy = "read" } query_prefix "" { policy = "read" }
+    service_prefix "" { policy = "read" } service "db" { policy = "write" }`;
+  await root.send("PUT", "/v1/acl/policy", { Name: "p", Rules });
+  await root.send("PUT", "/v1/acl/token", { SecretID: TOKEN, Policies: [{ Name: "p" }] });
+  const register = (Address: string) =>
+    root.send("PUT", "/v1/catalog/register", { Node: "x", Address, Service: { Service: "db" } });
+  await register("10.9.0.1");
+  await root.send("POST", "/v1/query", { Name: "q", Service: { Service: "db" } });
+  const intention = { SourceName: "web", DestinationName: "db", Action: "allow" };
+  await root.send("POST", "/v1/connect/intentions", intention);
+  const tokens = `down_policy = "${downPolicy}", tokens { dns = "${TOKEN}" }`;
+  const client = await cluster.addClient(`${acl(tokens)}\n${hcl}`);
+  await clock.run(3000);
+  return {
+    ...connect(cluster, client, TOKEN),
+    anonymous: connect(cluster, client, ""),
+    root,
+    clock,
+    register,
+    cut: () => network.links.partition([client.host], [server.host]),
+    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
+  };
+}
+
+const HEALTH = "/v1/health/service/db?cached";
+
+describe("?cached", () => {
+  test("returns the last result of each endpoint after a minute without servers", async () => {
+    await using dc = await startDatacenter("");
+    const paths = [
+      ...["service", "connect", "ingress"].map((kind) => `/v1/health/${kind}/db?cached`),
+      ...["service/db", "connect/db", "services", "datacenters"].map(
+        (x) => `/v1/catalog/${x}?cached`,
+      ),
+      "/v1/health/service/db?cached&passing",
+      "/v1/query/q/execute?cached",
+      "/v1/discovery-chain/db?cached",
+      "/v1/connect/intentions/match?cached&by=destination&name=db",
+      "/v1/agent/connect/ca/roots",
+      "/v1/agent/connect/ca/leaf/db",
+    ];
+    const before = new Map<string, string>();
+    for (const path of paths) before.set(path, (await dc.get(path)).body);
+    expect(before.get(HEALTH)).toContain("10.9.0.1");
+    dc.cut();
+    await dc.clock.run(90_000);
+    for (const path of paths) {
+      const response = await dc.get(path);
+      const { status, body } = response;
+      expect([path, status, headerOf(response, "X-Cache")]).toEqual([path, 200, "HIT"]);
+      expect(body).toBe(before.get(path));
+      expect(Number(headerOf(response, "Age")), path).toBeGreaterThan(40);
+    }
+    expect((await dc.get("/v1/health/service/db")).status).toBe(500);
+    expect((await dc.anonymous.get(HEALTH)).status).toBe(500);
+    expect((await dc.get(HEALTH, "max-age=30")).status).toBe(500);
+    expect((await dc.get(HEALTH, "must-revalidate")).status).toBe(500);
+    expect((await dc.get(`${HEALTH}&max_stale=30s`)).status).toBe(500);
+    expect((await dc.get(HEALTH, "max-age=30, stale-if-error=300")).status).toBe(200);
+  });
+
+  test.each([
+    ["extend-cache", 200],
+    ["async-cache", 200],
+    ["allow", 200],
+    ["deny", 500],
+  ])("follows acl.down_policy = %s", async (policy, status) => {
+    await using dc = await startDatacenter("", policy);
+    await dc.get(HEALTH);
+    dc.cut();
+    await dc.clock.run(60_000);
+    expect((await dc.get(HEALTH)).status).toBe(status);
+  });
+
+  test("refuses a token at once after its deletion", async () => {
+    await using dc = await startDatacenter("");
+    expect((await dc.get(HEALTH)).status).toBe(200);
+    const { AccessorID } = JSON.parse((await dc.get("/v1/acl/token/self")).body) as {
+      readonly AccessorID: string;
+    };
+    await dc.root.send("DELETE", `/v1/acl/token/${AccessorID}`);
+    await dc.clock.run(1000);
+    expect((await dc.get(HEALTH)).status).toBe(403);
+  });
+});
+
+test("authorizes connections after a minute without servers", async () => {
+  await using dc = await startDatacenter("");
+  const { TrustDomain } = JSON.parse((await dc.get("/v1/agent/connect/ca/roots")).body) as {
+    readonly TrustDomain: string;
+  };
+  const authorize = async (source: string): Promise<unknown> => {
+    const ClientCertURI = `spiffe://${TrustDomain}/ns/default/dc/dc1/svc/${source}`;
+    const request = { Target: "db", ClientCertURI };
+    return (await dc.send("POST", "/v1/agent/connect/authorize", request)).body;
+  };
+  await authorize("web");
+  dc.cut();
+  await dc.clock.run(60_000);
+  expect(await authorize("web")).toContain('"Authorized":true');
+  expect(await authorize("other")).toContain('"Authorized":false');
+});
+
+describe("dns_config.use_cache", () => {
+  const NAMES = ["db.service.consul", "x.node.consul", "q.query.consul"];
+
+  test("follows changes, and answers within a second throughout an outage", async () => {
+    await using dc = await startDatacenter("dns_config { use_cache = true }");
+    for (const name of NAMES) expect(await dc.dig(name)).toBe("10.9.0.1");
+    await dc.register("10.9.0.2");
+    await dc.clock.run(1000);
+    for (const name of NAMES) expect(await dc.dig(name)).toBe("10.9.0.2");
+    // The permissions of the token expire when the outage begins.
+    await dc.clock.run(30_000);
+    dc.cut();
+    for (let round = 0; round < 12; round += 1) {
+      for (const name of NAMES) {
+        const since = dc.clock.now();
+        expect(await dc.dig(name)).toBe("10.9.0.2");
+        expect(dc.clock.now() - since).toBeLessThan(1100);
+      }
+      await dc.clock.run(5000);
+    }
+  });
+
+  test("returns no result that is older than dns_config.cache_max_age", async () => {
+    await using dc = await startDatacenter('dns_config { use_cache = true, cache_max_age = "2m" }');
+    for (const name of NAMES) await dc.dig(name);
+    dc.cut();
+    await dc.clock.run(60_000);
+    for (const name of NAMES) expect(await dc.dig(name)).toBe("10.9.0.1");
+    await dc.clock.run(120_000);
+    for (const name of NAMES) expect(await dc.dig(name)).toBe("SERVFAIL");
+  });
+});
+
+test("a follower without a leader returns no result that is older than a limit of staleness", async () => {
+  const hcl = 'discovery_max_stale = "30s", dns_config { max_stale = "30s" }';
+  await using cluster = await startAgentCluster(3, hcl);
+  const leader = await cluster.leader();
+  const { clock, network } = cluster.world;
+  await clock.run(5000);
+  const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
+  const others = cluster.agents.filter((agent) => agent !== follower).map(({ host }) => host);
+  const { get, dig } = connect(cluster, follower, "");
+  const ask = async () => [
+    (await get("/v1/catalog/nodes")).status,
+    (await get("/v1/kv/a?max_stale=30s")).status,
+    await dig(`${leader.name}.node.consul`),
+    (await get("/v1/catalog/nodes?stale")).status,
+  ];
+  network.links.partition([follower.host], others);
+  await clock.run(15_000);
+  expect(await ask()).toEqual([200, 404, leader.host, 200]);
+  await clock.run(45_000);
+  expect(await ask()).toEqual([500, 500, "SERVFAIL", 200]);
+  // The cache reports the age of the follower's state.
+  await get("/v1/catalog/services?cached");
+  expect(Number(headerOf(await get("/v1/catalog/services?cached"), "Age"))).toBeGreaterThan(60);
+});

@@ -1,0 +1,205 @@
+import { describe, expect, test } from "vitest";
+import { testConfig } from "../config/testkit.ts";
+import { RollcallError } from "../errors/index.ts";
+import { MsgpackReader } from "../msgpack/index.ts";
+import { pause } from "../platform/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
+import { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
+import { readWithSize } from "./decoded-size.ts";
+import { DEFAULT_QUERY, type QueryOptions } from "./methods/query.ts";
+import type { Delegate } from "./methods/table.ts";
+
+const HOUR_MS = 3_600_000;
+const NEVER = new AbortController().signal;
+
+/** A cache in front of servers whose only state is their index. */
+function startCache(settings = testConfig.cache, createReply = (reply: object): object => reply) {
+  const { clock } = simPlatform({ seed: 1 });
+  const servers = {
+    index: 1,
+    error: undefined as Error | undefined,
+    callCount: 0,
+    blockedCount: 0,
+  };
+  let changed = new AbortController();
+  const call = async (_method: string, args: QueryOptions, { signal = NEVER } = {}) => {
+    servers.callCount += 1;
+    if (args.MinQueryIndex === servers.index && servers.error === undefined) {
+      servers.blockedCount += 1;
+      await pause(clock, HOUR_MS, AbortSignal.any([signal, changed.signal]));
+      servers.blockedCount -= 1;
+    }
+    if (servers.error !== undefined) throw servers.error;
+    const meta = { Index: servers.index, KnownLeader: true, LastContactMs: 0 };
+    return createReply({ value: {}, meta });
+  };
+  const cache = new AgentCache({
+    clock,
+    config: () => ({ ...testConfig, cache: settings }),
+    delegate: { call } as Delegate,
+    permissions: undefined,
+  });
+  const show = ({ reply, ageMs }: Awaited<ReturnType<typeof cache.read<"Catalog.NodeServices">>>) =>
+    `${reply.meta.Index} ${ageMs === undefined ? "miss" : `age ${ageMs}`}`;
+  const reader =
+    (method: string) =>
+    (Node: string, control: Partial<CacheControl> = {}) =>
+      cache
+        .read(
+          method as "Catalog.NodeServices",
+          { ...DEFAULT_QUERY, Node },
+          { ...ANY_AGE, ...control },
+        )
+        .then(show);
+  return {
+    clock,
+    servers,
+    execute: reader("PreparedQuery.Execute"),
+    read: reader("Catalog.NodeServices"),
+    wait: (MinQueryIndex: number, signal = NEVER) => {
+      const args = { ...DEFAULT_QUERY, Node: "a", MinQueryIndex, MaxQueryTimeMs: 60_000 };
+      return cache.wait("Catalog.NodeServices", args, ANY_AGE, signal).then(show);
+    },
+    change: async (to: Partial<typeof servers>): Promise<void> => {
+      await clock.run(0);
+      Object.assign(servers, to);
+      changed.abort();
+      changed = new AbortController();
+      await clock.run(0);
+    },
+    [Symbol.dispose]: () => cache[Symbol.dispose](),
+  };
+}
+const noLeader = new RollcallError("raft/no-leader");
+
+describe("a result that can block", () => {
+  test("follows changes with one query for all callers", async () => {
+    using cache = startCache();
+    expect(await Promise.all([cache.read("a"), cache.read("a")])).toEqual(["1 miss", "1 miss"]);
+    await cache.clock.run(5000);
+    expect(await cache.read("a", { maxAgeMs: 0 })).toBe("1 age 0");
+    expect(cache.servers.callCount).toBe(2);
+    await cache.change({ index: 2 });
+    expect(await cache.read("a")).toBe("2 age 0");
+  });
+
+  test("ages while the servers fail, and is current again after they are back", async () => {
+    using cache = startCache();
+    await cache.read("a");
+    await cache.change({ error: noLeader });
+    await cache.clock.run(60_000);
+    expect(await cache.read("a")).toBe("1 age 60000");
+    await expect(cache.read("a", { maxAgeMs: 59_000 })).rejects.toThrow("No cluster leader");
+    expect(await cache.read("a", { maxAgeMs: 0, staleIfErrorMs: 61_000 })).toBe("1 age 60000");
+    await cache.change({ error: undefined });
+    await cache.clock.run(30_000);
+    expect(await cache.read("a")).toBe("1 age 0");
+  });
+
+  test("is discarded when the servers refuse the token", async () => {
+    using cache = startCache();
+    await cache.read("a");
+    const waiting = cache.wait(1).catch((error: Error) => error.message);
+    await cache.change({ error: new RollcallError("request/forbidden", "ACL not found") });
+    expect(await waiting).toBe("ACL not found");
+    await expect(cache.read("a")).rejects.toThrow("ACL not found");
+  });
+
+  test("answers blocking queries after a change, a restore, or their timeout", async () => {
+    using cache = startCache();
+    const first = cache.wait(1);
+    await cache.change({ index: 5 });
+    expect(await first).toBe("5 miss");
+    const restored = cache.wait(5);
+    await cache.change({ index: 3 });
+    expect(await restored).toBe("3 miss");
+    const unchanged = cache.wait(3);
+    await cache.change({ error: noLeader });
+    expect(await cache.clock.until(unchanged)).toBe("3 age 60000");
+  });
+
+  test("is no longer followed after three idle days", async () => {
+    using cache = startCache();
+    await cache.read("a");
+    await cache.clock.run(71 * HOUR_MS);
+    expect(cache.servers.blockedCount).toBe(1);
+    await cache.clock.run(2 * HOUR_MS);
+    expect(cache.servers.blockedCount).toBe(0);
+  });
+
+  test("cache.entry_fetch_rate and cache.entry_fetch_max_burst limit its refreshes", async () => {
+    using cache = startCache({ fetchRate: 0.1, fetchMaxBurst: 3 });
+    await cache.read("a");
+    for (let index = 2; index < 10; index += 1) await cache.change({ index });
+    expect(await cache.read("a")).toBe("4 age 0");
+    await cache.clock.run(10_000);
+    expect(await cache.read("a")).toBe("9 age 0");
+  });
+});
+
+describe("the result of a prepared query", () => {
+  test("ages from its fetch, and max-age replaces it", async () => {
+    using cache = startCache();
+    await cache.execute("a");
+    await cache.change({ index: 2 });
+    await cache.clock.run(2000);
+    expect(await cache.execute("a", { maxAgeMs: 2000 })).toBe("1 age 2000");
+    expect(await cache.execute("a", { maxAgeMs: 1000 })).toBe("2 miss");
+    expect(await cache.execute("a")).toBe("2 age 0");
+    expect(await cache.execute("a", { maxAgeMs: 0 })).toBe("2 miss");
+  });
+
+  test("can be older with stale-if-error", async () => {
+    using cache = startCache();
+    await cache.execute("a");
+    await cache.change({ error: noLeader });
+    await cache.clock.run(5000);
+    const execute = (name: string, staleIfErrorMs: number) =>
+      cache.execute(name, { maxAgeMs: 1000, staleIfErrorMs });
+    expect(await execute("a", 6000)).toBe("1 age 5000");
+    await expect(execute("a", 5000)).rejects.toThrow("No cluster leader");
+    await expect(execute("new", 6000)).rejects.toThrow("No cluster leader");
+  });
+
+  test.each(["request/forbidden", "request/not-found"] as const)(
+    "is discarded after %s, despite stale-if-error",
+    async (code) => {
+      using cache = startCache();
+      await cache.execute("a");
+      await cache.change({ error: new RollcallError(code, "gone") });
+      const control = { maxAgeMs: 0, staleIfErrorMs: Infinity };
+      await expect(cache.execute("a", control)).rejects.toThrow("gone");
+      await expect(cache.execute("a")).rejects.toThrow("gone");
+    },
+  );
+});
+
+test("evicts the least recently used of too many results, and ends its query", async () => {
+  using cache = startCache();
+  await cache.read("old");
+  await cache.read("used");
+  for (let i = 0; i < 4094; i += 1) await cache.execute(`q${i}`);
+  await cache.read("used");
+  await cache.execute("one more");
+  await cache.clock.run(0);
+  expect(cache.servers.blockedCount).toBe(1);
+  expect(await cache.read("used")).toBe("1 age 0");
+  expect(await cache.read("old")).toBe("1 miss");
+});
+
+test("keeps fewer results if they are large", async () => {
+  using cache = startCache(undefined, (reply) => {
+    const from = new MsgpackReader(new Uint8Array());
+    for (let i = 0; i < 250_000; i += 1) from.createMap();
+    return readWithSize(from, () => reply);
+  });
+  for (let key = 0; key < 6; key += 1) await cache.execute(`${key}`);
+  expect([await cache.execute("1"), await cache.execute("0")]).toEqual(["1 age 0", "1 miss"]);
+});
+
+test("counts the size of results that were not decoded", async () => {
+  const Notes = "x".repeat(8_000_000);
+  using cache = startCache(undefined, (reply) => ({ ...reply, Notes }));
+  for (let i = 0; i < 40; i += 1) await cache.execute(`k${i}`);
+  expect([await cache.execute("k39"), await cache.execute("k0")]).toEqual(["1 age 0", "1 miss"]);
+});

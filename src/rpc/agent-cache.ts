@@ -1,0 +1,311 @@
+/**
+ * The agent cache (Consul HTTP API, "Agent Caching"): results of `?cached`, of DNS with `use_cache`, and the intentions that authorize
+ * connections. It returns them without a call to the servers, and so also while no server responds.
+ *
+ * Blocking queries refresh most results in the background. Their age is 0 until these queries fail. Prepared queries and the list of
+ * datacenters cannot block: they are fetched again when a caller finds them too old.
+ */
+import { ALLOW_ALL, type Authorizer, type PermissionSource } from "../acl/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { RollcallError } from "../errors/index.ts";
+import { oncePer, sizeUpTo } from "../model/index.ts";
+import {
+  clientOfToken,
+  hashableKeyOf,
+  pause,
+  RequestScheduler,
+  type Clock,
+  type Instant,
+} from "../platform/index.ts";
+import { decodedSizeOf } from "./decoded-size.ts";
+import { LastReply } from "./last-reply.ts";
+import type { Answer, QueryOptions } from "./methods/query.ts";
+import type { Delegate, MethodName, Methods } from "./methods/table.ts";
+
+/** The least recently used entries are evicted above this total weight. */
+const MAX_WEIGHT = 8192;
+const RESULT_WEIGHT = 2;
+/** A large result has a higher weight. */
+const BYTES_PER_WEIGHT = 32 * 1024;
+/** An entry that was not requested for this long has expired, as in Consul. */
+const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
+/** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
+const FALLBACK_MS = 500;
+
+const CANNOT_BLOCK: ReadonlySet<MethodName> = new Set<MethodName>([
+  "PreparedQuery.Execute",
+  "Catalog.ListDatacenters",
+]);
+
+export interface CacheControl {
+  /** Maximum age of a cached result; Infinity for no limit. */
+  readonly maxAgeMs: number;
+  /** Maximum age of a cached result if a new one cannot be fetched. */
+  readonly staleIfErrorMs: number;
+}
+export const ANY_AGE: CacheControl = { maxAgeMs: Infinity, staleIfErrorMs: 0 };
+
+export interface CacheResult<R> {
+  readonly reply: R;
+  /** Undefined for a miss: the reply has arrived during this call. */
+  readonly ageMs: number | undefined;
+}
+
+export interface AgentCacheOptions {
+  readonly clock: Clock;
+  readonly config: () => Pick<RuntimeConfig, "acl" | "cache">;
+  /** Must not add a token: the token of the arguments selects the entry. */
+  readonly delegate: Delegate;
+  /** Undefined if access control is disabled. */
+  readonly permissions: PermissionSource | undefined;
+}
+
+interface Query {
+  readonly key: string;
+  readonly method: MethodName;
+  readonly args: Partial<QueryOptions>;
+}
+
+interface Entry extends Query {
+  readonly last: LastReply<unknown>;
+  /** Permissions of the token when the result was first fetched. */
+  readonly authorizer: Authorizer | undefined;
+  weight: number;
+  usedAt: Instant;
+}
+
+export class AgentCache implements Disposable {
+  readonly #options: AgentCacheOptions;
+  readonly #scheduler: RequestScheduler;
+  /** Least recently used first. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #fetches = new Map<string, Promise<unknown>>();
+  #weight = 0;
+  #isClosed = false;
+
+  constructor(options: AgentCacheOptions) {
+    this.#options = options;
+    this.#scheduler = new RequestScheduler(options.clock);
+  }
+
+  /**
+   * Returns the cached result, or fetches it. `MaxStaleMs` limits the age too.
+   * @throws {RollcallError} the error of the servers, unless `control` allows the cached result; always `request/forbidden`
+   */
+  async read<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    control: CacheControl,
+  ): Promise<CacheResult<Methods[M]["reply"]>> {
+    const query = queryOf(method, args);
+    const known = this.#find(query.key);
+    const authorizer = await this.#authorizerOf(query, known);
+    // `acl.down_policy = "allow"` gives every token all permissions.
+    const entry = known?.authorizer === authorizer || authorizer === ALLOW_ALL ? known : undefined;
+    const maxAgeMs = Math.min(control.maxAgeMs, query.args.MaxStaleMs ?? Infinity);
+    const fetch = async (): Promise<CacheResult<unknown>> => ({
+      reply: await this.#fetch(query, maxAgeMs, authorizer),
+      ageMs: undefined,
+    });
+    const result =
+      entry === undefined ? fetch() : this.#validate(entry, { ...control, maxAgeMs }, fetch);
+    // The key names the method, and so the type of the reply.
+    return (await result) as CacheResult<Methods[M]["reply"]>;
+  }
+
+  /** Like `read`, but waits for an index greater than `MinQueryIndex`, for at most `MaxQueryTimeMs`. @throws the signal's reason */
+  async wait<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"] & QueryOptions,
+    control: CacheControl,
+    signal: AbortSignal,
+  ): Promise<CacheResult<Methods[M]["reply"]>> {
+    const first = await this.read(method, args, control);
+    if (CANNOT_BLOCK.has(method) || indexOf(first.reply) > args.MinQueryIndex) return first;
+    const last = this.#entries.get(queryOf(method, args).key)?.last as Followed | undefined;
+    // The result is too large for the cache.
+    if (last === undefined) {
+      const reply = await this.#options.delegate.call(method, args, { signal });
+      return { reply, ageMs: undefined };
+    }
+    await last.waitForChange(args.MinQueryIndex, args.MaxQueryTimeMs, signal);
+    signal.throwIfAborted();
+    // One change can end thousands of waits.
+    await this.#scheduler.stagger(method, args.Token, signal);
+    const next = await this.read(method, args, control);
+    return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    for (const entry of this.#entries.values()) this.#delete(entry);
+  }
+
+  /** While the servers do not respond, `acl.down_policy` decides whether the token keeps the permissions of the entry. */
+  async #authorizerOf({ args }: Query, known: Entry | undefined): Promise<Authorizer | undefined> {
+    const { permissions, config } = this.#options;
+    if (permissions === undefined || args.Token === undefined) return undefined;
+    const resolving = permissions.resolve(args.Token);
+    if (!(resolving instanceof Promise)) return resolving.authorizer;
+    if (known === undefined || config().acl.downPolicy === "deny") {
+      return (await resolving).authorizer;
+    }
+    return ((await this.#unlessSlow(resolving)) ?? known).authorizer;
+  }
+
+  /** Returns the result of the entry if it is young enough, or else a new one. */
+  async #validate(
+    { last, method }: Entry,
+    { maxAgeMs, staleIfErrorMs }: CacheControl,
+    fetch: () => Promise<CacheResult<unknown>>,
+  ): Promise<CacheResult<unknown>> {
+    const { enabled, tokenTtlMs } = this.#options.config().acl;
+    const { reply, ageMs } = last;
+    const isYoung = last.isCurrent || (maxAgeMs > 0 && ageMs <= maxAgeMs);
+    // A prepared query can have a token of its own, which may have been deleted since.
+    const needsCheck = enabled && method === "PreparedQuery.Execute" && ageMs > tokenTtlMs;
+    if (isYoung && !needsCheck) return { reply, ageMs };
+    if (!isYoung && ageMs >= staleIfErrorMs) return fetch();
+    try {
+      return (await this.#unlessSlow(fetch())) ?? { reply, ageMs };
+    } catch (error) {
+      if (invalidatesResult(error)) throw error;
+      return { reply, ageMs };
+    }
+  }
+
+  /** Resolves with undefined after `FALLBACK_MS`. */
+  #unlessSlow<T>(promise: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#options.clock.after(FALLBACK_MS, () => resolve(undefined));
+      void promise.then(resolve, reject).then(() => timer[Symbol.dispose]());
+    });
+  }
+
+  /** Concurrent callers share one call. */
+  #fetch(query: Query, maxAgeMs: number, authorizer: Authorizer | undefined): Promise<unknown> {
+    const id = `${maxAgeMs} ${query.key}`;
+    let running = this.#fetches.get(id);
+    if (running === undefined) {
+      const MaxStaleMs = maxAgeMs === Infinity ? undefined : maxAgeMs;
+      running = this.#call(query, { MinQueryIndex: 0, MaxStaleMs })
+        .then((reply) => {
+          this.#store(query, reply, authorizer);
+          return reply;
+        })
+        .finally(() => this.#fetches.delete(id));
+      this.#fetches.set(id, running);
+    }
+    return running;
+  }
+
+  async #call(query: Query, more: Partial<QueryOptions>, signal?: AbortSignal): Promise<unknown> {
+    const { method, args, key } = query;
+    try {
+      const options = signal === undefined ? {} : { signal };
+      return await this.#options.delegate.call(method, { ...args, ...more }, options);
+    } catch (error) {
+      if (invalidatesResult(error)) this.#delete(this.#entries.get(key));
+      throw error;
+    }
+  }
+
+  #store(query: Query, reply: unknown, authorizer: Authorizer | undefined): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#options;
+    const last = new LastReply(clock, reply);
+    const entry = { ...query, last, authorizer, weight: 0, usedAt: clock.now() };
+    this.#delete(this.#entries.get(query.key));
+    this.#entries.set(query.key, entry);
+    this.#weigh(entry, reply);
+    if (!CANNOT_BLOCK.has(query.method)) this.#refresh(entry);
+  }
+
+  #refresh(entry: Entry): void {
+    const { clock, config } = this.#options;
+    /** The time from which the entry may be fetched with a full burst again. */
+    let refilledAt: number = clock.now();
+    (entry.last as Followed).follow(async (wait, signal) => {
+      const { fetchRate, fetchMaxBurst } = config().cache;
+      const intervalMs = fetchRate > 0 ? 1000 / fetchRate : 0;
+      refilledAt = Math.max(refilledAt, clock.now()) + intervalMs;
+      const delayMs = refilledAt - fetchMaxBurst * intervalMs - clock.now();
+      if (delayMs > 0) await pause(clock, delayMs, signal);
+      if (!this.#scheduler.mayStart()) {
+        const client = clientOfToken(entry.args.Token ?? "");
+        await this.#scheduler.waitForStart(entry.method, client, signal);
+      }
+      if (this.#isIdle(entry)) this.#delete(entry);
+      signal.throwIfAborted();
+      const answer = await this.#call(entry, { ...wait, MaxStaleMs: undefined }, signal);
+      signal.throwIfAborted();
+      this.#weigh(entry, answer);
+      return answer as Answer<object>;
+    });
+  }
+
+  #isIdle({ usedAt }: Entry): boolean {
+    return this.#options.clock.now() - usedAt >= IDLE_MAX_MS;
+  }
+
+  #find(key: string): Entry | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    if (this.#isIdle(entry)) {
+      this.#delete(entry);
+      return undefined;
+    }
+    entry.usedAt = this.#options.clock.now();
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
+    return entry;
+  }
+
+  /** Updates the weight of an entry, and evicts entries above the limit. */
+  #weigh(entry: Entry, reply: unknown): void {
+    const sizeBytes = memoryOf(reply) + memoryOf(entry.args);
+    const weight = RESULT_WEIGHT + Math.floor(sizeBytes / BYTES_PER_WEIGHT);
+    this.#weight += weight - entry.weight;
+    entry.weight = weight;
+    if (weight > MAX_WEIGHT) this.#delete(entry);
+    for (const oldest of this.#entries.values()) {
+      if (this.#weight <= MAX_WEIGHT) return;
+      this.#delete(oldest);
+    }
+  }
+
+  #delete(entry: Entry | undefined): void {
+    if (entry === undefined || this.#entries.get(entry.key) !== entry) return;
+    this.#entries.delete(entry.key);
+    this.#weight -= entry.weight;
+    entry.last[Symbol.dispose]();
+  }
+}
+
+type Followed = LastReply<Answer<object>>;
+
+const indexOf = (reply: unknown): number => (reply as Answer<object>).meta.Index;
+
+/** Whether the servers have reported that the token or the prepared query is no longer valid. */
+const invalidatesResult = (error: unknown): boolean =>
+  error instanceof RollcallError &&
+  (error.code === "request/forbidden" || error.code === "request/not-found");
+
+/** Bytes of memory for each byte of a result as JSON. */
+const MEMORY_PER_BYTE = 8;
+
+/** Returns approximate bytes. The results of a server count too: they keep records in memory that its state store has replaced. */
+const memoryOf = (result: unknown): number =>
+  decodedSizeOf(result) ||
+  MEMORY_PER_BYTE * sizeUpTo(result, (MAX_WEIGHT * BYTES_PER_WEIGHT) / MEMORY_PER_BYTE);
+
+/** Returns the arguments that select the result, as text. DNS uses the same object for each repeated question. */
+const selectionOf = oncePer((args: Partial<QueryOptions>): string => {
+  const { MinQueryIndex: _index, MaxQueryTimeMs: _wait, MaxStaleMs: _age, ...selection } = args;
+  return hashableKeyOf(JSON.stringify(selection));
+});
+
+function queryOf(method: MethodName, given: unknown): Query {
+  const args = given as Partial<QueryOptions>;
+  return { key: `${method} ${selectionOf(args)}`, method, args };
+}

@@ -10,6 +10,7 @@ import type { ServerRules } from "../server/index.ts";
 import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
 import { CaRootsCache } from "./ca-roots.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
+import { withRestrictionLog } from "./mesh/unsupported-restrictions.ts";
 import { toNodeInfo, type NodeInfo } from "./node-info.ts";
 import type { Pools } from "./pools.ts";
 import type { Role, ServerModule } from "./role.ts";
@@ -87,7 +88,12 @@ type DerivedKeys =
 
 export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const { role, platform, metrics, config } = parts;
-  const tokenlessDelegate = withMaxStale(withMetrics(role.delegate, platform.clock, metrics));
+  const measured = withMetrics(role.delegate, platform.clock, metrics);
+  const tokenlessDelegate = withRestrictionLog(
+    withMaxStale(measured),
+    platform.clock,
+    parts.logger,
+  );
   const { server, acl } = config();
   // This agent's own server requires no token without access control.
   const withOwnToken = (slot: keyof TokenSlots, delegate = tokenlessDelegate): Delegate =>

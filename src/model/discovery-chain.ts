@@ -14,6 +14,7 @@ import {
   text,
   type Static,
 } from "./schema.ts";
+import { reportingUnknownFields } from "./unknown-fields.ts";
 
 /** A router, a splitter or a resolver. Requests start at one of them and end at the target of a resolver. */
 export const DiscoveryNode = struct("DiscoveryGraphNode", {
@@ -79,6 +80,6 @@ export const DiscoveryChain = struct("CompiledDiscoveryChain", {
   Protocol: omitEmpty(text()),
   StartNode: omitEmpty(text()),
   Nodes: omitEmpty(map(DiscoveryNode)),
-  Targets: omitEmpty(map(DiscoveryTarget)),
+  Targets: omitEmpty(map(reportingUnknownFields(DiscoveryTarget))),
 });
 export type DiscoveryChain = Static<typeof DiscoveryChain>;

@@ -67,3 +67,4 @@ export {
   INTEGER_KEYS_MAX,
   mapFromEntries,
 } from "../msgpack/index.ts";
+export { reportingUnknownFields, unknownFieldsOf } from "./unknown-fields.ts";

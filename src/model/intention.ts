@@ -1,5 +1,6 @@
 /** Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). */
 import { expandedSize } from "./expanded-size.ts";
+import { isLocalScope } from "./local-scope.ts";
 import {
   bool,
   bytes,
@@ -14,6 +15,7 @@ import {
   time,
   type Static,
 } from "./schema.ts";
+import { unknownFieldsOf } from "./unknown-fields.ts";
 import { zeroValue } from "./zero-value.ts";
 
 /** A condition for a header of an HTTP request. Exactly one of `Present` and the texts is set. */
@@ -76,6 +78,23 @@ export const ZERO_INTENTION = zeroValue(Intention);
 /** The action of intentions with permissions is for clients that do not know these. Consul omits it. */
 export const withoutFallback = (intention: Intention): Intention =>
   intention.Permissions?.length ? { ...intention, Action: "" as "deny" } : intention;
+
+const FOREIGN_FIELDS: ReadonlySet<string> = new Set(["SourcePeer", "SourcePartition"]);
+
+const hasLocalSource = (intention: Intention): boolean =>
+  (intention.SourceNS === "*" || isLocalScope("namespace", intention.SourceNS)) &&
+  !unknownFieldsOf(intention).some((name) => FOREIGN_FIELDS.has(name));
+
+/**
+ * Returns the intentions of a later Consul as Rollcall can enforce them. Those for sources in peers, partitions and namespaces do not
+ * concern local services. One with any other unknown field, such as `JWT`, denies all connections of its source.
+ */
+export const enforceableIntentions = (intentions: readonly Intention[]): readonly Intention[] =>
+  intentions
+    .filter(hasLocalSource)
+    .map((one) =>
+      unknownFieldsOf(one).length === 0 ? one : { ...one, Action: "deny", Permissions: null },
+    );
 
 /** Names an intention in a reason or an error, as Consul does. */
 export const intentionText = (one: Intention): string =>

@@ -35,6 +35,9 @@ export const isLocalScope = (scope: Scope, value: string): boolean =>
   value === "" ||
   ((scope === "namespace" || scope === "partition") && value.toLowerCase() === "default");
 
+export const isLocalScopeField = (name: string, value: unknown): boolean =>
+  isScopeField(name) && typeof value === "string" && isLocalScope(SCOPES[name], value);
+
 /** Characters of a value in an error text. */
 const QUOTED_CHARS = 200;
 

@@ -36,6 +36,7 @@ import {
   type Static,
   type TSchema,
 } from "./schema.ts";
+import { collectingUnknownFields } from "./unknown-fields.ts";
 
 export type { Codec } from "../msgpack/index.ts";
 
@@ -46,7 +47,8 @@ export function msgpackCodec<T extends TSchema>(schema: T): Codec<Static<T>> {
 
 function wireSchema(schema: FieldSchema): Schema {
   const kind = fieldKind(schema);
-  const wire = WIRE_SCHEMAS[kind](schema);
+  const plain = WIRE_SCHEMAS[kind](schema);
+  const wire = schema["x-unknown"] === true ? collectingUnknownFields(plain) : plain;
   if (schema["x-nil"] !== undefined) return withNilValue(wire, schema["x-nil"]);
   const value = schema["x-nullable"] === true || kind === "bytes" ? nullable(wire) : wire;
   return schema["x-extra"] === true ? omitEmpty(value) : value;

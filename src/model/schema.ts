@@ -39,6 +39,8 @@ export interface FieldSchema extends TSchema {
   "x-wire-only"?: Readonly<Record<string, FieldSchema>>;
   /** The field does not exist in Consul's struct. Messages omit it if it is zero. */
   "x-extra"?: boolean;
+  /** See `reportingUnknownFields`. */
+  "x-unknown"?: boolean;
   /** The value of the struct if a message has nil. */
   "x-nil"?: object;
   /** Size of a float in messages, if not 64. */

@@ -1,5 +1,5 @@
 /** The msgpack dialect of Go's codec library: schemas, and the codecs compiled from them. Pure. */
-export { codecOf, lazyCodec } from "./msgpack-codec.ts";
+export { codecOf, lazyCodec, readAny } from "./msgpack-codec.ts";
 export type { Codec } from "./msgpack-codec.ts";
 export * from "./msgpack-schema.ts";
 export { malformed, MsgpackReader, TruncatedError } from "./msgpack-reader.ts";

@@ -99,6 +99,10 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
     const { read, write } = compile(of);
     return valueCodec<unknown>(nil, read, write);
   },
+  withReader: ({ of, read }) => {
+    const inner = compile(of);
+    return { ...inner, read: (from) => read(from, inner.read) } as ValueCodec<never>;
+  },
   struct: (schema) => {
     const { zero, read, write } = structCodec(schema, compile);
     const fieldCount = Object.keys(zero).length;

@@ -9,6 +9,7 @@
  * nil from empty are `nullable` (a pointer or a slice in Go).
  */
 import type { GoTime } from "./go-time.ts";
+import type { MsgpackReader } from "./msgpack-reader.ts";
 
 export type Schema =
   | Readonly<{ kind: "bool" | "float32" | "float64" | "text" | "time" | "any" }>
@@ -22,7 +23,14 @@ export type Schema =
   | Readonly<{ kind: "list" | "map" | "nullable" | "omitEmpty" | "sparse"; of: Schema }>
   /** A nil or a missing field decodes to `nil`. */
   | Readonly<{ kind: "withNilValue"; of: Schema; nil: unknown }>
+  /** `read` replaces the decoder of `of`, and can call it. `ValueOf` does not support it. */
+  | Readonly<{
+      kind: "withReader";
+      of: Schema;
+      read: (from: MsgpackReader, inner: Read) => unknown;
+    }>
   | Struct;
+type Read = (from: MsgpackReader) => unknown;
 export interface Struct<F extends Fields = Fields> {
   readonly kind: "struct";
   readonly fields: F;

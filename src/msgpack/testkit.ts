@@ -80,6 +80,7 @@ function arbitrary(schema: Schema): fc.Arbitrary<unknown> {
     case "omitEmpty":
     case "sparse":
     case "withNilValue":
+    case "withReader":
       return arbitrary(schema.of);
     case "struct":
       return fc.record(

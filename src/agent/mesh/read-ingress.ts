@@ -6,6 +6,7 @@ import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
+import { usesSds } from "./unsupported-restrictions.ts";
 
 export interface Ingress {
   readonly listeners: readonly IngressListener[];
@@ -26,7 +27,7 @@ export function readIngress(
   const answer = readRequiredQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
   const entry = answer.Entry as IngressGateway | null;
-  if (entry === null) return { listeners: [], dnsNames: [] };
+  if (entry === null || usesSds(entry)) return { listeners: [], dnsNames: [] };
   const declared = entry.Listeners ?? [];
   const hasWildcard = declared.some(({ Services }) => Services?.some((one) => one.Name === ALL));
   const allNames = hasWildcard ? readServiceNames(context, Token, read) : [];

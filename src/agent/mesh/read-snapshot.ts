@@ -8,6 +8,7 @@ import type { ServiceEntry } from "../local/local-state.ts";
 import {
   leafSource,
   meshSource,
+  needsExtensionSource,
   readQuery,
   readRequiredQuery,
   rootsSource,
@@ -20,6 +21,7 @@ import { readTerminating } from "./read-terminating.ts";
 import { readUpstream, type Read, type SnapshotContext } from "./read-upstream.ts";
 
 const NO_INGRESS = { listeners: [], dnsNames: [] };
+const NO_ACCESS = { intentions: [], isAllowedByDefault: false };
 
 /** Returns the generation of the connections to a service; see `nextGeneration`. */
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
@@ -36,21 +38,31 @@ export function readSnapshot(
   generationOf: FindGeneration,
 ): ProxySnapshot | undefined {
   const Token = token || context.config().tokens.default;
+  const needsExtension = (Name: string): boolean | undefined =>
+    context.config().enableCentralServiceConfig &&
+    read(
+      JSON.stringify(["extensions", Name, Token]),
+      needsExtensionSource(context, { Name, Token }),
+    );
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
     const request = { service: name, token: Token, dnsNames };
     const readIntentions = identity === undefined ? readRequiredQuery : readQuery;
     const known = readIdentity(context, request, readIntentions, read);
-    if (known === undefined) return undefined;
-    const access = identity === undefined ? known : { ...known, identity };
+    const isDenied = needsExtension(name);
+    if (known === undefined || isDenied === undefined) return undefined;
+    const own = isDenied ? { ...known, ...NO_ACCESS } : known;
+    const access = identity === undefined ? own : { ...own, identity };
     return { ...access, service, upstreams: [], generation: generationOf(access) };
   };
+  const name = service.Proxy.DestinationServiceName || service.Service;
+  // An extension can restrict each listener, so the proxy gets no upstreams either.
+  if (needsExtension(name) === true) return identify(name, []);
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";
   const linked = isTerminating
-    ? readTerminating(context, service, Token, read, (name) => identify(name, [], name))
+    ? readTerminating(context, service, Token, read, (one) => identify(one, [], one))
     : [];
-  const name = service.Proxy.DestinationServiceName || service.Service;
   const proxy = identify(name, ingress?.dnsNames ?? []);
   const { datacenter } = context.config();
   const names = { Token, datacenter, trustDomain: proxy?.trustDomain ?? "" };

@@ -14,6 +14,7 @@ import { readQuery, type SourceOptions } from "./proxy-sources.ts";
 import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
 import { countTarget, type TargetBudget } from "./target-budget.ts";
+import { isForeignTarget } from "./unsupported-restrictions.ts";
 
 export interface SnapshotContext extends SourceOptions {
   /** New for each snapshot. */
@@ -22,7 +23,13 @@ export interface SnapshotContext extends SourceOptions {
   readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
     RuntimeConfig,
-    "acl" | "advertiseAddr" | "datacenter" | "defaultIntentionPolicy" | "dnsDomain" | "tokens"
+    | "acl"
+    | "advertiseAddr"
+    | "datacenter"
+    | "defaultIntentionPolicy"
+    | "dnsDomain"
+    | "enableCentralServiceConfig"
+    | "tokens"
   >;
 }
 /** Follows a value from its first use on. */
@@ -46,6 +53,8 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
   LocalBindSocketMode: "",
   IngressHosts: null,
 });
+
+const NO_INSTANCES: readonly CheckServiceNode[] = [];
 
 const countTargets = oncePer(({ Targets }: DiscoveryChain) =>
   Object.values(Targets ?? {}).reduce(
@@ -78,7 +87,9 @@ export function readUpstream(
     return { upstream, chain, instances, isOmitted: true };
   }
   for (const target of Object.values(chain.Targets ?? {})) {
-    const found = readInstances(context, target, Token, read);
+    const found = isForeignTarget(target)
+      ? NO_INSTANCES
+      : readInstances(context, target, Token, read);
     if (found !== undefined) instances.set(target.ID, found);
   }
   return instances.size === Object.keys(chain.Targets ?? {}).length

@@ -19,8 +19,15 @@ import { ProxyConfigurations } from "./proxy-configurations.ts";
 export const SETTLE_MS = 1000;
 const FILTER_MS = 100;
 
-/** An agent that has just started, with one proxy. The catalog has the services `api` and `db`. */
-export async function agentWith(proxy: NodeService, permissions?: PermissionSource) {
+/**
+ * An agent that has just started, with one proxy. The catalog has the services `api` and `db`.
+ * @param wrap replaces some replies of the server
+ */
+export async function agentWith(
+  proxy: NodeService,
+  permissions?: PermissionSource,
+  wrap = (delegate: Delegate): Delegate => delegate,
+) {
   const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
     const { authority } = authorityUnderTest(store, { platform });
     return { authority: async () => authority, created: () => authority.initialize() };
@@ -96,7 +103,7 @@ export async function agentWith(proxy: NodeService, permissions?: PermissionSour
       wallMs: () => clock.wallMs(),
     },
     logger: noLogger,
-    delegate,
+    delegate: wrap(delegate),
     roots,
     leaves: { get } as unknown as LeafCertificates,
     config: () => testConfig,

@@ -75,6 +75,7 @@ export function resolveServiceConfig(
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
     AccessLogs: global?.AccessLogs ?? null,
+    EnvoyExtensions: null,
     Mode: own?.Mode || (global?.Mode ?? ""),
     TransparentProxy: mergeTransparent(
       own?.TransparentProxy ?? null,

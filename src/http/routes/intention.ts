@@ -17,6 +17,7 @@ import {
   map,
   struct,
   text,
+  unknownFieldsOf,
   validateUuidPrefix,
   withoutFallback,
   ZERO_INTENTION,
@@ -186,7 +187,9 @@ function decide(
   }
   const deciding = decidingIntention(known.intentions, caller.service, Target);
   if (deciding !== undefined) {
-    const Reason = `Matched intention: ${intentionText(deciding)}`;
+    const unknown = unknownFieldsOf(deciding).join(", ");
+    const note = unknown === "" ? "" : `, because ${unknown} is not supported`;
+    const Reason = `Matched intention: ${intentionText(deciding)}${note}`;
     return { Authorized: deciding.Action === "allow", Reason };
   }
   const { acl, defaultIntentionPolicy } = request.config;

@@ -6,6 +6,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
+  any,
   bool,
   bytes,
   CONFIG_ENTRIES,
@@ -18,6 +19,7 @@ import {
   msgpackCodec,
   ProxyDefaults,
   pointer,
+  reportingUnknownFields,
   ServiceConfig,
   ServiceId,
   struct,
@@ -194,7 +196,7 @@ function writeEntry(into: MsgpackWriter, entry: ConfigEntry): void {
   else entryCodec(entry.Kind as ConfigEntryKind).write(into, entry);
 }
 const entryCodec = (kind: ConfigEntryKind): Codec<ConfigEntry> =>
-  msgpackCodec<TSchema>(CONFIG_ENTRIES[kind]) as Codec<ConfigEntry>;
+  msgpackCodec<TSchema>(reportingUnknownFields(CONFIG_ENTRIES[kind])) as Codec<ConfigEntry>;
 
 type EntriesOfKind = { readonly Kind: string; readonly Entries: readonly ConfigEntry[] };
 const listFields = (entry: TSchema) => ({
@@ -244,8 +246,21 @@ const ALL_ENTRIES = rawCodec<AllEntries & WireMeta>(
   },
 );
 
-const serviceConfigCodec = answerCodec(ServiceConfig.properties);
+const serviceConfigCodec = answerCodec({ ...ServiceConfig.properties, UpstreamConfigs: any() });
 type WireServiceConfig = typeof serviceConfigCodec.zero;
+
+interface ListedUpstream {
+  readonly Upstream?: { readonly Peer?: string; readonly ServiceName?: { readonly Name?: string } };
+  readonly Config?: unknown;
+}
+
+/** Consul 1.16 sends a list, which also has the upstreams in peers. Consul 1.8 sends a map. */
+function upstreamConfigsOf(wire: unknown): ServiceConfig["UpstreamConfigs"] {
+  if (!Array.isArray(wire)) return wire as ServiceConfig["UpstreamConfigs"];
+  const local = (wire as readonly ListedUpstream[]).filter(({ Upstream }) => !Upstream?.Peer);
+  const entries = local.map(({ Upstream, Config }) => [Upstream?.ServiceName?.Name ?? "", Config]);
+  return Object.fromEntries(entries) as ServiceConfig["UpstreamConfigs"];
+}
 
 /** A query for one entry, or for all of a kind. */
 export interface EntryQuery extends QueryOptions {
@@ -321,7 +336,7 @@ export const CONFIG_ENTRY = {
     }),
     reply: rawAnswer<ServiceConfig, WireServiceConfig>(
       rawCodec(serviceConfigCodec.zero, serviceConfigCodec),
-      (wire) => wire,
+      (wire) => ({ ...wire, UpstreamConfigs: upstreamConfigsOf(wire.UpstreamConfigs) }),
       (value) => value,
     ),
   }),

@@ -2,10 +2,12 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   bool,
+  enforceableIntentions,
   Intention,
   list,
   msgpackCodec,
   pointer,
+  reportingUnknownFields,
   requireLocalScope,
   struct,
   text,
@@ -130,20 +132,22 @@ export const INTENTION = {
   }),
   "Intention.List": query<QueryOptions, { readonly Intentions: readonly Intention[] }>({
     args: PLAIN_QUERY_ARGS,
-    reply: listAnswer("Intentions", Intention),
+    reply: listAnswer("Intentions", reportingUnknownFields(Intention)),
   }),
   /** For each name the intentions that can apply, highest precedence first. */
   "Intention.Match": query<IntentionMatch, { readonly Matches: readonly (readonly Intention[])[] }>(
     {
       args: matchArgs,
       reply: answer(
-        { Matches: list(list(Intention)) },
+        { Matches: list(list(reportingUnknownFields(Intention))) },
         {
           // Consul's servers reply with nil where nothing matches.
           toWire: ({ Matches }: { readonly Matches: readonly (readonly Intention[])[] }) => ({
             Matches: Matches.map((found) => (found.length === 0 ? null : found)),
           }),
-          fromWire: ({ Matches }) => ({ Matches: (Matches ?? []).map((found) => found ?? []) }),
+          fromWire: ({ Matches }) => ({
+            Matches: (Matches ?? []).map((found) => enforceableIntentions(found ?? [])),
+          }),
         },
       ),
     },

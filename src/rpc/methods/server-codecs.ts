@@ -73,12 +73,21 @@ export interface WriteReply {
 }
 export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<WriteReply>;
 
+/** Unknown fields that restrict access. `TLS` is that of a service of an ingress gateway. */
+const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
+  ["JWT", "requirements for JWTs"],
+  ["EnvoyExtensions", "extensions of Envoy"],
+  ["SDS", "certificates from SDS"],
+  ["TLS", "certificates from SDS"],
+]);
+
 /** Without such a field of a later Consul, a request would apply to other records, or allow more. Other fields are skipped. */
 function checkUnknownField(name: string, from: MsgpackReader): void {
-  if (name !== "JWT" && !isScopeField(name)) return;
+  const restriction = RESTRICTIONS.get(name);
+  if (restriction === undefined && !isScopeField(name)) return;
   const value = new MsgpackReader(from.bytes, from.offset);
-  if (value.takeNil()) return;
-  if (name === "JWT") throw refused("Invalid JWT: requirements for JWTs are not supported");
+  if (value.takeNil() || (value.isList() && value.listHeader() === 0)) return;
+  if (restriction !== undefined) throw refused(`Invalid ${name}: ${restriction} are not supported`);
   requireLocalScope({ [name]: value.text() });
 }
 

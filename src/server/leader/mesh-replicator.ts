@@ -6,6 +6,7 @@ import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
   foldCase,
   CONFIG_ENTRIES,
+  enforceableIntentions,
   sameRecord,
   type Command,
   type ConfigEntry,
@@ -110,7 +111,10 @@ export class MeshReplicator implements Disposable {
     this.#start("intentions", async (call, query) => {
       const { value, meta } = await call("Intention.List", query);
       const known = store.view().intentions.all();
-      return { commands: commandsFor(known, value.Intentions, INTENTION), meta };
+      return {
+        commands: commandsFor(known, enforceableIntentions(value.Intentions), INTENTION),
+        meta,
+      };
     });
   }
 

@@ -1,0 +1,200 @@
+/** An agent whose servers run Consul 1.16.4. Their replies are recorded. */
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
+import {
+  fakeAgent,
+  META,
+  recordingLogger,
+  startTestServer,
+  type LoggedLine,
+} from "../../http/testkit.ts";
+import { CaRoots, DEFAULT_SERVICE, zeroValue, type NodeService } from "../../model/index.ts";
+import { any, codecOf, MsgpackReader, type AnyValue } from "../../msgpack/index.ts";
+import { pause, type Clock } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
+import { METHODS } from "../../rpc/methods/table.ts";
+import { agentWith, SETTLE_MS } from "./testkit.ts";
+import { withRestrictionLog } from "./unsupported-restrictions.ts";
+
+/** Bodies of replies in base64, by method and name. */
+const RECORDED = JSON.parse(
+  readFileSync(
+    new URL("../../rpc/testdata/consul-1.16-restrictions.json", import.meta.url),
+    "utf8",
+  ),
+) as Readonly<Record<string, string>>;
+const recorded = (key: string): Uint8Array | undefined =>
+  RECORDED[key] === undefined ? undefined : Buffer.from(RECORDED[key], "base64");
+
+function decode<M extends MethodName>(method: M, bytes: Uint8Array | undefined) {
+  const { reply } = METHODS[method];
+  const wire = reply.codec.read(new MsgpackReader(bytes ?? new Uint8Array()));
+  return reply.fromWire?.(wire, {} as never) as Methods[M]["reply"];
+}
+
+/** Replaces the replies for which there is a recording. */
+const withRecordings = (delegate: Delegate, clock: () => Clock): Delegate => ({
+  call: async (method, args, options) => {
+    const { Name, Names, MinQueryIndex } = args as Record<string, unknown>;
+    const bytes = recorded(`${method} ${String(Name ?? Names)}`);
+    if (bytes === undefined) return delegate.call(method, args, options);
+    if (MinQueryIndex !== 0 && options?.signal) await pause(clock(), 60_000, options.signal);
+    return decode(method, bytes);
+  },
+});
+
+/** Returns the resources that the proxy's Envoy receives. */
+async function configure(proxy: NodeService) {
+  using agent: Awaited<ReturnType<typeof agentWith>> = await agentWith(proxy, undefined, (inner) =>
+    withRecordings(inner, () => agent.clock),
+  );
+  agent.state.markConfigured(proxy.ID);
+  agent.connect();
+  await agent.clock.run(SETTLE_MS);
+  expect(agent.received).toHaveLength(1);
+  const textOf = (type: "extension" | "endpoints"): string =>
+    [...(agent.received[0]?.[type].values() ?? [])]
+      .map(({ bytes }) => Buffer.from(bytes).toString("latin1"))
+      .join();
+  return {
+    /** The sources that a rule of the filter admits; `*` for all that no intention names. */
+    admitted: [
+      ...new Set(
+        textOf("extension")
+          .split("intention-")
+          .slice(1)
+          .map((rule) => /\(\?i:([a-z]+|\[)/.exec(rule)?.[1]?.replace("[", "*")),
+      ),
+    ],
+    endpoints: textOf("endpoints"),
+    listeners: [...(agent.received[0]?.listener.keys() ?? [])].map((name) => name.split(":")[0]),
+  };
+}
+const sidecar = (service: string, ...upstreams: readonly string[]): NodeService =>
+  sidecarOf(
+    service,
+    {
+      Config: { protocol: "http" },
+      Upstreams: upstreams.map((name, i) => upstreamTo(name, 9000 + i)),
+    },
+    { Port: 21_000 },
+  );
+
+describe("Envoy", () => {
+  test.each([
+    ["an intention that requires a JWT", "jwt", ["*"]],
+    ["a permission that requires a JWT", "permission", ["web", "*"]],
+    ["intentions for services of a peer", "peer", ["web"]],
+    ["a required extension", "extension", []],
+    ["external authorization", "authz", []],
+    ["an extension that is not required", "optional", ["*"]],
+  ])("admits only the unrestricted sources of a service with %s", async (_, service, sources) => {
+    expect((await configure(sidecar(service))).admitted).toEqual(sources);
+  });
+
+  test("gets no upstreams without a required extension", async () => {
+    expect((await configure(sidecar("optional", "api"))).listeners).toContain("api");
+    expect((await configure(sidecar("extension", "api"))).listeners).toEqual(["public_listener"]);
+  });
+
+  test("does not reach the local service in place of that of a peer", async () => {
+    expect((await configure(sidecar("web", "api"))).endpoints).toContain("10.0.0.1");
+    expect((await configure(sidecar("web", "db"))).endpoints).not.toContain("10.0.0.1");
+  });
+
+  test.each([
+    ["plain", 1],
+    ["sds", 0],
+  ])("of the ingress gateway %s has %i listeners", async (Service, count) => {
+    const gateway = { ...DEFAULT_SERVICE, Kind: "ingress-gateway", ID: Service, Service };
+    expect((await configure(gateway)).listeners).toHaveLength(count);
+  });
+});
+
+describe("/v1/agent/connect/authorize", () => {
+  async function authorize(source: string, bytes: Uint8Array | undefined) {
+    const platform = simPlatform({ seed: 1 });
+    const value = { ...zeroValue(CaRoots), TrustDomain: "t.consul" };
+    const reply = decode("Intention.Match", bytes);
+    await using server = await startTestServer({
+      platform,
+      agent: fakeAgent({ caRoots: async () => ({ value, meta: META, ageMs: 0 }) }),
+      handlers: { "Intention.Match": () => reply },
+    });
+    const body = JSON.stringify({
+      Target: reply.value.Matches[0]?.[0]?.DestinationName ?? "other",
+      ClientCertURI: `spiffe://t.consul/ns/default/dc/dc1/svc/${source}`,
+    });
+    const response = await server.send({
+      method: "POST",
+      path: "/v1/agent/connect/authorize",
+      body,
+    });
+    return JSON.parse(response.body) as unknown;
+  }
+
+  test.each([
+    ["pay", "jwt", false, "because JWT is not supported"],
+    ["pay", "peer", false, "DENY default/* => default/peer"],
+    ["web", "peer", true, "ALLOW default/web => default/peer"],
+    ["pay", "extension", true, "ALLOW default/pay => default/extension"],
+  ])("decides about %s => %s", async (source, target, Authorized, reason) => {
+    expect(await authorize(source, recorded(`Intention.Match ${target}`))).toEqual({
+      Authorized,
+      Reason: expect.stringContaining(reason) as string,
+    });
+  });
+
+  /** Returns the reply with the intention that allows `pay`, and with further fields. */
+  function withFields(fields: Readonly<Record<string, AnyValue>>): Uint8Array {
+    const codec = codecOf(any);
+    const reply = codec.decode(recorded("Intention.Match extension") ?? new Uint8Array());
+    const [[intention]] = (reply as unknown as { readonly Matches: [[object]] }).Matches;
+    return codec.encode({ Matches: [[{ ...intention, ...fields }]] });
+  }
+
+  test.each<[Readonly<Record<string, AnyValue>>, boolean, string]>([
+    [{ Future: { Limit: 1n } }, false, "Future is not"],
+    [{ Permissions: [{ HTTP: { Header: [{ IgnoreCase: true }] } }] }, false, "IgnoreCase is not"],
+    [{ SourceSamenessGroup: "g" }, false, "SourceSamenessGroup is not"],
+    [{ Future: { Limit: 0n, List: [] }, SourcePartition: "default" }, true, "Matched"],
+    [{ SourcePartition: "other" }, true, "allowed by default"],
+    [{ SourceNS: "other" }, true, "allowed by default"],
+  ])("decides about an intention with %o", async (fields, Authorized, reason) => {
+    expect(await authorize("pay", withFields(fields))).toEqual({
+      Authorized,
+      Reason: expect.stringContaining(reason) as string,
+    });
+  });
+});
+
+test("reads the settings of local upstreams from the list of Consul 1.16", () => {
+  const method = "ConfigEntry.ResolveServiceConfig";
+  const { UpstreamConfigs } = decode(method, recorded(`${method} extension`)).value;
+  expect(UpstreamConfigs?.["db"]).toMatchObject({ connect_timeout_ms: 200n });
+});
+
+test("logs each restriction once a minute", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const lines: LoggedLine[] = [];
+  const servers = withRecordings({} as Delegate, () => clock);
+  const delegate = withRestrictionLog(servers, clock, recordingLogger(lines));
+  for (const key of [...Object.keys(RECORDED), ...Object.keys(RECORDED)]) {
+    const [method, Name] = key.split(" ");
+    await delegate.call(method as "ConfigEntry.Get", {
+      ...DEFAULT_QUERY,
+      Kind: "",
+      Name: Name ?? "",
+    });
+  }
+  expect(lines.map(({ fields }) => Object.values(fields).join(": "))).toEqual([
+    "intention pay => jwt: JWT",
+    "intention pay => permission: JWT",
+    "proxies of extension: EnvoyExtensions builtin/lua",
+    "proxies of authz: EnvoyExtensions builtin/ext-authz",
+    "upstream db.default.default.external.east: Peer, Partition or Namespace",
+    "ingress gateway sds: TLS.SDS",
+  ]);
+});

@@ -34,7 +34,7 @@ const MODULES = {
   discover: ["http-client", "dns", "model", ...BASE],
   checks: ["http-client", "model", ...BASE],
   "server/snapshot": ["raft/wire", "msgpack", "errors"],
-  "server/state": ["connect/intentions", "model", "model/filter", "msgpack", "errors"],
+  "server/state": ["connect/config-entries", "connect/intentions", "model", "model/filter", "msgpack", "errors"],
   "server/access": ["server/state", "connect/config-entries", "acl", "rpc", "config", "model", ...BASE],
   "server/login": ["acl", "http-client", "model", "model/filter", ...BASE],
   "server/ca": ["server/state", "connect/ca", "connect/csr", "model", ...BASE],

@@ -40,6 +40,13 @@ export class RollcallError extends Error {
   }
 }
 
+/** Refuses valid input because of a limit that Consul does not have. The state machine must accept such input. */
+export class LimitError extends RollcallError {
+  constructor(text: string) {
+    super("request/refused", text);
+  }
+}
+
 /** Returns the error for a request that is refused, usually with Consul's text. */
 export function refused(text: string): RollcallError {
   return new RollcallError("request/refused", text);

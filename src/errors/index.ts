@@ -1,5 +1,6 @@
 export {
   ERRORS,
+  LimitError,
   RollcallError,
   formatErrorList,
   messageOf,

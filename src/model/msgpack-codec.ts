@@ -54,6 +54,9 @@ function wireSchema(schema: FieldSchema): Schema {
   return schema["x-extra"] === true ? omitEmpty(value) : value;
 }
 
+/** A compare-and-set can expect any 64-bit index. No record has one beyond the safe range, so all of these are equivalent. */
+const MODIFY_INDEX: Schema = { ...int64, saturates: true };
+
 const WIRE_SCHEMAS: Readonly<Record<FieldKind, (schema: FieldSchema) => Schema>> = {
   any: () => any,
   bool: () => bool,
@@ -66,7 +69,10 @@ const WIRE_SCHEMAS: Readonly<Record<FieldKind, (schema: FieldSchema) => Schema>>
   struct: ({ properties = {}, "x-wire-only": wireOnly = {} }) =>
     struct(
       Object.fromEntries([
-        ...Object.entries(properties).map(([name, field]) => [name, wireSchema(field)] as const),
+        ...Object.entries(properties).map(
+          ([name, field]) =>
+            [name, name === "ModifyIndex" ? MODIFY_INDEX : wireSchema(field)] as const,
+        ),
         ...Object.entries(wireOnly).map(
           ([name, field]) => [name, sparse(wireSchema(field))] as const,
         ),

@@ -44,31 +44,6 @@ export const validateServiceLengths = (
     "Proxy.DestinationServiceName": service.Proxy?.DestinationServiceName,
   });
 
-/** Characters of the tags that each check of a service repeats. */
-const CHECK_TAGS_MAX_CHARS = 4096;
-const cutTags = new WeakMap<readonly string[], readonly string[]>();
-
-/**
- * Returns the tags of a service as its checks contain them: only the first ones if they are long. A service can have megabytes of
- * tags and thousands of checks, and every list of checks and every snapshot would contain their product.
- *
- * Returns the same list for all checks of a service.
- */
-export function tagsOfChecks(tags: readonly string[] | null): readonly string[] | null {
-  let length = 0;
-  for (const [count, tag] of (tags ?? []).entries()) {
-    length += tag.length + 1;
-    if (length > CHECK_TAGS_MAX_CHARS) return cut(tags ?? [], count);
-  }
-  return tags;
-}
-
-function cut(tags: readonly string[], count: number): readonly string[] {
-  let first = cutTags.get(tags);
-  if (first === undefined) cutTags.set(tags, (first = tags.slice(0, count)));
-  return first;
-}
-
 /** Smaller records can be repeated without a limit: the result is still proportional to what is stored. */
 const SMALL_BYTES = 4096;
 /** Limits for the repetitions of one record and of all, without the first `SMALL_BYTES` of each. */

@@ -56,7 +56,7 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
       (from) => from.bool(),
       (into, value) => into.bool(value),
     ),
-  integer: ({ min, max }) => integerCodec(min, max),
+  integer: ({ min, max, saturates = false }) => integerCodec(min, max, saturates),
   wide: ({ signed }) => wideCodec(signed),
   duration: () => durationCodec,
   float32: () =>
@@ -135,10 +135,12 @@ function valueCodec<T>(
   return codec as unknown as ValueCodec<never>;
 }
 
-function integerCodec(min: number, max: number): ValueCodec<never> {
+function integerCodec(min: number, max: number, saturates: boolean): ValueCodec<never> {
   return valueCodec(
     0,
-    (from) => from.integer(min, max),
+    saturates
+      ? (from) => Math.min(max, from.integer(min, Infinity))
+      : (from) => from.integer(min, max),
     (into, value) => {
       if (value < min || value > max) throw new RangeError(`integer out of range: ${value}`);
       into.integer(value);

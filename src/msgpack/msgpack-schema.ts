@@ -14,7 +14,8 @@ import type { MsgpackReader } from "./msgpack-reader.ts";
 export type Schema =
   | Readonly<{ kind: "bool" | "float32" | "float64" | "text" | "time" | "any" }>
   /** Values beyond ±2^53 are rejected. */
-  | Readonly<{ kind: "integer"; min: number; max: number }>
+  /** With `saturates`, a larger integer is read as `max`. */
+  | Readonly<{ kind: "integer"; min: number; max: number; saturates?: boolean }>
   /** Any 64-bit integer, as a bigint. */
   | Readonly<{ kind: "wide"; signed: boolean }>
   | Readonly<{ kind: "duration" }>

@@ -12,7 +12,7 @@ import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Entry } from "../raft/index.ts";
 import { randomCommand } from "./endpoints/random-commands.ts";
-import { kvs } from "./endpoints/testkit.ts";
+import { kvs, registration } from "./endpoints/testkit.ts";
 import { createFsm } from "./fsm.ts";
 import { timeCommands } from "./server-metrics.ts";
 import { encodeCommand, encodeSnapshot, Store, type ApplyResult } from "./state/index.ts";
@@ -150,6 +150,14 @@ describe("an entry that cannot be applied", () => {
     ["without a command", new Uint8Array()],
     ["of an unknown type", Uint8Array.of(31, 0x80)],
     ["with a truncated command", set.subarray(0, -3)],
+    ["with a field of another type", Buffer.concat([set.subarray(0, 1), ANY.encode({ Op: 1n })])],
+    [
+      "beyond the limits of the decoder",
+      encodeCommand({
+        type: "Register",
+        body: registration("n", { meta: { ["k".repeat(9000)]: "" } }),
+      }),
+    ],
     ["with an invalid chunk", set, Uint8Array.of(24, 0)],
   ])(
     "%s is refused before it is stored, and skipped if it is in the log",
@@ -194,11 +202,8 @@ test("a small command that decodes to a million records is refused", () => {
   expect(store.lastIndex).toBe(0);
 });
 
-test("chunks of commands that are never completed use limited memory", () => {
-  const { apply, state } = start();
-  const data = new Uint8Array(8 * 1024 * 1024);
-  for (let operation = 1; operation <= 40; operation += 1) {
-    apply(entryOf(operation, data, Uint8Array.of(8, operation, 24, 2)));
-  }
-  expect(state().length).toBeLessThan(260 * 1024 * 1024);
+test("the leader proposes no command that its followers would refuse", () => {
+  const { entriesOf } = createFsm({ store: new Store(), random: simPlatform({ seed: 1 }).random });
+  const body = registration("n", { meta: { ["k".repeat(9000)]: "" } });
+  expect(() => entriesOf({ type: "Register", body })).toThrow("does not fit the log: map key");
 });

@@ -30,15 +30,15 @@ interface FsmOptions {
 export interface Fsm {
   readonly applyCommand: Store["apply"];
   /**
-   * `apply` skips an entry that cannot be applied, and logs it: if the server stopped instead, it would stop again after
-   * every restart. All servers skip it, since they decode the same bytes.
+   * No server stores an entry that it cannot decode: see `faultOf` and `entriesOf`. If `apply` fails all the same, it skips the entry
+   * and logs that, since a server that stopped would stop again after every restart.
    */
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
   /** Replaces the store's state. */
   readonly install: (content: SnapshotContent) => void;
-  /** Encodes a command as log entries: several if it is too large for one. */
+  /** Encodes a command as log entries: several if it is too large for one. @throws {RollcallError} `request/too-large` */
   readonly entriesOf: (command: Command) => readonly CommandChunk[];
 }
 
@@ -124,9 +124,19 @@ export function createFsm({
         return () => install(received);
       },
     },
-    entriesOf: (command) => splitCommand(encodeCommand(command), () => drawOperationId(operations)),
+    entriesOf: (command) => {
+      const encoded = encodeCommand(command);
+      const entries = splitCommand(encoded, () => drawOperationId(operations));
+      const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
+      if (fault === undefined) return entries;
+      throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
+    },
   };
 }
+
+/** Such commands have no maps and no free-form values, so they stay within the limits of the decoder. */
+const hasOnlyKeys = ({ type, body }: Command): boolean =>
+  type === "KVS" || (type === "Txn" && (body.Ops ?? []).every(({ KV }) => KV !== null));
 
 function drawOperationId(random: Random): bigint {
   return Buffer.from(random.bytes(8)).readBigUInt64BE();

@@ -15,7 +15,6 @@ import {
   sameRecord,
   sidecarDefinition,
   sidecarId,
-  tagsOfChecks,
   validateCheckDefinition,
   type CheckDefinition,
   type CheckStatus,
@@ -186,7 +185,7 @@ export class LocalServices {
         Node: node().name,
         Status: "critical",
         Output: "",
-        ServiceTags: tagsOfChecks(instance?.service.Tags ?? null),
+        ServiceTags: instance?.service.Tags ?? null,
       },
       { token, origin: "api", definition, deregisterAfterMs: 0 },
     );
@@ -213,7 +212,7 @@ export class LocalServices {
       Notes: reason === "" ? DEFAULT_SERVICE_REASON : reason,
       ServiceID: serviceId,
       ServiceName: entry.service.Service,
-      ServiceTags: tagsOfChecks(entry.service.Tags),
+      ServiceTags: entry.service.Tags,
     });
   }
 
@@ -274,7 +273,7 @@ export class LocalServices {
       Output: previous?.Output ?? "",
       ServiceID,
       ServiceName: instance?.service.Service ?? "",
-      ServiceTags: tagsOfChecks(instance?.service.Tags ?? null),
+      ServiceTags: instance?.service.Tags ?? null,
       Type: checkTypeOf(definition) ?? "",
       Interval: definition.Interval === 0 ? "" : formatDuration(definition.Interval),
       Timeout: definition.Timeout === 0 ? "" : formatDuration(definition.Timeout),

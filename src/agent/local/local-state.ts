@@ -9,7 +9,6 @@ import {
   isProxyKind,
   sameRecord,
   stringifyFreeForm,
-  tagsOfChecks,
   type CheckDefinition,
   type CheckStatus,
   type HealthCheck,
@@ -249,8 +248,7 @@ export class LocalState {
   }
 
   /** Copies the service's name and tags to its checks, as the catalog does. */
-  #updateServiceFields({ ID, Service, Tags }: NodeService): void {
-    const ServiceTags = tagsOfChecks(Tags);
+  #updateServiceFields({ ID, Service, Tags: ServiceTags }: NodeService): void {
     for (const entry of this.checksOfService(ID)) {
       const { check } = entry;
       if (check.ServiceName === Service && check.ServiceTags === ServiceTags) continue;

@@ -4,7 +4,7 @@
  * A request passes the service's router, then splitters, and ends at the target of a resolver. A resolver follows
  * redirects and default subsets, and has further targets for failover.
  */
-import { refused } from "../../errors/index.ts";
+import { LimitError, refused } from "../../errors/index.ts";
 import {
   hasKeys,
   SECOND,
@@ -61,7 +61,7 @@ interface Destination {
 export function compileDiscoveryChain(request: ChainRequest, find: FindEntry): DiscoveryChain {
   const chain = new ChainCompiler(request, find).compile();
   if (chainSize(chain) <= CHAIN_SIZE_MAX) return chain;
-  throw refused(
+  throw new LimitError(
     `the discovery chain has more than ${CHAIN_SIZE_MAX} characters, with the settings that its routes repeat`,
   );
 }
@@ -124,7 +124,9 @@ class ChainCompiler {
   }
   #requireAtMost(count: number): void {
     if (count <= NODES_MAX) return;
-    throw refused(`discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`);
+    throw new LimitError(
+      `discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`,
+    );
   }
 
   /** Counts the step to a destination, and returns its ID. */
@@ -137,7 +139,7 @@ class ChainCompiler {
   #countStep(lengthChars: number, what: string): void {
     this.#stepCount += Math.ceil(lengthChars / CHARS_PER_STEP);
     if (this.#stepCount <= STEPS_MAX) return;
-    throw refused(`discovery chain "${this.#request.service}" has too many ${what}`);
+    throw new LimitError(`discovery chain "${this.#request.service}" has too many ${what}`);
   }
 
   /** An override with another protocol disables routers and splitters, which changes the chain. */

@@ -1,5 +1,5 @@
 /** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
-import { refused } from "../../errors/index.ts";
+import { LimitError, refused } from "../../errors/index.ts";
 import {
   expandedSize,
   type DiscoveryChain,
@@ -84,7 +84,7 @@ function mergeModifiers(
     Remove: [...new Set([...(outer.Remove ?? []), ...(inner.Remove ?? [])])],
   };
   if (Object.keys(merged.Add).length + Object.keys(merged.Set).length <= HEADERS_MAX) return merged;
-  throw refused(`nested splitters change more than ${HEADERS_MAX} headers`);
+  throw new LimitError(`nested splitters change more than ${HEADERS_MAX} headers`);
 }
 
 /**
@@ -98,7 +98,7 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
   const requireFewHeaders = (definition: Split["Definition"]): void => {
     headerChars += definition === null ? 0 : JSON.stringify(definition).length;
     if (headerChars <= NESTED_HEADERS_MAX_CHARS) return;
-    throw refused(
+    throw new LimitError(
       `the headers of nested splitters have more than ${NESTED_HEADERS_MAX_CHARS} characters`,
     );
   };
@@ -111,7 +111,7 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
       const nested = next?.Type === "splitter" ? splitsOf(split.NextNode, next) : null;
       count += nested?.length ?? 1;
       if (count > SPLITS_MAX) {
-        throw refused(`${key} splits requests into more than ${SPLITS_MAX} parts`);
+        throw new LimitError(`${key} splits requests into more than ${SPLITS_MAX} parts`);
       }
       if (nested === null) splits.push(split);
       for (const inner of nested ?? []) {

@@ -9,7 +9,7 @@
  *     steps for n records  ≤  MAX_STEPS + n * STEPS_PER_RECORD
  */
 import { RE2JS, RE2JSException, RE2Set } from "re2js";
-import { RollcallError, messageOf } from "../../errors/index.ts";
+import { LimitError, RollcallError, messageOf } from "../../errors/index.ts";
 
 /** A step takes 50 to 100 ns. */
 const MAX_STEPS = 1_000_000;
@@ -59,7 +59,9 @@ export class RegexBudget {
     this.#stepsLeft[kind] -= count;
     if (this.#stepsLeft[kind] >= 0) return this.#onSteps(count);
     this.#stepsLeft[kind] = 0;
-    throw refuse("Filter takes too long: its regular expressions are too complex for these texts");
+    throw new LimitError(
+      "Filter takes too long: its regular expressions are too complex for these texts",
+    );
   }
 }
 
@@ -282,4 +284,4 @@ function estimateRanges(pattern: string): number {
 
 const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
 const tooLarge = (pattern: string): RollcallError =>
-  refuse(`error parsing regexp: expression too large: \`${pattern}\``);
+  new LimitError(`error parsing regexp: expression too large: \`${pattern}\``);

@@ -176,3 +176,24 @@ test.each(["Catalog.ConnectNodes", "Health.ConnectNodes"] as const)(
     expect("Nodes" in value ? value.Nodes : value.ServiceNodes).toHaveLength(1);
   },
 );
+
+test("refuses a write whose checks would repeat megabytes of tags", async () => {
+  const { delegate: own } = endpointsUnderTest();
+  const service = {
+    ID: "web",
+    Service: "web",
+    Tags: Array.from({ length: 100 }, () => "x".repeat(1000)),
+  };
+  const checksOf = (length: number) =>
+    Array.from({ length }, (_, at) => ({ CheckID: `c${at}`, ServiceID: "web" }));
+  const many = registration("n", { service, checks: checksOf(100) });
+  await expect(own.call("Catalog.Register", many)).rejects.toThrow("Split it into several");
+  await own.call("Catalog.Register", registration("n", { service, checks: checksOf(50) }));
+  const Ops = (many.Checks ?? []).map((Check) => ({
+    KV: null,
+    Node: null,
+    Service: null,
+    Check: { Verb: "set", Check },
+  }));
+  await expect(own.call("Txn.Apply", { Datacenter: "", Ops })).rejects.toThrow("Split it into");
+});

@@ -2,6 +2,9 @@
 import type { ResolvedToken } from "../../acl/index.ts";
 import {
   catalogCheckType,
+  COMMAND_BYTES_MAX,
+  commandTooLarge,
+  foldCase,
   DistinctTags,
   Node as NodeSchema,
   RepeatedRecords,
@@ -71,6 +74,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     if (Checks.some(({ CheckID }) => CheckID === "")) {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
+    requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
     const result = await context.apply({
       type: "Register",
       body: {
@@ -389,3 +393,24 @@ const serviceFilter = (expression: string, caller: ResolvedToken | undefined) =>
 
 const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
   isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
+
+/**
+ * The state machine copies the tags of a service to each of its checks, and snapshots contain the copies. So they count as part of the
+ * command that writes these services and checks.
+ * @throws {RollcallError} `request/too-large`
+ */
+export function requireFewRepeatedTags(
+  view: ReadView,
+  services: readonly NodeService[],
+  checks: readonly HealthCheck[],
+): void {
+  let totalBytes = 0;
+  for (const { Node, ServiceID } of checks) {
+    const stored = view.service(Node, ServiceID)?.Service;
+    const written = services.filter(({ ID }) => foldCase(ID) === foldCase(ServiceID));
+    for (const { Tags } of written.length === 0 && stored !== undefined ? [stored] : written) {
+      for (const tag of Tags ?? []) totalBytes += tag.length + 1;
+    }
+    if (totalBytes > COMMAND_BYTES_MAX) throw commandTooLarge(totalBytes);
+  }
+}

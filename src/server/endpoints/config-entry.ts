@@ -115,7 +115,7 @@ export async function createBootstrapEntries(
   }
 }
 
-/** Validates the change here, since all servers apply a command in the same way. */
+/** Validates the change before it is proposed, since the state machine can neither pause nor apply limits. */
 async function requireValidChange(
   { store, platform }: WriteContext,
   change: ConfigEntryChange,

@@ -24,7 +24,7 @@ import {
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import type { ReadView } from "../state/index.ts";
-import { ANY_ADDRESSES } from "./catalog.ts";
+import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
@@ -66,6 +66,11 @@ export const txnHandlers: Handlers<"Txn"> = {
     }
     const applied = withoutIgnored(caller, Ops);
     requireFewRespellings(applied);
+    requireFewRepeatedTags(
+      context.store.view(),
+      applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op.Service] : [])),
+      applied.flatMap(({ Check: op }) => (isUpsert(op) ? [op.Check] : [])),
+    );
     const assigned = applied.map((op) => withAssignedAddress(context, op));
     const exists = expectedKeys(context.store.view(), applied);
     for (let attempt = 1; ; attempt += 1) {
@@ -363,8 +368,11 @@ function withDefaults(op: TxnOp): TxnOp {
   return op;
 }
 
+const isUpsert = <Op extends { readonly Verb: string }>(op: Op | null): op is Op =>
+  op?.Verb === "set" || op?.Verb === "cas";
+
 function withAssignedAddress({ hasVirtualIps, store }: EndpointContext, op: TxnOp): TxnOp {
-  if (!hasVirtualIps || (op.Service?.Verb !== "set" && op.Service?.Verb !== "cas")) return op;
+  if (!hasVirtualIps || !isUpsert(op.Service)) return op;
   return { ...op, Service: { ...op.Service, Service: withVirtualIp(store, op.Service.Service) } };
 }
 
@@ -376,7 +384,7 @@ function requireFewRespellings(ops: readonly TxnOp[]): void {
   const spellings = new Map<string, string>();
   let count = 0;
   for (const { Node: op } of ops) {
-    if (op?.Verb !== "set" && op?.Verb !== "cas") continue;
+    if (!isUpsert(op)) continue;
     const name = op.Node.Node;
     if ((spellings.get(foldCase(name)) ?? name) !== name) count += 1;
     spellings.set(foldCase(name), name);

@@ -1,13 +1,7 @@
 /** Registration in the catalog, one test per rule (Consul: agent/consul/state/catalog.go). */
 import { expect, test, vi } from "vitest";
 import { kvs, registration, session } from "../endpoints/testkit.ts";
-import {
-  ZERO_CHECK_DEFINITION,
-  type Command,
-  type RegisterRequest,
-  type TxnOp,
-} from "../../model/index.ts";
-import { nodeOf } from "./catalog-write.ts";
+import { ZERO_CHECK_DEFINITION, type Command, type RegisterRequest } from "../../model/index.ts";
 import { nodeInfos } from "./node-info.ts";
 import { OrderedMap } from "./ordered-map.ts";
 import { Store } from "./store.ts";
@@ -273,69 +267,6 @@ test("a command that ends many sessions with one name writes each of their check
         .map(({ Status }) => Status),
     ),
   ).toEqual(new Set(["critical"]));
-});
-
-test("refuses a transaction that rewrites all checks of a node with each operation", () => {
-  const checks = Array.from({ length: 1000 }, (_, at) => ({ CheckID: `c${at}` }));
-  const store = storeWith(registration("n", { checks }));
-  const before = dump(store);
-  const Ops = Array.from({ length: 128 }, (_, at) => {
-    const Node = nodeOf(registration(at % 2 === 0 ? "N" : "n"));
-    return { KV: null, Service: null, Check: null, Node: { Verb: "set", Node } };
-  });
-  const result = store.apply(store.lastIndex + 1, {
-    type: "Txn",
-    body: { Datacenter: "dc1", Ops },
-  });
-  expect(JSON.stringify(result)).toContain("the request changes the same records too often");
-  expect(dump(store)).toEqual(before);
-});
-
-const NO_OP = { KV: null, Node: null, Service: null, Check: null };
-const nodeOp = (Verb: string, name: string): TxnOp => ({
-  ...NO_OP,
-  Node: { Verb, Node: nodeOf(registration(name)) },
-});
-const transact = (store: Store, ...Ops: readonly TxnOp[]): string =>
-  JSON.stringify(apply(store, { type: "Txn", body: { Datacenter: "dc1", Ops } }));
-
-test("a write that fails does not delete and restore hundreds of thousands of records", () => {
-  const checks = Array.from({ length: 60_000 }, (_, at) => ({ CheckID: `c${at}` }));
-  const store = storeWith(registration("n", { id: ID_1, checks }), registration("other"));
-  const [deletion, missing] = [nodeOp("delete", "n"), nodeOp("get", "missing")];
-  const tooMany = "the request makes more than 100000 changes before a step that can fail";
-  using removals = vi.spyOn(Table.prototype, "remove").mockClear();
-
-  expect(transact(store, deletion, missing)).toContain(tooMany);
-  expect(removals.mock.calls.length).toBeLessThan(checks.length);
-  removals.mockClear();
-  expect(JSON.parse(transact(store, missing, deletion))).toEqual({
-    Results: null,
-    Errors: [{ OpIndex: 0, What: `node "missing" doesn't exist` }],
-  });
-  expect(removals.mock.calls.length).toBeLessThan(checks.length);
-  const renamed = registration("m", { id: ID_1, checks: [{ CheckID: "c", ServiceID: "missing" }] });
-  expect(register(store, renamed)).toContain(tooMany);
-  const repeated = registration("m", { id: ID_1, checks: [{ CheckID: "c" }, { CheckID: "C" }] });
-  expect(register(store, repeated)).toContain(tooMany);
-  expect(store.view().checksOfNode("n")).toHaveLength(checks.length);
-
-  transact(store, nodeOp("get", "n"), deletion, nodeOp("delete", "other"));
-  expect(store.view().nodes()).toEqual([]);
-});
-
-test("the tagged addresses of instances count as changes of a write that fails or renames their node", () => {
-  const addresses = Array.from(
-    { length: 11_000 },
-    (_, at) => [`t${at}`, { Address: `a${at}`, Port: 0 }] as const,
-  );
-  const service = { Service: "web", TaggedAddresses: Object.fromEntries(addresses) };
-  const store = storeWith(
-    ..."abcdefghij".split("").map((ID) => registration("n", { service: { ...service, ID } })),
-  );
-  expect(transact(store, nodeOp("delete", "n"), nodeOp("get", "n"))).toContain("more than 100000");
-  expect(register(store, registration("N"))).toContain("too many services and checks to change");
-  expect(store.view().instancesAt("a1")).toHaveLength(10);
 });
 
 test("counts a long list of tags as a whole, and lists each tag once", () => {

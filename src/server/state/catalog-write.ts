@@ -7,8 +7,6 @@ import { RollcallError, refused } from "../../errors/index.ts";
 import {
   SERF_HEALTH,
   sameRecord,
-  sizeUpTo,
-  tagsOfChecks,
   validateMetadata,
   type CoordinateBatch,
   type DeregisterRequest,
@@ -21,7 +19,7 @@ import { foldCase, joinKey } from "./keys.ts";
 import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
-import { CHARS_PER_CHANGE, type WriteTx } from "./write-tx.ts";
+import type { WriteTx } from "./write-tx.ts";
 
 export function register(tx: WriteTx, request: RegisterRequest): void {
   const { Service, Check, Checks } = request;
@@ -29,7 +27,6 @@ export function register(tx: WriteTx, request: RegisterRequest): void {
   const known = tx.tables.nodes.get(foldCase(name));
   const node = nodeOf(request);
   const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
-  tx.mayFail = canFail(tx.tables, request, checks);
   if (known === undefined || (!request.SkipNodeUpdate && !sameRecord(known, node))) {
     insert("node", () => putNode(tx, node));
   }
@@ -42,27 +39,15 @@ export function register(tx: WriteTx, request: RegisterRequest): void {
   }
 }
 
-/** Returns whether the service or a check can fail. Earlier steps can delete much: a renamed node, or the sessions of a critical check. */
-function canFail(
-  tables: Tables,
-  request: RegisterRequest,
-  checks: readonly HealthCheck[],
-): boolean {
-  const { Service } = request;
-  const node = foldCase(request.Node);
-  const isMissing = (id: string): boolean =>
-    id !== "" && id !== foldCase(Service?.ID ?? "") && !tables.services.get(joinKey(node, id));
-  return (
-    (Service !== null && validateServiceMeta(Service) !== undefined) ||
-    // `WriteTx.put` refuses a command that repeats a record too often.
-    (checks.length > 1 &&
-      new Set(checks.map(({ CheckID }) => foldCase(CheckID))).size < checks.length) ||
-    checks.some((check) => foldCase(check.Node) !== node || isMissing(foldCase(check.ServiceID)))
-  );
-}
+/** A mesh gateway that connects the servers of datacenters has this reserved key. */
+const WAN_FEDERATION = "consul-wan-federation";
 
-const validateServiceMeta = ({ Meta }: NodeService): string | undefined =>
-  validateMetadata(Meta, { allowConsulPrefix: false });
+function validateServiceMeta({ Kind, Meta }: NodeService): string | undefined {
+  const reservedKeys = Object.keys(Meta ?? {}).filter((key) => key.startsWith("consul-"));
+  const allowConsulPrefix =
+    Kind === "mesh-gateway" && reservedKeys.every((key) => key === WAN_FEDERATION);
+  return validateMetadata(Meta, { allowConsulPrefix });
+}
 
 /** Adds Consul's context to the error of a write. */
 function insert(noun: string, write: () => void, suffix = ""): void {
@@ -105,26 +90,12 @@ export function putNode(tx: WriteTx, node: Node): void {
   bumpServicesOfNode(tx, node.Node);
 }
 
-/** The number of records and tagged addresses of a node whose name changes in case. A small request rewrites all of them, and can be repeated. */
-const RESPELLED_MAX = 50_000;
-
 /** Updates the node's services and checks after its name changed in case only. */
 function updateNodeSpelling(tx: WriteTx, name: string): void {
   const { services, checks } = tx.tables;
   const ofNode = joinKey(foldCase(name), "");
-  const [instances, nodeChecks] = [services.rows.values(ofNode), checks.rows.values(ofNode)];
-  let count = nodeChecks.length;
-  if (
-    count > RESPELLED_MAX ||
-    instances.some((one) => (count += 1 + changeCountOf(one)) > RESPELLED_MAX)
-  ) {
-    throw refused(`node "${name}" has too many services and checks to change the case of its name`);
-  }
-  for (const record of instances) {
-    tx.countChanges(changeCountOf(record));
-    tx.put(services, { ...record, Node: name });
-  }
-  for (const check of nodeChecks) {
+  for (const record of services.rows.values(ofNode)) tx.put(services, { ...record, Node: name });
+  for (const check of checks.rows.values(ofNode)) {
     tx.put(checks, { ...check, Node: name });
     invalidateCheck(tx, check);
   }
@@ -193,7 +164,6 @@ export function putService(tx: WriteTx, node: string, service: NodeService): voi
       ModifyIndex: tx.index,
     },
   };
-  if (known !== undefined) tx.countChanges(changeCountOf(known));
   invalidateNames(tx, () => tx.put(tx.tables.services, record));
   tx.bump(indexRow.services, indexRow.service(service.Service), indexRow.serviceKind(service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(node)));
@@ -215,7 +185,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
     Node: node.Node,
     Status: check.Status === "" ? "critical" : check.Status,
     ServiceName: instance?.Service.Service ?? check.ServiceName,
-    ServiceTags: tagsOfChecks(instance?.Service.Tags ?? check.ServiceTags),
+    ServiceTags: instance?.Service.Tags ?? check.ServiceTags,
   };
   const known = tables.checks.get(tables.checks.keyOf(record));
   const isUnchanged = known !== undefined && sameRecord(known, record);
@@ -271,17 +241,6 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   removeInstance(tx, record);
 }
 
-/** Returns the number of changes that the index entries of an instance count as. */
-function changeCountOf({
-  Service: { Service, Address, TaggedAddresses, Tags },
-}: ServiceRecord): number {
-  const sizeChars = sizeUpTo([Service, Address, TaggedAddresses, Tags], Infinity);
-  return Math.max(
-    Object.keys(TaggedAddresses ?? {}).length,
-    Math.floor(sizeChars / CHARS_PER_CHANGE),
-  );
-}
-
 /** Invalidates the list of services if a write adds or removes a name, a kind or a tag. */
 function invalidateNames(tx: WriteTx, write: () => void): void {
   const { services } = tx.tables;
@@ -294,7 +253,6 @@ function invalidateNames(tx: WriteTx, write: () => void): void {
 function removeInstance(tx: WriteTx, record: ServiceRecord): void {
   const { tables } = tx;
   const { Service } = record;
-  tx.countChanges(changeCountOf(record));
   invalidateNames(tx, () => tx.remove(tables.services, tables.services.keyOf(record)));
   tx.bump(indexRow.services, indexRow.serviceKind(Service.Kind));
   tx.invalidate(dependency.nodeServices(foldCase(record.Node)));

@@ -29,11 +29,7 @@ export const CHUNK_BYTES = 524_288;
 const KVS_CODE = 2;
 /** More than any accepted request needs. */
 const CHUNKS_MAX = 65_536;
-/**
- * Size of all incomplete commands, including their missing chunks. Beyond it, the oldest ones are dropped. Servers that
- * follow the protocol stay far below.
- */
-const COLLECTED_BYTES_MAX = 256 * 1024 * 1024;
+
 export interface CommandChunk {
   readonly data: Uint8Array;
   /** undefined if the command was not split. */
@@ -142,9 +138,7 @@ type ChunkInfo = ValueOf<typeof CHUNK_INFO>;
 export type ChunkingState = ReadonlyMap<bigint, ReadonlyMap<number, ChunkInfo>>;
 
 export class ChunkCollector {
-  /** Oldest command first. */
   #collected = new Map<bigint, Map<number, ChunkInfo>>();
-  #collectedBytes = 0;
   #term = 0;
 
   /** A copy, which later chunks do not change. */
@@ -166,7 +160,6 @@ export class ChunkCollector {
     const { operation, sequence, count } = decodeChunkPosition(chunk.extensions);
     if (chunk.term !== this.#term) {
       this.#collected.clear();
-      this.#collectedBytes = 0;
       this.#term = chunk.term;
     }
     const collected = this.#collected.get(operation) ?? new Map<number, ChunkInfo>();
@@ -182,42 +175,19 @@ export class ChunkCollector {
       Term: chunk.term,
       Data: chunk.data,
     });
-    this.#collectedBytes += chunk.data.length + (first === undefined ? count : 0);
-    if (collected.size < count) {
-      while (this.#collectedBytes > COLLECTED_BYTES_MAX) this.#dropOldest();
-      return undefined;
-    }
-    this.#drop(operation, collected);
+    if (collected.size < count) return undefined;
+    this.#collected.delete(operation);
     const inOrder = [...collected.values()].sort((a, b) => a.SequenceNum - b.SequenceNum);
     return concatBytes(inOrder.map(({ Data }) => Data));
   }
 
   restore(state: ChunkingState): void {
     this.#collected = copyOf(state);
-    this.#collectedBytes = 0;
     this.#term = 0;
     for (const chunks of state.values()) {
-      this.#collectedBytes += sizeBytes(chunks);
       for (const { Term } of chunks.values()) this.#term = Math.max(this.#term, Term);
     }
   }
-
-  #dropOldest(): void {
-    for (const [operation, chunks] of this.#collected) return this.#drop(operation, chunks);
-  }
-
-  #drop(operation: bigint, chunks: ReadonlyMap<number, ChunkInfo>): void {
-    this.#collected.delete(operation);
-    this.#collectedBytes -= sizeBytes(chunks);
-  }
-}
-
-/** In a snapshot, a missing chunk uses one byte. */
-function sizeBytes(chunks: ReadonlyMap<number, ChunkInfo>): number {
-  const [first] = chunks.values();
-  let size = first?.NumChunks ?? 0;
-  for (const { Data } of chunks.values()) size += Data.length;
-  return size;
 }
 
 const copyOf = (state: ChunkingState): Map<bigint, Map<number, ChunkInfo>> =>

@@ -2,12 +2,14 @@
  * Log commands of the service mesh: 12 Intention, 13 ConnectCA, 21 ConnectCALeaf, 22 ConfigEntry and
  * 30 FederationState (Consul: agent/consul/state).
  */
-import { refused } from "../../errors/index.ts";
-import { intentionText, type OpaqueRecord } from "../../model/index.ts";
+import { validateConfigEntryChange } from "../../connect/config-entries/index.ts";
+import { LimitError, refused } from "../../errors/index.ts";
+import { intentionText, isConfigEntryKind, type OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getRecords, getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
-import { decodeIntention } from "./record-decoder.ts";
+import { ReadView } from "./read-view.ts";
+import { decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
 import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
@@ -136,11 +138,7 @@ function nextSerial(tx: WriteTx): number {
 /** Kinds that configure which services a gateway exposes. */
 const GATEWAY_KINDS: ReadonlySet<string> = new Set(["ingress-gateway", "terminating-gateway"]);
 
-/**
- * Does not check that the entry keeps discovery chains valid: that is up to the server that writes the command.
- *
- * @returns whether an upsert was applied; null for a delete
- */
+/** @returns whether an upsert was applied; null for a delete */
 export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | null {
   const entry = getRecord(request, "Entry");
   const table = tx.tables.opaque.configEntries;
@@ -152,14 +150,33 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   const known = table.get(key);
   if (op === "delete") {
     if (known === undefined) return null;
+    requireValidChange(tx, request);
     tx.deleteOpaque("configEntries", key);
   } else {
     const knownIndex = getIndex(known ?? {}, "ModifyIndex");
     if (op === "upsert-cas" && knownIndex !== getIndex(entry, "ModifyIndex")) return false;
+    requireValidChange(tx, request);
     tx.putOpaque("configEntries", entry);
   }
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
   return op === "delete" ? null : true;
+}
+
+/**
+ * Refuses a change that contradicts the other entries, as Consul's state machine does: its leader proposes such commands. A Rollcall
+ * leader validates before it proposes, with pauses, and shows this by a request without a datacenter.
+ */
+function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
+  const entry = getRecord(request, "Entry");
+  const kind = getText(entry, "Kind");
+  if (getText(request, "Datacenter") === "" || !isConfigEntryKind(kind)) return;
+  const next = getText(request, "Op") === "delete" ? undefined : decodeStoredEntry(entry);
+  const change = { kind, name: getText(entry, "Name"), next };
+  try {
+    Array.from(validateConfigEntryChange(new ReadView(tx.tables).configEntries, change));
+  } catch (error) {
+    if (!(error instanceof LimitError)) throw error;
+  }
 }
 
 /** @returns true for an upsert, null for a delete */

@@ -97,13 +97,10 @@ export function encodeCommand(command: Command): Uint8Array {
  */
 const ELEMENTS_MAX = 2_097_152;
 
-/**
- * Returns why this version cannot apply the command, or undefined. Only examines its type and its structure, so that it is
- * cheap: `decodeCommand` can still fail.
- */
+/** Returns why this version cannot apply the command, or undefined. */
 export function faultOfCommand(encoded: Uint8Array): string | undefined {
   try {
-    if (typeOf(encoded) !== undefined) new MsgpackReader(encoded, 1, ELEMENTS_MAX).skip();
+    decodeCommand(encoded);
     return undefined;
   } catch (error) {
     return messageOf(error);

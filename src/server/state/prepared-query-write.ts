@@ -9,7 +9,7 @@ import {
   type PreparedQueryRequest,
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { compileQuery, isTemplate } from "./query-template.ts";
+import { isTemplate, requireValidTemplate } from "./query-template.ts";
 import { indexRow } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
 import type { WriteTx } from "./write-tx.ts";
@@ -31,7 +31,7 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   const { preparedQueries, sessions } = tx.tables;
   if (query.ID === "") throw refused("Missing Query ID");
   const existing = preparedQueries.get(foldCase(query.ID));
-  if (isTemplate(query)) compileQuery(query);
+  if (isTemplate(query)) requireValidTemplate(query);
   requireUniqueName(tx, query);
   requireQuerySession(query, (id) => sessions.get(id) !== undefined);
   tx.put(preparedQueries, {

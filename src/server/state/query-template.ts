@@ -2,7 +2,7 @@
  * Prepared query templates: a query that applies to all names with its prefix, and whose texts are rendered from the
  * requested name (Consul docs: "Prepared Query Templates").
  */
-import { RollcallError, refused } from "../../errors/index.ts";
+import { LimitError, RollcallError, refused } from "../../errors/index.ts";
 import { submatchFinder } from "../../model/filter/index.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import {
@@ -31,18 +31,58 @@ const RENDERED_MAX_CHARS = 4 * TEXTS_MAX_CHARS;
 /** Weak, because expressions need up to 300 times the memory of their text. */
 const compiled = new WeakMap<PreparedQuery, WeakRef<CompiledQuery>>();
 
-/** @throws {RollcallError} `request/refused` with Consul's text for an invalid template */
+/** @throws {RollcallError} `request/refused` with Consul's text for an invalid template; {LimitError} */
 export function compileQuery(query: PreparedQuery): CompiledQuery {
   const known = compiled.get(query)?.deref();
   if (known !== undefined) return known;
+  requireSmallTemplate(query);
+  const result = compileAndTry(query);
+  compiled.set(query, new WeakRef(result));
+  return result;
+}
+
+/**
+ * Decides as Consul's state machine does. A template beyond the limits is valid: its lookups fail.
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
+export function requireValidTemplate(query: PreparedQuery): void {
   try {
+    compileAndTry(query);
+  } catch (error) {
+    if (!(error instanceof LimitError)) throw error;
+  }
+}
+
+function requireSmallTemplate({ Service }: PreparedQuery): void {
+  let [textCount, textChars, expressionChars] = [0, 0, 0];
+  mapTexts(Service, (text) => {
+    textCount += 1;
+    textChars += text.length;
+    if (text.includes("$")) expressionChars += text.length;
+    if (
+      textCount > TEXTS_MAX ||
+      textChars > TEXTS_MAX_CHARS ||
+      expressionChars > EXPRESSIONS_MAX_CHARS
+    )
+      throw new LimitError("failed compiling template: Template is too large");
+    return text;
+  });
+}
+
+const compileAndTry = (query: PreparedQuery): CompiledQuery =>
+  withErrorPrefix("failed compiling template", () => {
     const result = compile(query);
     result.render(query.Name);
-    compiled.set(query, new WeakRef(result));
     return result;
+  });
+
+function withErrorPrefix<T>(prefix: string, run: () => T): T {
+  try {
+    return run();
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    throw refused(`failed compiling template: ${error.message}`);
+    const text = `${prefix}: ${error.message}`;
+    throw error instanceof LimitError ? new LimitError(text) : refused(text);
   }
 }
 
@@ -53,19 +93,8 @@ function compile(query: PreparedQuery): CompiledQuery {
   if (Type !== PREFIX_MATCH) throw refused(`Bad Template.Type '${Type}'`);
   const captures = Regexp === "" ? () => [] : compileRegexp(Regexp);
   const templates = new Map<string, ParsedText>();
-  let [textCount, textChars, expressionChars] = [0, 0, 0];
   mapTexts(query.Service, (text, path) => {
-    const isPlain = !text.includes("$");
-    textCount += 1;
-    textChars += text.length;
-    if (!isPlain) expressionChars += text.length;
-    if (
-      textCount > TEXTS_MAX ||
-      textChars > TEXTS_MAX_CHARS ||
-      expressionChars > EXPRESSIONS_MAX_CHARS
-    )
-      throw refused("Template is too large");
-    if (!isPlain) templates.set(path, { path, text, template: parse(text, path) });
+    if (text.includes("$")) templates.set(path, { path, text, template: parse(text, path) });
     return text;
   });
   return {
@@ -76,7 +105,7 @@ function compile(query: PreparedQuery): CompiledQuery {
         const parsed = templates.get(path);
         const text = parsed === undefined ? given : render(parsed, scope);
         sizeChars += text.length;
-        if (sizeChars > TEXTS_MAX_CHARS) throw refused("Rendered query is too large");
+        if (sizeChars > TEXTS_MAX_CHARS) throw new LimitError("Rendered query is too large");
         return text;
       });
       if (!RemoveEmptyTags || Service.Tags === null) return { ...query, Service };
@@ -86,14 +115,8 @@ function compile(query: PreparedQuery): CompiledQuery {
   };
 }
 
-function compileRegexp(pattern: string): (text: string) => readonly string[] | undefined {
-  try {
-    return submatchFinder(pattern);
-  } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
-    throw refused(`Bad Regexp: ${error.message}`);
-  }
-}
+const compileRegexp = (pattern: string): ((text: string) => readonly string[] | undefined) =>
+  withErrorPrefix("Bad Regexp", () => submatchFinder(pattern));
 
 function scopeOf(prefix: string, name: string, matches: readonly string[]): Scope {
   return {
@@ -108,23 +131,11 @@ function scopeOf(prefix: string, name: string, matches: readonly string[]): Scop
   };
 }
 
-function parse(text: string, path: string): TextTemplate {
-  try {
-    return parseTemplate(text);
-  } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
-    throw refused(`Bad format '${text}' in ${path}: ${error.message}`);
-  }
-}
+const parse = (text: string, path: string): TextTemplate =>
+  withErrorPrefix(`Bad format '${text}' in ${path}`, () => parseTemplate(text));
 
-function render(parsed: ParsedText, scope: Scope): string {
-  try {
-    return renderTemplate(parsed.template, scope);
-  } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
-    throw refused(`Bad evaluation for '${parsed.text}' in ${parsed.path}: ${error.message}`);
-  }
-}
+const render = ({ text, path, template }: ParsedText, scope: Scope): string =>
+  withErrorPrefix(`Bad evaluation for '${text}' in ${path}`, () => renderTemplate(template, scope));
 
 type ServiceQuery = PreparedQuery["Service"];
 type MapText = (text: string, path: string) => string;

@@ -9,7 +9,7 @@ import { deleteKey } from "./kv-write.ts";
 import { deleteQueriesOfSession } from "./prepared-query-write.ts";
 import { checksOfSession, indexRow } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
-import { CHARS_PER_CHANGE, type WriteTx } from "./write-tx.ts";
+import type { WriteTx } from "./write-tx.ts";
 
 /** Upper limit of a session's LockDelay. */
 const MAX_LOCK_DELAY_NS = 60e9;
@@ -78,10 +78,6 @@ function destroySession(tx: WriteTx, id: string): void {
 export function deleteSession(tx: WriteTx, id: string): void {
   const session = tx.remove(tx.tables.sessions, id);
   if (session === undefined) throw refused("failed deleting session: not found");
-  // An index has an entry for each check.
-  const checks = checksOfSession(session);
-  const sizeChars = checks.reduce((sum, { length }) => sum + length, session.Node.length);
-  tx.countChanges(Math.max(checks.length - 1, Math.floor(sizeChars / CHARS_PER_CHANGE)));
   tx.bump(indexRow.sessions);
   tx.invalidate(dependency.session(id), dependency.nodeSessions(foldCase(session.Node)));
   tx.destroyedSessions.push(id);

@@ -5,12 +5,7 @@
  * Each slice is decoded synchronously: the caller chooses the size, and whether to yield to the event loop between slices.
  */
 import { RollcallError } from "../../errors/index.ts";
-import {
-  tagsOfChecks,
-  type Codec,
-  type HealthCheck,
-  type RegisterRequest,
-} from "../../model/index.ts";
+import { type Codec, type HealthCheck, type RegisterRequest } from "../../model/index.ts";
 import { TruncatedError, MsgpackReader, ByteArena } from "../../msgpack/index.ts";
 import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
@@ -239,8 +234,8 @@ function putRegistration(tables: Tables, request: RegisterRequest): void {
 /** All checks of a service have one list of tags: copies would need more memory than before the restart. */
 function withSharedTags({ services }: Tables, check: HealthCheck): HealthCheck {
   const service = services.get(joinKey(foldCase(check.Node), foldCase(check.ServiceID)))?.Service;
-  const shared = tagsOfChecks(service?.Tags ?? null);
+  const shared = service?.Tags ?? null;
   const own = check.ServiceTags;
   const isSame = shared?.length === own?.length && shared?.every((tag, i) => tag === own?.[i]);
-  return { ...check, ServiceTags: isSame === true ? shared : tagsOfChecks(own) };
+  return isSame === true ? { ...check, ServiceTags: shared } : check;
 }

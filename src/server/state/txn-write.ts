@@ -39,11 +39,9 @@ import type { WriteTx } from "./write-tx.ts";
 export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
   const Results: TxnResult[] = [];
   const Errors: TxnError[] = [];
-  const lastFallible = ops.findLastIndex(canFail);
   let OpIndex = -1;
   for (const op of ops) {
     OpIndex++;
-    tx.mayFail = OpIndex < lastFallible || Errors.length > 0;
     try {
       if (op.KV === null) for (const result of applyOtherOp(tx, op)) Results.push(result);
       else
@@ -51,19 +49,12 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
           Results.push({ KV, Node: null, Service: null, Check: null });
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
-      const isTooLarge = error.code === "request/too-large";
-      if (!isTooLarge || Errors.length === 0) Errors.push({ OpIndex, What: error.message });
-      if (isTooLarge) break;
+      Errors.push({ OpIndex, What: error.message });
     }
   }
   if (Errors.length === 0) return { Results, Errors: null };
   tx.rollback();
   return { Results: null, Errors };
-}
-
-function canFail({ KV, Node, Service, Check }: TxnOp): boolean {
-  if (KV === null) return (Node ?? Service ?? Check)?.Verb !== "delete";
-  return KV.Verb !== "set" && KV.Verb !== "delete" && KV.Verb !== "delete-tree";
 }
 
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };

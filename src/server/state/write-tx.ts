@@ -2,7 +2,6 @@
  * The write transaction of one command: all of its changes or none. Every change of a table goes through it and is
  * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
  */
-import { refused, RollcallError } from "../../errors/index.ts";
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
@@ -34,18 +33,6 @@ export interface RecordChange {
   readonly next: unknown;
 }
 
-/**
- * Beyond this number of changes, a command may write at most twice as many records as a table has. Otherwise each operation of a transaction could
- * rewrite all checks of a node, and block all servers for minutes, also after their restart.
- */
-const UNLIMITED_CHANGES = 50_000;
-/** Each operation of a transaction can write the same record. */
-const OPS_MAX = 1000;
-/** Changes of a command that may still fail. A rollback restores the records, so a client could repeat the command, and block all servers. */
-const ROLLBACK_CHANGES_MAX = 100_000;
-/** The number of characters in the keys of a record that count as one more change. */
-export const CHARS_PER_CHANGE = 256;
-
 export class WriteTx {
   readonly tables: Tables;
   readonly values: ValueArena;
@@ -55,8 +42,6 @@ export class WriteTx {
   readonly createdSessions: string[] = [];
   readonly destroyedSessions: string[] = [];
   hasTombstone = false;
-  /** Whether a later step of the command may fail. Writes then throw `request/too-large` beyond `ROLLBACK_CHANGES_MAX`. */
-  mayFail = false;
 
   readonly #watches: WatchRegistry;
   readonly #changed = new Set<string>();
@@ -65,10 +50,6 @@ export class WriteTx {
   readonly nodesWithBumpedServices = new Set<string>();
   /** In the order of the changes. */
   readonly #undo: RecordChange[] = [];
-
-  #extraChangeCount = 0;
-  /** By table: the writes after `UNLIMITED_CHANGES`. */
-  #putCounts: Map<object, number> | undefined;
 
   constructor(tables: Tables, values: ValueArena, watches: WatchRegistry, index: number) {
     this.tables = tables;
@@ -81,24 +62,12 @@ export class WriteTx {
     return this.#undo;
   }
 
-  /** @throws {RollcallError} `request/refused` if the command writes the same records again and again */
   put<R, I extends string>(table: Table<R, I>, record: R): void {
-    this.#limitRollback(1);
-    if (this.#undo.length > UNLIMITED_CHANGES) {
-      this.#putCounts ??= new Map();
-      const count = (this.#putCounts.get(table) ?? 0) + 1;
-      this.#putCounts.set(table, count);
-      if (count > 2 * table.size + OPS_MAX)
-        throw refused("the request changes the same records too often");
-    }
     const key = table.keyOf(record);
-    this.#countKey(key);
     this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
-    this.#countKey(key);
-    this.#limitRollback(1);
     const previous = table.remove(key);
     if (previous !== undefined) this.#undo.push({ table, key, previous, next: undefined });
     return previous;
@@ -106,8 +75,6 @@ export class WriteTx {
 
   /** Removes records of the table; faster than one by one if their keys are neighbors. */
   removeAll<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {
-    this.#limitRollback(records.length);
-    if (this.mayFail) for (const record of records) this.#countKey(table.keyOf(record));
     table.removeAll(records);
     this.#noteRemoved(table, records);
   }
@@ -121,28 +88,6 @@ export class WriteTx {
     const records = table.removeRange(First, Last, isSelected);
     this.#noteRemoved(table, records);
     return records;
-  }
-
-  /** Counts the index entries of a record that can have thousands. @throws {RollcallError} `request/too-large`: see `mayFail` */
-  countChanges(count: number): void {
-    this.#limitRollback(count);
-    this.#extraChangeCount += count;
-  }
-
-  #countKey({ length }: string): void {
-    this.countChanges(Math.floor(length / CHARS_PER_CHANGE));
-  }
-
-  #limitRollback(addedCount: number): void {
-    if (
-      !this.mayFail ||
-      this.#undo.length + this.#extraChangeCount + addedCount <= ROLLBACK_CHANGES_MAX
-    )
-      return;
-    throw new RollcallError(
-      "request/too-large",
-      `the request makes more than ${ROLLBACK_CHANGES_MAX} changes before a step that can fail`,
-    );
   }
 
   #noteRemoved<R, I extends string>(table: Table<R, I>, records: readonly R[]): void {

@@ -56,6 +56,8 @@ export interface Raft<Result> extends AsyncDisposable {
   readonly applied: Position;
   /** Milliseconds since the last contact with a leader: 0 on the leader, undefined if there was none. */
   readonly lastContactMs: number | undefined;
+  /** Whether the state machine has reached a leader's commit index, and has not stopped applying since. Stale reads need this. */
+  readonly isCaughtUp: boolean;
   readonly lastTerm: Term;
   leader(): Peer | undefined;
   /** Returns the milliseconds since a follower's last response to this leader; Infinity if there was none. */

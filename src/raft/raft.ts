@@ -42,7 +42,7 @@ import {
   type Position,
   type Term,
 } from "./entry.ts";
-import { senderOf, type Response } from "./messages.ts";
+import { senderOf, type Request, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 import { RefusalLog } from "./refusal-log.ts";
 import { RULES } from "./rules.ts";
@@ -52,6 +52,7 @@ import {
   SnapshotReceiver,
   writeSnapshotWhile,
 } from "./snapshot-stream.ts";
+import { CatchUp } from "./catch-up.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { readLastContact, saveLastContact, type LastContact } from "./last-contact.ts";
 import { clearLostPosition, readStoredLog } from "./stored-log.ts";
@@ -136,6 +137,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #refusals: RefusalLog;
   readonly #batch: CallBatch;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
+  readonly #catchUp: CatchUp;
   #nextRpc = 1;
   /** The backup that belongs to the current step of the core, for the effects of that step. */
   #restoreSource: RestoreSource | undefined;
@@ -157,6 +159,7 @@ class RaftServer<Result> implements Raft<Result> {
   ) {
     this.#options = options;
     this.#earlierContact = earlierContact;
+    this.#catchUp = new CatchUp(options.electionTimeoutMs, earlierContact?.commitIndex);
     this.#core = core;
     this.#hasLostEntries = core.state.lost.index > 0;
     const { clock, wal, snapshots, stateMachine, transport, logger, random } = options;
@@ -190,6 +193,7 @@ class RaftServer<Result> implements Raft<Result> {
       if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
       // The request was meant for the previous owner of this address, so it must not be answered.
       if (senderOf(request) === options.id) return Promise.reject(new RaftError("notLeader"));
+      this.#reportRequest(request);
       return new Promise((resolve, reject) => {
         const rpc = this.#nextRpc++;
         this.#pendingRpcs.set(rpc, { resolve, reject, body });
@@ -230,6 +234,21 @@ class RaftServer<Result> implements Raft<Result> {
     if (role === "leader") return 0;
     if (lastContactAt !== undefined) return this.#options.clock.now() - lastContactAt;
     return this.#msSinceEarlierContact();
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#catchUp.isCaughtUp(this.#applier.applied.index);
+  }
+
+  /** A request counts also if the core refuses its entries. */
+  #reportRequest(request: Request): void {
+    if (request.kind !== "appendEntries" && request.kind !== "installSnapshot") return;
+    if (request.term < this.#core.term) return;
+    this.#reportCommit(request.kind === "appendEntries" ? request.commitIndex : request.lastIndex);
+  }
+
+  #reportCommit(index: Index): void {
+    this.#catchUp.report(index, this.#applier.applied.index, this.#options.clock.now());
   }
 
   /** Returns undefined while a leader may still respond, or the state of that time is not restored yet. */
@@ -379,6 +398,7 @@ class RaftServer<Result> implements Raft<Result> {
       case "load":
         return void this.#load(effect);
       case "commit":
+        if (this.#core.role === "leader") this.#reportCommit(effect.index);
         return this.#applier.commit(effect.index);
       case "compact":
         return this.#compact(effect.through);
@@ -565,12 +585,12 @@ class RaftServer<Result> implements Raft<Result> {
     });
   }
 
-  /** Keeps the earlier file if there was no contact since the start. */
+  /** Keeps the earlier file if there was no contact since the start, or the server has not caught up. */
   async #saveLastContact(): Promise<void> {
     const { clock, logger } = this.#options;
     const { role, lastContactAt, commitIndex, state } = this.#core;
     const at = role === "leader" ? clock.now() : lastContactAt;
-    if (at === undefined) return;
+    if (at === undefined || !this.isCaughtUp) return;
     const wallMs = clock.wallMs() - (clock.now() - at);
     const { index, term } = state.log.last;
     try {

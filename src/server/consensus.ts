@@ -28,6 +28,8 @@ export interface Consensus extends AsyncDisposable {
   readonly appliedTerm: number;
   /** Milliseconds since the last message from a leader: 0 on the leader, undefined if there never was one. */
   readonly lastContactMs: number | undefined;
+  /** Whether the store has reached a leader's commit index, and has not stopped applying since. Stale reads need this. */
+  readonly isCaughtUp: boolean;
   readonly members: readonly RaftMember[];
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
@@ -96,6 +98,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     },
     appliedTerm: TERM,
     lastContactMs: 0,
+    isCaughtUp: true,
     members: [{ ...self, isVoter: true }],
     membersIndex: 1,
     snapshot: { index: 0, term: 0 },

@@ -13,6 +13,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
   const { clock, random } = simPlatform({ seed: 1 });
   const state = {
     appliedIndex: 5,
+    isCaughtUp: true,
     lastIndex,
     lastContactMs: undefined as number | undefined,
     leader: { name: "s1", address: "10.0.0.1:8300" } as RemoteServer | undefined,

@@ -103,6 +103,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   const isReplaying = (): boolean =>
     consensus.appliedIndex < Math.min(storedIndex, consensus.lastIndex) &&
     (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
+  const hasState = (): boolean => consensus.lastContactMs !== undefined && consensus.isCaughtUp;
   return {
     call: (method, args, options = {}) => {
       const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
@@ -111,13 +112,12 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       const wouldGoBack = (): boolean => isBehind() && MinQueryIndex > consensus.appliedIndex;
       const isLeaderNeeded =
         wouldGoBack() || isReplaying() || (isBehind() && leader() !== undefined);
-      const hasContact = consensus.lastContactMs !== undefined && !isLeaderNeeded;
+      const hasContact = hasState() && !isLeaderNeeded;
       const call = { method, consistency, isLeader: forwarding.isReady(), hasContact };
       if (answersLocally(call)) return local.call(method, args, options);
       const { signal } = options;
       /** Whether this server may answer the query itself if the leader cannot be reached. */
-      const mayAnswerStale = (): boolean =>
-        consistency === "stale" && consensus.lastContactMs !== undefined && !wouldGoBack();
+      const mayAnswerStale = (): boolean => consistency === "stale" && hasState() && !wouldGoBack();
       /** Answers a stale query locally. Many queries can reach this point together when the leader fails. */
       const answerStale = async (current: typeof args) => {
         await scheduler.stagger(method, tokenOf(current), signal);

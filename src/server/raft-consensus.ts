@@ -101,6 +101,9 @@ export class RaftConsensus implements Consensus {
   get lastContactMs(): number | undefined {
     return this.#raft.lastContactMs;
   }
+  get isCaughtUp(): boolean {
+    return this.#raft.isCaughtUp;
+  }
   get members(): readonly RaftMember[] {
     const { configuration } = this.#raft;
     return configuration.servers.map(({ id, address }) => {

@@ -13,7 +13,7 @@ export interface IncomingCall {
   /** Whether this server is the leader and has applied all writes acknowledged before its election. */
   readonly isLeader: boolean;
   /**
-   * Whether this server has had contact to a leader since its start, and has applied all entries that earlier answers
+   * Whether this server has caught up with a leader, still applies its log, and has applied all entries that earlier answers
    * of the leader to its stale queries contained.
    */
   readonly hasContact: boolean;

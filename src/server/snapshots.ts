@@ -76,7 +76,7 @@ export class ServerSnapshots implements Snapshots {
     }
     const isStale = options.consistency === "stale";
     await this.#options.authorize(options.token);
-    if (!isStale) {
+    if (!isStale || !consensus.isCaughtUp) {
       await waitUntilReady();
       await consensus.confirm();
     }
@@ -150,7 +150,8 @@ export class ServerSnapshots implements Snapshots {
 
   #isLocal(options: SnapshotOptions): boolean {
     if (this.#isRemote(options)) return false;
-    return options.consistency === "stale" || this.#options.consensus.isLeader;
+    const { isLeader, isCaughtUp } = this.#options.consensus;
+    return isLeader || (options.consistency === "stale" && isCaughtUp);
   }
 
   /** Sends a request to the leader or another datacenter, on a connection of its own. */

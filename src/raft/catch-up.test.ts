@@ -1,0 +1,65 @@
+import { expect, test } from "vitest";
+import type { Instant } from "../platform/index.ts";
+import { CatchUp } from "./catch-up.ts";
+
+type Report = readonly [commit: number, applied: number, atMs: number];
+
+test.each<
+  [what: string, reports: readonly Report[], applied: number, expected: boolean, earlier?: number]
+>([
+  ["has had only heartbeats", [[0, 0, 0]], 0, false],
+  ["has not reached the first commit index", [[100, 0, 0]], 99, false],
+  [
+    "has reached it, and follows later writes",
+    [
+      [100, 0, 0],
+      [200, 150, 5000],
+    ],
+    150,
+    true,
+  ],
+  [
+    "has applied nothing for a second",
+    [
+      [100, 100, 0],
+      [101, 100, 10],
+      [0, 100, 1010],
+    ],
+    100,
+    false,
+  ],
+  [
+    "applies again",
+    [
+      [100, 100, 0],
+      [200, 100, 10],
+      [0, 100, 1010],
+    ],
+    101,
+    true,
+  ],
+  [
+    "has nothing to apply",
+    [
+      [100, 100, 0],
+      [0, 100, 60_000],
+    ],
+    100,
+    true,
+  ],
+  [
+    "has lost its leader before the last entries",
+    [
+      [100, 100, 0],
+      [200, 100, 10],
+    ],
+    100,
+    true,
+  ],
+  ["has restarted without a leader", [], 100, true, 100],
+  ["has restarted, and is behind a leader", [[500, 100, 0]], 100, false, 100],
+])("a server that %s", (_, reports, applied, expected, earlier) => {
+  const catchUp = new CatchUp(1000, earlier);
+  for (const [commit, before, atMs] of reports) catchUp.report(commit, before, atMs as Instant);
+  expect(catchUp.isCaughtUp(applied)).toBe(expected);
+});

@@ -21,6 +21,7 @@ import {
   type LogFields,
   type Logger,
 } from "../platform/index.ts";
+import { AbandonedWrites } from "./abandoned-writes.ts";
 import { newError } from "./api-changes.ts";
 import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
@@ -67,10 +68,12 @@ export class Dispatcher {
   readonly #scheduler: RequestScheduler;
   readonly #deferred: DeferredQueries;
   readonly #samples: AfterBurst<Readonly<{ timer: string; durationMs: number }>>;
+  readonly #writes: AbandonedWrites;
   readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
     this.#context = context;
+    this.#writes = new AbandonedWrites(context);
     this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
     this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
     this.#scheduler = new RequestScheduler(context.platform.clock);
@@ -120,7 +123,9 @@ export class Dispatcher {
       response = this.#reject(refusal, logged, text || "Failed to decode query");
     } else {
       request = new HttpRequest(exchange, this.#memory, {
-        context: this.#context,
+        context: SAFE_METHODS.has(exchange.method)
+          ? this.#context
+          : this.#writes.contextFor(exchange),
         config: settings.config,
         watches: this.#watches,
         largeResponses: this.#largeResponses,

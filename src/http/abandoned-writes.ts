@@ -1,0 +1,46 @@
+/**
+ * Drops a write that still waits, for a leader or a connection, when its client has closed the connection. Otherwise it could take effect
+ * seconds later, and overwrite newer writes. A write that a server has proposed already takes effect.
+ */
+import { RollcallError } from "../errors/index.ts";
+import { routingOf, type Delegate } from "../rpc/index.ts";
+import type { Exchange } from "./connection/exchange.ts";
+import type { HttpContext } from "./local-agent.ts";
+
+/** Programs such as `nc` close their side right after the request, and still read the response. Their writes have this time. */
+const GRACE_MS = 200;
+
+export class AbandonedWrites {
+  readonly #context: HttpContext;
+  /** Controllers of finished writes. Creating a signal takes a tenth of the time of a write. */
+  readonly #unused: AbortController[] = [];
+
+  constructor(context: HttpContext) {
+    this.#context = context;
+  }
+
+  /** Returns the context for a request that can write. */
+  contextFor(exchange: Exchange): HttpContext {
+    const { delegate, platform } = this.#context;
+    const call: Delegate["call"] = async (method, args, options) => {
+      if (options?.signal !== undefined || routingOf(method) !== "leader") {
+        return delegate.call(method, args, options);
+      }
+      let controller: AbortController | undefined;
+      const { signal } = (controller = this.#unused.pop() ?? new AbortController());
+      const grace = platform.clock.after(GRACE_MS, () => {
+        const slow = controller;
+        controller = undefined;
+        exchange.abortWhenClientEnds();
+        exchange.onAborted(() => slow?.abort(new RollcallError("request/aborted")));
+      });
+      try {
+        return await delegate.call(method, args, { ...options, signal });
+      } finally {
+        grace[Symbol.dispose]();
+        if (controller !== undefined) this.#unused.push(controller);
+      }
+    };
+    return { ...this.#context, delegate: { call } };
+  }
+}

@@ -88,8 +88,11 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const { platform, onFailure, serverRules } = given;
   const logger = given.logger.named("agent");
   await validateStart(platform, given.loaded.config);
+  const { devMode, dataDir, server: isServer } = given.loaded.config;
+  // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
+  const serverModule = isServer ? await loadServer() : undefined;
+  if (!devMode) await serverModule?.refuseConsulLog(platform.disk, dataDir);
   // First, so that it is released last.
-  const { devMode, dataDir } = given.loaded.config;
   if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
   const tls = await startTls(given, logger);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
@@ -111,8 +114,6 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   }
   if (certificates !== undefined) scope.use(certificates);
   const { metrics, setGauges } = startMetrics(options, scope, logger);
-  // Loaded before the agent joins a pool: loading blocks the event loop, and members must answer probes in time.
-  const serverModule = config.server ? await loadServer() : undefined;
   const currentConfig = current.config;
   const pools = scope.use(
     await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId }),

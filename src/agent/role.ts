@@ -58,6 +58,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
 
 export interface ServerModule {
   readonly startServer: typeof server.startServer;
+  readonly refuseConsulLog: typeof server.refuseConsulLog;
   readonly ExternalNodes: typeof external.ExternalNodes;
 }
 
@@ -70,11 +71,11 @@ let serverModule: ServerModule | undefined;
  */
 export async function loadServer(): Promise<ServerModule> {
   if (serverModule !== undefined) return serverModule;
-  const [{ startServer }, { ExternalNodes }] = await Promise.all([
+  const [{ startServer, refuseConsulLog }, { ExternalNodes }] = await Promise.all([
     import("../server/index.ts"),
     import("../server/external/index.ts"),
   ]);
-  serverModule = { startServer, ExternalNodes };
+  serverModule = { startServer, refuseConsulLog, ExternalNodes };
   return serverModule;
 }
 

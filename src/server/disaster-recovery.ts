@@ -6,7 +6,7 @@
  * acknowledged before (Raft paper §5.4). Entries that other inspected servers have beyond it were never acknowledged.
  * Entries that only the lost servers had may have been.
  */
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { RollcallError, messageOf } from "../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
 import {
@@ -20,6 +20,7 @@ import {
   type StoredSnapshot,
 } from "../raft/index.ts";
 import { Store, decodeCommand } from "./state/index.ts";
+import { findConsulLog } from "./consul-data-dir.ts";
 import { createFsm } from "./fsm.ts";
 import { openRaftStorage } from "./raft-storage.ts";
 import type { Command } from "../model/index.ts";
@@ -80,12 +81,11 @@ export async function inspectDataDir(
       [Symbol.asyncDispose]: close,
     };
   };
-  if ((await disk.list(join(raftDir, "wal"))) === undefined) {
-    const isFromConsul = (await disk.read(join(raftDir, "raft.db"))) !== undefined;
-    return unusable(
-      isFromConsul ? "written by Consul (raft.db), which is not supported" : "no Raft log found",
-    );
+  const consulLog = await findConsulLog(disk, dataDir);
+  if (consulLog !== undefined) {
+    return unusable(`written by Consul (${basename(consulLog)}), which is not supported`);
   }
+  if ((await disk.list(join(raftDir, "wal"))) === undefined) return unusable("no Raft log found");
   const warnings: string[] = [];
   try {
     const storage = await openRaftStorage(

@@ -14,3 +14,4 @@ export {
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
 export type { ServerOptions } from "./server-base.ts";
+export { refuseConsulLog } from "./consul-data-dir.ts";

@@ -23,7 +23,6 @@ import {
   type NodeService,
   type RegisterRequest,
   type ServiceNode,
-  type Weights,
 } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
@@ -240,7 +239,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
 };
 
 export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
-const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 
 const describeMissingId = (kind: "service" | "check"): string =>
   `failed inserting ${kind}: failed inserting ${kind}: object missing primary index`;
@@ -252,9 +250,7 @@ function serviceWithDefaults(given: NodeService): NodeService {
   const ID = service.ID === "" ? service.Service : service.ID;
   if (ID !== "" && service.Service === "") throw refused("Must provide service name with ID");
   if (ANY_ADDRESSES.has(service.Address)) throw refused("Invalid service address");
-  if (ID === service.ID && service.Weights.Passing >= 1) return service;
-  const Weights = service.Weights.Passing < 1 ? DEFAULT_WEIGHTS : service.Weights;
-  return { ...service, ID, Weights };
+  return ID === service.ID ? service : { ...service, ID };
 }
 
 function checksWithDefaults({ Node, Check, Checks }: RegisterRequest): readonly HealthCheck[] {

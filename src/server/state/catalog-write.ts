@@ -5,6 +5,7 @@
  */
 import { RollcallError, refused } from "../../errors/index.ts";
 import {
+  DEFAULT_SERVICE,
   SERF_HEALTH,
   sameRecord,
   validateMetadata,
@@ -126,7 +127,7 @@ function replaceRenamedNode(tx: WriteTx, node: Node): Node | undefined {
 const nameReserved = (node: Node, owner: Node): string =>
   `Node name ${node.Node} is reserved by node ${owner.ID} with name ${owner.Node} (${owner.Address})`;
 
-/** Returns another node that has this name, unless its serfHealth check is critical. */
+/** Returns another node that has this name, if it has a serfHealth check that is not critical. */
 function otherOwnerOfName(
   tables: Tables,
   node: Node,
@@ -136,14 +137,24 @@ function otherOwnerOfName(
   if (owner === undefined || owner.ID === node.ID) return undefined;
   if (owner.ID === "" && ignoresNodesWithoutId) return undefined;
   const health = tables.checks.get(joinKey(foldCase(owner.Node), foldCase(SERF_HEALTH)));
-  return health?.Status === "critical" ? undefined : owner;
+  return health === undefined || health.Status === "critical" ? undefined : owner;
 }
 
 export function nodeById(tables: Tables, id: string): Node | undefined {
   return tables.nodes.index("byId").get(foldCase(id));
 }
 
-export function putService(tx: WriteTx, node: string, service: NodeService): void {
+const WEIGHT_MAX = 65_535;
+
+/** Replaces weights that an agent would reject by the default ones. */
+function withValidWeights(service: NodeService): NodeService {
+  const { Passing, Warning } = service.Weights;
+  const isValid = Passing >= 1 && Passing <= WEIGHT_MAX && Warning >= 0 && Warning <= WEIGHT_MAX;
+  return isValid ? service : { ...service, Weights: DEFAULT_SERVICE.Weights };
+}
+
+export function putService(tx: WriteTx, node: string, given: NodeService): void {
+  const service = withValidWeights(given);
   const owner = tx.tables.nodes.get(foldCase(node));
   if (owner === undefined) throw refused("Missing node registration");
   const error = validateServiceMeta(service);

@@ -50,6 +50,9 @@ export function requireValidTemplate(query: PreparedQuery): void {
     compileAndTry(query);
   } catch (error) {
     if (!(error instanceof LimitError)) throw error;
+    // The limit may be that of the regular expression, and the texts can still be invalid.
+    const Template = { ...query.Template, Regexp: "" };
+    if (query.Template.Regexp !== "") requireValidTemplate({ ...query, Template });
   }
 }
 

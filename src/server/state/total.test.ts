@@ -4,6 +4,7 @@ import {
   CONFIG_ENTRIES,
   PreparedQuery,
   zeroValue,
+  ZERO_CHECK,
   ZERO_KV_ENTRY,
   type Command,
   type ConfigEntry,
@@ -89,6 +90,27 @@ test("accepts the reserved metadata of WAN federation, only for a mesh gateway",
   expect(register(new Store(), "n", { service })).toContain("reserved for internal use");
 });
 
+test("gives the name of a node without a serfHealth check to another node", () => {
+  const store = new Store();
+  const [first, second] = ["1", "2"].map((digit) => `00000000-0000-4000-8000-00000000000${digit}`);
+  register(store, "n", { id: first ?? "" });
+  expect(register(store, "n", { id: second ?? "" })).toBe("");
+});
+
+test.each([0, 65_536])("replaces the weight %i of a registration", (Passing) => {
+  const store = new Store();
+  register(store, "n", { service: { ID: "w", Service: "w", Weights: { Passing, Warning: 0 } } });
+  expect(store.view().service("n", "w")?.Service.Weights).toEqual({ Passing: 1, Warning: 1 });
+});
+
+test("commits a transaction whose compare-and-set of a check names a missing node", () => {
+  const store = new Store();
+  const Check = { Verb: "cas", Check: { ...ZERO_CHECK, Node: "missing", CheckID: "c" } };
+  expect(transact(store, [{ ...NO_OP, Check }, keyOp("set", "done")])).toBe("");
+  expect(store.view().key("done")).toBeDefined();
+  expect(store.view().check("missing", "c")).toBeUndefined();
+});
+
 test("compares an expected index above 2^53 with the stored one", () => {
   const encoded = encodeCommand(kvs("cas", "key", {}));
   const body = OPAQUE_RECORD.decode(encoded.subarray(1));
@@ -126,6 +148,7 @@ describe("a template of a prepared query", () => {
 
   test("is refused if it is large and invalid", () => {
     expect(create(new Store(), [...listOf(2000, () => "a"), "${"])).toContain("Bad format");
+    expect(create(new Store(), ["${"], "(a)".repeat(101))).toContain("Bad format");
   });
 });
 

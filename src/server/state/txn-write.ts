@@ -19,7 +19,6 @@ import {
   type TxnOp,
   type TxnResponse,
   type TxnResult,
-  type Weights,
 } from "../../model/index.ts";
 import {
   deleteCheck,
@@ -220,7 +219,7 @@ function applyServiceOp(
     getForCas: get,
     set: () => {
       requireId(service.ID, "service");
-      putService(tx, node, { ...service, Weights: validWeights(service.Weights) });
+      putService(tx, node, service);
     },
     remove: () => deleteService(tx, node, service.ID),
   });
@@ -244,7 +243,7 @@ function applyCheckOp(tx: WriteTx, { Verb, Check: check }: CheckOp): readonly He
 
 function applyVerb<R extends { readonly ModifyIndex: number }>(
   verb: string,
-  noun: string,
+  noun: "Node" | "Service" | "Check",
   target: CatalogRecord<R>,
 ): readonly R[] {
   const { description, expectedIndex } = target;
@@ -258,6 +257,7 @@ function applyVerb<R extends { readonly ModifyIndex: number }>(
       if ((target.getForCas()?.ModifyIndex ?? 0) !== expectedIndex) {
         throw refused(`failed to set ${description}, index is stale`);
       }
+      if (noun !== "Service") return setIfValid(target);
       target.set();
       return [requireRecord(target)];
     case "delete":
@@ -274,6 +274,19 @@ function applyVerb<R extends { readonly ModifyIndex: number }>(
   }
 }
 
+/** Consul drops the error of this write, and commits the rest of the transaction. The write fails before it changes anything. */
+function setIfValid<R extends { readonly ModifyIndex: number }>(
+  target: CatalogRecord<R>,
+): readonly R[] {
+  try {
+    target.set();
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+  }
+  const record = target.get();
+  return record === undefined ? [] : [record];
+}
+
 function requireRecord<R extends { readonly ModifyIndex: number }>(target: CatalogRecord<R>): R {
   const record = target.get();
   if (record !== undefined) return record;
@@ -282,14 +295,4 @@ function requireRecord<R extends { readonly ModifyIndex: number }>(target: Catal
 
 function requireId(id: string, kind: string): void {
   if (id === "") throw refused(`failed inserting ${kind}: object missing primary index`);
-}
-
-const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
-const WEIGHT_MAX = 65_535;
-
-/** Replaces weights that a registration would reject by the default ones. */
-function validWeights(weights: Weights): Weights {
-  const { Passing, Warning } = weights;
-  const isValid = Passing >= 1 && Passing <= WEIGHT_MAX && Warning >= 0 && Warning <= WEIGHT_MAX;
-  return isValid ? weights : DEFAULT_WEIGHTS;
 }

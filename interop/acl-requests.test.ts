@@ -229,6 +229,7 @@ const EXCLUDED = [
   "POST /v1/operator/raft/transfer-leader",
   "GET /v1/operator/replication",
   "GET /v1/operator/backup",
+  "PUT /v1/operator/verify",
   "GET /v1/watch/services",
   "GET /v1/watch/service/:service",
   "GET /v1/watch/kv/:prefix",

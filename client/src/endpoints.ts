@@ -730,6 +730,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly KvReplicationState[] | null;
   };
+  /** Compare the state of all servers. */
+  "PUT /v1/operator/verify": {
+    readonly query: DcQuery;
+    readonly body: undefined;
+    readonly answer: Verification;
+  };
   /** Get the age of the newest backup, and the last error. */
   "GET /v1/operator/backup": {
     readonly query: DcQuery;
@@ -3231,6 +3237,25 @@ export interface RegisterRequest {
   readonly SkipNodeUpdate?: boolean;
 }
 
+export interface ReplicaResult {
+  readonly ID: string;
+  readonly Name: string;
+  /** `equal`, `different`, or `unknown` if it was not compared */
+  readonly Status: string;
+  /** Raft index at which it was compared */
+  readonly Index: number;
+  /** Name of the server whose state counts as correct */
+  readonly ComparedWith: string;
+  /** Table of the first record that differs */
+  readonly Table: string;
+  /** Key of that record */
+  readonly Record: string;
+  /** Whether that record is `missing`, `extra` or `changed` */
+  readonly Difference: string;
+  /** Reason why it was not compared */
+  readonly Error: string;
+}
+
 export interface RingHashConfig {
   readonly MinimumRingSize?: number;
   readonly MaximumRingSize?: number;
@@ -3712,6 +3737,12 @@ export interface StateChange {
   readonly Count?: number;
 }
 
+export interface TableSummary {
+  readonly Name: string;
+  readonly Records: number;
+  readonly Hash: string;
+}
+
 export interface TerminatingGatewayConfigEntry {
   readonly Kind: string;
   readonly Name: string;
@@ -3843,6 +3874,13 @@ export interface UserEvent {
   readonly Version: number;
   /** Lamport time of the event; 0 in the response to its sender */
   readonly LTime: number;
+}
+
+export interface Verification {
+  /** Raft index of `Tables` */
+  readonly Index: number;
+  readonly Tables: readonly TableSummary[] | null;
+  readonly Servers: readonly ReplicaResult[] | null;
 }
 
 export interface VersionInfo {

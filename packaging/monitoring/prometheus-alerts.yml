@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: The failure of one more server causes a loss of quorum
           description: "`/v1/operator/autopilot/health` lists the unhealthy servers. Restart them, or add new ones."
+      - alert: RollcallServerStateDiffers
+        expr: max(consul_verify_different) > 0
+        labels: { severity: page }
+        annotations:
+          summary: A server has other data than the rest
+          description: "`rollcall operator verify` names the server. Start it with an empty data directory, then run the command again."
       - alert: RollcallFrequentLeaderChanges
         expr: sum(increase(consul_raft_state_leader[15m])) > 3
         labels: { severity: ticket }

@@ -101,6 +101,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "operator raft remove-peer": `${client} ${server} address id`,
   "operator raft transfer-leader": `${client} ${server} id`,
   "operator usage instances": `${client} ${server} all-datacenters billable connect`,
+  "operator verify": `${client} datacenter`,
   reload: client,
   rtt: `${client} wan`,
   "secure init": `${client} config-dir data-dir datacenter domain existing output`,

@@ -370,6 +370,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Prints the number of nodes, services and instances",
     load: async () => (await import("./operator/usage.ts")).operatorUsageInstances,
   },
+  "operator verify": {
+    synopsis: "Compares the state of all servers",
+    load: async () => (await import("./operator/verify.ts")).operatorVerify,
+  },
   recover: {
     synopsis: "Recovers a cluster after the loss of a majority of its servers",
     load: async () => (await import("./recover.ts")).recover,

@@ -68,3 +68,4 @@ export {
   mapFromEntries,
 } from "../msgpack/index.ts";
 export { reportingUnknownFields, unknownFieldsOf } from "./unknown-fields.ts";
+export * from "./verification.ts";

@@ -51,10 +51,10 @@ export const YIELD_INTERVAL_MS = 5;
  * Passes slices on and yields to the event loop whenever producing and consuming them has taken
  * `YIELD_INTERVAL_MS`.
  */
-export async function* nonBlocking(
-  slices: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+export async function* nonBlocking<Slice>(
+  slices: Iterable<Slice> | AsyncIterable<Slice>,
   clock: Clock,
-): AsyncGenerator<Uint8Array, void> {
+): AsyncGenerator<Slice, void> {
   let yieldAt = clock.now() + YIELD_INTERVAL_MS;
   for await (const slice of slices) {
     yield slice;

@@ -61,3 +61,4 @@ export { RpcServer } from "./rpc-server.ts";
 export { sharingDelegate } from "./shared-queries.ts";
 export { requestRestore, requestSnapshot, serveSnapshot } from "./snapshot-stream.ts";
 export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./snapshot-stream.ts";
+export type { ReplicaHooks } from "./methods/server-hooks.ts";

@@ -6,6 +6,7 @@ import type { Consensus } from "./consensus.ts";
 import type { LeaderLoop } from "./leader/leader-loop.ts";
 import type { LeaderRoutines } from "./leader/leader-routines.ts";
 import type { ServerMetrics } from "./server-metrics.ts";
+import type { Verifier } from "./verify/index.ts";
 
 export interface GaugeSources {
   readonly consensus: Pick<Consensus, "appliedIndex" | "lastIndex" | "isLeader">;
@@ -13,6 +14,7 @@ export interface GaugeSources {
   readonly leaderLoop: Pick<LeaderLoop, "sessionTimerCount">;
   readonly routines: Pick<LeaderRoutines, "serverStates" | "replicationLagMs">;
   readonly backups: Pick<BackupSchedule, "gauges"> | undefined;
+  readonly verifier: Pick<Verifier, "isDifferent" | "unverifiedCount">;
 }
 
 export function serverGauges(sources: GaugeSources): readonly Gauge[] {
@@ -27,11 +29,13 @@ export function serverGauges(sources: GaugeSources): readonly Gauge[] {
   ];
 }
 
-function leaderGauges({ routines, backups }: GaugeSources): readonly Gauge[] {
+function leaderGauges({ routines, backups, verifier }: GaugeSources): readonly Gauge[] {
   const { serverStates: states, replicationLagMs: lagMs } = routines;
   return [
     ...(lagMs === undefined ? [] : [{ name: "replication.kv.lag", value: lagMs }]),
     ...(backups?.gauges ?? []),
+    { name: "verify.different", value: states.filter(({ ID }) => verifier.isDifferent(ID)).length },
+    { name: "verify.unknown", value: verifier.unverifiedCount },
     { name: "autopilot.healthy", value: states.every(({ Healthy }) => Healthy) ? 1 : 0 },
     { name: "autopilot.failure_tolerance", value: failureTolerance(states) },
   ];

@@ -40,6 +40,7 @@ import { ServerLookup } from "./server-lookup.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import type { ServerPool } from "./server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
+import type { Verifier } from "./verify/index.ts";
 
 export interface ServerOptions {
   readonly platform: Platform;
@@ -67,6 +68,7 @@ interface LaterParts {
   backups: BackupSchedule | undefined;
   leaderLoop: LeaderLoop;
   routines: LeaderRoutines;
+  verifier: Verifier;
 }
 
 export type Base = ReturnType<typeof openStore>;

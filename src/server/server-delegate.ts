@@ -28,7 +28,7 @@ import { CoordinateBatches } from "./leader/coordinate-batches.ts";
 import { limitRequests } from "./request-limits.ts";
 import { secondaryDelegate } from "./primary-datacenter.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
-import { noLeaderText } from "./server-lookup.ts";
+import { noLeaderText, runsConsul } from "./server-lookup.ts";
 
 export interface Apply {
   readonly apply: Consensus["apply"];
@@ -110,6 +110,13 @@ export function createDelegate(
     replicatedPrefixes: config.replicate.filter(({ writable }) => !writable),
     replicationStates: () => later.routines.replications,
     backupStatus: () => later.backups?.status ?? NO_BACKUPS,
+    verifyReplicas: (Token) => {
+      const leader = remoteLeader(base);
+      // The leader reports the result in autopilot's health.
+      return leader === undefined || runsConsul(lookup.byAddress(leader.address))
+        ? later.verifier.verify(Token)
+        : rpc.call(leader, "Operator.Verify", { Datacenter: datacenter, Token });
+    },
     sessionTimers: { renew: (id) => later.leaderLoop.renewSession(id) },
     coordinates,
     lockDelayMs,
@@ -167,7 +174,7 @@ export function createDelegate(
 
 /** Returns the name of a server of this datacenter that runs Consul; undefined if there is none. */
 const consulServerOf = ({ lookup, self }: Base): string | undefined =>
-  lookup.all.find(({ id, tags }) => id !== self.id && tags.Features["pv"] === undefined)?.name;
+  lookup.all.find((server) => server.id !== self.id && runsConsul(server))?.name;
 
 /** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */
 export async function bootstrapConfigEntries(base: Base, { apply }: Apply): Promise<void> {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { requireAccess } from "../acl/index.ts";
 import { MILLISECOND } from "../model/index.ts";
 import { StreamTransport } from "../raft/index.ts";
-import { dialServer, type RpcHandlers } from "../rpc/index.ts";
+import { dialServer, requestSnapshot, type RpcHandlers } from "../rpc/index.ts";
 import { BackupSchedule } from "./backup/index.ts";
 import { BootstrapExpect } from "./bootstrap-expect.ts";
 import { raftStatsOf, type Consensus } from "./consensus.ts";
@@ -19,8 +19,10 @@ import type { RaftStorage } from "./raft-storage.ts";
 import { listenRpc, type RpcPort } from "./rpc-port.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
 import { bootstrapConfigEntries, type Apply } from "./server-delegate.ts";
+import { runsConsul } from "./server-lookup.ts";
 import { timeCommands, timeTransport } from "./server-metrics.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "./snapshots.ts";
+import { Verifier } from "./verify/index.ts";
 
 export function createRaftTransport(base: Base): StreamTransport {
   const { scope, clock, logger, self, config, tls, datacenter, lookup, later } = base;
@@ -54,6 +56,7 @@ export function openRpcPort(base: Base, transport: StreamTransport): Promise<Rpc
     ),
     hooks: {
       raftStats: () => raftStatsOf(later.consensus),
+      replica: () => later.verifier.hooks,
       fireEvent: (event) => later.wan.fireEvent(event),
       keyring: (request) => later.wan.keyring(request),
       datacenterMaps: () => datacenterMaps(pool.wan.coordinates()),
@@ -160,6 +163,31 @@ export function createSnapshots(
   });
 }
 
+export function createVerifier(base: Base, { rpc }: Wan): Verifier {
+  const { platform, clock, logger, config, datacenter, self, store, lookup, tls, later } = base;
+  return new Verifier({
+    clock,
+    random: platform.random.fork("verify"),
+    logger: logger.named("verify"),
+    store,
+    appliedIndex: () => later.consensus.appliedIndex,
+    self: { ...self, name: config.nodeName, runsConsul: false },
+    otherServers: () =>
+      later.consensus.members
+        .filter(({ id }) => id !== self.id)
+        .map(({ id, address }) => {
+          const known = lookup.byId(id);
+          const current = lookup.addressOf(id, address) ?? address;
+          return { id, address: current, name: known?.name ?? id, runsConsul: runsConsul(known) };
+        }),
+    call: (server, method, args, options) => rpc.call(server, method, args, options),
+    staleSnapshotOf: async ({ address }, token) => {
+      const stream = await dialServer({ clock, dial: tls.connect }, address, datacenter);
+      return requestSnapshot(stream, { datacenter, consistency: "stale", token }, clock);
+    },
+  });
+}
+
 /**
  * Creates the leader loop, which starts the leader routines when this server is elected.
  * @returns a promise that resolves once a leader is established
@@ -188,6 +216,7 @@ export function createLeaderLoop(
     rpc,
     delegate,
     ca,
+    verifier: later.verifier,
     apply,
     onContact: (lastContactMs) => base.metrics.sampleLastContact(lastContactMs),
   });

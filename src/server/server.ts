@@ -28,6 +28,7 @@ import {
   createRaftTransport,
   createSnapshots,
   createStoreFsm,
+  createVerifier,
   openRpcPort,
   recordLeaders,
   startRaft,
@@ -100,8 +101,9 @@ async function start(options: ServerOptions, scope: DisposableScope): Promise<Se
   const ca = createCa(base, apply);
   const delegate = createDelegate(base, wan, apply, ca);
   createSnapshots(base, wan, fsm);
+  later.verifier = scope.use(createVerifier(base, wan));
   const leaderEstablished = createLeaderLoop(base, wan, apply, ca);
-  const { leaderLoop, routines, snapshots, backups } = later;
+  const { leaderLoop, routines, snapshots, backups, verifier } = later;
   status.isOpen = true;
   const bootstrap =
     consensus instanceof RaftConsensus
@@ -123,7 +125,7 @@ async function start(options: ServerOptions, scope: DisposableScope): Promise<Se
     snapshots,
     permissions: base.acl?.tokens,
     get gauges() {
-      return serverGauges({ consensus, metrics, leaderLoop, routines, backups });
+      return serverGauges({ consensus, metrics, leaderLoop, routines, backups, verifier });
     },
     serverStates: () => routines.serverStates,
     get knownDatacenterCount() {

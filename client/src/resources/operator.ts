@@ -4,6 +4,7 @@ import type {
   AutopilotConfigurationInput,
   KeyringResponse,
   BackupStatus,
+  Verification,
   KvReplicationState,
   OperatorHealthReply,
   RaftServer,
@@ -72,6 +73,11 @@ export class Operator {
   /** Returns the age of the newest backup, and the last error. Rollcall only. */
   async backup(options: Options<"GET /v1/operator/backup"> = {}): Promise<BackupStatus> {
     return (await this.#transport.call("GET /v1/operator/backup", options)).value;
+  }
+
+  /** Compares the state of all servers. Rollcall only. */
+  async verify(options: Options<"PUT /v1/operator/verify"> = {}): Promise<Verification> {
+    return (await this.#transport.call("PUT /v1/operator/verify", options)).value;
   }
 
   /** Returns the gossip encryption keys of each pool. */

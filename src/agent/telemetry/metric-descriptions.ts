@@ -36,6 +36,8 @@ rpc.request_error counter RPC requests from other agents that failed.
 rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
+verify.different gauge Number of servers whose state differed in the last verification. Leader only.
+verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.
 backup.failed gauge 1 if the last backup failed, otherwise 0. Leader only.
 replication.kv.lag gauge Time since the replicated keys were last known to be up to date, in ms.

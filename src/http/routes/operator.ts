@@ -2,6 +2,7 @@
 import {
   AutopilotConfig,
   BackupStatus,
+  Verification,
   bool,
   duration,
   failureTolerance,
@@ -231,6 +232,13 @@ async function getBackupStatus(request: HttpRequest): Promise<HttpResponse> {
   return respond(backupBody(status));
 }
 
+const verificationBody = jsonBody(Verification);
+
+async function verifyReplicas(request: HttpRequest): Promise<HttpResponse> {
+  const args = datacenterArgs(request);
+  return respond(verificationBody(await request.context.delegate.call("Operator.Verify", args)));
+}
+
 const TAG = "Operator";
 
 /** In Consul since version 1.14. */
@@ -301,6 +309,15 @@ export const operatorRoutes = [
         200: { description: "One for each replicate block", schema: list(KvReplicationState) },
       },
       handle: getReplicationStatus,
+    },
+  }),
+  defineRoute("/v1/operator/verify", TAG, {
+    PUT: {
+      summary: "Compare the state of all servers",
+      permission: "by-server",
+      query: DC_PARAMETERS,
+      responses: { 200: { description: "The result for each server", schema: Verification } },
+      handle: verifyReplicas,
     },
   }),
   defineRoute("/v1/operator/backup", TAG, {

@@ -4,6 +4,7 @@
  * Consul has one method for the servers in the Raft configuration and one for their health. `Operator.Servers` returns
  * both; on a server that does not have it, the two are called instead.
  */
+import { refused } from "../../errors/index.ts";
 import { MEMBER_STATUSES } from "../../gossip/serf/wire/index.ts";
 import {
   AutopilotConfig,
@@ -20,6 +21,7 @@ import {
   text as messageText,
   ServiceUsage,
   usageOf,
+  Verification,
   type RaftMembers,
   type ServerState,
   type ServerWithMeta,
@@ -215,6 +217,16 @@ export const OPERATOR = {
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(BackupStatus)),
     fallback: () => Promise.resolve(NO_BACKUPS),
+  }),
+  /** A leader that runs Rollcall handles it, otherwise any server. Consul does not have this method. */
+  "Operator.Verify": method<DatacenterArgs, Verification>({
+    routing: "any-server",
+    args: DATACENTER_ARGS,
+    reply: unconvertedReply(msgpackCodec(Verification)),
+    fallback: () =>
+      Promise.reject(
+        refused("The request reached a Consul server. Send it to a server that runs Rollcall"),
+      ),
   }),
   "Operator.RaftGetConfiguration": method<QueryOptions, RaftMembers>({
     routing: "by-consistency",

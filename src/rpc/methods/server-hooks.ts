@@ -1,5 +1,11 @@
 /** The methods that servers call on each other, and that do not use the state store. */
-import type { NodeCoordinate, SignedResponse } from "../../model/index.ts";
+import type {
+  NodeCoordinate,
+  RecordHash,
+  ReplicaRequest,
+  SignedResponse,
+  TableHashes,
+} from "../../model/index.ts";
 import type { QueryOptions } from "./query.ts";
 
 /** State of the responding server's Raft log. */
@@ -56,10 +62,22 @@ export interface SignArgs {
   readonly Token?: string;
 }
 
+/** The steps of a verification of replicas, in their order (server/verify/). */
+export interface ReplicaHooks {
+  /** Starts to record changes. Returns the lowest index that `hashes` accepts. */
+  readonly open: (request: ReplicaRequest) => Promise<number>;
+  /** Returns whether this server coordinates the verification. */
+  readonly confirm: (request: ReplicaRequest) => boolean;
+  readonly hashes: (request: ReplicaRequest) => Promise<readonly TableHashes[]>;
+  readonly records: (request: ReplicaRequest) => Promise<readonly RecordHash[]>;
+  readonly close: (request: ReplicaRequest) => void;
+}
+
 export interface ServerHooks {
   /** @throws {RollcallError} `request/refused` if `auto_encrypt.allow_tls` is not set */
   signClientAgent(request: SignArgs, signal: AbortSignal): Promise<SignedResponse>;
   raftStats(): RaftStats;
+  replica(): ReplicaHooks;
   /** Broadcasts the event in this datacenter. */
   fireEvent(request: EventFire, signal: AbortSignal): Promise<void>;
   keyring(request: KeyringRequest, signal: AbortSignal): Promise<readonly KeyringResponse[]>;

@@ -14,6 +14,7 @@ import type { Encoding, Method, Routing, ServerMethod } from "./method.ts";
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
+import { REPLICA } from "./replica.ts";
 import type { ServerHooks } from "./server-hooks.ts";
 import { SESSION } from "./session.ts";
 import { STATUS } from "./status.ts";
@@ -30,6 +31,7 @@ const DEFINITIONS = {
   ...INTERNAL,
   ...COORDINATE,
   ...OPERATOR,
+  ...REPLICA,
   ...TXN,
   ...ACL,
   ...CONFIG_ENTRY,

@@ -189,6 +189,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Operator.Usage": {},
   "Operator.Replications": {},
   "Operator.Backups": {},
+  "Operator.Verify": {},
   "Operator.RaftGetConfiguration": {},
   "Operator.RaftTransferLeader": { ID: "" },
   "Operator.RaftRemovePeer": { ID: "s2", Address: "" },
@@ -418,6 +419,7 @@ test("a recording contains the smallest policy for each method", async () => {
     Operator.Usage: operator = "read"
     Operator.Replications: operator = "read"
     Operator.Backups: operator = "read"
+    Operator.Verify: acl = "write"
     Operator.RaftGetConfiguration: operator = "read"
     Operator.RaftTransferLeader: operator = "write"
     Operator.RaftRemovePeer: operator = "write"

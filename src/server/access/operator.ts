@@ -9,6 +9,8 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Usage": READ,
   "Operator.Replications": READ,
   "Operator.Backups": READ,
+  /** Its result can name any record, as a snapshot does. */
+  "Operator.Verify": requires("acl", "write"),
   "Operator.RaftGetConfiguration": READ,
   "Operator.RaftTransferLeader": WRITE,
   "Operator.RaftRemovePeer": WRITE,

@@ -5,6 +5,7 @@ import type {
   AclRecording,
   AclReplicationStatus,
   BackupStatus,
+  Verification,
   Command,
   KeyVersion,
   KvReplication,
@@ -79,6 +80,8 @@ export interface EndpointContext {
   /** The state of KV replication; empty unless this server leads. */
   readonly replicationStates: () => readonly KvReplicationState[];
   readonly backupStatus: () => BackupStatus;
+  /** Compares the state of all servers. */
+  readonly verifyReplicas: (token: string) => Promise<Verification>;
   readonly sessionTimers: SessionTimers;
   /** Collects coordinates, which are written in batches. */
   readonly coordinates: { update(coordinate: NodeCoordinate): void };

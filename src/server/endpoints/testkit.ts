@@ -100,6 +100,7 @@ export function endpointsUnderTest(
     replicatedPrefixes: [],
     replicationStates: () => [],
     backupStatus: () => NO_BACKUPS,
+    verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
     sessionTimers: { renew: () => {} },
     coordinates: {
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),

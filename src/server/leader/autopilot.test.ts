@@ -45,6 +45,7 @@ function setup(ids: readonly string[], servers: readonly Server[]) {
         (server) => ({ address: `${server.id}:8300`, ...server, tags: {} }) as KnownServer,
       ),
     statsOf,
+    isDifferent: () => false,
     forceLeave: async (name) => void removed.push(name),
     onContact: () => {},
   });

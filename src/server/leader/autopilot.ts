@@ -29,6 +29,8 @@ export interface AutopilotOptions {
   readonly servers: () => readonly KnownServer[];
   /** @throws if the server does not respond in time */
   readonly statsOf: (server: KnownServer, timeoutMs: number) => Promise<RaftStats>;
+  /** Whether the state of a server differs from that of the others. */
+  readonly isDifferent: (id: string) => boolean;
   /** Forces a failed member into the `left` state. */
   readonly forceLeave: (name: string) => Promise<void>;
   /** Receives, for each follower that responds, the time since its last contact to this leader. */
@@ -103,6 +105,7 @@ export class Autopilot implements Disposable {
       if (lastContactMs > 0 && lastContactMs < Number.POSITIVE_INFINITY) onContact(lastContactMs);
       const Healthy =
         state.SerfStatus === "alive" &&
+        !this.#options.isDifferent(ID) &&
         raft.LastTerm === leader.term &&
         raft.LastIndex + Number(settings.MaxTrailingLogs) >= leader.index &&
         lastContactMs <= settings.LastContactThreshold / MILLISECOND;

@@ -32,6 +32,7 @@ import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 import type { ServerLookup } from "../server-lookup.ts";
 import type { ServerPool } from "../server-pool.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
+import type { Verifier } from "../verify/index.ts";
 
 export interface LeaderRoutinesOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -49,6 +50,7 @@ export interface LeaderRoutinesOptions {
   readonly delegate: Delegate;
   /** Undefined if the service mesh is disabled. */
   readonly ca: CaContext | undefined;
+  readonly verifier: Pick<Verifier, "startDaily" | "isDifferent">;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
   /** Receives, for each follower that responds, the time since its last contact to this leader. */
@@ -71,6 +73,8 @@ export class LeaderRoutines {
     this.#reconciler = scope.use(this.#newReconciler(scope));
     scope.defer(() => (this.#reconciler = undefined));
     await this.#reconciler.start();
+    const { verifier, tokens } = this.#options;
+    scope.use(verifier.startDaily(() => tokens().replication));
     this.#autopilot = scope.use(this.#newAutopilot());
     scope.defer(() => (this.#autopilot = undefined));
     void this.#autopilot.start();
@@ -220,6 +224,7 @@ export class LeaderRoutines {
         server.id === nodeId
           ? raftStatsOf(consensus)
           : rpc.call(server, "Status.RaftStats", {}, { timeoutMs }),
+      isDifferent: (id) => this.#options.verifier.isDifferent(id),
       forceLeave: (name) => pool.forceLeave(name),
       onContact,
     });

@@ -55,8 +55,6 @@ function exactParts(intention: OpaqueRecord, namespace: string, name: string): n
 
 const ROOTS = "connect-ca-roots";
 const PROVIDER = "connect-ca-builtin";
-/** The value of this row is not an index, but the last assigned serial number. */
-const SERIAL = "connect-ca-builtin-serial";
 const LEAVES = "connect-ca-leaf-certs";
 
 /** @returns for conditional operations whether they were applied; for `increment-provider-serial` the serial number */
@@ -130,8 +128,8 @@ function setCaRoots(tx: WriteTx, request: OpaqueRecord): boolean {
 
 function nextSerial(tx: WriteTx): number {
   const { indexes } = tx.tables;
-  const serial = (indexes.get(SERIAL) ?? indexes.get(PROVIDER) ?? 0) + 1;
-  tx.setRow(SERIAL, serial);
+  const serial = (indexes.get(indexRow.caSerial) ?? indexes.get(PROVIDER) ?? 0) + 1;
+  tx.setRow(indexRow.caSerial, serial);
   return serial;
 }
 

@@ -85,8 +85,9 @@ export class Store {
   }
 
   /** @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command takes effect in both cases. */
-  observe(observer: StoreObserver, onFailure: (error: unknown) => void = rethrow): void {
+  observe(observer: StoreObserver, onFailure: (error: unknown) => void = rethrow): Disposable {
     this.#observers.set(observer, onFailure);
+    return { [Symbol.dispose]: () => void this.#observers.delete(observer) };
   }
 
   /** Increases with each applied command and each restored snapshot. Equal versions have equal content. */

@@ -173,6 +173,8 @@ export const indexRow = {
   coordinates: "coordinates",
   aclBootstrap: "acl-token-bootstrap",
   caRoots: "connect-ca-roots",
+  /** Its value is not an index, but the last assigned serial number. */
+  caSerial: "connect-ca-builtin-serial",
   configEntries: "config-entries",
   gatewayServices: "gateway-services",
   intentions: "connect-intentions",

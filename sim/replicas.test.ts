@@ -1,0 +1,205 @@
+// Three complete servers and a client agent: a server with wrong or missing state is found, and answers nobody with it.
+import { describe, expect, test, vi } from "vitest";
+import type { Verification } from "../src/model/index.ts";
+import { noLogger } from "../src/platform/index.ts";
+import { SimRandom } from "../src/platform/sim/index.ts";
+import { plaintextRpc, RpcPool } from "../src/rpc/index.ts";
+import { kvs } from "../src/server/endpoints/testkit.ts";
+import { Store } from "../src/server/state/index.ts";
+import * as logCommand from "../src/server/state/log-command.ts";
+import { Datacenter } from "./datacenter.ts";
+import { drawDatacenterSwarm } from "./datacenter-swarm.ts";
+import { httpClient } from "./http-client.ts";
+import type { SimAgent } from "./simulated-agent.ts";
+
+const ROOT = "11111111-1111-1111-1111-111111111111";
+const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;
+
+async function startDatacenter(seed: string) {
+  const swarm = {
+    ...drawDatacenterSwarm(new SimRandom(1)),
+    serverCount: 3,
+    clientCount: 1,
+    raftMultiplier: 1,
+    latencyMs: 1,
+    lossRatio: 0,
+    drift: 0,
+  };
+  const stores = new Map<SimAgent, Store>();
+  const rulesOf = (agent: SimAgent) => ({
+    newStore: () => stores.set(agent, new Store()).get(agent) as Store,
+  });
+  const datacenter = new Datacenter({ seed, swarm, rulesOf, settings: ACLS });
+  const { clock, servers, agents } = datacenter;
+  await datacenter.startAll();
+  await clock.run(30_000);
+  const leader = datacenter.leader as SimAgent;
+  const [follower, other] = servers.filter((server) => server !== leader) as [SimAgent, SimAgent];
+  const client = agents.at(-1) as SimAgent;
+  const http = httpClient(datacenter.world, "10.0.9.1");
+  const send = (
+    { host }: SimAgent,
+    request: string,
+    { body = "", token = ROOT, timeoutMs = 60_000 } = {},
+  ) => {
+    const [method = "", path = ""] = request.split(" ");
+    const headers = { "X-Consul-Token": token, Connection: "keep-alive" };
+    return http({ host, method, path, headers, timeoutMs, ...(body && { body }) });
+  };
+  const call = (...args: Parameters<typeof send>) => clock.until(send(...args));
+  const json = async <T>(agent: SimAgent, request: string): Promise<T> =>
+    JSON.parse((await call(agent, request))?.body ?? "") as T;
+  return {
+    ...{ datacenter, clock, leader, follower, other, client, send, call, json },
+    /** Changes a key on one server only. */
+    corrupt(server: SimAgent, op: "set" | "delete", key: string) {
+      const store = stores.get(server) as Store;
+      store.apply(store.lastIndex, kvs(op, key, {}));
+    },
+    lastIndexOf: (server: SimAgent) => stores.get(server)?.lastIndex ?? 0,
+    verify: async () => (await json<Verification>(client, "PUT /v1/operator/verify")).Servers ?? [],
+    [Symbol.asyncDispose]: () => datacenter.stop(),
+  };
+}
+
+describe("operator verify", () => {
+  test("compares all servers at one index while clients write", async () => {
+    await using dc = await startDatacenter("1");
+    let isWriting = true;
+    const write = async (agent: SimAgent): Promise<number> => {
+      let count = 0;
+      for (; isWriting; count += 1) {
+        await dc.send(
+          agent,
+          `${count % 5 === 4 ? "DELETE" : "PUT"} /v1/kv/k${count % 7}?flags=${count}`,
+        );
+      }
+      return count;
+    };
+    const writers = Promise.all([dc.leader, dc.follower, dc.other].map(write));
+    const indexes = new Set<number>();
+    for (let round = 0; round < 5; round += 1) {
+      const servers = await dc.verify();
+      expect(servers.map(({ Status }) => Status)).toEqual(["equal", "equal", "equal"]);
+      for (const { Index } of servers) indexes.add(Index);
+    }
+    expect(indexes.size).toBe(5);
+    isWriting = false;
+    expect(Math.min(...(await dc.clock.until(writers)))).toBeGreaterThan(5);
+  });
+
+  test.each([
+    ["follower", "set", "key", "changed"],
+    ["follower", "set", "another", "extra"],
+    ["leader", "delete", "key", "missing"],
+  ] as const)("finds a %s after a wrong %s of %s", async (role, op, Record, Difference) => {
+    await using dc = await startDatacenter("2");
+    await dc.call(dc.leader, "PUT /v1/kv/key", { body: "value" });
+    await dc.clock.run(1000);
+    dc.corrupt(dc[role], op, Record);
+    expect((await dc.verify()).filter(({ Status }) => Status !== "equal")).toMatchObject([
+      { Name: dc[role].name, Status: "different", Table: "kv", Record, Difference },
+    ]);
+  });
+
+  test("runs on the leader without a request, and reports a server until it is repaired", async () => {
+    await using dc = await startDatacenter("3");
+    const report = async () => {
+      await dc.clock.run(20_000);
+      type Named = readonly { Name: string; Value: number; Healthy: boolean }[];
+      const health = await dc.json<{ Servers: Named }>(
+        dc.leader,
+        "GET /v1/operator/autopilot/health",
+      );
+      const { Gauges } = await dc.json<{ Gauges: Named }>(dc.leader, "GET /v1/agent/metrics");
+      return [
+        health.Servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name),
+        Gauges.find(({ Name }) => Name.endsWith("verify.different"))?.Value,
+      ];
+    };
+    dc.corrupt(dc.follower, "set", "planted");
+    expect(await report()).toEqual([[], 0]);
+    await dc.clock.run(600_000);
+    expect(await report()).toEqual([[dc.follower.name], 1]);
+    // The restart applies the log again.
+    dc.datacenter.crash(dc.follower);
+    await dc.clock.until(dc.datacenter.restart(dc.follower));
+    await dc.clock.run(10_000);
+    await dc.verify();
+    expect(await report()).toEqual([[], 0]);
+  }, 120_000);
+
+  test("names a server that it cannot reach", async () => {
+    await using dc = await startDatacenter("4");
+    dc.datacenter.crash(dc.follower);
+    expect((await dc.verify()).filter(({ Status }) => Status !== "equal")).toMatchObject([
+      { Name: dc.follower.name, Status: "unknown", Error: expect.stringMatching(/./) },
+    ]);
+  });
+
+  test("tells a caller without permissions nothing, also on the servers' port", async () => {
+    await using dc = await startDatacenter("5");
+    expect((await dc.call(dc.client, "PUT /v1/operator/verify", { token: "" }))?.status).toBe(403);
+    const { connect: dial } = plaintextRpc(dc.datacenter.world.network.at("10.0.9.1"));
+    await using pool = new RpcPool({ clock: dc.clock, logger: noLogger, datacenter: "dc1", dial });
+    const server = { name: "follower", address: `${dc.follower.host}:8300` };
+    const Coordinator = (await dc.verify()).find(({ Name }) => Name === dc.leader.name)?.ID ?? "";
+    const request = { ID: "guessed", Coordinator, Index: 0, Table: "kv", Page: 0 };
+    for (const method of ["Replica.Open", "Replica.Hashes", "Replica.Records"] as const) {
+      await expect(dc.clock.until(pool.call(server, method, request))).rejects.toThrow(
+        "unknown verification",
+      );
+    }
+  });
+});
+
+describe("a server that cannot decode the log", () => {
+  test.each(["has stopped applying", "has never caught up"])(
+    "answers no stale reads itself when it %s",
+    async (fault) => {
+      await using dc = await startDatacenter("6");
+      if (fault === "has never caught up") dc.datacenter.crash(dc.follower);
+      const partition = dc.datacenter.links.partition([dc.follower.host], [dc.leader.host]);
+      await dc.call(dc.leader, "PUT /v1/kv/key", { body: "value" });
+      const index = dc.lastIndexOf(dc.leader);
+      // The other servers have stored this entry already.
+      using _refusal = vi
+        .spyOn(logCommand, "faultOfCommand")
+        .mockImplementation((data) =>
+          Buffer.from(data).includes("value") ? "unknown" : undefined,
+        );
+      partition[Symbol.dispose]();
+      await dc.clock.until(dc.datacenter.restart(dc.follower));
+      await dc.clock.run(15_000);
+      expect(dc.lastIndexOf(dc.follower)).toBeLessThan(index);
+      for (const path of ["kv/key", "catalog/service/consul", "snapshot"]) {
+        const response = await dc.call(dc.follower, `GET /v1/${path}?stale`);
+        expect(response, path).toMatchObject({ status: 500, body: "No cluster leader" });
+      }
+      // A client agent that has asked this server moves to another one.
+      expect((await dc.call(dc.client, "GET /v1/kv/key?stale"))?.status).not.toBe(404);
+      expect(await dc.call(dc.client, "GET /v1/kv/key?stale&raw")).toMatchObject({ body: "value" });
+    },
+  );
+});
+
+describe("a write that waits for a leader", () => {
+  test.each([
+    ["follower", "PUT /v1/kv/late", "", "/v1/kv/late"],
+    ["client", "PUT /v1/kv/late", "", "/v1/kv/late"],
+    ["client", "PUT /v1/txn", '[{"KV":{"Verb":"set","Key":"late"}}]', "/v1/kv/late"],
+    ["follower", "PUT /v1/acl/policy", '{"Name":"late"}', "/v1/acl/policy/name/late"],
+  ] as const)("is dropped with its caller: %s, %s", async (role, request, body, path) => {
+    await using dc = await startDatacenter("7");
+    dc.datacenter.crash(dc.leader);
+    const partition = dc.datacenter.links.partition([dc.follower.host], [dc.other.host]);
+    await dc.clock.run(30_000);
+    expect(await dc.call(dc[role], request, { body, timeoutMs: 300 })).toBeUndefined();
+    const patient = dc.send(dc[role], "PUT /v1/kv/patient");
+    await dc.clock.run(100);
+    partition[Symbol.dispose]();
+    expect(await dc.clock.until(patient)).toMatchObject({ status: 200 });
+    await dc.clock.run(10_000);
+    expect((await dc.call(dc.follower, `GET ${path}`))?.status).toBe(404);
+  });
+});

@@ -1,0 +1,51 @@
+/** `rollcall operator verify`: compares the state of all servers. */
+import { jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
+import { createApiClient } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { prefixErrors, type Command } from "../command.ts";
+import { formatTable } from "../table.ts";
+
+const decodeVerification = jsonDecoder(Verification, { unknown: "ignore" });
+
+export const operatorVerify: Command = {
+  name: "operator verify",
+  usage: `
+Usage: rollcall operator verify [options]
+
+  Compares the state of all servers at one index, and names the first record
+  that differs. Servers that run Consul are compared through their snapshots.
+  Needs a token with acl:write.
+
+  Exits with 0 if all servers are equal, with 2 if one differs, and with 1 if
+  one could not be compared.
+
+      $ rollcall operator verify`,
+  flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale")],
+  async run(context) {
+    using api = await createApiClient(context);
+    const { Tables, Servers } = await prefixErrors(
+      "Error verifying the servers",
+      api.fetch("PUT", "/v1/operator/verify").then(decodeVerification),
+    );
+    const tables = (Tables ?? [])
+      .filter(({ Records }) => Records > 0)
+      .map(({ Name, Records, Hash }) => [Name, String(Records), Hash]);
+    const servers = (Servers ?? []).map((server) => [
+      server.Name,
+      server.Status === "unknown" ? "-" : String(server.Index),
+      describe(server),
+    ]);
+    context.stdout(`${formatTable([["Table", "Records", "Hash"], ...tables])}\n\n`);
+    context.stdout(`${formatTable([["Server", "Index", "State"], ...servers])}\n`);
+    const statuses = new Set(Servers?.map(({ Status }) => Status));
+    if (statuses.has("different")) return 2;
+    return statuses.has("unknown") ? 1 : 0;
+  },
+};
+
+function describe(result: ReplicaResult): string {
+  const { Status, ComparedWith, Table, Record, Difference } = result;
+  if (Status === "equal") return "equal";
+  if (Status === "unknown") return `not compared: ${result.Error}`;
+  return `differs from ${ComparedWith}: ${Difference} record ${JSON.stringify(Record)} in ${Table}`;
+}

@@ -1,0 +1,75 @@
+/**
+ * The part of a verification that runs on each other server. Its replies name keys, and the daily verification has no token. So a server
+ * first asks the coordinator, at its address in the Raft configuration, whether the verification's random ID is its own.
+ */
+import { refused } from "../../errors/index.ts";
+import type { RecordHash, ReplicaRequest, TableHashes } from "../../model/index.ts";
+import { hashState, type HashedState } from "./state-hashes.ts";
+import { StateRecording, type RecordingOptions } from "./state-recording.ts";
+
+interface ReplicaSessionsOptions extends RecordingOptions {
+  /** Asks a server whether it coordinates the verification. */
+  readonly confirm: (request: ReplicaRequest) => Promise<boolean>;
+}
+
+interface Session {
+  readonly recording: StateRecording;
+  expiry: Disposable;
+  state?: HashedState;
+}
+
+/** For a coordinator that fails. A recording keeps every change in memory, a state only the records that were replaced since. */
+const RECORDING_TTL_MS = 30_000;
+export const STATE_TTL_MS = 600_000;
+
+export class ReplicaSessions implements Disposable {
+  readonly #options: ReplicaSessionsOptions;
+  /** By the ID of the verification. */
+  readonly #sessions = new Map<string, Session>();
+
+  constructor(options: ReplicaSessionsOptions) {
+    this.#options = options;
+  }
+
+  /** Starts to record. @returns the lowest index that `hashes` accepts */
+  async open(request: ReplicaRequest): Promise<number> {
+    if (!(await this.#options.confirm(request))) throw unknownVerification();
+    this.close(request);
+    const recording = new StateRecording(this.#options);
+    this.#sessions.set(request.ID, { recording, expiry: this.#expire(request, RECORDING_TTL_MS) });
+    return recording.firstIndex;
+  }
+
+  async hashes(request: ReplicaRequest): Promise<readonly TableHashes[]> {
+    const session = this.#sessions.get(request.ID);
+    if (session === undefined) throw unknownVerification();
+    session.expiry[Symbol.dispose]();
+    session.expiry = this.#expire(request, STATE_TTL_MS);
+    const tables = await session.recording.stateAt(request.Index);
+    session.state = await hashState(tables, this.#options.clock);
+    return session.state.tables;
+  }
+
+  async records({ ID, Table, Page }: ReplicaRequest): Promise<readonly RecordHash[]> {
+    const state = this.#sessions.get(ID)?.state;
+    if (state === undefined) throw unknownVerification();
+    return state.records(Table, Page);
+  }
+
+  close({ ID }: Pick<ReplicaRequest, "ID">): void {
+    const session = this.#sessions.get(ID);
+    this.#sessions.delete(ID);
+    session?.recording[Symbol.dispose]();
+    session?.expiry[Symbol.dispose]();
+  }
+
+  [Symbol.dispose](): void {
+    for (const ID of this.#sessions.keys()) this.close({ ID });
+  }
+
+  #expire(request: ReplicaRequest, afterMs: number): Disposable {
+    return this.#options.clock.after(afterMs, () => this.close(request));
+  }
+}
+
+const unknownVerification = (): Error => refused("unknown verification");

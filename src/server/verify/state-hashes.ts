@@ -1,0 +1,176 @@
+/**
+ * Hashes of a state, by table and by page of records, and the search for the first record in which two states differ.
+ *
+ * The hash of a record is the same whether a server has applied its commands, or restored it from a snapshot of Rollcall or Consul.
+ * So it leaves out what snapshots do not keep: the order of maps, empty fields, the indexes of nodes, and the indexes for blocking queries.
+ * It also ignores the case of a check's node, which Consul keeps as it was written.
+ */
+import { createHash } from "node:crypto";
+import { compareKeys, type RecordHash, type TableHashes } from "../../model/index.ts";
+import type { Clock } from "../../platform/index.ts";
+import { nonBlocking } from "../../raft/index.ts";
+import { indexRow, type Tables } from "../state/index.ts";
+
+/** The state of a server at one index. */
+export interface HashedState {
+  readonly tables: readonly TableHashes[];
+  /** Returns the records of a page; none if the table has no such page. */
+  records(table: string, page: number): Promise<readonly RecordHash[]>;
+}
+
+type Row = readonly [key: string, record: unknown];
+interface ComparedTable {
+  /** Returns the rows from a key on, in the order of their keys. */
+  readonly rowsFrom: (key: string) => Iterable<Row>;
+  /** Returns the part of a record that is compared; undefined if none is. */
+  readonly contentOf?: (row: Row) => unknown;
+  /** For tables whose keys are secrets. */
+  readonly nameOf?: (row: Row) => string;
+}
+
+/** Rows of the index table that decide the result of later commands. */
+const COUNTERS: ReadonlySet<string> = new Set([indexRow.aclBootstrap, indexRow.caSerial]);
+const SHOWN_ID_CHARS = 8;
+const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
+
+const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
+  nodes: { contentOf: ([, node]) => ({ ...(node as object), CreateIndex: 0, ModifyIndex: 0 }) },
+  checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
+  indexes: { contentOf: (row) => (COUNTERS.has(row[0]) ? row : undefined) },
+  sessions: { nameOf: shortId },
+  preparedQueries: { nameOf: shortId },
+  aclTokens: { nameOf: ([, token]) => (token as { AccessorID?: string }).AccessorID ?? "" },
+};
+
+function comparedTablesOf({ opaque, indexes, ...typed }: Tables): Map<string, ComparedTable> {
+  const maps = Object.entries({ ...typed, ...opaque, indexes: { rows: indexes } });
+  return new Map(
+    maps.map(([name, { rows }]) => [
+      name,
+      { rowsFrom: (key) => rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
+    ]),
+  );
+}
+
+/** A page ends with the record that reaches one of these sizes. Hashing it takes about a millisecond. */
+const PAGE_RECORDS = 256;
+const PAGE_CHARS = 256 * 1024;
+
+type Page = readonly { readonly row: Row; readonly text: string }[];
+
+function* pagesOf({ rowsFrom, contentOf }: ComparedTable, firstKey: string): Generator<Page> {
+  let page: Page[number][] = [];
+  let sizeChars = 0;
+  for (const row of rowsFrom(firstKey)) {
+    const content = contentOf === undefined ? row[1] : contentOf(row);
+    if (content === undefined) continue;
+    const text = canonicalText(content);
+    // The iterator reuses its pair.
+    page.push({ row: [row[0], row[1]], text });
+    sizeChars += text.length;
+    if (page.length < PAGE_RECORDS && sizeChars < PAGE_CHARS) continue;
+    yield page;
+    [page, sizeChars] = [[], 0];
+  }
+  if (page.length > 0) yield page;
+}
+
+/** Returns "" for a zero value of Go. @param keepsEmpty for metadata, where a key with an empty value matters */
+function canonicalText(value: unknown, keepsEmpty = false): string {
+  if (!value) return "";
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value !== "object") return String(value as number | bigint | boolean);
+  if (value instanceof Uint8Array) {
+    return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
+  }
+  if (Array.isArray(value)) {
+    return value.length === 0 ? "" : `[${value.map((item) => canonicalText(item)).join()}]`;
+  }
+  let fields = "";
+  for (const name of Object.keys(value).sort()) {
+    const text = canonicalText((value as Record<string, unknown>)[name], name.endsWith("Meta"));
+    if (text !== "" || keepsEmpty) fields += `${JSON.stringify(name)}:${text},`;
+  }
+  return fields === "" ? "" : `{${fields}}`;
+}
+
+const HASH_CHARS = 16;
+export const hashOf = (text: string): string =>
+  createHash("sha256").update(text).digest("hex").slice(0, HASH_CHARS);
+
+const SHOWN_KEY_CHARS = 512;
+const shownKey = ([key]: Row): string => key.slice(0, SHOWN_KEY_CHARS).replaceAll("\0", "/");
+
+/** Hashes tables that do not change, and yields to the event loop every few milliseconds. */
+export async function hashState(state: Tables, clock: Clock): Promise<HashedState> {
+  const compared = comparedTablesOf(state);
+  const tables: TableHashes[] = [];
+  const firstKeys = new Map<string, string[]>();
+  for (const [Name, table] of compared) {
+    const [Pages, keys]: [string[], string[]] = [[], []];
+    let Records = 0;
+    for await (const page of nonBlocking(pagesOf(table, ""), clock)) {
+      Pages.push(hashOf(page.map(({ text }) => text).join("\n")));
+      keys.push(page[0]?.row[0] ?? "");
+      Records += page.length;
+    }
+    tables.push({ Name, Records, Pages });
+    firstKeys.set(Name, keys);
+  }
+  return {
+    tables,
+    async records(name, number) {
+      const [table, firstKey] = [compared.get(name), firstKeys.get(name)?.[number]];
+      if (table === undefined || firstKey === undefined) return [];
+      const [page = []] = pagesOf(table, firstKey);
+      const { nameOf = shownKey } = table;
+      return page.map(({ row, text }) => ({ Key: row[0], Name: nameOf(row), Hash: hashOf(text) }));
+    },
+  };
+}
+
+export interface Difference {
+  readonly Table: string;
+  readonly Record: string;
+  readonly Difference: "missing" | "extra" | "changed";
+}
+
+/** Returns the first record of `actual` that differs from `expected`; undefined if they are equal. */
+export async function firstDifference(
+  expected: HashedState,
+  actual: HashedState,
+): Promise<Difference | undefined> {
+  const pagesIn = ({ tables }: HashedState, table: string): readonly string[] =>
+    tables.find(({ Name }) => Name === table)?.Pages ?? [];
+  for (const Table of new Set([...expected.tables, ...actual.tables].map(({ Name }) => Name))) {
+    const page = mismatchOf(pagesIn(expected, Table), pagesIn(actual, Table));
+    if (page === undefined) continue;
+    // All earlier pages are equal, so both pages start at the same position.
+    const [wanted, found] = [
+      await expected.records(Table, page),
+      await actual.records(Table, page),
+    ];
+    const hashesOf = (records: readonly RecordHash[]): string[] => records.map(({ Hash }) => Hash);
+    const at = mismatchOf(hashesOf(wanted), hashesOf(found)) ?? 0;
+    return { Table, ...describeMismatch(wanted[at], found[at]) };
+  }
+  return undefined;
+}
+
+/** Names the record with the lower key: the other state does not have it. */
+function describeMismatch(
+  wanted: RecordHash | undefined,
+  found: RecordHash | undefined,
+): Omit<Difference, "Table"> {
+  if (wanted === undefined) return { Record: found?.Name ?? "", Difference: "extra" };
+  const order = found === undefined ? -1 : compareKeys(wanted.Key, found.Key);
+  if (order > 0) return { Record: found?.Name ?? "", Difference: "extra" };
+  return { Record: wanted.Name, Difference: order === 0 ? "changed" : "missing" };
+}
+
+function mismatchOf(one: readonly string[], other: readonly string[]): number | undefined {
+  for (let at = 0; at < Math.max(one.length, other.length); at += 1) {
+    if (one[at] !== other[at]) return at;
+  }
+  return undefined;
+}

@@ -1,0 +1,86 @@
+/**
+ * Returns the state of a server at an index that is chosen later. Servers apply the log at different moments, so they first start to
+ * record, and then agree on an index that all recordings contain. This needs no log command, and so works with any leader.
+ */
+import { refused } from "../../errors/index.ts";
+import { pause, type Clock } from "../../platform/index.ts";
+import { nonBlocking } from "../../raft/index.ts";
+import type { RecordChange, Store, Tables } from "../state/index.ts";
+
+export interface RecordingOptions {
+  readonly clock: Clock;
+  readonly store: Store;
+  readonly appliedIndex: () => number;
+}
+
+const APPLY_TIMEOUT_MS = 10_000;
+const APPLY_POLL_MS = 20;
+const CHANGES_PER_STEP = 256;
+
+type AnyTable = RecordChange["table"];
+const listTables = ({ opaque, ...others }: Tables): readonly AnyTable[] =>
+  Object.values({ ...others, ...opaque });
+
+export class StateRecording implements Disposable {
+  /** The lowest index that `stateAt` accepts. */
+  readonly firstIndex: number;
+  readonly #options: RecordingOptions;
+  readonly #copy: Tables;
+  readonly #observation: Disposable;
+  readonly #ended = new AbortController();
+  readonly #commands: Readonly<{ index: number; changes: readonly RecordChange[] }>[] = [];
+  #liveTables: Tables | undefined;
+
+  constructor(options: RecordingOptions) {
+    const { store } = options;
+    this.#options = options;
+    this.firstIndex = store.lastIndex;
+    this.#copy = store.snapshot();
+    this.#observation = store.observe({
+      applied: (tables, index, changes) => {
+        this.#liveTables ??= { ...tables };
+        this.#commands.push({ index, changes });
+        return false;
+      },
+      restored: () => this[Symbol.dispose](),
+    });
+  }
+
+  /**
+   * Waits until the server has applied the index, and ends the recording.
+   * @throws {RollcallError} `request/refused` if it does not reach the index in time, or the recording has ended
+   */
+  async stateAt(index: number): Promise<Tables> {
+    const { clock, appliedIndex } = this.#options;
+    const { signal } = this.#ended;
+    const deadline = clock.now() + APPLY_TIMEOUT_MS;
+    while (appliedIndex() < index && clock.now() < deadline && !signal.aborted) {
+      await pause(clock, APPLY_POLL_MS, signal);
+    }
+    if (signal.aborted) throw refused("the verification was interrupted by a restore or a timeout");
+    this[Symbol.dispose]();
+    if (appliedIndex() < index) throw refused(`it has applied only index ${appliedIndex()}`);
+    for await (const _ of nonBlocking(this.#replay(index), clock));
+    return this.#copy;
+  }
+
+  [Symbol.dispose](): void {
+    this.#ended.abort();
+    this.#observation[Symbol.dispose]();
+  }
+
+  *#replay(lastIndex: number): Generator<void> {
+    const copies = listTables(this.#copy);
+    const copyOf = new Map(
+      listTables(this.#liveTables ?? this.#copy).map((table, at) => [table, copies[at]]),
+    );
+    let count = 0;
+    for (const { index, changes } of this.#commands.splice(0)) {
+      if (index > lastIndex) return;
+      for (const { table, key, next } of changes) {
+        copyOf.get(table)?.restore(key, next);
+        if (++count % CHANGES_PER_STEP === 0) yield;
+      }
+    }
+  }
+}

@@ -159,16 +159,16 @@ function keyFault(name: string): string | undefined {
   return faultOfRow(rows.find((row) => faultOfRow(row) === undefined) ?? first);
 }
 
-function faultOfRow({ effect, refusedBecause }: KeyRow): string | undefined {
-  if (refusedBecause !== undefined) return refusedBecause;
+function faultOfRow({ effect }: KeyRow): string | undefined {
   switch (effect.kind) {
     case "copied":
     case "derived":
     // These change nothing in Rollcall, for example because it never looks for updates.
     case "ignored":
       return undefined;
+    case "refused":
     case "unsupported":
-      return effect.consequence ?? "not implemented";
+      return effect.reason;
     case "enterprise":
       return "Consul Enterprise";
   }

@@ -1,8 +1,9 @@
 /** Generates the reference of the configuration keys from the table in config/keys.ts. */
 import { agentFlags } from "../src/config/index.ts";
 import { KEY_MEANINGS } from "../src/config/key-meanings.ts";
-import type { KeyRow, KeyType } from "../src/config/key-row.ts";
+import { hasEffect, type KeyRow, type KeyType } from "../src/config/key-row.ts";
 import { keyRow, KEYS } from "../src/config/keys.ts";
+import { isReloadable } from "../src/config/reloadable-keys.ts";
 import { markdownTable } from "./markdown-table.ts";
 
 const TYPE_NAMES: Readonly<Record<KeyType, string>> = {
@@ -36,7 +37,7 @@ export function configurationReference(): string {
     });
     return `### ${title}\n\n${markdownTable(["Key", "Value", "Default", "Meaning"], rows)}`;
   });
-  return [...sections, refusedKeys(), keysWithoutEffect()].join("\n\n");
+  return [...sections, reloadableKeys(), refusedKeys(), keysWithoutEffect()].join("\n\n");
 }
 
 function defaultOf({ default: value }: KeyRow): string {
@@ -50,34 +51,46 @@ function flagOf(key: string): string {
   return flag === undefined ? "" : ` Flag: \`-${flag.name}\``;
 }
 
+function reloadableKeys(): string {
+  const keys = KEYS.filter((row) => hasEffect(row) && isReloadable(row.key));
+  return `### Keys that a reload changes
+
+\`rollcall reload\` and SIGHUP apply these keys. All others need a restart, and the agent logs a warning that names the changed ones.
+
+${formatKeys(keys)}`;
+}
+
 function refusedKeys(): string {
-  const rows = KEYS.flatMap(({ key, refusedBecause }) =>
-    refusedBecause === undefined ? [] : [[`\`${key}\``, refusedBecause]],
-  );
   return `### Keys with which the agent does not start
 
-These keys enable a protection that Rollcall does not have yet. An agent that ignored them would be less secure than its configuration
-says, so it does not start, and \`rollcall validate\` fails. The value \`false\` is accepted.
+Rollcall cannot honor these keys, so the agent does not start with them, and \`rollcall validate\` fails. Consul's default value is accepted.
 
-${markdownTable(["Key", "Reason"], rows)}`;
+${reasonTable("refused")}`;
 }
 
 function keysWithoutEffect(): string {
-  const rows = KEYS.flatMap(({ key, effect, refusedBecause }) => {
-    if (refusedBecause !== undefined) return [];
-    if (effect.kind === "unsupported") {
-      return [[`\`${key}\``, effect.consequence ?? "not implemented"]];
-    }
-    return effect.kind === "enterprise" ? [[`\`${key}\``, "Consul Enterprise only"]] : [];
-  });
-  const ignored = KEYS.filter(({ effect }) => effect.kind === "ignored").map(
-    ({ key }) => `\`${key}\``,
-  );
   return `### Keys without effect
 
 The agent accepts these keys, so that existing Consul configurations work, and logs a warning for each one in use.
 
-${markdownTable(["Key", "Consequence"], rows)}
+${reasonTable("unsupported", "enterprise")}
 
-The agent ignores these keys without a warning: ${ignored.join(", ")}.`;
+The agent ignores these keys without a warning.
+
+${reasonTable("ignored")}`;
 }
+
+/** Returns one row for each reason. */
+function reasonTable(...kinds: readonly KeyRow["effect"]["kind"][]): string {
+  const rows = KEYS.filter(({ effect }) => kinds.includes(effect.kind));
+  const reasonOf = ({ effect }: KeyRow): string =>
+    "reason" in effect ? effect.reason : "it needs Consul Enterprise";
+  const table = [...new Set(rows.map(reasonOf))].map((reason) => [
+    formatKeys(rows.filter((row) => reasonOf(row) === reason)),
+    reason,
+  ]);
+  return markdownTable(["Keys", "Reason"], table);
+}
+
+const formatKeys = (rows: readonly KeyRow[]): string =>
+  rows.map(({ key }) => `\`${key}\``).join(", ");

@@ -1,6 +1,7 @@
 /** Generates the type of the settings of an embedded agent: the configuration keys that have an effect. */
 import type { Shape } from "../src/config/decode.ts";
 import { KEY_MEANINGS } from "../src/config/key-meanings.ts";
+import { hasEffect } from "../src/config/key-row.ts";
 import { CONFIG_SHAPE, KEYS } from "../src/config/keys.ts";
 import { indented, propertyName } from "./record-types.ts";
 
@@ -23,11 +24,7 @@ const MEANINGS: Readonly<Record<string, string>> = Object.assign(
 );
 
 /** The keys that have an effect, with their defaults. */
-const EFFECTIVE = new Map(
-  KEYS.filter(({ effect }) => effect.kind === "copied" || effect.kind === "derived").map(
-    (row) => [row.key, row.default] as const,
-  ),
-);
+const EFFECTIVE = new Map(KEYS.filter(hasEffect).map((row) => [row.key, row.default] as const));
 
 /** @param path prefix of the keys, with a trailing dot; undefined inside a value, where all fields have an effect */
 function typeOf(shape: Shape, path: string | undefined): string {

@@ -48,6 +48,8 @@ rest() {
   scripts/tools.sh chromium debootstrap iptables wine
   PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/smoke.test.ts
   run_tests simulations --project simulations
+  # The tests of each configuration key must fail without it.
+  KEY_EFFECTS=1 run_tests key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)
   # Without FUZZ_RUNS each test has its own number of runs, up to 100,000.
   run_tests fuzz --project unit $(grep -rl FUZZ_RUNS src)
 }

@@ -51,7 +51,9 @@ const FILES_READ_MS = 21_000;
 const FILES = 'ca_file = "/tls/ca.pem" cert_file = "/tls/cert.pem" key_file = "/tls/key.pem"';
 const VERIFY = "verify_incoming = true verify_outgoing = true verify_server_hostname = true";
 const COMMON =
-  "ports { serf_wan = -1 dns = -1 } disable_coordinates = true performance { raft_multiplier = 2 }";
+  "ports { serf_wan = -1 dns = -1 } disable_coordinates = true performance { raft_multiplier = 2 } " +
+  // Clocks jump by weeks before a restart.
+  'server_rejoin_age_max = "87600h"';
 const KINDS = {
   server: `${COMMON} ${FILES} ${VERIFY} bootstrap_expect = 3 auto_encrypt { allow_tls = true }`,
   client: `${COMMON} ${FILES} ${VERIFY}`,

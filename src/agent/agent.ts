@@ -25,6 +25,7 @@ import { checkDnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
 import { readGauges } from "./gauges.ts";
 import type { PoolName } from "./gossip-pool.ts";
+import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { openRegistrationStore } from "./local/registration-store.ts";
@@ -94,6 +95,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (!devMode) await serverModule?.refuseConsulLog(platform.disk, dataDir);
   // First, so that it is released last.
   if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
+  const isDurableServer = given.loaded.config.server && !devMode;
+  if (isDurableServer) await validateLastSeen(platform, given.loaded.config);
   const tls = await startTls(given, logger);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
   scope.use(logConnectionLimit(platform, logger.named("connections")));
@@ -130,6 +133,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
       serverRules,
     }),
   );
+  if (isDurableServer) scope.use(recordLastSeen(platform, logger, config));
   setGauges(() => [...readGauges(platform.host, pools, role), ...expiryGauges(platform, tls)]);
   const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls });
   later.delegate = core.agentDelegate;

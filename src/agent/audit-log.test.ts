@@ -64,3 +64,13 @@ test("audit.enabled: writes and denied requests go to the files of audit.sink, w
   for (const secret of [ROOT, SECRET, "value"]) expect(lines.join("")).not.toContain(secret);
   expect(events[0]?.request).toMatchObject({ user_agent: "test", host: "test" });
 });
+
+test("rotate_duration and rotate_max_files rotate the files of a sink, and delete old ones", async () => {
+  const sink = 'path = "/audit/audit.json" rotate_duration = "1m" rotate_max_files = 1';
+  await using agent = await startTestAgent(`audit { enabled = true sink "all" { ${sink} } }`);
+  for (let i = 0; i < 4; i++) {
+    await agent.put("/v1/kv/a", "1");
+    await agent.platform.clock.run(61_000);
+  }
+  expect(await agent.platform.disk.list("/audit")).toHaveLength(2);
+});

@@ -70,6 +70,7 @@ export function startClient(options: ClientOptions): Client {
       dial: tls.connect,
       onGoAway: (server) => servers.demote(server),
       onRefused: tls.refused,
+      timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
     }),
   );
   scope.use(tls.onChange("dialer", () => pool.replaceConnections()));

@@ -85,7 +85,7 @@ test("returns configured values, also of settings without an effect", async () =
 test("hides secrets at any depth", async () => {
   const own = await debugConfigFor(
     '-hcl=acl { tokens { default = "s3cret-1" master = "s3cret-2" } } encrypt = "pUqJrVyVRj5jsiYEkM/tFQ=="',
-    '-hcl=telemetry { circonus_api_token = "s3cret-3" } service { name = "web" token = "s3cret-4" }',
+    '-hcl=acl { tokens { replication = "s3cret-3" } } service { name = "web" token = "s3cret-4" }',
     '-hcl=check { name = "c" http = "http://h/" interval = "1s" header { Authorization = ["Bearer s3cret-6"] } }',
     `-hcl=watches = [{ type = "checks" handler_type = "http" http_handler_config {
       path = "http://user:s3cret-7@h/?token=s3cret-8" header { Authorization = ["Bearer s3cret-9"] } } }]`,

@@ -202,7 +202,7 @@ function identity(config: RuntimeConfig, nodeId: string, version: string): objec
     DataDir: config.dataDir,
     Datacenter: config.datacenter,
     DevMode: config.devMode,
-    DisableHostNodeID: true,
+    DisableHostNodeID: config.disableHostNodeId,
     DisableRemoteExec: config.disableRemoteExec,
     EnableDebug: config.enableDebug,
     EnableLocalScriptChecks: config.enableLocalScriptChecks,

@@ -1,4 +1,5 @@
 /** This agent's node: its ID and its record in the catalog. */
+import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
@@ -35,17 +36,38 @@ export async function readNodeId(
  */
 export async function loadNodeId(
   { disk, random }: Pick<Platform, "disk" | "random">,
-  source: NodeIdSource,
+  source: NodeIdSource & { readonly disableHostNodeId?: boolean },
 ): Promise<string> {
   const known = await readNodeId(disk, source);
   if (known !== undefined) return known;
-  const created = createUuid(random.bytes(16));
+  const ofHost = source.disableHostNodeId === false ? await hostNodeId(disk) : undefined;
+  const created = ofHost ?? createUuid(random.bytes(16));
   const { dataDir } = source;
   if (dataDir === "") return created;
   await disk.makeDirectory(dataDir);
   const bytes = new TextEncoder().encode(created);
   await disk.replace(nodeIdPath(dataDir), bytes, { mode: FILE_MODE });
   return created;
+}
+
+/** Files with an ID of a Linux machine, in Consul's order. Only root can read the first one. */
+const HOST_ID_FILES = [
+  "/sys/class/dmi/id/product_uuid",
+  "/etc/machine-id",
+  "/proc/sys/kernel/random/boot_id",
+];
+
+/** Returns the node ID that Consul derives from the ID of this machine; undefined if it has none. */
+async function hostNodeId(disk: Disk): Promise<string | undefined> {
+  const withDashes = (hex: string): string =>
+    hex.replace(/^(\w{8})(\w{4})(\w{4})(\w{4})(\w{12})$/, "$1-$2-$3-$4-$5");
+  for (const path of HOST_ID_FILES) {
+    const text = new TextDecoder().decode(await disk.read(path).catch(() => undefined));
+    const id = withDashes(text.trim().toLowerCase());
+    if (validateUuid(id) !== undefined) continue;
+    return withDashes(createHash("sha512").update(id).digest("hex").slice(0, 32));
+  }
+  return undefined;
 }
 
 const nodeIdPath = (dataDir: string): string => join(dataDir, "node-id");

@@ -1,6 +1,6 @@
 /** Reloads the configuration of a running agent. */
 import type { RuntimeConfig } from "../config/index.ts";
-import { withReloadableKeys } from "../config/index.ts";
+import { keysNeedingRestart, withReloadableKeys } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { parseLogLevel, type Platform } from "../platform/index.ts";
 import { registerConfigured } from "./local/load-registrations.ts";
@@ -30,6 +30,8 @@ export async function reloadConfig(
   );
   const loadedTls = await reloadTls(platform, config);
   for (const warning of next.warnings) logger.warn(warning);
+  const keys = keysNeedingRestart(options.loaded, next).join(", ");
+  if (keys !== "") logger.warn("Changed keys need a restart of the agent to take effect", { keys });
   core.replaceConfig(config);
   core.tls.replace(loadedTls);
   options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");

@@ -298,3 +298,17 @@ test("limits.kv_versions is the number of versions that servers keep of a key", 
     else expect(await versions).toHaveLength(count);
   }
 });
+
+test("limits.rpc_client_timeout ends a call to a server that does not respond, but no blocking query", async () => {
+  const timeouts = 'limits { rpc_client_timeout = "1s" } performance { rpc_hold_timeout = "1ms" }';
+  await using cluster = await startAgentCluster(3, timeouts);
+  const { clock, network } = cluster.world;
+  const leader = await cluster.leader();
+  const [follower = leader] = othersThan(cluster.agents, leader);
+  const send = (path: string) => clock.until(follower.send({ path }, follower.host));
+  expect((await send("/v1/kv/a?index=999&wait=5s")).status).toBe(404);
+  using _partition = network.links.partition([follower.host], [leader.host]);
+  const startedAt = clock.now();
+  expect((await send("/v1/kv/a")).body).toContain("i/o deadline reached");
+  expect(clock.now() - startedAt).toBeLessThan(2000);
+});

@@ -5,9 +5,11 @@
 import { expect, test } from "vitest";
 import { headerOf } from "../http/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "./testkit.ts";
+import { startTestAgent, writeFile, type TestAgent } from "./testkit.ts";
 
 const NODE_ID = "11111111-2222-4333-8444-555555555555";
+/** The ID that Consul 1.16.4 derives from the machine ID in the test. */
+const HOST_NODE_ID = "60707c5c-93a3-5790-6fe1-18861b0fb271";
 
 interface Self {
   readonly Config: Readonly<Record<string, unknown>>;
@@ -84,6 +86,17 @@ test("datacenter, primary_datacenter, node_name, node_id and node_meta identify 
   expect(Config).toMatchObject({ NodeName: "db-7", NodeID: NODE_ID, Datacenter: "berlin" });
   expect(DebugConfig).toMatchObject({ PrimaryDatacenter: "main" });
   expect(Meta).toMatchObject({ rack: "r7" });
+});
+
+test("disable_host_node_id = false derives the node ID from the ID of the machine, as Consul does", async () => {
+  const idOf = async (hcl: string): Promise<string> => {
+    const platform = simPlatform({ seed: hcl });
+    await writeFile(platform, "/etc/machine-id", "0123456789abcdef0123456789abcdef\n");
+    await using running = await startTestAgent(hcl, { platform });
+    return running.agent.nodeId;
+  };
+  expect(await idOf("disable_host_node_id = false")).toBe(HOST_NODE_ID);
+  expect(await idOf("")).not.toBe(HOST_NODE_ID);
 });
 
 test("acl_datacenter is the deprecated name of primary_datacenter", async () => {
@@ -370,6 +383,33 @@ test("limits.http_max_conns_per_client, limits.kv_max_value_size and limits.txn_
   first.destroy();
   await clock.settle();
   expect((await running.send({ path: "/v1/status/leader" })).status).toBe(200);
+});
+
+test("limits.https_handshake_timeout closes a silent connection", async () => {
+  await using running = await startTestAgent(
+    'ports { https = 8501 } limits { https_handshake_timeout = "2s" }',
+  );
+  const { network, clock } = running.platform;
+  const { signal } = new AbortController();
+  const stream = (await network.connect({ host: "127.0.0.1", port: 8501 }, { signal })).resume();
+  await clock.run(1900);
+  expect(stream.readableEnded || stream.destroyed).toBe(false);
+  await clock.run(200);
+  expect(stream.readableEnded || stream.destroyed).toBe(true);
+});
+
+test("api_compatibility 1.8 omits what later releases added", async () => {
+  const policyWith = async (hcl: string): Promise<string | undefined> => {
+    await using running = await startTestAgent(hcl);
+    return headerOf(
+      await running.send({ path: "/v1/status/leader" }),
+      "X-Consul-Default-Acl-Policy",
+    );
+  };
+  expect([await policyWith(""), await policyWith('api_compatibility = "1.8"')]).toEqual([
+    "allow",
+    undefined,
+  ]);
 });
 
 test("service, services, check and checks are registered", async () => {

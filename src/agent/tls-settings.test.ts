@@ -1,9 +1,7 @@
-/**
- * The effect of the `tls` block on each port of a complete agent: tls.grpc.ca_file, tls.grpc.ca_path, tls.grpc.cert_file, tls.grpc.key_file,
- * tls.grpc.tls_min_version, tls.grpc.tls_cipher_suites, tls.grpc.verify_incoming, tls.grpc.use_auto_cert.
- */
+/** The effect of the `tls` block on each port of a complete agent. */
 import { once } from "node:events";
 import { expect, test } from "vitest";
+import { loadConfig } from "../config/index.ts";
 import type { TlsContext } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { pem } from "../tls/testkit.ts";
@@ -92,6 +90,28 @@ test.each(LISTENERS)("tls.%s has authorities of its own", async (listener) => {
   ]);
 });
 
+test.each(["defaults", ...LISTENERS] as const)(
+  "tls.%s has a version and cipher suites of its own",
+  async (block) => {
+    const suite = "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256";
+    const hcl = `tls { ${block} { tls_min_version = "TLSv1_1" tls_cipher_suites = "${suite}" } }`;
+    await using agent = await start(`${FILES} ports { https = 8501 } ${hcl}`);
+    const { network } = agent.platform;
+    const secureAccepted = network.secureAccepted.bind(network);
+    const used: string[] = [];
+    network.secureAccepted = (stream, options) => {
+      const { minVersion, ciphers = "" } = options.tls.context;
+      used.push(`${minVersion} ${ciphers.includes(":ECDHE-ECDSA-CHACHA20-POLY1305:")}`);
+      return secureAccepted(stream, options);
+    };
+    for (const listener of LISTENERS) await accepts(agent, listener);
+    const isChanged = (listener: Listener): boolean => block === "defaults" || block === listener;
+    expect(used).toEqual(
+      LISTENERS.map((one) => (isChanged(one) ? "TLSv1.1 true" : "TLSv1.2 false")),
+    );
+  },
+);
+
 test("a server with a certificate serves gRPC on port 8503 by default", async () => {
   await using server = await start(`tls { defaults { ${FILES} } }`);
   expect(await accepts(server, "grpc")).toBe(true);
@@ -117,7 +137,11 @@ test.each([
   "tls { grpc { use_auto_cert = true } } auto_encrypt { tls = true }",
 ])("refuses ports.grpc, which would lose TLS, with %s", async (hcl) => {
   const argv = ["-data-dir=/data", "-bind=127.0.0.1", "-grpc-port=8502"];
-  await expect(start(hcl, argv)).rejects.toThrow(/no longer supports TLS.*ports\.grpc_tls/);
+  const loading = loadConfig({
+    argv: [...argv, `-hcl=${hcl}`],
+    platform: simPlatform({ seed: 1 }),
+  });
+  await expect(loading).rejects.toThrow(/no longer supports TLS.*ports\.grpc_tls/);
 });
 
 test("ports.grpc is plaintext beside a certificate if ports.grpc_tls is set", async () => {

@@ -298,6 +298,20 @@ test.each([
   expect(output.stdout).toContain(`[ERROR] agent: Error starting agent: error="${reason}"`);
 });
 
+test.each([
+  ["-log-rotate-bytes=1 -log-rotate-max-files=2", 3],
+  ["-log-rotate-duration=1m", 2],
+])("%s leaves %i log files", async (flags, count) => {
+  const platform = createPlatform();
+  await platform.disk.makeDirectory("/log");
+  const agent = start(platform, "-dev", "-log-file=/log/", ...flags.split(" "));
+  await agent.waitUntilRunning();
+  await platform.clock.run(90_000);
+  agent.signals.get("SIGTERM")?.();
+  await agent.exitCode();
+  expect(await platform.disk.list("/log")).toHaveLength(count);
+});
+
 test("reports an invalid log_file before the agent starts", async () => {
   const { output, exitCode } = start(createPlatform(), "-dev", "-log-file=/none/a.log");
   expect(await exitCode()).toBe(1);
@@ -317,6 +331,8 @@ test("enable_syslog: sends each log line to syslog, with syslog_facility", async
   expect(await exitCode()).toBe(1);
   const lines = output.stdout.match(/^ {4}\d{4}-.*/gm)?.map((line) => line.trim());
   expect(lines?.length).toBeGreaterThan(5);
-  expect(syslog.slice(0, -1).map((line) => line.replace(/^<1\d\d>/, "").trim())).toEqual(lines);
+  expect(
+    syslog.slice(0, -1).map((line) => line.replace(/^<(13[6-9]|14[0-3])>/, "").trim()),
+  ).toEqual(lines);
   expect(syslog.at(-1)).toBe("end");
 });

@@ -37,7 +37,7 @@ async function validate({ format, text }: Recorded): Promise<string> {
   try {
     const { warnings } = await loadConfigFiles([`/etc/a.${format}`], { platform });
     const reported = warnings.filter(
-      (warning) => !warning.includes("has no effect in this version"),
+      (warning) => !/has no effect in this version|only the last value applies/.test(warning),
     );
     return ["Configuration is valid!", ...reported].join("\n");
   } catch (error) {

@@ -12,6 +12,7 @@ import {
   plainMap,
   toPlain,
   type MapValue,
+  type OnRepeatedKey,
   type Plain,
   type PlainMap,
   type Value,
@@ -52,11 +53,16 @@ export interface Decoded {
 }
 
 /**
+ * @param onRepeatedKey called for a key that occurs in upper and in lower case
  * @returns the fields of the document that are not null
  * @throws {RollcallError} `config/invalid`: `1 error(s) decoding:⏎⏎* 'ports.http' expected type 'int', …`
  */
-export function decode(document: MapValue, shape: StructShape): Decoded {
-  const context: Context = { errors: [], unknown: [] };
+export function decode(
+  document: MapValue,
+  shape: StructShape,
+  onRepeatedKey?: OnRepeatedKey,
+): Decoded {
+  const context: Context = { errors: [], unknown: [], onRepeatedKey };
   const value = decodeStruct(document, shape, "", context);
   if (context.errors.length > 0) throw decodeError(context.errors);
   return { value, unknown: context.unknown };
@@ -91,6 +97,7 @@ export function combineErrors(errors: readonly string[]): RollcallError {
 interface Context {
   readonly errors: string[];
   readonly unknown: UnknownKey[];
+  readonly onRepeatedKey: OnRepeatedKey | undefined;
 }
 
 function decodeValue(given: Value, shape: Shape, path: string, context: Context): Plain {
@@ -190,6 +197,7 @@ function decodeStruct(
     const lower = key.toLowerCase();
     const name = Object.hasOwn(fields, key) ? key : byLowerCase.get(lower);
     const aliased = Object.hasOwn(aliases, lower) ? aliases[lower] : undefined;
+    if (name !== undefined && given.has(name)) context.onRepeatedKey?.(name);
     if (name !== undefined) given.set(name, item);
     else if (aliased === undefined) unknownKeys.push(key);
     // The own name of a field overrides an alias, in any order.

@@ -5,7 +5,9 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import {
+  checksOfService,
   goQuote,
+  sidecarDefinition,
   validateServiceDefinition,
   type CheckDefinition,
   type ConnectProxyConfig,
@@ -96,7 +98,10 @@ const proxy = struct({
   local_service_port: "int",
   local_service_socket_path: "string",
   mode: "string",
-  transparent_proxy: anyMap,
+  transparent_proxy: struct(
+    { outbound_listener_port: "int", dialed_directly: "bool" },
+    { outboundlistenerport: "outbound_listener_port", dialeddirectly: "dialed_directly" },
+  ),
   mutual_tls_mode: "string",
   access_logs: anyMap,
   envoy_extensions: listOf(anyMap),
@@ -375,4 +380,32 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
     EnvoyExtensions:
       block["envoy_extensions"] === undefined ? null : list(block["envoy_extensions"]),
   };
+}
+
+/** Returns a warning for each ID of several services or checks: the agent registers only one of them. */
+export function repeatedIdWarnings(definitions: {
+  readonly services: readonly ServiceDefinition[];
+  readonly checks: readonly CheckDefinition[];
+}): readonly string[] {
+  const services = definitions.services.flatMap((one) =>
+    [one, sidecarDefinition(one) ?? []].flat(),
+  );
+  const checks = [...services.flatMap(checksOfService), ...definitions.checks];
+  const warningsOf = (kind: string, ids: readonly string[]): string[] => {
+    const seen = new Set<string>();
+    const repeated = new Set(ids.filter((id) => id !== "" && seen.size === seen.add(id).size));
+    return [...repeated].map(
+      (id) => `more than one ${kind} has the ID ${goQuote(id)}: only the last one is registered`,
+    );
+  };
+  return [
+    ...warningsOf(
+      "service",
+      services.map(({ ID, Name }) => ID || Name),
+    ),
+    ...warningsOf(
+      "check",
+      checks.map(({ CheckID, Name }) => CheckID || Name),
+    ),
+  ];
 }

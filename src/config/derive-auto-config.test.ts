@@ -71,6 +71,7 @@ test.each([
     enabled = true static { ${name} = ${value} claim_assertions = ["value.n == \\"\${node}\\""] }
   } }`);
   expect(config.autoConfig.authorization?.jwt).toMatchObject(expected);
+  expect(config.autoConfig.authorization?.claimAssertions).toEqual(['value.n == "${node}"']);
   expect(config.connect.isEnabled).toBe(true);
 });
 

@@ -14,7 +14,13 @@ import { defaultGrpcPorts, deriveTls, wantsGrpcTls } from "./derive-tls.ts";
 import { deriveAutoConfig } from "./derive-auto-config.ts";
 import { deriveAudit } from "./derive-audit.ts";
 import { deriveConnect } from "./derive-connect.ts";
-import { checkDefinition, serviceDefinition, type Diagnostics, textOf } from "./definitions.ts";
+import {
+  checkDefinition,
+  repeatedIdWarnings,
+  serviceDefinition,
+  type Diagnostics,
+  textOf,
+} from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
 import { KEYS } from "./keys.ts";
 import type { KeyRow, RuntimePath } from "./key-row.ts";
@@ -85,7 +91,8 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   return {
     config: { ...copied, ...derived } as RuntimeConfig,
     debugConfig: () => formatSettings(settings),
-    warnings: findings.warnings,
+    given: settings.given,
+    warnings: [...findings.warnings, ...repeatedIdWarnings(derived)],
   };
 }
 

@@ -51,6 +51,19 @@ test("connect.ca_config has the names of the API", async () => {
   expect(warnings).toEqual([expect.stringContaining("connect.ca_config.other has no effect")]);
 });
 
+test.each([
+  ["private_key", "PrivateKey"],
+  ["private_key_type", "PrivateKeyType"],
+  ["root_cert", "RootCert"],
+  ["root_cert_ttl", "RootCertTTL"],
+  ["intermediate_cert_ttl", "IntermediateCertTTL"],
+  ["csr_max_per_second", "CSRMaxPerSecond"],
+  ["csr_max_concurrent", "CSRMaxConcurrent"],
+])("connect.ca_config.%s is the setting %s of the authority", async (key, name) => {
+  const { config } = await load("-server", `-hcl=connect { ca_config { ${key} = "1" } }`);
+  expect(config.connect.caConfig).toEqual({ [name]: "1" });
+});
+
 test.each(["vault", "aws-pca"])("refuses connect.ca_provider %s", async (provider) => {
   await expect(load("-server", `-hcl=connect { ca_provider = "${provider}" }`)).rejects.toThrow(
     `connect.ca_provider "${provider}" is not supported`,

@@ -9,7 +9,8 @@ export {
   type LoadOptions,
   type ReceivedSettings,
 } from "./load-config.ts";
-export { withReloadableKeys, withTokens } from "./runtime-config.ts";
+export { keysNeedingRestart, withReloadableKeys } from "./reloadable-keys.ts";
+export { withTokens } from "./runtime-config.ts";
 export type * from "./runtime-config.ts";
 export { syslogFacility } from "./syslog-facility.ts";
 export { hideSecrets, withoutSecretParts, withoutSecrets } from "./hide-secrets.ts";

@@ -50,6 +50,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     node_name: "Name of the node, unique in its datacenter. Default: the hostname.",
     node_id:
       "UUID of the node. Default: the one in `<data_dir>/node-id`, created at the first start.",
+    disable_host_node_id:
+      "If false, the first start derives the node ID from the ID of the machine (Linux only).",
     node_meta: "Metadata of the node, as key/value pairs. Select nodes by it with `?node-meta=`.",
     server: "Runs the agent as a server, which stores the catalog and the KV store.",
     bootstrap: "Lets the server elect itself leader. Only for a datacenter with a single server.",
@@ -69,8 +71,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
   },
   "Access control": {
     "acl.enabled": "Requires tokens with permissions. Set it on all agents of a datacenter.",
-    "acl.default_policy":
-      "Decision if no rule matches: `allow` or `deny`. A reload changes it at once.",
+    "acl.default_policy": "Decision if no rule matches: `allow` or `deny`.",
     "acl.down_policy":
       "Permissions while a token cannot be resolved, because no server or primary datacenter responds: `extend-cache` (known tokens keep theirs, others have none), `deny` or `allow`. `async-cache` is like `extend-cache`, and always refreshes known tokens in the background.",
     "acl.token_ttl":
@@ -217,9 +218,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     start_join_wan: "Servers of other datacenters to join once at startup.",
     encrypt: "Gossip encryption key: 16, 24 or 32 bytes in Base64, from `rollcall keygen`.",
     encrypt_verify_incoming:
-      "Rejects unencrypted gossip. Set to false only while you roll out encryption. A reload changes it at once.",
+      "Rejects unencrypted gossip. Set to false only while you roll out encryption.",
     encrypt_verify_outgoing:
-      "Encrypts outgoing gossip. Set to false only while you roll out encryption. A reload changes it at once.",
+      "Encrypts outgoing gossip. Set to false only while you roll out encryption.",
     disable_keyring_file: "Keeps gossip keys in memory instead of a file.",
     serf_lan: "Address to bind LAN gossip to. Default: `bind_addr`.",
     serf_wan: "Address to bind WAN gossip to. Default: `bind_addr`.",
@@ -238,6 +239,10 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
       "Multiplies Raft's timeouts. 1 detects a failed leader fastest, 5 suits small machines, 10 is the maximum.",
     "performance.rpc_hold_timeout": "Time that an RPC waits for a leader before it fails.",
     "performance.leave_drain_time": "Time that a server continues to respond after it left.",
+    server_rejoin_age_max:
+      "A server that was stopped for longer does not start, since its cluster may have been replaced. At least `6h`.",
+    "limits.rpc_client_timeout":
+      "Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works.",
     raft_snapshot_threshold: "Number of new log entries that trigger a snapshot.",
     raft_snapshot_interval: "Time between checks of `raft_snapshot_threshold`.",
     raft_trailing_logs:

@@ -49,12 +49,14 @@ type Effect =
   | Readonly<{ kind: "copied"; into: RuntimePath }>
   /** derive-config.ts computes a setting from it. */
   | Readonly<{ kind: "derived" }>
-  /** The feature is not implemented. Using the key logs a warning, with `consequence` if that matters. */
-  | Readonly<{ kind: "unsupported"; consequence?: string }>
-  /** Consul Enterprise only. Using the key logs Consul's warning. */
+  /** The agent cannot honor it, so it does not start unless the key has its default. */
+  | Readonly<{ kind: "refused"; reason: string }>
+  /** Has no effect, which is harmless for `reason`. Using the key logs a warning. */
+  | Readonly<{ kind: "unsupported"; reason: string }>
+  /** Has no effect, as in Consul's community edition. Using the key logs Consul's warning. */
   | Readonly<{ kind: "enterprise" }>
-  /** Has no effect, and needs none. */
-  | Readonly<{ kind: "ignored" }>;
+  /** Has no effect, and needs none for `reason`. */
+  | Readonly<{ kind: "ignored"; reason: string }>;
 
 export interface KeyRow {
   readonly key: string;
@@ -62,8 +64,6 @@ export interface KeyRow {
   /** Undefined: Go's zero value, which is "" for a duration. */
   readonly default: Plain | undefined;
   readonly effect: Effect;
-  /** Set if using the key is an error (keys-without-effect.ts): says which protection the agent would lack. */
-  readonly refusedBecause?: string;
 }
 
 type Default = Plain | undefined;
@@ -74,31 +74,20 @@ export const copied = (key: string, type: KeyType, initial: Default, into: Runti
 export const derived = (key: string, type: KeyType, initial?: Plain): KeyRow =>
   rowOf(key, type, initial, { kind: "derived" });
 
-export const unsupported = (
-  key: string,
-  type: KeyType,
-  initial?: Plain,
-  consequence?: string,
-): KeyRow =>
-  rowOf(key, type, initial, {
-    kind: "unsupported",
-    ...(consequence === undefined ? {} : { consequence }),
-  });
+export const refused = (key: string, type: KeyType, initial: Default, reason: string): KeyRow =>
+  rowOf(key, type, initial, { kind: "refused", reason });
+
+export const unsupported = (key: string, type: KeyType, initial: Default, reason: string): KeyRow =>
+  rowOf(key, type, initial, { kind: "unsupported", reason });
 
 export const enterprise = (key: string, type: KeyType): KeyRow =>
   rowOf(key, type, undefined, { kind: "enterprise" });
 
-export const ignored = (key: string, type: KeyType): KeyRow =>
-  rowOf(key, type, undefined, { kind: "ignored" });
+export const ignored = (key: string, type: KeyType, reason: string): KeyRow =>
+  rowOf(key, type, undefined, { kind: "ignored", reason });
 
-/**
- * Marks a key that asks for a protection which is not implemented. An agent that ignored it would be less secure than its
- * configuration says, so it does not start. Remove the mark when the key has its effect.
- */
-export const refused = (because: string, row: KeyRow): KeyRow => ({
-  ...row,
-  refusedBecause: because,
-});
+export const hasEffect = ({ effect }: KeyRow): boolean =>
+  effect.kind === "copied" || effect.kind === "derived";
 
 const rowOf = (key: string, type: KeyType, initial: Default, effect: Effect): KeyRow => ({
   key,

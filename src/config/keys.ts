@@ -3,11 +3,11 @@
  * copied as it is, also add a few lines to derive-config.ts.
  *
  *     copied(key, type, default, path in RuntimeConfig)         derived(key, type, default)
- *     unsupported(key, type, default, consequence)              ignored(key, type)
- *     enterprise(key, type)
- *     refused(reason, row): the start fails if the key is in use
+ *     refused(key, type, default, reason)                       unsupported(key, type, default, reason)
+ *     ignored(key, type, reason)                                enterprise(key, type)
  *
- * Names and defaults are those of Consul 1.8.7. Keys of later releases are accepted too. All others are errors.
+ * A key that restricts access, selects records or exists for an outage has its effect, or is refused.
+ * The table has the keys of Consul 1.8.7, of 1.16.4, and some of later releases. All others are errors.
  */
 import { struct, type Shape, type StructShape } from "./decode.ts";
 import {
@@ -22,6 +22,15 @@ import {
   type KeyRow,
 } from "./key-row.ts";
 
+const NO_GATEWAYS = "traffic between datacenters does not pass mesh gateways";
+const NO_UI_METRICS = "the web UI shows no metrics";
+const NO_KEEPALIVE = "the gRPC ports send no pings";
+const ENTERPRISE = "it needs Consul Enterprise";
+const INTERNAL = "Consul does not let users change it either";
+const NO_UPDATE_CHECK = "the agent never checks for updates";
+const NO_STREAMING = "blocking queries return the same results";
+const NO_ACL_PROBE = "agents do not ask servers whether ACLs are enabled";
+
 export const KEYS: readonly KeyRow[] = [
   // Identity
   derived("datacenter", "text", "dc1"),
@@ -32,7 +41,7 @@ export const KEYS: readonly KeyRow[] = [
   copied("node_meta", "map", {}, "nodeMeta"),
   copied("locality.region", "text", "", "locality.region"),
   copied("locality.zone", "text", "", "locality.zone"),
-  unsupported("disable_host_node_id", "flag", true, "the node ID is random"),
+  copied("disable_host_node_id", "flag", true, "disableHostNodeId"),
   derived("server", "flag", false),
   derived("bootstrap", "flag", false),
   derived("bootstrap_expect", "int", 0),
@@ -66,8 +75,8 @@ export const KEYS: readonly KeyRow[] = [
   copied("ports.serf_lan", "port", 8301, "ports.serfLan"),
   copied("ports.serf_wan", "port", 8302, "ports.serfWan"),
   copied("ports.server", "port", 8300, "ports.server"),
-  unsupported("ports.proxy_min_port", "port", 20000),
-  unsupported("ports.proxy_max_port", "port", 20255),
+  unsupported("ports.proxy_min_port", "port", 20000, "Consul no longer uses it either"),
+  unsupported("ports.proxy_max_port", "port", 20255, "Consul no longer uses it either"),
   copied("ports.sidecar_min_port", "port", 21000, "ports.sidecarMin"),
   copied("ports.sidecar_max_port", "port", 21255, "ports.sidecarMax"),
   copied("ports.expose_min_port", "port", 21500, "ports.exposeMin"),
@@ -88,8 +97,13 @@ export const KEYS: readonly KeyRow[] = [
   copied("reconnect_timeout", "duration", "72h", "gossip.lan.reconnectTimeoutMs"),
   copied("reconnect_timeout_wan", "duration", "72h", "gossip.wan.reconnectTimeoutMs"),
   copied("advertise_reconnect_timeout", "duration", "0s", "gossip.advertiseReconnectTimeoutMs"),
-  unsupported("primary_gateways", "texts", []),
-  unsupported("primary_gateways_interval", "duration", "30s"),
+  refused("primary_gateways", "texts", [], NO_GATEWAYS),
+  unsupported(
+    "primary_gateways_interval",
+    "duration",
+    "30s",
+    "it only applies to primary_gateways, which is refused",
+  ),
   copied("encrypt", "text", "", "gossip.encrypt"),
   copied("encrypt_verify_incoming", "flag", true, "gossip.verifyIncoming"),
   copied("encrypt_verify_outgoing", "flag", true, "gossip.verifyOutgoing"),
@@ -109,8 +123,13 @@ export const KEYS: readonly KeyRow[] = [
   copied("performance.raft_multiplier", "int", 5, "raft.multiplier"),
   copied("performance.leave_drain_time", "duration", "5s", "leaveDrainTimeMs"),
   copied("performance.rpc_hold_timeout", "duration", "7s", "rpcHoldTimeoutMs"),
-  unsupported("protocol", "int", 2),
-  unsupported("raft_protocol", "int", 3),
+  unsupported(
+    "protocol",
+    "int",
+    2,
+    "all agents understand versions 2 and 3; other versions are refused",
+  ),
+  refused("raft_protocol", "int", 3, "servers use only version 3"),
   copied("raft_snapshot_threshold", "int", 16384, "raft.snapshotThreshold"),
   copied("raft_snapshot_interval", "duration", "30s", "raft.snapshotIntervalMs"),
   copied("raft_trailing_logs", "int", 10240, "raft.trailingLogs"),
@@ -120,10 +139,10 @@ export const KEYS: readonly KeyRow[] = [
     undefined,
     "there is one log store, which checks its files",
   ),
-  ignored("raft_boltdb", "block"),
+  ignored("raft_boltdb", "block", "the log is not stored in BoltDB"),
   unsupported("raft_prevote_disabled", "flag", false, "servers always ask for pre-votes"),
   copied("autopilot.cleanup_dead_servers", "flag", true, "autopilot.cleanupDeadServers"),
-  unsupported("autopilot.disable_upgrade_migration", "flag", false),
+  unsupported("autopilot.disable_upgrade_migration", "flag", false, ENTERPRISE),
   copied(
     "autopilot.last_contact_threshold",
     "duration",
@@ -132,14 +151,14 @@ export const KEYS: readonly KeyRow[] = [
   ),
   copied("autopilot.max_trailing_logs", "int", 250, "autopilot.maxTrailingLogs"),
   copied("autopilot.min_quorum", "uint", 0, "autopilot.minQuorum"),
-  unsupported("autopilot.redundancy_zone_tag", "text", ""),
+  unsupported("autopilot.redundancy_zone_tag", "text", "", ENTERPRISE),
   copied(
     "autopilot.server_stabilization_time",
     "duration",
     "10s",
     "autopilot.serverStabilizationTimeMs",
   ),
-  unsupported("autopilot.upgrade_version_tag", "text", ""),
+  unsupported("autopilot.upgrade_version_tag", "text", "", ENTERPRISE),
   derived("replicate", "replications", []),
   // Not in Consul.
   copied("containers.enabled", "flag", false, "containers.isEnabled"),
@@ -149,7 +168,7 @@ export const KEYS: readonly KeyRow[] = [
   copied("backup.path", "text", "", "backup.path"),
   copied("backup.s3", "text", "", "backup.s3"),
   copied("disable_coordinates", "flag", false, "disableCoordinates"),
-  unsupported("server_rejoin_age_max", "duration", "168h"),
+  copied("server_rejoin_age_max", "duration", "168h", "serverRejoinAgeMaxMs"),
 
   // DNS
   copied("domain", "text", "consul.", "dnsDomain"),
@@ -195,8 +214,7 @@ export const KEYS: readonly KeyRow[] = [
     false,
     "http.disableUnprintableCharFilter",
   ),
-  // All keys are allowed.
-  ignored("disable_kv_key_validation", "flag"),
+  ignored("disable_kv_key_validation", "flag", "all keys are allowed"),
   ...group("http_config.", "read_timeout read_header_timeout write_timeout idle_timeout", (key) =>
     unsupported(key, "duration", undefined, "the time limits of requests are fixed"),
   ),
@@ -210,9 +228,19 @@ export const KEYS: readonly KeyRow[] = [
   copied("limits.txn_max_req_len", "uint64", 524288, "limits.txnMaxReqLenBytes"),
   copied("limits.https_handshake_timeout", "duration", "5s", "limits.httpsHandshakeTimeoutMs"),
   copied("limits.rpc_handshake_timeout", "duration", "5s", "limits.rpcHandshakeTimeoutMs"),
-  unsupported("limits.rpc_client_timeout", "duration", "60s"),
-  unsupported("limits.rpc_rate", "float", -1),
-  unsupported("limits.rpc_max_burst", "int", 1000),
+  copied("limits.rpc_client_timeout", "duration", "0s", "limits.rpcClientTimeoutMs"),
+  refused(
+    "limits.rpc_rate",
+    "float",
+    -1,
+    "agents do not limit their own calls; limits.request_limits protects servers",
+  ),
+  unsupported(
+    "limits.rpc_max_burst",
+    "int",
+    1000,
+    "it only applies to limits.rpc_rate, which is refused",
+  ),
   copied("limits.rpc_max_conns_per_client", "int", 100, "limits.rpcMaxConnsPerClient"),
   copied("limits.request_limits.mode", "text", "disabled", "requestLimits.mode"),
   copied("limits.request_limits.read_rate", "float", -1, "requestLimits.readRate"),
@@ -247,10 +275,10 @@ export const KEYS: readonly KeyRow[] = [
   derived("ui_config.content_path", "text"),
   derived("ui_config.dashboard_url_templates", "map", {}),
   ...group("ui_config.", "metrics_provider metrics_provider_options_json", (key) =>
-    unsupported(key, "text", ""),
+    refused(key, "text", "", NO_UI_METRICS),
   ),
-  unsupported("ui_config.metrics_provider_files", "texts", []),
-  unsupported("ui_config.metrics_proxy", "block"),
+  refused("ui_config.metrics_provider_files", "texts", [], NO_UI_METRICS),
+  refused("ui_config.metrics_proxy", "block", undefined, NO_UI_METRICS),
   derived("log_level", "text", "INFO"),
   copied("log_json", "flag", false, "logJson"),
   copied("log_file", "text", "", "logFile.path"),
@@ -262,12 +290,17 @@ export const KEYS: readonly KeyRow[] = [
   copied("pid_file", "text", "", "pidFile"),
   derived("leave_on_terminate", "flag"),
   derived("skip_leave_on_interrupt", "flag"),
-  ignored("disable_update_check", "flag"),
-  ignored("disable_anonymous_signature", "flag"),
+  ignored("disable_update_check", "flag", NO_UPDATE_CHECK),
+  ignored("disable_anonymous_signature", "flag", NO_UPDATE_CHECK),
   copied("enable_debug", "flag", false, "enableDebug"),
   copied("auto_reload_config", "flag", false, "autoReload"),
   unsupported("experiments", "texts", [], "there are no experimental features"),
-  unsupported("cloud", "block", undefined, "agents do not connect to HashiCorp Cloud Platform"),
+  refused(
+    "cloud",
+    "block",
+    undefined,
+    "agents get no tokens, keys or certificates from HashiCorp Cloud Platform",
+  ),
   copied("telemetry.prefix_filter", "texts", [], "telemetry.prefixFilter"),
   copied("telemetry.disable_hostname", "flag", false, "telemetry.disableHostname"),
   copied("telemetry.filter_default", "flag", true, "telemetry.filterDefault"),
@@ -282,15 +315,28 @@ export const KEYS: readonly KeyRow[] = [
   copied("telemetry.dogstatsd_tags", "texts", [], "telemetry.dogstatsdTags"),
   copied("telemetry.statsd_address", "text", "", "telemetry.statsdAddress"),
   copied("telemetry.statsite_address", "text", "", "telemetry.statsiteAddress"),
-  unsupported("telemetry.enable_host_metrics", "flag", false),
-  unsupported("telemetry.certificate", "block"),
-  // Connections are always retried.
-  ignored("telemetry.retry_failed_connection", "flag"),
+  unsupported(
+    "telemetry.enable_host_metrics",
+    "flag",
+    false,
+    "there are no metrics of the machine, only those of the agent",
+  ),
+  unsupported(
+    "telemetry.certificate",
+    "block",
+    undefined,
+    "the agent always reports the expiry of its certificate",
+  ),
+  ignored(
+    "telemetry.retry_failed_connection",
+    "flag",
+    "connections to receivers of metrics are always retried",
+  ),
   enterprise("telemetry.disable_per_tenancy_usage_metrics", "flag"),
   ...group(
     "telemetry.circonus_",
     "api_app api_token api_url broker_id broker_select_tag check_display_name check_force_metric_activation check_id check_instance_id check_search_tag check_tags submission_interval submission_url",
-    (key) => unsupported(key, "text", ""),
+    (key) => refused(key, "text", "", "metrics are not sent to Circonus"),
   ),
 
   // TLS
@@ -319,18 +365,14 @@ export const KEYS: readonly KeyRow[] = [
     ),
   ),
   derived("tls.grpc.use_auto_cert", "flag", false),
-  // Calls to other agents use the settings of internal_rpc.
-  ignored("tls.https.verify_outgoing", "flag"),
+  ignored("tls.https.verify_outgoing", "flag", "no outgoing connection uses tls.https"),
   ...group(
     "tls.",
     "https.verify_server_hostname grpc.verify_server_hostname grpc.verify_outgoing",
-    (key) => refused("it is only valid in tls.internal_rpc", unsupported(key, "flag", false)),
+    (key) => refused(key, "flag", false, "it is only valid in tls.internal_rpc"),
   ),
   ...["defaults", "internal_rpc", "https"].map((block) =>
-    refused(
-      "it is only valid in tls.grpc",
-      unsupported(`tls.${block}.use_auto_cert`, "flag", false),
-    ),
+    refused(`tls.${block}.use_auto_cert`, "flag", false, "it is only valid in tls.grpc"),
   ),
   ...group("auto_encrypt.", "tls allow_tls", (key) => derived(key, "flag", false)),
   ...group("auto_encrypt.", "dns_san ip_san", (key) => derived(key, "texts", [])),
@@ -355,34 +397,37 @@ export const KEYS: readonly KeyRow[] = [
     "expiration_leeway not_before_leeway clock_skew_leeway",
     (key) => derived(key, "duration", "0s"),
   ),
-  // Consul ignores it too: a JWT can be used until it expires.
-  ignored("auto_config.authorization.static.allow_reuse", "flag"),
+  ignored(
+    "auto_config.authorization.static.allow_reuse",
+    "flag",
+    "Consul ignores it too: a JWT can be used until it expires",
+  ),
 
   // ACL
   derived("acl.enabled", "flag", false),
   derived("acl.default_policy", "text", "allow"),
   derived("acl.down_policy", "text", "extend-cache"),
   ...group("acl.", "token_ttl policy_ttl role_ttl", (key) => derived(key, "duration", "30s")),
-  ignored("acl.disabled_ttl", "duration"),
+  ignored("acl.disabled_ttl", "duration", NO_ACL_PROBE),
   ...group(
     "acl.",
     "enable_key_list_policy enable_token_persistence enable_token_replication",
     (key) => derived(key, "flag", false),
   ),
-  enterprise("acl.msp_disable_bootstrap", "flag"),
+  refused("acl.msp_disable_bootstrap", "flag", false, ENTERPRISE),
   ...group(
     "acl.tokens.",
     "default agent agent_master agent_recovery master initial_management replication config_file_service_registration dns",
     (key) => derived(key, "text", ""),
   ),
-  enterprise("acl.tokens.managed_service_provider", "blocks"),
+  refused("acl.tokens.managed_service_provider", "blocks", [], ENTERPRISE),
   ...group("acl_", "token agent_token agent_master_token master_token replication_token", (key) =>
     derived(key, "text", ""),
   ),
   derived("acl_default_policy", "text", "allow"),
   derived("acl_down_policy", "text", "extend-cache"),
   derived("acl_ttl", "duration"),
-  ignored("acl_disabled_ttl", "duration"),
+  ignored("acl_disabled_ttl", "duration", NO_ACL_PROBE),
   derived("acl_enable_key_list_policy", "flag", false),
   derived("enable_acl_replication", "flag", false),
   derived("acl_enforce_version_8", "flag"),
@@ -395,56 +440,70 @@ export const KEYS: readonly KeyRow[] = [
   derived("connect.enabled", "flag", false),
   derived("connect.ca_provider", "text", "consul"),
   derived("connect.ca_config", "block"),
-  refused(
-    "traffic between datacenters does not pass mesh gateways",
-    unsupported("connect.enable_mesh_gateway_wan_federation", "flag", false),
-  ),
+  refused("connect.enable_mesh_gateway_wan_federation", "flag", false, NO_GATEWAYS),
   ...group("connect.", "virtual_ip_cidr_v4 virtual_ip_cidr_v6", (key) =>
-    unsupported(key, "text", ""),
+    refused(key, "text", "", "the range of virtual IPs is fixed"),
   ),
-  ignored("connect.test_ca_leaf_root_change_spread", "duration"),
-  unsupported("peering.enabled", "flag", false),
-  ignored("peering.test_allow_peer_registrations", "flag"),
-  ...group("performance.", "grpc_keepalive_interval grpc_keepalive_timeout", (key) =>
-    unsupported(key, "duration", undefined),
+  ignored("connect.test_ca_leaf_root_change_spread", "duration", INTERNAL),
+  unsupported(
+    "peering.enabled",
+    "flag",
+    false,
+    "it is Consul's default; every request for a peering or a peer is refused",
   ),
-  unsupported("performance.enable_xds_load_balancing", "flag", undefined),
-  ignored("federation_state_anti_entropy_sync_interval", "duration"),
-  unsupported("xds.update_max_per_second", "float"),
-  ignored("use_streaming_backend", "flag"),
-  ignored("rpc.enable_streaming", "flag"),
+  ignored("peering.test_allow_peer_registrations", "flag", INTERNAL),
+  refused("performance.grpc_keepalive_interval", "duration", "30s", NO_KEEPALIVE),
+  refused("performance.grpc_keepalive_timeout", "duration", "20s", NO_KEEPALIVE),
+  unsupported(
+    "performance.enable_xds_load_balancing",
+    "flag",
+    undefined,
+    "each Envoy uses its own agent",
+  ),
+  ignored("federation_state_anti_entropy_sync_interval", "duration", INTERNAL),
+  unsupported(
+    "xds.update_max_per_second",
+    "float",
+    250,
+    "the agent paces updates of proxies by the time that they take",
+  ),
+  ignored("use_streaming_backend", "flag", NO_STREAMING),
+  ignored("rpc.enable_streaming", "flag", NO_STREAMING),
 
   // Consul Enterprise
-  ...group("", "non_voting_server read_replica", (key) => enterprise(key, "flag")),
-  ...group("", "license_path partition", (key) => enterprise(key, "text")),
-  enterprise("audit.rpc_enabled", "flag"),
+  ...group("", "non_voting_server read_replica", (key) =>
+    refused(key, "flag", false, "every server becomes a voter"),
+  ),
+  enterprise("license_path", "text"),
+  refused("partition", "text", "default", "all agents are in the default partition"),
+  refused("audit.rpc_enabled", "flag", false, "the audit log has only HTTP requests"),
   enterprise("reporting", "block"),
   ...group("license_", "poll_base_time poll_max_time update_base_time update_max_time", (key) =>
     enterprise(key, "duration"),
   ),
-  ignored("snapshot_agent", "block"),
+  ignored("snapshot_agent", "block", "it configures another program"),
   derived("segment", "text", ""),
   derived("segments", "blocks", []),
 
   // Internal settings that Consul does not let users change
-  ...group("", "segment_limit segment_name_limit", (key) => ignored(key, "int")),
+  ...group("", "segment_limit segment_name_limit", (key) => ignored(key, "int", INTERNAL)),
   ...group("", "version version_prerelease version_metadata build_date revision", (key) =>
-    ignored(key, "text"),
+    ignored(key, "text", INTERNAL),
   ),
   ...group(
     "",
     "ae_interval check_deregister_interval_min check_reap_interval sync_coordinate_interval_min",
-    (key) => ignored(key, "duration"),
+    (key) => ignored(key, "duration", INTERNAL),
   ),
-  ignored("sync_coordinate_rate_target", "float"),
+  ignored("sync_coordinate_rate_target", "float", INTERNAL),
   ...group("consul.coordinate.", "update_batch_size update_max_batches", (key) =>
-    ignored(key, "int"),
+    ignored(key, "int", INTERNAL),
   ),
-  ignored("consul.coordinate.update_period", "duration"),
+  ignored("consul.coordinate.update_period", "duration", INTERNAL),
   ...group("consul.raft.", "election_timeout heartbeat_timeout leader_lease_timeout", (key) =>
-    ignored(key, "duration"),
+    ignored(key, "duration", INTERNAL),
   ),
-  ignored("consul.server.health_interval", "duration"),
+  ignored("consul.server.health_interval", "duration", INTERNAL),
 ];
 
 const BY_KEY: ReadonlyMap<string, KeyRow> = new Map(KEYS.map((row) => [row.key, row]));

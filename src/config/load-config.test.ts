@@ -252,14 +252,16 @@ test.each([
 test.each<[hcl: string, warnings: readonly string[]]>([
   [
     "peering { enabled = true }",
-    ['config key "peering.enabled" is known but has no effect in this version'],
+    [
+      `config key "peering.enabled" is known but has no effect in this version: it is Consul's default; every request for a peering or a peer is refused`,
+    ],
   ],
   ["peering { enabled = false }", []],
   ["ports { grpc = 8502, grpc_tls = 8503 }", []],
   ["disable_update_check = true", []],
   [
-    "non_voting_server = true",
-    ['"non_voting_server" is a Consul Enterprise configuration and will have no effect'],
+    'license_path = "/license"',
+    ['"license_path" is a Consul Enterprise configuration and will have no effect'],
   ],
 ])("warns about %s", async (hcl, warnings) => {
   expect((await load(["-data-dir=/d", "-hcl", hcl])).warnings).toEqual(warnings);

@@ -7,7 +7,12 @@ import { goQuote, type CheckDefinition, type ServiceDefinition } from "../model/
 import type { Disk, Platform } from "../platform/index.ts";
 import { agentFlags, CONFIG_PATHS } from "./agent-flags.ts";
 import { combineErrors } from "./decode.ts";
-import { checkDefinition, serviceDefinition, type Diagnostics } from "./definitions.ts";
+import {
+  checkDefinition,
+  repeatedIdWarnings,
+  serviceDefinition,
+  type Diagnostics,
+} from "./definitions.ts";
 import { deriveConfig } from "./derive-config.ts";
 import { parseFlags, type Flags } from "./flags.ts";
 import { unusedKeyWarnings } from "./keys-without-effect.ts";
@@ -78,8 +83,13 @@ export async function loadConfigFiles(
 export async function loadDefinitions(
   paths: readonly string[],
   disk: Disk,
-): Promise<{ services: readonly ServiceDefinition[]; checks: readonly CheckDefinition[] }> {
-  const settings = mergeFragments((await readPaths(paths, undefined, disk)).fragments);
+): Promise<{
+  services: readonly ServiceDefinition[];
+  checks: readonly CheckDefinition[];
+  warnings: readonly string[];
+}> {
+  const files = await readPaths(paths, undefined, disk);
+  const settings = mergeFragments(files.fragments);
   const findings: Diagnostics = { errors: [], warnings: [] };
   const services = settings.list("services").filter(isPlainMap);
   const checks = settings.list("checks").filter(isPlainMap);
@@ -88,7 +98,9 @@ export async function loadDefinitions(
     checks: checks.map((block) => checkDefinition(block, findings)),
   };
   if (findings.errors.length > 0) throw combineErrors(findings.errors);
-  return definitions;
+  const repeatedKeys = files.fragments.flatMap(({ warnings = [] }) => warnings);
+  const warnings = [...files.warnings, ...repeatedKeys, ...repeatedIdWarnings(definitions)];
+  return { ...definitions, warnings };
 }
 
 interface Sources {
@@ -99,14 +111,18 @@ interface Sources {
 
 async function mergeAndValidate({ fragments, devMode, platform }: Sources): Promise<LoadedConfig> {
   const settings = mergeFragments([...(devMode ? [DEV_DEFAULTS] : []), ...fragments]);
-  const { config, debugConfig, warnings } = deriveConfig({ settings, devMode, platform });
+  const loaded = deriveConfig({ settings, devMode, platform });
   const error =
-    findConfigError(config, settings) ?? (await findDataDirError(settings, devMode, platform));
+    findConfigError(loaded.config, settings) ??
+    (await findDataDirError(settings, devMode, platform));
   if (error !== undefined) throw invalid(error);
   return {
-    config,
-    debugConfig,
-    warnings: [...warnings, ...unusedKeyWarnings(mergeFragments(fragments))],
+    ...loaded,
+    warnings: [
+      ...fragments.flatMap(({ warnings = [] }) => warnings),
+      ...loaded.warnings,
+      ...unusedKeyWarnings(mergeFragments(fragments)),
+    ],
   };
 }
 

@@ -196,6 +196,8 @@ export interface RuntimeConfig {
   readonly nodeName: string;
   /** Empty: read from `<dataDir>/node-id`, or created. */
   readonly nodeId: string;
+  /** Whether a new node ID is random. Otherwise it is derived from the ID of the machine. */
+  readonly disableHostNodeId: boolean;
   readonly nodeMeta: Readonly<Record<string, string>>;
   readonly dataDir: string;
   readonly bindAddr: string;
@@ -264,6 +266,8 @@ export interface RuntimeConfig {
     readonly httpsHandshakeTimeoutMs: number;
     readonly rpcMaxConnsPerClient: number;
     readonly rpcHandshakeTimeoutMs: number;
+    /** Time for a server to respond to a call that does not wait for a change. 0: no limit. */
+    readonly rpcClientTimeoutMs: number;
     readonly kvMaxValueSizeBytes: number;
     /** Versions of each key that servers keep in memory. */
     readonly kvVersions: number;
@@ -308,6 +312,8 @@ export interface RuntimeConfig {
   /** Maximum time that an RPC waits for a leader. */
   readonly rpcHoldTimeoutMs: number;
   readonly leaveDrainTimeMs: number;
+  /** Longest stop after which a server starts with its data. */
+  readonly serverRejoinAgeMaxMs: number;
   readonly logLevel: "TRACE" | "DEBUG" | "INFO" | "WARN" | "ERR";
   readonly logJson: boolean;
   readonly logFile: {
@@ -409,39 +415,8 @@ export interface LoadedConfig {
   readonly config: RuntimeConfig;
   /** Returns the value or default of every key, for "DebugConfig" in `/v1/agent/self`. Durations are Go durations. */
   readonly debugConfig: () => Readonly<Record<string, unknown>>;
+  /** The values of the keys that are set. */
+  readonly given: ReadonlyMap<string, unknown>;
   /** To be logged as WARN. */
   readonly warnings: readonly string[];
-}
-
-/**
- * Returns the running configuration with the new values of the keys that Consul reloads, and of `acl.default_policy` and
- * `encrypt_verify_*`.
- */
-export function withReloadableKeys(running: RuntimeConfig, next: RuntimeConfig): RuntimeConfig {
-  const { defaultPolicy } = next.acl;
-  const { verifyIncoming, verifyOutgoing } = next.gossip;
-  return {
-    ...withTokens({ ...running, acl: { ...running.acl, defaultPolicy } }, next.acl.tokens),
-    services: next.services,
-    checks: next.checks,
-    watches: next.watches,
-    bootstrapEntries: next.bootstrapEntries,
-    nodeMeta: next.nodeMeta,
-    dns: next.dns,
-    cache: next.cache,
-    discardCheckOutput: next.discardCheckOutput,
-    discoveryMaxStaleMs: next.discoveryMaxStaleMs,
-    telemetry: {
-      ...running.telemetry,
-      prefixFilter: next.telemetry.prefixFilter,
-      filterDefault: next.telemetry.filterDefault,
-    },
-    logLevel: next.logLevel,
-    tls: next.tls,
-    gossip: { ...running.gossip, verifyIncoming, verifyOutgoing },
-    limits: {
-      ...running.limits,
-      httpMaxConnsPerClient: next.limits.httpMaxConnsPerClient,
-    },
-  };
 }

@@ -12,6 +12,7 @@ import { plainMap, type Plain, type PlainMap } from "../hcl/index.ts";
 export interface Fragment {
   readonly source: string;
   readonly values: ReadonlyMap<string, Plain>;
+  readonly warnings?: readonly string[];
 }
 
 const SINGULARS = [
@@ -57,20 +58,21 @@ export function mergeFragments(fragments: readonly Fragment[]): Settings {
 
 /** Merged settings. Getters return the default of an unset key, and throw for an unknown one. */
 export class Settings {
-  readonly #values: ReadonlyMap<string, Plain>;
+  /** The values of the keys that are set. */
+  readonly given: ReadonlyMap<string, Plain>;
 
   constructor(values: ReadonlyMap<string, Plain>) {
-    this.#values = values;
+    this.given = values;
   }
 
   has(key: string): boolean {
-    return this.#values.has(key);
+    return this.given.has(key);
   }
   get(key: string): Plain | undefined {
     const row = keyRow(key);
     // `assert(…)` would load the module at each start.
     if (row === undefined) assert.fail(`no such configuration key: ${key}`);
-    return this.#values.get(key) ?? row.default;
+    return this.given.get(key) ?? row.default;
   }
   text(key: string): string {
     const value = this.get(key);

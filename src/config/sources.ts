@@ -17,12 +17,18 @@ export type Format = "hcl" | "json";
  */
 export function parseFragment(source: string, text: string, format: Format): Fragment {
   try {
+    const repeated = new Set<string>();
+    const onRepeatedKey = (key: string): void => void repeated.add(key);
     // An empty file is valid, also with the format JSON.
-    const document = format === "json" && text !== "" ? parseJson(text) : parseHcl(text);
-    const { value, unknown } = decode(document, CONFIG_SHAPE);
+    const parse = format === "json" && text !== "" ? parseJson : parseHcl;
+    const { value, unknown } = decode(parse(text, onRepeatedKey), CONFIG_SHAPE, onRepeatedKey);
     const error = unknownKeysError(unknown);
     if (error !== undefined) throw error;
-    return fragmentOf(source, value);
+    const warnings = [...repeated].map(
+      (key) =>
+        `${source} has the key ${JSON.stringify(key)} more than once: only the last value applies`,
+    );
+    return { ...fragmentOf(source, value), warnings };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw new RollcallError("config/invalid", `failed to parse ${source}: ${error.message}`, {

@@ -1,6 +1,6 @@
 /** Validates the whole configuration with Consul's error texts. Only the first error is reported, like in Consul. */
 import { formatErrorList, messageOf } from "../errors/index.ts";
-import { goQuote, validateUuid, validateMetadata } from "../model/index.ts";
+import { goQuote, unsupportedFieldOf, validateUuid, validateMetadata } from "../model/index.ts";
 import { isSocket } from "./addresses.ts";
 import { parseBackupLocation } from "./backup-location.ts";
 import { parseLogLevel } from "./derive-config.ts";
@@ -17,6 +17,7 @@ type Rule = (config: RuntimeConfig, settings: Settings) => string | undefined;
 const DATACENTER = /^[a-z0-9_-]+$/;
 const RAFT_MULTIPLIER_MAX = 10;
 const BACKUP_INTERVAL_MIN_MS = 60_000;
+const REJOIN_AGE_MIN_MS = 6 * 3_600_000;
 const nonNegative =
   (key: string): Rule =>
   (_, settings) =>
@@ -78,6 +79,14 @@ const RULES: readonly Rule[] = [
     server && gossip.advertiseReconnectTimeoutMs !== 0
       ? "advertise_reconnect_timeout can only be used on a client"
       : undefined,
+  ({ serverRejoinAgeMaxMs }) =>
+    serverRejoinAgeMaxMs < REJOIN_AGE_MIN_MS
+      ? "server_rejoin_age_max must be at least 6h"
+      : undefined,
+  (_, settings) =>
+    [2, 3].includes(settings.number("protocol"))
+      ? undefined
+      : `protocol version ${settings.number("protocol")} is not supported: use 2 or 3`,
   ({ requestLimits: { mode } }) =>
     ["disabled", "permissive", "enforcing"].includes(mode)
       ? undefined
@@ -234,6 +243,7 @@ const RULES: readonly Rule[] = [
     syslog.isEnabled && syslogFacility(syslog.facility) === undefined
       ? `Syslog setup failed: invalid syslog facility: ${syslog.facility}`
       : undefined,
+  findUnsupportedProxy,
   startJoinAddresses("start_join"),
   startJoinAddresses("start_join_wan"),
   (_, settings) => findRefusedKeys(settings),
@@ -250,6 +260,16 @@ export function findConfigError(config: RuntimeConfig, settings: Settings): stri
 
 const prefixed = (prefix: string, text: string | undefined): string | undefined =>
   text === undefined ? undefined : `${prefix}${text}`;
+
+/** Finds a proxy that would get no configuration. */
+function findUnsupportedProxy({ services }: RuntimeConfig): string | undefined {
+  for (const { Name, Proxy, Connect } of services) {
+    const proxy = Proxy ?? Connect?.SidecarService?.Proxy;
+    const field = proxy ? unsupportedFieldOf(proxy) : undefined;
+    if (field !== undefined) return `service ${goQuote(Name)}: ${field} is not supported`;
+  }
+  return undefined;
+}
 
 /** The reply to a client has secrets, so servers need a certificate, and clients must verify it. */
 function validateAutoConfigAuthorization(config: RuntimeConfig): string | undefined {

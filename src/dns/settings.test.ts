@@ -238,3 +238,20 @@ test("a name that ends in both domains belongs to the longer one", async () => {
     expect((await sendQuery(name, "A")).answer).toEqual([`${name}. 0 IN A 10.0.0.1`]);
   }
 });
+
+test("dns_config.recursor_strategy random does not always start with the first of the recursors", async () => {
+  const { platform, bytes } = await setUp(
+    'recursors = ["10.9.0.1", "10.9.0.2"], dns_config { recursor_strategy = "random" }',
+  );
+  const asked = new Set<string>();
+  for (const host of ["10.9.0.1", "10.9.0.2"]) {
+    const socket = await platform.network.bindDatagram({ host, port: 53 }, (packet, from) => {
+      asked.add(host);
+      const answer = packet.slice();
+      answer.set([0x81, 0x80], 2);
+      socket.send(answer, { ...from });
+    });
+  }
+  for (let i = 0; i < 20; i++) await platform.clock.until(bytes("example.com", "A"));
+  expect(asked.size).toBe(2);
+});

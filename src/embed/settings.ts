@@ -22,6 +22,8 @@ export interface Settings {
     /** Zone of the node, within its region. */
     readonly zone?: string;
   };
+  /** If false, the first start derives the node ID from the ID of the machine (Linux only). Default: true. */
+  readonly disable_host_node_id?: boolean;
   /** Runs the agent as a server, which stores the catalog and the KV store. Default: false. */
   readonly server?: boolean;
   /** Lets the server elect itself leader. Only for a datacenter with a single server. Default: false. */
@@ -130,9 +132,9 @@ export interface Settings {
   readonly advertise_reconnect_timeout?: string;
   /** Gossip encryption key: 16, 24 or 32 bytes in Base64, from `rollcall keygen`. */
   readonly encrypt?: string;
-  /** Rejects unencrypted gossip. Set to false only while you roll out encryption. A reload changes it at once. Default: true. */
+  /** Rejects unencrypted gossip. Set to false only while you roll out encryption. Default: true. */
   readonly encrypt_verify_incoming?: boolean;
-  /** Encrypts outgoing gossip. Set to false only while you roll out encryption. A reload changes it at once. Default: true. */
+  /** Encrypts outgoing gossip. Set to false only while you roll out encryption. Default: true. */
   readonly encrypt_verify_outgoing?: boolean;
   /** Keeps gossip keys in memory instead of a file. Default: false. */
   readonly disable_keyring_file?: boolean;
@@ -214,6 +216,8 @@ export interface Settings {
   };
   /** Disables network coordinates. `?near=` then has no effect. Default: false. */
   readonly disable_coordinates?: boolean;
+  /** A server that was stopped for longer does not start, since its cluster may have been replaced. At least `6h`. Default: "168h". */
+  readonly server_rejoin_age_max?: string;
   /** Domain of DNS queries that the agent answers. Default: "consul.". */
   readonly domain?: string;
   /** Alternative domain. */
@@ -299,6 +303,8 @@ export interface Settings {
     readonly https_handshake_timeout?: string;
     /** Time for a new connection to send its protocol byte. Default: "5s". */
     readonly rpc_handshake_timeout?: string;
+    /** Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works. Default: "0s". */
+    readonly rpc_client_timeout?: string;
     /** Maximum number of connections to port 8300 per IP address. Default: 100. */
     readonly rpc_max_conns_per_client?: number;
     readonly request_limits?: {
@@ -424,7 +430,10 @@ export interface Settings {
       readonly local_service_port?: number;
       readonly local_service_socket_path?: string;
       readonly mode?: string;
-      readonly transparent_proxy?: Readonly<Record<string, unknown>>;
+      readonly transparent_proxy?: {
+        readonly outbound_listener_port?: number;
+        readonly dialed_directly?: boolean;
+      };
       readonly mutual_tls_mode?: string;
       readonly access_logs?: Readonly<Record<string, unknown>>;
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
@@ -573,7 +582,10 @@ export interface Settings {
           readonly local_service_port?: number;
           readonly local_service_socket_path?: string;
           readonly mode?: string;
-          readonly transparent_proxy?: Readonly<Record<string, unknown>>;
+          readonly transparent_proxy?: {
+            readonly outbound_listener_port?: number;
+            readonly dialed_directly?: boolean;
+          };
           readonly mutual_tls_mode?: string;
           readonly access_logs?: Readonly<Record<string, unknown>>;
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
@@ -728,7 +740,10 @@ export interface Settings {
       readonly local_service_port?: number;
       readonly local_service_socket_path?: string;
       readonly mode?: string;
-      readonly transparent_proxy?: Readonly<Record<string, unknown>>;
+      readonly transparent_proxy?: {
+        readonly outbound_listener_port?: number;
+        readonly dialed_directly?: boolean;
+      };
       readonly mutual_tls_mode?: string;
       readonly access_logs?: Readonly<Record<string, unknown>>;
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
@@ -877,7 +892,10 @@ export interface Settings {
           readonly local_service_port?: number;
           readonly local_service_socket_path?: string;
           readonly mode?: string;
-          readonly transparent_proxy?: Readonly<Record<string, unknown>>;
+          readonly transparent_proxy?: {
+            readonly outbound_listener_port?: number;
+            readonly dialed_directly?: boolean;
+          };
           readonly mutual_tls_mode?: string;
           readonly access_logs?: Readonly<Record<string, unknown>>;
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
@@ -1251,7 +1269,7 @@ export interface Settings {
   readonly acl?: {
     /** Requires tokens with permissions. Set it on all agents of a datacenter. Default: false. */
     readonly enabled?: boolean;
-    /** Decision if no rule matches: `allow` or `deny`. A reload changes it at once. Default: "allow". */
+    /** Decision if no rule matches: `allow` or `deny`. Default: "allow". */
     readonly default_policy?: string;
     /** Permissions while a token cannot be resolved, because no server or primary datacenter responds: `extend-cache` (known tokens keep theirs, others have none), `deny` or `allow`. `async-cache` is like `extend-cache`, and always refreshes known tokens in the background. Default: "extend-cache". */
     readonly down_policy?: string;

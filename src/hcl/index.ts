@@ -8,6 +8,7 @@ export {
   toPlain,
   type ListValue,
   type MapValue,
+  type OnRepeatedKey,
   type Plain,
   type PlainMap,
   type Value,

@@ -9,7 +9,14 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import { numberValue, unquote } from "./literal.ts";
-import { mergeRepeated, NESTING_MAX, NULL, type MapValue, type Value } from "./value.ts";
+import {
+  mergeRepeated,
+  NESTING_MAX,
+  NULL,
+  type MapValue,
+  type OnRepeatedKey,
+  type Value,
+} from "./value.ts";
 
 /** Capture groups: punctuation mark, string, number, word. */
 const TOKEN =
@@ -29,8 +36,8 @@ type TokenType =
   | "ILLEGAL";
 
 /** @throws {RollcallError} `config/invalid`, with the text of HCL's parser */
-export function parseHclJson(text: string): MapValue {
-  return new Parser(text).document();
+export function parseHclJson(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
+  return new Parser(text, onRepeatedKey).document();
 }
 
 /** The document ended before a value. HCL accepts this as a regular end, except in a list. */
@@ -38,12 +45,14 @@ class EndOfFile extends Error {}
 
 class Parser {
   readonly #source: string;
+  readonly #onRepeatedKey: OnRepeatedKey | undefined;
   #offset = 0;
   #depth = 0;
   #type: TokenType = "EOF";
   #text = "";
 
-  constructor(source: string) {
+  constructor(source: string, onRepeatedKey: OnRepeatedKey | undefined) {
+    this.#onRepeatedKey = onRepeatedKey;
     this.#source = source;
   }
 
@@ -82,7 +91,9 @@ class Parser {
       }),
       this.#value(),
     );
-    into.set(name, mergeRepeated(into.get(name), value) ?? value);
+    const merged = mergeRepeated(into.get(name), value) ?? value;
+    if (merged === value && into.has(name)) this.#onRepeatedKey?.(name);
+    into.set(name, merged);
   }
 
   #value(): Value {

@@ -19,6 +19,7 @@ import {
   NULL,
   type ListValue,
   type MapValue,
+  type OnRepeatedKey,
   type Position,
   type Value,
 } from "./value.ts";
@@ -27,15 +28,15 @@ import {
  * @returns the top-level map
  * @throws {RollcallError} `config/invalid`: `At 1:7: …`
  */
-export function parseHcl(text: string): MapValue {
+export function parseHcl(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
   if (text.length > DOCUMENT_MAX_CHARS) {
     throw new RollcallError(
       "config/invalid",
       `document is longer than ${DOCUMENT_MAX_CHARS} characters`,
     );
   }
-  if (/^\s*\{/.test(text)) return parseHclJson(text);
-  return new Parser(text).document();
+  if (/^\s*\{/.test(text)) return parseHclJson(text, onRepeatedKey);
+  return new Parser(text, onRepeatedKey).document();
 }
 
 /** The document ended before an item or a value. HCL accepts this as a regular end. */
@@ -43,13 +44,15 @@ class EndOfFile extends Error {}
 
 class Parser {
   readonly #scanner: HclScanner;
+  readonly #onRepeatedKey: OnRepeatedKey | undefined;
   #token: Token = { type: "EOF", text: "", position: { line: 1, column: 1 } };
   #pushedBack = false;
   #depth = 0;
   /** Reported only if the rest of the document is valid, like in Consul. */
   #numberError: string | undefined = undefined;
 
-  constructor(text: string) {
+  constructor(text: string, onRepeatedKey: OnRepeatedKey | undefined) {
+    this.#onRepeatedKey = onRepeatedKey;
     this.#scanner = new HclScanner(text);
   }
 
@@ -107,6 +110,7 @@ class Parser {
     if (merged === undefined) {
       throw parseError(position, "key has both a single value and an object or a list");
     }
+    if (merged === labeled && into.has(name)) this.#onRepeatedKey?.(name);
     into.set(name, merged);
   }
 

@@ -1,17 +1,24 @@
 /** Parses JSON configuration. A document must be one object. */
 import { RollcallError } from "../errors/index.ts";
 import { JsonNumber, isJsonObject, parseJsonDocument, type JsonValue } from "../model/index.ts";
-import { DOCUMENT_MAX_CHARS, NESTING_MAX, NULL, type MapValue, type Value } from "./value.ts";
+import {
+  DOCUMENT_MAX_CHARS,
+  NESTING_MAX,
+  NULL,
+  type MapValue,
+  type OnRepeatedKey,
+  type Value,
+} from "./value.ts";
 
 /**
  * @returns the top-level map; empty for `null`
  * @throws {RollcallError} `config/invalid`, with Go's error text and the position
  */
-export function parseJson(text: string): MapValue {
+export function parseJson(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
   if (text.length > DOCUMENT_MAX_CHARS) {
     throw invalid(`document is longer than ${DOCUMENT_MAX_CHARS} characters`);
   }
-  const json = parseDocument(text);
+  const json = parseDocument(text, onRepeatedKey);
   if (json === null) return { kind: "map", entries: new Map() };
   if (isJsonObject(json)) return mapOf(json);
   const type = Array.isArray(json) ? "array" : json instanceof JsonNumber ? "number" : typeof json;
@@ -19,9 +26,9 @@ export function parseJson(text: string): MapValue {
   throw invalid(`json: cannot unmarshal ${goType} into Go value of type map[string]interface {}`);
 }
 
-function parseDocument(text: string): JsonValue {
+function parseDocument(text: string, onRepeatedKey: OnRepeatedKey | undefined): JsonValue {
   try {
-    return parseJsonDocument(text, NESTING_MAX);
+    return parseJsonDocument(text, NESTING_MAX, onRepeatedKey);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw invalid(error.message);

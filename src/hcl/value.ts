@@ -95,6 +95,9 @@ export function toPlain(value: Value): Plain {
   }
 }
 
+/** Called for a key whose value replaces an earlier one in the same object. */
+export type OnRepeatedKey = (key: string) => void;
+
 /**
  * Merges the values of a repeated key: appends to a list or block, and replaces a scalar.
  *

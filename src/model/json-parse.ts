@@ -71,8 +71,12 @@ export function parseJson(text: string, maxDepth = MAX_DEPTH): JsonValue {
  *
  * @throws {RollcallError} `request/bad`: `invalid character '}' looking for beginning of value (line 1, column 6)`
  */
-export function parseJsonDocument(text: string, maxDepth: number): JsonValue {
-  const scanner = new Scanner(text, maxDepth);
+export function parseJsonDocument(
+  text: string,
+  maxDepth: number,
+  onRepeatedKey?: (key: string) => void,
+): JsonValue {
+  const scanner = new Scanner(text, maxDepth, onRepeatedKey);
   try {
     const value = scanner.value();
     scanner.end();
@@ -143,13 +147,15 @@ const LITERALS: Readonly<Record<string, readonly [word: string, value: JsonValue
 class Scanner {
   readonly #text: string;
   readonly #maxDepth: number;
+  readonly #onRepeatedKey: ((key: string) => void) | undefined;
   #at = 0;
   /** Open lists and objects, outermost first. */
   readonly #open: Container[] = [];
 
-  constructor(text: string, maxDepth: number) {
+  constructor(text: string, maxDepth: number, onRepeatedKey?: (key: string) => void) {
     this.#text = text;
     this.#maxDepth = maxDepth;
+    this.#onRepeatedKey = onRepeatedKey;
   }
 
   /** The offset of the next character, or of the one that caused an error. */
@@ -222,6 +228,9 @@ class Scanner {
       if (character !== "," && character !== "]") throw this.#unexpected("after array element");
       this.#at++;
       return character === "]" ? this.#close(container.items) : undefined;
+    }
+    if (this.#onRepeatedKey !== undefined && container.key in container.entries) {
+      this.#onRepeatedKey(container.key);
     }
     setEntry(container.entries, container.key, value);
     if (character !== "," && character !== "}") {

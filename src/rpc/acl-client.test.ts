@@ -59,10 +59,12 @@ test("resolves the policies of roles, and shares the calls of concurrent request
   expect(await allows("unknown")).toBe("ACL not found");
 });
 
-test.each(["tokenTtlMs", "policyTtlMs", "roleTtlMs"] as const)(
-  "uses a result until %s has passed (acl.token_ttl, acl.policy_ttl, acl.role_ttl)",
-  async (name) => {
-    const { clock, token, allows, remove } = await setUp({ [name]: 5000 });
+test.each(["token_ttl", "policy_ttl", "role_ttl"])(
+  "uses a result until acl.%s has passed",
+  async (key) => {
+    const argv = ["-dev", `-hcl=acl { enabled = true default_policy = "deny" ${key} = "5s" }`];
+    const { config } = await loadConfig({ argv, platform: simPlatform({ seed: 1 }) });
+    const { clock, token, allows, remove } = await setUp(config.acl);
     expect(await allows(token.SecretID)).toBe(true);
     await remove();
     await clock.run(4999);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { loadConfig } from "../config/index.ts";
 import { testConfig } from "../config/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
 import { MsgpackReader } from "../msgpack/index.ts";
@@ -128,7 +129,9 @@ describe("a result that can block", () => {
   });
 
   test("cache.entry_fetch_rate and cache.entry_fetch_max_burst limit its refreshes", async () => {
-    using cache = startCache({ fetchRate: 0.1, fetchMaxBurst: 3 });
+    const argv = ["-dev", "-hcl=cache { entry_fetch_rate = 0.1, entry_fetch_max_burst = 3 }"];
+    const { config } = await loadConfig({ argv, platform: simPlatform({ seed: 1 }) });
+    using cache = startCache(config.cache);
     await cache.read("a");
     for (let index = 2; index < 10; index += 1) await cache.change({ index });
     expect(await cache.read("a")).toBe("4 age 0");

@@ -18,6 +18,8 @@ export interface RpcPoolOptions {
   readonly onRefused?: RpcTls["refused"];
   /** The caller's own: replaces an empty datacenter in the arguments. */
   readonly datacenter: string;
+  /** Returns the timeout of calls that have none and do not wait for a change. 0 or absent: none. */
+  readonly timeoutMs?: () => number;
 }
 
 /**
@@ -33,6 +35,12 @@ const CONNECTIONS_MAX = 4096;
 interface PooledConnection {
   readonly connection: ClientConnection;
   readonly server: RemoteServer;
+}
+
+/** Whether the call is a blocking query, or waits for a lock. */
+function waitsForChange(args: unknown): boolean {
+  const { MinQueryIndex = 0, WaitMs = 0 } = args as Readonly<Record<string, number>>;
+  return MinQueryIndex > 0 || WaitMs > 0;
 }
 
 export class RpcPool implements AsyncDisposable {
@@ -61,8 +69,10 @@ export class RpcPool implements AsyncDisposable {
     server: RemoteServer,
     method: M,
     args: RemoteMethods[M]["args"],
-    options: CallOptions = {},
+    given: CallOptions = {},
   ): Promise<RemoteMethods[M]["reply"]> {
+    const timeoutMs = this.#options.timeoutMs?.() ?? 0;
+    const options = timeoutMs <= 0 || waitsForChange(args) ? given : { timeoutMs, ...given };
     options.signal?.throwIfAborted();
     const connection = this.#connection(server, method, args);
     const wasOpen = connection.isOpen;

@@ -152,6 +152,7 @@ export function connectDatacenters(base: Base) {
       datacenter,
       dial: tls.connect,
       onRefused: tls.refused,
+      timeoutMs: () => base.currentConfig().limits.rpcClientTimeoutMs,
     }),
   );
   scope.use(tls.onChange("dialer", () => rpc.replaceConnections()));

@@ -35,6 +35,7 @@ const COMMON = new Set([
   "http_handler_config",
   "args",
 ]);
+const HOOK_KEYS = new Set(["path", "method", "timeout", "header", "tls_skip_verify"]);
 
 type WatchConfig = Readonly<Record<string, unknown>>;
 const invalid = (text: string): RollcallError => new RollcallError("config/invalid", text);
@@ -46,15 +47,18 @@ export function watchDefinition(config: WatchConfig): WatchDefinition {
     throw invalid(`Handler type '${handlerType}' not recognized`);
   }
   const { handler, args } = config;
-  if (handlerType === "script") {
-    if (handler !== undefined && args !== undefined)
-      throw invalid("Only one watch handler allowed");
-    if (handler === undefined && args === undefined) throw invalid("Must define a watch handler");
-  }
+  const handlers = [handler !== undefined, args !== undefined, handlerType === "http"].filter(
+    Boolean,
+  );
+  if (handlers.length > 1) throw invalid("Only one watch handler allowed");
+  if (handlers.length === 0) throw invalid("Must define a watch handler");
   try {
     const type = stringAt(config, "type");
     if (type === "") throw invalid("Watch type must be specified");
     const hook = handlerType === "http" ? hookOf(config["http_handler_config"]) : undefined;
+    if (hook === undefined && config["http_handler_config"] !== undefined) {
+      throw invalid("Invalid parameters: [http_handler_config]");
+    }
     return {
       type,
       plan: withCommon(planWatch(type, parametersOf(config)), config),
@@ -77,15 +81,19 @@ function withCommon(plan: WatchPlan, config: WatchConfig): WatchPlan {
     query: [
       ...plan.query,
       ...(datacenter === "" ? [] : ([["dc", datacenter]] as const)),
-      ...(config["stale"] === true ? ([["stale", ""]] as const) : []),
+      ...(flagAt(config, "stale") ? ([["stale", ""]] as const) : []),
     ],
   };
 }
 
 function parametersOf(config: WatchConfig): ReadonlyMap<WatchParameter, readonly string[]> {
+  const valuesOf = (name: string): readonly string[] => {
+    if (name === "tag") return stringsAt(config, name);
+    return [name === "passingonly" ? String(flagAt(config, name)) : stringAt(config, name)];
+  };
   const entries = Object.keys(config)
     .filter((name) => !COMMON.has(name))
-    .map((name) => [name as WatchParameter, stringsAt(config, name)] as const);
+    .map((name) => [name as WatchParameter, valuesOf(name)] as const);
   return new Map(entries);
 }
 
@@ -103,6 +111,8 @@ function hookOf(value: unknown): WatchHandler {
   const config = value as WatchConfig;
   const fault = (text: string): RollcallError =>
     invalid(`Failed to parse 'http_handler_config': ${text}`);
+  const unknown = Object.keys(config).find((name) => !HOOK_KEYS.has(name));
+  if (unknown !== undefined) throw fault(`invalid key ${unknown}`);
   const path = stringAt(config, "path");
   if (path === "") throw fault("Requires 'path' to be set");
   const timeout = stringAt(config, "timeout");
@@ -121,7 +131,7 @@ function hookOf(value: unknown): WatchHandler {
     method: stringAt(config, "method") || "POST",
     headers: Object.fromEntries(headers) as Record<string, readonly string[]>,
     timeoutMs: timeoutNs > 0 ? timeoutNs / MILLISECOND : TIMEOUT_DEFAULT_MS,
-    skipVerify: config["tls_skip_verify"] === true,
+    skipVerify: flagAt(config, "tls_skip_verify"),
   };
   return { kind: "http", request };
 }
@@ -131,6 +141,12 @@ function stringAt(config: WatchConfig, name: string): string {
   if (typeof value === "string") return value;
   if (typeof value === "boolean") return String(value);
   throw invalid(`Expecting ${name} to be a string`);
+}
+
+function flagAt(config: WatchConfig, name: string): boolean {
+  const value = config[name] ?? false;
+  if (typeof value === "boolean") return value;
+  throw invalid(`Expecting ${name} to be a boolean`);
 }
 
 /** A single string is a list of one. */

@@ -22,7 +22,6 @@ import {
   type ServiceDefinition,
   type Static,
 } from "../../model/index.ts";
-import type { Disk } from "../../platform/index.ts";
 import { Failure, type CommandContext } from "../command.ts";
 
 /**
@@ -36,34 +35,13 @@ export async function readServiceFiles(
   { platform, stderr }: CommandContext,
 ): Promise<readonly ServiceDefinition[]> {
   try {
-    const { services } = await loadDefinitions(paths, platform.disk);
-    for (const path of paths) {
-      for (const file of await skippedFiles(path, platform.disk)) {
-        stderr(
-          `skipping file ${file}, extension must be .hcl or .json, or config format must be set\n`,
-        );
-      }
-    }
+    const { services, warnings } = await loadDefinitions(paths, platform.disk);
+    for (const warning of warnings) stderr(`${warning}\n`);
     return services;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw new Failure(`Error: ${messageOf(error)}`);
   }
-}
-
-/** Returns the files that `loadDefinitions` skips because of their extension. */
-async function skippedFiles(path: string, disk: Disk): Promise<readonly string[]> {
-  let files: readonly string[];
-  try {
-    const entries = (await disk.list(path)) ?? [];
-    files = entries
-      .filter(({ kind }) => kind !== "directory")
-      .map(({ name }) => `${path.replace(/\/+$/, "")}/${name}`);
-  } catch {
-    // A file, not a directory: loadDefinitions has already read it.
-    files = [path];
-  }
-  return files.filter((file) => !/\.(?:hcl|json)$/.test(file));
 }
 
 const goDuration = omitEmpty(duration({ output: "string" }));

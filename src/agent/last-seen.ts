@@ -1,0 +1,55 @@
+/**
+ * Keeps a server that was stopped for long from rejoining (`server_rejoin_age_max`): its cluster may have been replaced in
+ * the meantime. The file has the name and format of Consul's.
+ */
+import { join } from "node:path";
+import type { RuntimeConfig } from "../config/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
+import { formatDuration, MILLISECOND } from "../model/index.ts";
+import { every, type Logger, type Platform } from "../platform/index.ts";
+
+const INTERVAL_MS = 3_600_000;
+const FILE_MODE = 0o600;
+
+type Machine = Pick<Platform, "clock" | "disk">;
+
+const pathOf = ({ dataDir }: RuntimeConfig): string => join(dataDir, "server_metadata.json");
+
+/** @throws {RollcallError} `config/invalid` if the server was stopped for too long; `disk/failed` */
+export async function validateLastSeen(machine: Machine, config: RuntimeConfig): Promise<void> {
+  const path = pathOf(config);
+  const text = new TextDecoder().decode(await machine.disk.read(path));
+  const seconds = /"last_seen_unix":\s*(\d+)/.exec(text)?.[1];
+  if (seconds === undefined) return;
+  if (machine.clock.wallMs() - Number(seconds) * 1000 <= config.serverRejoinAgeMaxMs) return;
+  const age = formatDuration(config.serverRejoinAgeMaxMs * MILLISECOND);
+  throw new RollcallError(
+    "config/invalid",
+    `refusing to rejoin cluster because server has been offline for more than the configured server_rejoin_age_max (${age}). ` +
+      `If its data still belongs to the cluster, delete ${path}. Otherwise start it with an empty data directory`,
+  );
+}
+
+/** Writes the time now and each hour, until the result is disposed. */
+export function recordLastSeen(
+  { clock, disk }: Machine,
+  logger: Logger,
+  config: RuntimeConfig,
+): AsyncDisposable {
+  const write = (): Promise<void> => {
+    const json = JSON.stringify({ last_seen_unix: Math.floor(clock.wallMs() / 1000) });
+    return disk
+      .replace(pathOf(config), new TextEncoder().encode(json), { mode: FILE_MODE })
+      .catch((error: unknown) => {
+        logger.error("failed to write server metadata", { error: messageOf(error) });
+      });
+  };
+  let writing = write();
+  const timer = every(clock, INTERVAL_MS, () => void (writing = writing.then(write)));
+  return {
+    [Symbol.asyncDispose]: () => {
+      timer[Symbol.dispose]();
+      return writing;
+    },
+  };
+}

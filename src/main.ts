@@ -24,6 +24,8 @@ const IGNORED_SIGNALS = [
   "SIGPWR",
 ];
 for (const name of IGNORED_SIGNALS) process.on(name, () => {});
+// A request to reload can follow the start immediately, and loading the agent takes long. It reads its configuration afterwards.
+if (process.argv[2] === "agent") process.on("SIGHUP", () => {});
 
 const host: CliHost = {
   platform: nodePlatform(),

@@ -126,7 +126,7 @@ test("the banner reports encryption with the keys of a keyring file", async () =
   await exitCode();
 });
 
-test("SIGHUP reloads a running agent, and is an error while the agent starts", async () => {
+test("SIGHUP reloads a running agent, and one that still starts as soon as it runs", async () => {
   const platform = createPlatform();
   const { network } = platform;
   const listen = network.listen.bind(network);
@@ -136,12 +136,27 @@ test("SIGHUP reloads a running agent, and is an error while the agent starts", a
     return listen(local, accept);
   };
   await waitUntilRunning();
-  expect(output.stdout).toContain(
-    '[ERROR] agent: Caught: signal=hangup error="cannot reload before agent started"',
-  );
-  expect(output.stdout).not.toContain("Reloading");
+  const reloadCount = () => output.stdout.split("agent: Reloading configuration...").length - 1;
+  expect(reloadCount()).toBe(1);
   signals.get("SIGHUP")?.();
-  expect(output.stdout).toContain("[INFO]  agent: Reloading configuration...");
+  expect(reloadCount()).toBe(2);
+  signals.get("SIGTERM")?.();
+  await exitCode();
+});
+
+test("SIGHUP is not lost while the agent reads its configuration", async () => {
+  const platform = createPlatform();
+  await platform.disk.replace("/a.hcl", Buffer.from("ui = false"));
+  const { output, signals, exitCode, waitUntilRunning } = start(
+    platform,
+    "-dev",
+    "-config-file=/a.hcl",
+  );
+  platform.disk.pace = async () => {
+    if (output.stdout === "") signals.get("SIGHUP")?.();
+  };
+  await waitUntilRunning();
+  expect(output.stdout).toContain("agent: Reloading configuration...");
   signals.get("SIGTERM")?.();
   await exitCode();
 });

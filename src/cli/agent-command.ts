@@ -45,8 +45,8 @@ async function run(context: CommandContext): Promise<number> {
   const { platform, argv } = context;
   // The agent continues if the program that reads its log exits.
   context.ignoreReader();
-  // Otherwise a request to reload would end an agent that still reads its configuration.
-  using _hangup = context.onSignal("SIGHUP", () => {});
+  let isReloadPending = false;
+  using _hangup = context.onSignal("SIGHUP", () => void (isReloadPending = true));
   const readConfig = (received?: ReceivedSettings): Promise<LoadedConfig> =>
     loadConfig({ argv, platform, received });
   let loaded: LoadedConfig;
@@ -73,7 +73,12 @@ async function run(context: CommandContext): Promise<number> {
     return 1;
   }
   const sinks = [file, syslog].filter((sink) => sink !== undefined);
-  const { code, isStopped } = await runLogged(context, { loaded, readConfig, sinks });
+  const { code, isStopped } = await runLogged(context, {
+    loaded,
+    readConfig,
+    sinks,
+    isReloadPending,
+  });
   syslog?.[Symbol.dispose]();
   await file?.[Symbol.asyncDispose]();
   if (!isStopped) context.exit(code);
@@ -85,12 +90,14 @@ interface Start {
   readonly readConfig: (received?: ReceivedSettings) => Promise<LoadedConfig>;
   /** Receive the log in addition to standard output. */
   readonly sinks: readonly Pick<LogFile, "write">[];
+  /** Whether a SIGHUP came during the start: the files can have changed after they were read. */
+  readonly isReloadPending: boolean;
 }
 
 /** @returns the exit code, and whether the agent stopped in time */
 async function runLogged(
   context: CommandContext,
-  { loaded, readConfig, sinks }: Start,
+  { loaded, readConfig, sinks, isReloadPending }: Start,
 ): Promise<{ readonly code: number; readonly isStopped: boolean }> {
   const { platform } = context;
   const { config } = loaded;
@@ -101,7 +108,11 @@ async function runLogged(
 
   let running: Agent | undefined;
   let hasPidFile = false;
-  using _hangup = context.onSignal("SIGHUP", () => reloadOnceStarted(running, log));
+  using _hangup = context.onSignal("SIGHUP", () => {
+    log.info("Caught", { signal: GO_SIGNAL_NAMES.SIGHUP });
+    if (running === undefined) isReloadPending = true;
+    else void reload(running, log);
+  });
   using _dump = context.onSignal("SIGUSR1", () => context.stderr(running?.dumpMetrics() ?? ""));
   let isStarting = true;
   const onStop = async (name: StopSignal): Promise<void> => {
@@ -154,6 +165,7 @@ async function runLogged(
   output.startLog();
   output.print("==> Rollcall agent running!");
   isStarting = false;
+  if (isReloadPending) void reload(running, log);
 
   const reason = await stopRequest.first;
   if (reason === "graceful") log.info("Gracefully shutting down agent...");
@@ -324,16 +336,6 @@ type StopSignal = "SIGINT" | "SIGTERM";
 
 const leavesOn = (name: StopSignal, config: RuntimeConfig): boolean =>
   name === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
-
-function reloadOnceStarted(running: Agent | undefined, log: LineLogger): void {
-  const caught = { signal: GO_SIGNAL_NAMES.SIGHUP };
-  if (running === undefined) {
-    log.error("Caught", { ...caught, error: "cannot reload before agent started" });
-    return;
-  }
-  log.info("Caught", caught);
-  void reload(running, log);
-}
 
 async function reload(running: Agent, log: LineLogger): Promise<void> {
   log.info("Reloading configuration...");

@@ -1,7 +1,7 @@
 /** Clients that restart with another address, disk or name can rejoin, and the catalog lists them only once. */
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "./testkit.ts";
+import { readText, startTestAgent, writeFile, type TestAgent } from "./testkit.ts";
 
 const SERVER = "10.0.0.1";
 const QUICK = `gossip_lan { probe_interval = "100ms", probe_timeout = "50ms", suspicion_mult = 2 }
@@ -171,4 +171,20 @@ test("a client receives the events that were fired while it was disconnected", a
   const { body } = await other.send({ path: "/v1/event/list" }, "10.0.0.2");
   expect(JSON.parse(body)).toMatchObject([{ Name: "deploy" }]);
   for (const agent of [other, server]) await agent[Symbol.asyncDispose]();
+});
+
+test.each([0, 36])("creates a node ID if its file contains only %i zero bytes", async (count) => {
+  const platform = simPlatform({ seed: "identity", hostname: "s" });
+  const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
+  const text = "\0".repeat(count);
+  await writeFile(platform, "/data/node-id", text);
+  {
+    await using first = await startTestAgent("", { platform, argv });
+    expect(await readText(platform, "/data/node-id")).toBe(first.agent.nodeId);
+  }
+  // With another ID, the server would not be in its own Raft configuration.
+  await writeFile(platform, "/data/node-id", text);
+  await expect(startTestAgent("", { platform, argv })).rejects.toThrow(
+    /node-id is empty.*rollcall recover \/data/,
+  );
 });

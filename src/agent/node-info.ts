@@ -26,7 +26,15 @@ export async function readNodeId(
   const path = nodeIdPath(dataDir);
   const content = await disk.read(path);
   if (content === undefined) return undefined;
-  return validateNodeId(new TextDecoder().decode(content).trim(), `NodeID in ${path} is invalid`);
+  // A crash can leave an empty file, or one of zero bytes.
+  const id = new TextDecoder().decode(content).replaceAll("\0", "").trim();
+  if (id !== "") return validateNodeId(id, `NodeID in ${path} is invalid`);
+  if ((await disk.list(join(dataDir, "raft"))) === undefined) return undefined;
+  throw new RollcallError(
+    "config/invalid",
+    `failed to setup node ID: ${path} is empty, but this server has Raft data: write its ID to the file. ` +
+      `"rollcall recover ${dataDir}" lists the IDs of all servers`,
+  );
 }
 
 /**

@@ -7,7 +7,7 @@ import { RollcallError } from "../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
 import { withToken } from "./delegate-decorators.ts";
-import { localAgentUnderTest, service, startTestAgent } from "./testkit.ts";
+import { localAgentUnderTest, readText, service, startTestAgent, writeFile } from "./testkit.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
@@ -186,6 +186,18 @@ test("an unreadable token file is reported, and the configuration counts", async
     "unable to load persisted tokens: file=/data/acl-tokens.json",
   );
 });
+
+test.each(["", "\0\0", "null"])(
+  "a new token replaces a token file that contains %j",
+  async (text) => {
+    const platform = simPlatform({ seed: "tokens", hostname: "n1" });
+    await writeFile(platform, "/data/acl-tokens.json", text);
+    const acl = 'enable_token_persistence = true tokens { initial_management = "root" }';
+    await using agent = await startAclAgent({ platform, acl });
+    await agent.setToken("dns", "x");
+    expect(await readText(platform, "/data/acl-tokens.json")).toBe('{"dns":"x"}');
+  },
+);
 
 test("maintenance mode is written to the catalog with the token of its request", async () => {
   await using agent = await startAclAgent();

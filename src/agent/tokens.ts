@@ -10,7 +10,7 @@ import {
   type ResolvedToken,
 } from "../acl/index.ts";
 import { withTokens, type RuntimeConfig, type TokenSlots } from "../config/index.ts";
-import { messageOf } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { goQuote } from "../model/index.ts";
 import type { Disk, Logger } from "../platform/index.ts";
 
@@ -72,7 +72,12 @@ export async function withNewToken(
 ): Promise<RuntimeConfig> {
   const file = fileOf(config);
   if (file !== undefined) {
-    const persisted = { ...(await readTokens(disk, file)), [slot]: token };
+    // A damaged file is replaced. The start has logged it.
+    const known = await readTokens(disk, file).catch((error: unknown): Partial<TokenSlots> => {
+      if (error instanceof RollcallError) throw error;
+      return {};
+    });
+    const persisted = { ...known, [slot]: token };
     const entries = SLOTS.map((one) => [NAMES_IN_FILE[one][0], persisted[one] ?? ""] as const);
     const content = Object.fromEntries(entries.filter(([, value]) => value !== ""));
     await disk.replace(file, new TextEncoder().encode(JSON.stringify(content)), { mode: 0o600 });

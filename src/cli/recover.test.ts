@@ -122,4 +122,7 @@ test("reports missing arguments and files", async () => {
   await platform.disk.remove("/one/node-id");
   const { stderr } = await recover(platform, ["-apply", "-yes", "/one"]);
   expect(stderr).toContain('the file "node-id" is missing');
+  await platform.disk.replace("/one/node-id", new Uint8Array(36));
+  const empty = await recover(platform, ["-apply", "-yes", "-address=10.0.0.1:8300", "/one"]);
+  expect(empty.stderr).toContain('the file "node-id" is missing or empty');
 });

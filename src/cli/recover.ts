@@ -62,7 +62,9 @@ async function apply(
 ): Promise<number> {
   const { flags, platform, stdout, readLine } = context;
   if (nodeId === undefined) {
-    throw new Failure(`Error recovering ${dataDir}: the file "node-id" is missing; copy it too`);
+    throw new Failure(
+      `Error recovering ${dataDir}: the file "node-id" is missing or empty; copy it too`,
+    );
   }
   const known = content?.configuration.servers.find(({ id }) => id === nodeId)?.address ?? "";
   const address = flags.text("address") || known;
@@ -91,7 +93,9 @@ async function apply(
 }
 
 function describe({ dataDir, nodeId, content, faults }: DataDirInspection): string {
-  const rows: [string, string][] = [["Server", nodeId ?? "unknown: the file node-id is missing"]];
+  const rows: [string, string][] = [
+    ["Server", nodeId ?? "unknown: the file node-id is missing or empty"],
+  ];
   if (content !== undefined) {
     const { firstIndex, last, snapshot, configuration, configurationIndex } = content;
     const log = last.index >= firstIndex ? `entries ${firstIndex} to ${last.index}` : "no entries";

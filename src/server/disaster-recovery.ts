@@ -28,7 +28,7 @@ import type { Command } from "../model/index.ts";
 /** The state of a server's data directory. Keeps files open until disposal. */
 export interface DataDirInspection extends AsyncDisposable {
   readonly dataDir: string;
-  /** undefined if the directory has no `node-id` file. */
+  /** undefined if the file `node-id` is missing or empty. */
   readonly nodeId: string | undefined;
   /** undefined if nothing can be read; `faults` has the reasons. */
   readonly content: StoredLogInspection | undefined;
@@ -68,7 +68,7 @@ export async function inspectDataDir(
 ): Promise<DataDirInspection> {
   const disk = overlayDisk(platform.disk);
   const idFile = await disk.read(join(dataDir, "node-id"));
-  const nodeId = idFile === undefined ? undefined : Buffer.from(idFile).toString().trim();
+  const nodeId = new TextDecoder().decode(idFile).replaceAll("\0", "").trim() || undefined;
   const raftDir = join(dataDir, "raft");
   const unusable = (fault: string): DataDirInspection => {
     const close = (): Promise<void> => Promise.resolve();

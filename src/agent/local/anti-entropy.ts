@@ -14,6 +14,7 @@ import type { NodeInfo } from "../node-info.ts";
 import {
   mark,
   markChecks,
+  markOtherSpellings,
   markServices,
   markSuccessors,
   safeRemovalsOf,
@@ -225,6 +226,7 @@ export class AntiEntropy implements Disposable {
     await this.#syncAll(removedServices, async (id) => {
       if (await this.#deregister(info, "service", id)) deregistered.add(id);
     });
+    markOtherSpellings(state, deregistered);
     // The servers have deregistered the checks of these services too.
     for (const [id, { serviceId }] of removedChecks) {
       if (deregistered.has(serviceId)) removedChecks.delete(id);

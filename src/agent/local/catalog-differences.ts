@@ -72,6 +72,18 @@ export async function markChecks(
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
 }
 
+/** Marks the local services and their checks that the catalog has deleted with these, because it ignores the case of IDs. */
+export function markOtherSpellings(state: LocalState, deregistered: Iterable<string>): void {
+  for (const id of new Set([...deregistered].map((one) => foldCase(one)))) {
+    for (const { service } of state.servicesWithSameId(id)) {
+      state.unsyncedServices.add(service.ID);
+      for (const { check } of state.checksOfService(service.ID)) {
+        state.unsyncedChecks.add(check.CheckID);
+      }
+    }
+  }
+}
+
 /**
  * Marks the local checks that replace removed ones in the catalog, which ignores the case of IDs.
  * @returns the removals that must precede them, because the record belongs to another service

@@ -522,3 +522,13 @@ test("searches the spellings of a check's ID once for all that it removes", asyn
   expect(search.mock.calls.length).toBeLessThan(10);
   agent.close();
 });
+
+test("a service stays in the catalog when one whose ID differs only in case is deregistered", async () => {
+  const agent = localAgentUnderTest();
+  await agent.services.registerService({ ...web, ID: "Web" }, API);
+  await agent.services.registerService({ ...web, ID: "web" }, API);
+  await agent.services.deregisterService("Web");
+  expect(await agent.catalog("web")).toMatchObject([{ ServiceID: "web" }]);
+  expect(await agent.catalogChecks()).toMatchObject([{ CheckID: "service:web" }]);
+  agent.close();
+});

@@ -13,6 +13,8 @@ export interface CheckContext {
   readonly logger: Logger;
   readonly checkId: string;
   readonly definition: CheckDefinition;
+  /** The rest of the TTL of a check whose status was restored after a restart. */
+  readonly ttlLeftMs?: number | undefined;
   /** Schedules the runs. Shared by all checks of the agent. */
   readonly timetable: Timetable;
   /** The checks that share a part of the limit of runs, such as those of a service. Default: "". */

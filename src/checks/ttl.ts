@@ -13,7 +13,8 @@ export function startTtl(context: CheckContext): RunningCheck {
   let lastOutput = "";
   let isStopped = false;
   const startPeriodMs = context.definition.StartPeriod / MILLISECOND;
-  let timer = clock.after(Math.max(ttlMs, startPeriodMs), expire);
+  const firstMs = Math.min(ttlMs, context.ttlLeftMs ?? ttlMs);
+  let timer = clock.after(Math.max(firstMs, startPeriodMs), expire);
 
   function expire(): void {
     logger.warn("Check missed TTL, is now critical", { check: checkId });

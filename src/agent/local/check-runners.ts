@@ -61,7 +61,7 @@ export class CheckRunners implements Disposable {
   }
 
   /** Starts a check, after stopping the one with the same ID. */
-  start(check: HealthCheck, definition: CheckDefinition): void {
+  start(check: HealthCheck, definition: CheckDefinition, ttlLeftMs?: number): void {
     const { platform, config } = this.#options;
     const { checkOutputMaxSizeBytes: outputMaxBytes, ports } = config();
     const { CheckID } = check;
@@ -72,6 +72,7 @@ export class CheckRunners implements Disposable {
       logger: this.#options.logger,
       checkId: CheckID,
       definition,
+      ttlLeftMs,
       timetable: this.#timetable,
       group: check.ServiceName.toLowerCase(),
       outputMaxBytes: ownMax > 0 ? Math.min(ownMax, outputMaxBytes) : outputMaxBytes,

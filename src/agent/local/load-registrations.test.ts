@@ -1,9 +1,11 @@
 /** Services and checks that were registered over HTTP survive failed and interrupted starts. */
+import { createHash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MINUTE, SECOND } from "../../model/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { check, CHECKS, listFiles, service, startRegistrations } from "../testkit.ts";
+import { check, CHECKS, listFiles, service, startRegistrations, writeFile } from "../testkit.ts";
+import { fileNameOf } from "./registration-codec.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
@@ -99,16 +101,54 @@ test.each([
   },
 );
 
-test("moves the file of an invalid check to broken/", async () => {
+test("moves the file of a refused check to broken/, and keeps its service critical", async () => {
   const machine = simPlatform({ seed: 1 });
   const first = await startRegistrations(machine, { scripts: true });
-  const Check = check({ ScriptArgs: ["a"], Interval: SECOND });
+  const Check = check({ CheckID: "own", ScriptArgs: ["a"], Interval: SECOND });
   await first.services.registerService(service({ Name: "web", Check }), API);
   const files = await listFiles(machine, CHECKS);
   await first.stop();
   const second = await startRegistrations(machine);
   expect(second.errors).toEqual([expect.stringMatching(/Scripts are disabled/)]);
-  expect(await listFiles(machine, CHECKS)).toEqual([]);
+  expect(second.state.checksOfService("web")).toMatchObject([
+    { check: { CheckID: "own", Status: "critical", Type: "ttl" } },
+  ]);
   expect(await listFiles(machine, `${CHECKS}/broken`)).toEqual(files);
   await second.stop();
+});
+
+const sha256 = (id: string): string => createHash("sha256").update(id).digest("hex");
+
+test.each([
+  ["service:web", "web", fileNameOf],
+  ["service:db:2", "db", fileNameOf],
+  ["service:db:2", "db", sha256],
+  ["_service_maintenance:web", "web", fileNameOf],
+  ["_node_maintenance", "", fileNameOf],
+])("keeps %s critical if its file is damaged", async (CheckID, ServiceID, nameOf) => {
+  const machine = simPlatform({ seed: 1 });
+  const first = await startRegistrations(machine);
+  const Check = check({ TTL: MINUTE, Status: "passing" });
+  const maintenance = { enable: true, reason: "", token: "" };
+  await first.services.registerService(service({ Name: "web", Check }), API);
+  await first.services.registerService(service({ Name: "db", Checks: [Check, Check] }), API);
+  await first.services.setServiceMaintenance("web", maintenance);
+  await first.services.setNodeMaintenance(maintenance);
+  const ids = new Set(first.state.checks.keys());
+  await first.stop();
+  await machine.disk.remove(`${CHECKS}/${fileNameOf(CheckID)}`);
+  await writeFile(machine, `${CHECKS}/${nameOf(CheckID)}`, "\0\0\0");
+
+  // The first start cannot move the damaged file, and the last one no longer finds it.
+  for (const capacityBytes of [0, Infinity, Infinity]) {
+    machine.disk.capacityBytes = capacityBytes;
+    const next = await startRegistrations(machine);
+    expect(new Set(next.state.checks.keys())).toEqual(ids);
+    expect(next.state.checks.get(CheckID)?.check).toMatchObject({
+      ServiceID,
+      Status: "critical",
+      Notes: expect.stringContaining("could not restore") as unknown,
+    });
+    await next.stop();
+  }
 });

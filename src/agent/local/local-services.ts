@@ -170,7 +170,7 @@ export class LocalServices {
     this.#options.state.putService(service, { ...options, origin: "api" });
   }
 
-  /** Restores a check as critical. Only a TTL check keeps its status and output, if the TTL has not expired. */
+  /** Restores a check as critical. Only a TTL check keeps its status and output, for the rest of its TTL. */
   restoreCheck({ check, definition, token }: PersistedCheck): void {
     if (definition !== undefined) {
       this.#requireScriptsEnabled(definition, "api");
@@ -258,11 +258,13 @@ export class LocalServices {
    * the configuration continues to run.
    */
   #addCheck(definition: CheckDefinition, origin: Origin, initial = definition.Status): void {
-    const { state, runners, node } = this.#options;
+    const { state, runners, node, store } = this.#options;
     const { CheckID, ServiceID } = definition;
     const instance = this.#serviceEntry(ServiceID);
     const entry = state.checks.get(CheckID);
-    const previous = entry?.check ?? this.#takeTtlState(definition);
+    const saved =
+      entry === undefined && definition.TTL > 0 ? store.takeTtlState(CheckID) : undefined;
+    const previous = entry?.check ?? (saved && { Status: saved.status, Output: saved.output });
     const check: HealthCheck = {
       ...ZERO_CHECK,
       Node: node().name,
@@ -295,15 +297,7 @@ export class LocalServices {
     }
     const after = deregisterAfterMs(definition);
     state.putCheck(check, { token, origin, definition, deregisterAfterMs: after });
-    if (!isUnchanged) runners.start(check, definition);
-  }
-
-  #takeTtlState({
-    CheckID,
-    TTL,
-  }: CheckDefinition): Pick<HealthCheck, "Status" | "Output"> | undefined {
-    const saved = TTL > 0 ? this.#options.store.takeTtlState(CheckID) : undefined;
-    return saved && { Status: saved.status, Output: saved.output };
+    if (!isUnchanged) runners.start(check, definition, saved?.leftMs);
   }
 
   #serviceEntry(serviceId: string): ServiceEntry | undefined {

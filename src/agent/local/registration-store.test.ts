@@ -418,3 +418,21 @@ test("does not keep the status of a deregistered TTL check for a new one with it
   expect(await listFiles(machine, `${CHECKS}/state`)).toEqual([]);
   await stop();
 });
+
+test("a restart does not extend the TTL of a check", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const first = await startRegistrations(machine);
+  await first.services.registerCheck(check({ Name: "mem", TTL: MINUTE }), "api");
+  await first.services.updateTtl("mem", "passing", "fine");
+  await first.stop();
+  await machine.clock.run(40_000);
+  const second = await startRegistrations(machine);
+  const statusAfter = async (ms: number) => {
+    await second.platform.clock.run(ms);
+    return second.state.checks.get("mem")?.check.Status;
+  };
+  expect([await statusAfter(19_000), await statusAfter(1000)]).toEqual(["passing", "critical"]);
+  await second.services.updateTtl("mem", "passing", "fine");
+  expect([await statusAfter(59_000), await statusAfter(1000)]).toEqual(["passing", "critical"]);
+  await second.stop();
+});

@@ -37,8 +37,8 @@ export interface StoredRecord<T> {
   /** False for file names of later Consul versions. */
   readonly hasOwnName: boolean;
 }
-/** The status of a TTL check, without its expiry. */
-type TtlResult = Pick<PersistedTtlState, "status" | "output">;
+/** The status of a TTL check, and the rest of its TTL. */
+type TtlResult = Pick<PersistedTtlState, "status" | "output"> & { readonly leftMs: number };
 
 export interface RegistrationStore extends AsyncDisposable {
   /**
@@ -59,6 +59,8 @@ export interface RegistrationStore extends AsyncDisposable {
   saveExposedPorts(ports: ReadonlyMap<string, number>): void;
   readonly services: readonly StoredRecord<PersistedService>[];
   readonly checks: readonly StoredRecord<PersistedCheck>[];
+  /** Names of the files of checks that this start has moved to `broken/`. */
+  readonly brokenChecks: ReadonlySet<string>;
   /** Moves an invalid file to `broken/`. */
   moveToBroken(path: string, reason: string): Promise<void>;
   /**
@@ -109,6 +111,7 @@ export async function readStoredServices(
 export const EMPTY_STORE: RegistrationStore = {
   services: [],
   checks: [],
+  brokenChecks: new Set(),
   exposedPorts: new Map(),
   save: async () => {},
   saveExposedPorts: () => {},
@@ -137,6 +140,7 @@ const decodePorts = (json: string) => jsonDecoder(map(int()), { unknown: "ignore
 class DiskRegistrationStore implements RegistrationStore {
   services: readonly StoredRecord<PersistedService>[] = [];
   checks: readonly StoredRecord<PersistedCheck>[] = [];
+  readonly brokenChecks = new Set<string>();
   exposedPorts: ReadonlyMap<string, number> = new Map();
   #latestPorts: ReadonlyMap<string, number> = new Map();
   readonly #options: RegistrationStoreOptions;
@@ -152,7 +156,7 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #checksOf = new Map<string, Set<string>>();
   /** Checks that were read and are not restored yet: their files stay although the local state does not have them. */
   readonly #unrestored = new Set<string>();
-  readonly #restoredTtlStates = new Map<string, TtlResult>();
+  readonly #restoredTtlStates = new Map<string, PersistedTtlState>();
   /** The latest TTL states, written or to be written. */
   readonly #ttlStates = new Map<string, PersistedTtlState>();
   /** Incomplete writes that change a status, by check ID. */
@@ -329,15 +333,17 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {
-    const result = this.#restoredTtlStates.get(checkId);
+    const saved = this.#restoredTtlStates.get(checkId);
     this.#restoredTtlStates.delete(checkId);
-    return result;
+    const nowMs = this.#options.platform.clock.wallMs();
+    return saved && { ...saved, leftMs: Math.max(0, saved.expiresS * 1_000 - nowMs) };
   }
 
   async moveToBroken(path: string, reason: string): Promise<void> {
     const { logger, platform } = this.#options;
     const [, directory = "", name = ""] = /^(.*)[/\\](.*)$/s.exec(path) ?? [];
     const brokenPath = join(directory, BROKEN, name);
+    if (directory === this.#directories.checks) this.brokenChecks.add(name);
     logger.error("Failed to restore a registration; moving its file", {
       file: path,
       moved_to: brokenPath,

@@ -134,7 +134,6 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     }),
   );
   if (isDurableServer) scope.use(recordLastSeen(platform, logger, config));
-  setGauges(() => [...readGauges(platform.host, pools, role), ...expiryGauges(platform, tls)]);
   const core = createCore({ ...shared, ...current, options, scope, metrics, role, tls });
   later.delegate = core.agentDelegate;
 
@@ -145,6 +144,11 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const memberCount = (): number => pools.lan.members().length;
   const checkTls = (): TlsOptions => tls.checkOptions();
   const registrations = createRegistrations({ ...core, state, store, memberCount, checkTls });
+  setGauges(() => [
+    ...readGauges(platform.host, pools, role),
+    ...expiryGauges(platform, tls),
+    { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
+  ]);
   scope.use(registrations.antiEntropy);
   scope.use(registrations.proxySettings);
   scope.use(registrations.runners);

@@ -3,12 +3,12 @@ import type { PermissionSource } from "../acl/index.ts";
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig, TokenSlots } from "../config/index.ts";
 import { cachingDelegate } from "../dns/index.ts";
 import type { HttpContext } from "../http/index.ts";
-import { RollcallError } from "../errors/index.ts";
 import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../platform/index.ts";
 import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
 import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
 import { CaRootsCache } from "./ca-roots.ts";
+import { describeToken, type DescribeToken } from "./describe-token.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
 import { withRestrictionLog } from "./mesh/unsupported-restrictions.ts";
 import { toNodeInfo, type NodeInfo } from "./node-info.ts";
@@ -66,8 +66,7 @@ export interface Core {
   readonly cache: AgentCache;
   /** Resolves the tokens of requests that this agent answers; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
-  /** Returns the public ID of a token, for the log; "" if it cannot be resolved. */
-  readonly accessorOf: (token: string) => Promise<string>;
+  readonly describeToken: DescribeToken;
 }
 
 export function replaceableConfig(initial: RuntimeConfig): Pick<Core, "config" | "replaceConfig"> {
@@ -84,7 +83,7 @@ type DerivedKeys =
   | "tokenlessDelegate"
   | "agentDelegate"
   | "permissions"
-  | "accessorOf";
+  | "describeToken";
 
 export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const { role, platform, metrics, config } = parts;
@@ -112,14 +111,7 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
     dnsDelegate: withOwnToken("dns", dnsDelegate),
     cache,
     permissions,
-    accessorOf: async (token) => {
-      try {
-        return (await role.permissions?.resolve(token))?.accessor ?? "";
-      } catch (error) {
-        if (error instanceof RollcallError) return "";
-        throw error;
-      }
-    },
+    describeToken: (secret) => describeToken(role.permissions, config().acl.tokens, secret),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Connects the HTTP API to the components of an agent. */
+import { messageOf } from "../errors/index.ts";
 import type { LocalAgent } from "../http/index.ts";
 import { RequestScheduler } from "../platform/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
@@ -35,6 +36,11 @@ export function createLocalAgent(
   };
   return {
     services: () => state.services,
+    refusedServices: () =>
+      [...state.refusedServices].flatMap(([id, refusal]) => {
+        const service = state.services.get(id)?.service;
+        return service === undefined ? [] : [{ service, error: messageOf(refusal) }];
+      }),
     checks: () => new Map([...state.checks].map(([id, { check }]) => [id, check])),
     checksOfService: (id) => state.checksOfService(id).map(({ check }) => check),
     servicesWithSameId: (id) => state.servicesWithSameId(id),

@@ -4,6 +4,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { pause, type Clock, type Logger } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
+import { describeToken } from "./describe-token.ts";
 
 const RETRY_MS = 10_000;
 /** The initial tokens reach the other servers shortly after the first election. */
@@ -34,7 +35,11 @@ export async function checkDnsAccess(
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
       if (attempts === ATTEMPTS_MAX) {
-        logger.warn("DNS requests will fail: their token is invalid", { error: messageOf(error) });
+        const { acl, tokens } = config();
+        logger.warn("DNS requests will fail: their token is invalid", {
+          error: messageOf(error),
+          ...(await describeToken(permissions, acl.tokens, tokens.dns)),
+        });
         return;
       }
     }

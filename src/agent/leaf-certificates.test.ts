@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { wallMsOf } from "../model/index.ts";
 import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import type { Delegate, MethodName } from "../rpc/index.ts";
 import type { CertificateAuthority } from "../server/ca/index.ts";
@@ -179,4 +180,19 @@ test("limits the certificates that wait, for each token and in total", async () 
   };
   expect(await countRefused(2, 4100)).toBe(4);
   expect(await countRefused(10, 8200)).toBe(8);
+});
+
+test("replaces a certificate that expired while the machine was suspended", async () => {
+  using agent = await agentUnderTest();
+  const first = await agent.get();
+  await agent.clock.run(1000);
+  const waited = await agent.get({ service: "proxied" });
+  const waiting = agent.get({ service: "proxied", minIndex: waited.certificate.ModifyIndex });
+  await agent.clock.run(1000);
+  agent.clock.jumpWall(96 * HOUR_MS);
+  const isValid = ({ certificate }: LeafAnswer): boolean =>
+    wallMsOf(certificate.ValidBefore) > agent.clock.wallMs();
+  expect([isValid(first), isValid(await agent.get())]).toEqual([false, true]);
+  await agent.clock.run(30_000);
+  expect(isValid(await waiting)).toBe(true);
 });

@@ -14,7 +14,7 @@ import {
 } from "../connect/csr/index.ts";
 import { refused, RollcallError } from "../errors/index.ts";
 import { wallMsOf, type IssuedCertificate } from "../model/index.ts";
-import { pause, type Platform } from "../platform/index.ts";
+import { Deadline, type Platform } from "../platform/index.ts";
 import { isOutage, type Delegate, type Methods } from "../rpc/index.ts";
 import type { BlockingOptions, CaRootsCache } from "./ca-roots.ts";
 
@@ -56,7 +56,7 @@ interface Leaf {
   readonly certificate: IssuedCertificate;
   readonly issuedAt: number;
   readonly rootId: string;
-  renewAt: number;
+  renewal: Deadline;
 }
 interface Entry {
   leaf: Leaf | undefined;
@@ -97,8 +97,7 @@ export class LeafCertificates implements Disposable {
       const changed = new AbortController();
       const wake = (): void => changed.abort();
       entry.waiters.add(wake);
-      const delayMs = Math.min(leftMs, Math.max(0, leaf.renewAt - clock.now()));
-      await pause(clock, delayMs, AbortSignal.any([signal, changed.signal]));
+      await leaf.renewal.wait(AbortSignal.any([signal, changed.signal]), leftMs);
       entry.waiters.delete(wake);
       signal.throwIfAborted();
     }
@@ -131,7 +130,7 @@ export class LeafCertificates implements Disposable {
   }
 
   #isCurrent(leaf: Leaf | undefined): leaf is Leaf {
-    return leaf !== undefined && this.#options.platform.clock.now() < leaf.renewAt;
+    return leaf !== undefined && leaf.renewal.leftMs > 0;
   }
 
   /** Concurrent requests share one renewal. */
@@ -143,12 +142,12 @@ export class LeafCertificates implements Disposable {
     } catch (error) {
       const { leaf } = entry;
       const isDenied = error instanceof RollcallError && error.code === "request/forbidden";
-      const isValid = leaf && wallMsOf(leaf.certificate.ValidBefore) > clock.wallMs();
-      if (isDenied || isValid !== true) {
+      const validMs = leaf ? wallMsOf(leaf.certificate.ValidBefore) - clock.wallMs() : 0;
+      if (isDenied || leaf === undefined || validMs <= 0) {
         if (isDenied) entry.leaf = undefined;
         throw error;
       }
-      leaf.renewAt = clock.now() + RETRY_MS * (0.5 + random.float());
+      leaf.renewal = new Deadline(clock, Math.min(validMs, RETRY_MS * (0.5 + random.float())));
       return leaf;
     }
   }
@@ -189,7 +188,7 @@ export class LeafCertificates implements Disposable {
       certificate: { ...issued, PrivateKeyPEM },
       issuedAt,
       rootId,
-      renewAt: issuedAt + Math.max(RETRY_MS, lifetimeMs * share),
+      renewal: new Deadline(platform.clock, Math.max(RETRY_MS, lifetimeMs * share)),
     };
   }
 
@@ -215,7 +214,8 @@ export class LeafCertificates implements Disposable {
     const { clock, random } = this.#options.platform;
     for (const { leaf, waiters } of this.#entries.values()) {
       if (leaf === undefined || leaf.rootId === activeRootId) continue;
-      leaf.renewAt = Math.min(leaf.renewAt, clock.now() + random.float() * ROTATION_SPREAD_MS);
+      const delayMs = Math.min(leaf.renewal.leftMs, random.float() * ROTATION_SPREAD_MS);
+      leaf.renewal = new Deadline(clock, delayMs);
       for (const wake of waiters) wake();
     }
   }

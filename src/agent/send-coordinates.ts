@@ -6,6 +6,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
+import type { DescribeToken } from "./describe-token.ts";
 import { SEGMENT } from "./gossip-pool.ts";
 import type { Pools } from "./pools.ts";
 
@@ -18,7 +19,7 @@ interface SendCoordinatesOptions {
   readonly config: () => RuntimeConfig;
   readonly pools: Pools;
   readonly delegate: Delegate;
-  readonly accessorOf: (token: string) => Promise<string>;
+  readonly describeToken: DescribeToken;
 }
 
 /** Sends this agent's coordinate until disposed. */
@@ -46,15 +47,14 @@ export function sendCoordinates(options: SendCoordinatesOptions): Disposable {
 }
 
 async function sendCoordinate(options: SendCoordinatesOptions): Promise<void> {
-  const { delegate, logger, config, pools, accessorOf } = options;
+  const { delegate, logger, config, pools, describeToken } = options;
   const { datacenter: Datacenter, nodeName: Node } = config();
   try {
     const Coord = pools.lan.coordinate();
     await delegate.call("Coordinate.Update", { Datacenter, Node, Segment: SEGMENT, Coord });
   } catch (error) {
     if (error instanceof RollcallError && error.code === "request/forbidden") {
-      const accessorID = await accessorOf(config().tokens.agent);
-      logger.warn("Coordinate update blocked by ACLs", { accessorID });
+      logger.warn("Coordinate update blocked by ACLs", await describeToken(config().tokens.agent));
       return;
     }
     logger.error("Coordinate update error", { error: messageOf(error) });

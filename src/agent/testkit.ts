@@ -115,7 +115,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
     permissions: options.permissions,
     delegate,
     tokenlessDelegate: delegate,
-    accessorOf: async (token) => `accessor of ${token}`,
+    describeToken: async (token) => ({ accessorID: `accessor of ${token}` }),
   });
   return {
     server,

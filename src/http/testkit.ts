@@ -124,6 +124,7 @@ export function fakeAgent(overrides: Partial<LocalAgent> = {}): FakeAgent {
     fireEvent: async (event) => ({ ...event, ID: "", Version: 1, LTime: 0 }),
     events: () => [],
     waitForEventChange: record("waitForEventChange"),
+    refusedServices: () => [],
     caRoots: () => Promise.reject(new RollcallError("dc/unknown")),
     leafCertificate: () => Promise.reject(new RollcallError("dc/unknown")),
     metrics: () => NO_METRICS,

@@ -29,6 +29,7 @@ export type {
   LogSink,
 } from "./logger.ts";
 export { secondsTimestamp } from "./log-timestamp.ts";
+export { Deadline } from "./deadline.ts";
 export { DisposableScope } from "./disposable-scope.ts";
 export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";

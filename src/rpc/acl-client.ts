@@ -80,7 +80,7 @@ function resolveWith(
 }
 
 interface CachedToken {
-  /** undefined: there is no such token. */
+  /** undefined: there is no such token. It stays unknown while no server responds. */
   found: FoundToken | undefined;
   readonly refreshAt: Instant;
 }
@@ -104,7 +104,8 @@ export class AclClient implements PermissionSource {
     const { clock, config } = this.#options;
     const id = secret === "" ? ANONYMOUS_SECRET : secret;
     const cached = this.#cached.get(id);
-    if (cached === undefined) return this.#waitForRefresh(id);
+    // An unknown token is checked each time: a token with a chosen secret can be created after its first use.
+    if (cached?.found === undefined) return this.#waitForRefresh(id);
     if (clock.now() >= cached.refreshAt) {
       if (config().acl.downPolicy !== "async-cache") return this.#waitForRefresh(id);
       // A failure is logged, and an unknown token is cached.
@@ -151,7 +152,7 @@ export class AclClient implements PermissionSource {
         if (isForbidden(error)) return undefined;
         throw error;
       });
-      // A follower may not have a new token yet, and an unknown token is cached: the leader decides.
+      // A follower may not have a new token yet: the leader decides.
       const found = first ?? (await this.#fetch(id, "default"));
       return this.#permissionsOf(this.#keep(id, found));
     } catch (error) {

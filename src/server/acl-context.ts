@@ -23,6 +23,7 @@ export interface AclContextOptions {
   /** Returns all servers of this datacenter. */
   readonly servers: TokenRecordingOptions["servers"];
   readonly callServer: RpcPool["call"];
+  readonly catchUp: (secret: string) => Promise<void> | undefined;
 }
 
 /** @returns undefined if access control is disabled */
@@ -40,7 +41,7 @@ export function createAclContext(options: AclContextOptions): AclContext | undef
   const defaultPolicy = () => currentConfig().acl.defaultPolicy;
   const resolving = { clock, store, datacenter, config: acl, defaultPolicy, primary, recorder };
   return {
-    tokens: new TokenResolver(resolving),
+    tokens: new TokenResolver({ ...resolving, catchUp: options.catchUp }),
     pending: new PendingOwners(store),
     replicationStatus,
     requiresKeyList: acl.enableKeyListPolicy,

@@ -40,6 +40,7 @@ import { ServerLookup } from "./server-lookup.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import type { ServerPool } from "./server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
+import { TokenCatchUp } from "./token-catch-up.ts";
 import type { Verifier } from "./verify/index.ts";
 
 export interface ServerOptions {
@@ -104,6 +105,20 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
   };
   const callServer: RpcPool["call"] = (server, method, args, options) =>
     later.wan.rpc.call(server, method, args, options);
+  const { datacenter, primaryDatacenter } = config;
+  const tokenCatchUp = new TokenCatchUp({
+    clock,
+    store,
+    consensus: () => later.consensus,
+    isReady: () => later.leaderLoop.isReady,
+    leadersIndex: async (timeoutMs) => {
+      const leader = remoteLeader({ later, self, lookup });
+      if (leader === undefined) return later.consensus.isLeader ? later.consensus.lastIndex : 0;
+      return (await callServer(leader, "Status.RaftStats", {}, { timeoutMs })).LastIndex;
+    },
+    primary:
+      datacenter === primaryDatacenter ? undefined : { datacenter: primaryDatacenter, delegate },
+  });
   return {
     ...serverOptions,
     currentConfig,
@@ -112,7 +127,7 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
     scope,
     clock,
     timing: { clock, meter },
-    datacenter: config.datacenter,
+    datacenter,
     self,
     lookup,
     metrics,
@@ -131,7 +146,9 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
       replicationStatus: () => later.routines.aclReplicationStatus,
       servers: () => lookup.all,
       callServer,
+      catchUp: (secret) => tokenCatchUp.waitFor(secret),
     }),
+    tokenCatchUp,
     lockDelays: scope.use(new LockDelays(clock)),
     invalidations: new PendingInvalidations(store, clock),
     status: { isOpen: false, isLeaving: false },
@@ -226,7 +243,11 @@ async function requireKeyringAccess(
 }
 
 /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
-export function remoteLeader({ later, self, lookup }: Base): RemoteServer | undefined {
+export function remoteLeader({
+  later,
+  self,
+  lookup,
+}: Pick<Base, "later" | "self" | "lookup">): RemoteServer | undefined {
   const { leader } = later.consensus;
   if (leader === undefined || leader.id === self.id) return undefined;
   const name = lookup.byId(leader.id)?.name ?? leader.id;

@@ -29,6 +29,7 @@ import { limitRequests } from "./request-limits.ts";
 import { secondaryDelegate } from "./primary-datacenter.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
 import { noLeaderText, runsConsul } from "./server-lookup.ts";
+import { withAppliedPermissions } from "./token-catch-up.ts";
 
 export interface Apply {
   readonly apply: Consensus["apply"];
@@ -164,7 +165,7 @@ export function createDelegate(
       },
     });
   // A development agent is always the leader.
-  const here = config.devMode ? local : forwarding();
+  const here = config.devMode ? local : withAppliedPermissions(forwarding(), base.tokenCatchUp);
   later.delegate = datacenterForwardingDelegate(
     { ...router, callRemote: callOtherDatacenter },
     here,

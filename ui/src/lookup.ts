@@ -15,7 +15,7 @@ export interface LookupRequest {
   readonly dc: string;
 }
 
-/** src/rpc/methods/health.ts */
+/** src/rpc/methods/health.ts. Instances with the reason `registration` are not in the catalog. */
 type Reason =
   | Readonly<{ Kind: "check"; CheckID: string; Status: string; Output: string }>
   | Readonly<{ Kind: "maintenance"; CheckID: string; Notes: string }>

@@ -303,6 +303,6 @@ function underTest(
     node,
     configureProxies: async () => {},
     memberCount: () => 1,
-    accessorOf: async () => "",
+    describeToken: async () => ({}),
   });
 }

@@ -7,12 +7,12 @@
  * A record that the servers refuse does not prevent the others, whatever the error: it is unmarked, and the next full sync
  * marks it again. Only an outage ends a sync early. All records that it has not written stay marked.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import { sameRecord, type NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
+import type { DescribeToken } from "../describe-token.ts";
 import type { NodeInfo } from "../node-info.ts";
 import {
-  mark,
   markChecks,
   markOtherSpellings,
   markServices,
@@ -22,10 +22,12 @@ import {
   type Removals,
 } from "./catalog-differences.ts";
 import type { CheckEntry } from "./local-state.ts";
+import { isForbidden, isUnknownRecord, refusalOf, setRefusal } from "./refusals.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { runInBatches } from "./run-in-batches.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
+import { unreportedFailuresOf, withdrawIfFailed } from "./withdraw-if-failed.ts";
 
 /** Maximum number of refused records that a sync logs. */
 const LOGGED_REFUSALS_MAX = 20;
@@ -33,8 +35,7 @@ const LOGGED_REFUSALS_MAX = 20;
 export interface AntiEntropyOptions extends RegistrationContext {
   readonly delegate: Delegate;
   readonly memberCount: () => number;
-  /** Returns the public ID of a token, for warnings; "" if it cannot be resolved. */
-  readonly accessorOf: (token: string) => Promise<string>;
+  readonly describeToken: DescribeToken;
   /** Reads the settings of new proxies from config entries. Rejects after an outage. */
   readonly configureProxies: () => Promise<void>;
 }
@@ -51,6 +52,9 @@ export class AntiEntropy implements Disposable {
     service: new Map(),
     check: new Map(),
   };
+  /** IDs of services with a check that ACLs have refused during this sync. */
+  readonly #blockedServices = new Set<string>();
+  #isNodeRefused = false;
   /** Number of records that the servers refused during the current sync. */
   #refusalCount = 0;
   /** Whether one of them was refused for another reason than its permissions: it may be accepted soon. */
@@ -128,6 +132,14 @@ export class AntiEntropy implements Disposable {
     void this.syncChanges();
   }
 
+  /** The number of records whose last write or removal the servers refused. */
+  get refusedCount(): number {
+    const { refusedServices, refusedChecks } = this.#options.state;
+    const { service, check } = this.#refusedRemovals;
+    const nodeCount = this.#isNodeRefused ? 1 : 0;
+    return refusedServices.size + refusedChecks.size + service.size + check.size + nodeCount;
+  }
+
   /** Marks the node's own record as changed. */
   nodeChanged(): void {
     this.#isNodeInSync = false;
@@ -185,7 +197,9 @@ export class AntiEntropy implements Disposable {
     } catch (error) {
       if (isOutage(error)) throw error;
       this.#mustRetry = true;
-      this.#options.logger.error("failed to read remote state", { error: messageOf(error) });
+      const { logger, describeToken, config } = this.#options;
+      const token = isForbidden(error) ? await describeToken(config().tokens.agent) : {};
+      logger.error("failed to read remote state", { error: messageOf(error), ...token });
     }
   }
 
@@ -201,6 +215,7 @@ export class AntiEntropy implements Disposable {
     const checks = await delegate.call("Health.NodeChecks", query);
     const remoteNode = services.value.NodeServices;
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());
+    if (this.#isNodeInSync) this.#isNodeRefused = false;
     const refused = this.#refusedRemovals;
     await markServices(platform.clock, state, remoteNode?.Services ?? {}, refused.service);
     await markChecks(platform.clock, state, checks.value.HealthChecks, refused.check);
@@ -237,6 +252,10 @@ export class AntiEntropy implements Disposable {
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
     await deregisterChecks(safeRemovalsOf(state, checksToRemove));
+    await this.#syncAll(this.#blockedServices, async (id) => {
+      await withdrawIfFailed(this.#options, id);
+      this.#blockedServices.delete(id);
+    });
     if (!this.#isNodeInSync && !this.#isClosed) await this.#registerNode(info);
   }
 
@@ -301,7 +320,7 @@ export class AntiEntropy implements Disposable {
     fields: Readonly<Record<string, string>>,
     token: string,
   ): void {
-    const { logger, accessorOf } = this.#options;
+    const { logger, describeToken } = this.#options;
     if (refusal === undefined) {
       logger.info(done, fields);
       return;
@@ -313,8 +332,8 @@ export class AntiEntropy implements Disposable {
       logger.error(`${attempt} failed`, { ...fields, error: messageOf(refusal) });
       return;
     }
-    void accessorOf(token).then((accessorID) =>
-      logger.warn(`${attempt} blocked by ACLs`, { ...fields, accessorID }),
+    void describeToken(token).then((described) =>
+      logger.warn(`${attempt} blocked by ACLs`, { ...fields, ...described }),
     );
   }
 
@@ -326,6 +345,9 @@ export class AntiEntropy implements Disposable {
     const entry = state.services.get(id);
     if (entry === undefined) return;
     const token = tokenOf(this.#options, entry);
+    // Without the check that has another token, the instance would be healthy in the catalog.
+    if (unreportedFailuresOf(state, id).some((one) => tokenOf(this.#options, one) !== token))
+      return;
     const changed = state.checksOfService(id).filter((check) => {
       return (
         state.unsyncedChecks.has(check.check.CheckID) && tokenOf(this.#options, check) === token
@@ -339,7 +361,7 @@ export class AntiEntropy implements Disposable {
       if (state.services.has(id)) state.unsyncedServices.add(id);
       throw error;
     }
-    mark(state.refusedServices, id, refusal !== undefined && state.services.has(id));
+    setRefusal(state.refusedServices, id, state.services.has(id) ? refusal : undefined);
     this.#report(refusal, "Synced service", "Service registration", { service: id }, token);
     // If the catalog has an earlier version of a refused service, its checks are still reported.
     const groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
@@ -370,7 +392,13 @@ export class AntiEntropy implements Disposable {
       : undefined;
     // The service has changed during this sync. The next one writes both together if they have the same token.
     if (changed !== undefined && tokenOf(this.#options, changed) === token) return;
-    const refusal = await this.#registerChecks(info, { service: null, checks: [entry], token });
+    const register = (as: string): Promise<unknown> =>
+      this.#registerChecks(info, { service: null, checks: [entry], token: as });
+    let refusal = await register(token);
+    // The agent's token may write the checks of its node.
+    const isTokenGone = isForbidden(refusal) && messageOf(refusal).includes("ACL not found");
+    if (isTokenGone && ServiceID === "")
+      refusal = await register(this.#options.config().tokens.agent);
     this.#report(refusal, "Synced check", "Check registration", { check: id }, token);
   }
 
@@ -387,10 +415,10 @@ export class AntiEntropy implements Disposable {
     }
     try {
       const refusal = await this.#register(info, registration);
-      for (const {
-        check: { CheckID },
-      } of checks) {
-        mark(state.refusedChecks, CheckID, refusal !== undefined && state.checks.has(CheckID));
+      for (const { check } of checks) {
+        const { CheckID, ServiceID } = check;
+        if (isForbidden(refusal) && ServiceID !== "") this.#blockedServices.add(ServiceID);
+        setRefusal(state.refusedChecks, CheckID, state.checks.has(CheckID) ? refusal : undefined);
       }
       return refusal;
     } catch (error) {
@@ -405,6 +433,7 @@ export class AntiEntropy implements Disposable {
   async #registerNode(info: NodeInfo): Promise<void> {
     const token = this.#options.config().tokens.agent;
     const refusal = await this.#register(info, { service: null, checks: null, token });
+    this.#isNodeRefused = refusal !== undefined;
     if (refusal !== undefined && !isForbidden(refusal)) throw refusal;
     this.#nodeSynced(info);
     this.#report(refusal, "Synced node info", "Node info update", { node: info.id }, token);
@@ -441,27 +470,4 @@ interface Registration {
   readonly service: NodeService | null;
   readonly checks: readonly CheckEntry[] | null;
   readonly token: string;
-}
-
-/**
- * Returns the error of a call that concerns only its record, or undefined.
- * @throws an outage, which concerns all records
- */
-async function refusalOf(call: Promise<void>): Promise<unknown> {
-  try {
-    await call;
-    return undefined;
-  } catch (error) {
-    if (isOutage(error)) throw error;
-    return error;
-  }
-}
-
-/** Whether the catalog does not have the record that a call deregisters. */
-function isUnknownRecord(refusal: unknown, kind: "service" | "check"): boolean {
-  return !isForbidden(refusal) && messageOf(refusal).includes(`Unknown ${kind} '`);
-}
-
-function isForbidden(refusal: unknown): boolean {
-  return refusal instanceof RollcallError && refusal.code === "request/forbidden";
 }

@@ -40,7 +40,7 @@ export async function markServices(
     }
     const current = state.services.get(id) ?? entry;
     const isSame = remote !== undefined && sameService(remote, current.service);
-    mark(state.unsyncedServices, id, !isSame);
+    mark(state.unsyncedServices, id, !isSame || state.refusedServices.has(id));
   });
   for (const [id, { Service }] of entriesOf(remoteServices)) {
     const local = state.services.get(id);
@@ -63,7 +63,8 @@ export async function markChecks(
     const { CheckID: id, ServiceID: serviceId } = remote;
     present.add(id);
     const local = state.checks.get(id);
-    if (local !== undefined) mark(state.unsyncedChecks, id, !sameCheck(remote, local));
+    if (local !== undefined)
+      mark(state.unsyncedChecks, id, !sameCheck(remote, local) || state.refusedChecks.has(id));
     const isConflict = state.refusedChecks.has(id) && local?.check.ServiceID !== serviceId;
     if ((local === undefined || isConflict) && id !== SERF_HEALTH) {
       markRemoved(state.removedChecks, id, refused.get(id) ?? { token: "", serviceId });
@@ -133,7 +134,7 @@ function successorsOf(
   return new Map([...folded].map((id) => [id, state.checksWithSameId(id).at(-1)?.check]));
 }
 
-export function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {
+function mark(unsynced: Set<string>, id: string, isUnsynced: boolean): void {
   if (isUnsynced) unsynced.add(id);
   else unsynced.delete(id);
 }

@@ -63,9 +63,9 @@ export class LocalState {
   /** IDs of records that differ from the catalog. */
   readonly unsyncedServices = new Set<string>();
   readonly unsyncedChecks = new Set<string>();
-  /** IDs of records that the servers refused. They are written again when they are registered again, even if unchanged. */
-  readonly refusedServices = new Set<string>();
-  readonly refusedChecks = new Set<string>();
+  /** Why the servers refused records, by ID. They are written again when they are registered again, even if unchanged. */
+  readonly refusedServices = new Map<string, unknown>();
+  readonly refusedChecks = new Map<string, unknown>();
   /** IDs of proxies whose settings have not been read from config entries since they were registered. */
   readonly unconfiguredProxies = new Set<string>();
   /** IDs of proxies with `expose { checks = true }`. */

@@ -20,7 +20,7 @@ export interface RegistrationsOptions extends RegistrationContext {
   readonly delegate: Delegate;
   /** Writes to the catalog, with the token of each registration. */
   readonly tokenlessDelegate: Delegate;
-  readonly accessorOf: AntiEntropyOptions["accessorOf"];
+  readonly describeToken: AntiEntropyOptions["describeToken"];
 }
 
 /** The caller disposes of `antiEntropy`, `proxySettings` and `runners`. */

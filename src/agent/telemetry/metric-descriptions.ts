@@ -49,6 +49,7 @@ runtime.sys_bytes gauge Resident memory of the process, in bytes.
 dns.domain_query sample Time to answer a DNS query for a name, in ms.
 dns.ptr_query sample Time to answer a reverse DNS query, in ms.
 memberlist.health.score gauge 0 if the agent is healthy. Higher if its own probes fail, which indicates an overloaded agent or network.
+agent.sync.refused gauge Services, checks and node data of this agent that the servers refuse to update, for example because a token has expired.
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
 http.* sample Time to answer an HTTP request, in ms, by method and endpoint.
 client.rpc counter Requests that this agent sent to servers.

@@ -4,14 +4,17 @@
 import {
   any,
   CheckServiceNode,
+  foldCase,
   HealthCheck,
   list,
   oncePer,
   parseBool,
   struct,
   text,
+  type NodeService,
 } from "../../model/index.ts";
 import { filterByStatus, type ExcludedInstance, type HealthServiceQuery } from "../../rpc/index.ts";
+import { callerOf } from "../permission.ts";
 import {
   INSTANCES_PARAMETERS,
   LIST_PARAMETERS,
@@ -39,7 +42,10 @@ const EXCLUDED = struct("ExcludedInstance", {
   Node: text(),
   ServiceID: text(),
   Reasons: list(
-    any({ description: "Its Kind is check, maintenance, filter, tag, node-meta or truncation" }),
+    any({
+      description:
+        "Its Kind is check, maintenance, filter, tag, node-meta, truncation or registration",
+    }),
   ),
 });
 const EXPLAINED = struct("ExplainedInstances", { Instances: INSTANCES, Excluded: list(EXCLUDED) });
@@ -127,7 +133,43 @@ async function listInstances(
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
   const headers = [...discoveryHeaders(meta, args), ...cache];
-  return respond(serviceBody(request, translated), headers);
+  const isExplained = query.has("explain") && method !== "Health.IngressNodes";
+  const found = isExplained ? await withRefused(request, method, args, translated) : translated;
+  return respond(serviceBody(request, found), headers);
+}
+
+/** Adds the instances of this agent that the servers refused to register, if the caller may see them. */
+async function withRefused(
+  request: HttpRequest,
+  method: "Health.ServiceNodes" | "Health.ConnectNodes",
+  { ServiceName, Datacenter, PeerName }: HealthServiceQuery,
+  found: Instances,
+): Promise<Instances> {
+  const { nodeName: Node, datacenter } = request.config;
+  const nameOf = ({ Service, Proxy, Connect }: NodeService): string =>
+    method === "Health.ServiceNodes" || Connect.Native ? Service : Proxy.DestinationServiceName;
+  const refused = request.context.agent
+    .refusedServices()
+    .filter(({ service }) => foldCase(nameOf(service)) === foldCase(ServiceName));
+  if (refused.length === 0 || (Datacenter || datacenter) !== datacenter || PeerName) return found;
+  const { authorizer } = await callerOf(request);
+  if (!authorizer.allows("node", Node, "read")) return found;
+  // The catalog can have an earlier version of the instance.
+  const listed = new Set([
+    ...found.Nodes.filter((one) => one.Node.Node === Node).map(({ Service }) => Service.ID),
+    ...found.Excluded.filter((one) => one.Node === Node).map(({ ServiceID }) => ServiceID),
+  ]);
+  const added = refused
+    .filter(
+      ({ service: { ID, Service } }) =>
+        !listed.has(ID) && authorizer.allows("service", Service, "read"),
+    )
+    .map(({ service, error }): ExcludedInstance => ({
+      Node,
+      ServiceID: service.ID,
+      Reasons: [{ Kind: "registration", Error: error }],
+    }));
+  return { Nodes: found.Nodes, Excluded: [...found.Excluded, ...added] };
 }
 
 const passingOf = oncePer(({ Nodes }: Instances) => filterByStatus(Nodes, "passing"));

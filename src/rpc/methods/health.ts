@@ -40,7 +40,8 @@ export type Reason =
   | Readonly<{ Kind: "filter"; Filter: string }>
   | Readonly<{ Kind: "tag"; Tag: string }>
   | Readonly<{ Kind: "node-meta"; Key: string; Value: string }>
-  | Readonly<{ Kind: "truncation"; Limit: string }>;
+  | Readonly<{ Kind: "truncation"; Limit: string }>
+  | Readonly<{ Kind: "registration"; Error: string }>;
 export interface ExcludedInstance {
   readonly Node: string;
   readonly ServiceID: string;

@@ -34,6 +34,8 @@ export interface TokenResolverOptions {
   /** Resolves tokens in the primary datacenter, with the same recorder. Undefined if this is the primary datacenter. */
   readonly primary?: PermissionSource | undefined;
   readonly recorder: AccessRecorder;
+  /** See `TokenCatchUp.waitFor`. Default: the state store is current. */
+  readonly catchUp?: (secret: string) => Promise<void> | undefined;
 }
 
 type DefaultPolicy = AclConfig["defaultPolicy"];
@@ -97,15 +99,25 @@ export class TokenResolver implements PermissionSource {
 
   /**
    * @param secret of a request; "": the anonymous token
-   * @returns a promise only if the primary datacenter resolves the token
+   * @returns a promise only if the primary datacenter resolves the token, or if the token may not be replicated yet
    * @throws {RollcallError} `request/forbidden`: `ACL not found`
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { primary } = this.#options;
-    if (primary === undefined || this.hasTokens) {
+    if (primary !== undefined && !this.hasTokens) return primary.resolve(secret);
+    try {
       return this.recorder.observe(this.#resolveHere(secret));
+    } catch (error) {
+      const replicating = this.waitForReplication(secret);
+      if (replicating === undefined) throw error;
+      return replicating.then(() => this.recorder.observe(this.#resolveHere(secret)));
     }
-    return primary.resolve(secret);
+  }
+
+  /** Waits if the state store lacks the token, and may be behind. @throws {RollcallError} `request/overloaded` if it stays behind */
+  waitForReplication(secret: string): Promise<void> | undefined {
+    const { store, catchUp } = this.#options;
+    return store.view().acl.tokenBySecret(secret) === undefined ? catchUp?.(secret) : undefined;
   }
 
   /** Returns the token for a request to another datacenter, which does not know the local tokens of this one. */

@@ -196,3 +196,14 @@ test("stores backups in a bucket, and deletes old ones there", async () => {
   ]);
   expect(schedule.status).toMatchObject({ Healthy: true, LastError: "", Location: location });
 });
+
+test("makes a backup that became due while the machine was suspended", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const schedule = scheduleOn(platform);
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.status.Index, 101);
+  await platform.clock.run(MINUTE_MS);
+  platform.clock.jumpWall(120 * MINUTE_MS);
+  await platform.clock.run(MINUTE_MS);
+  await eventually(platform, () => schedule.status.Index, 102);
+});

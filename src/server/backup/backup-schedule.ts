@@ -8,7 +8,7 @@
 import { messageOf, refused } from "../../errors/index.ts";
 import { parseBackupLocation } from "../../config/index.ts";
 import { MILLISECOND, type BackupStatus } from "../../model/index.ts";
-import { pause, type Gauge, type Logger } from "../../platform/index.ts";
+import { Deadline, type Gauge, type Logger } from "../../platform/index.ts";
 import { joinSlices, restoreToScratch } from "./archive-bytes.ts";
 import {
   backupName,
@@ -99,7 +99,7 @@ export class BackupSchedule {
         this.#lastError = messageOf(error);
         logger.error("backup failed", { location, error: this.#lastError });
       }
-      await pause(platform.clock, delayMs, signal);
+      await new Deadline(platform.clock, delayMs).wait(signal);
     }
   }
 

@@ -99,6 +99,11 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     const authorize = async (): Promise<void> =>
       requireAccess(await aclOf(context).tokens.resolve(args.Token), "acl", "", "read");
     if (isByAccessor) await authorize();
+    // A client agent asks the leader after "not found", but applies its down policy after an error.
+    else
+      await aclOf(context)
+        .tokens.waitForReplication(args.TokenID)
+        ?.catch(() => {});
     const answer = await readToken(context, args, signal);
     // The caller can have lost its permission while the query waited.
     if (isByAccessor && args.MinQueryIndex > 0) await authorize();

@@ -23,7 +23,7 @@ import {
   type Static,
   type TSchema,
 } from "../../model/index.ts";
-import type { Logger, Platform } from "../../platform/index.ts";
+import { pause, type Logger, type Platform } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import { aclCommand, type AclView, type Store } from "../state/index.ts";
 import {
@@ -37,6 +37,8 @@ import {
 const READ_COUNT_MAX = 512;
 /** Limits of a log command, as in Consul. */
 const COMMAND_BYTES_MAX = 256 * 1024;
+/** Two rounds of another loop. */
+const LINKS_WAIT_MS = 1000;
 /** The errors for a reply above the limits of its sender or its receiver. */
 const TOO_LONG = /the response exceeds|message too large|too many elements/;
 
@@ -103,6 +105,31 @@ export class AclReplicator implements Disposable {
     void repeatRounds({ clock, random, round, onFailure }, this.#stopping.signal);
   }
 
+  /** The loops are independent. A new token without its new policy would be refused, and client agents would cache that. */
+  async #waitForLinks<T>(
+    type: RecordType<T>,
+    records: readonly T[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (type.name === "policies") return;
+    const { platform, store } = this.#options;
+    const lacksLink = ({
+      Policies,
+      Roles,
+    }: Partial<Pick<AclToken, "Policies" | "Roles">>): boolean => {
+      const { acl } = store.view();
+      return (
+        (Policies ?? []).some(({ ID }) => acl.policy(ID) === undefined) ||
+        (Roles ?? []).some(({ ID }) => acl.role(ID) === undefined)
+      );
+    };
+    const end = platform.clock.now() + LINKS_WAIT_MS;
+    while ((records as readonly object[]).some(lacksLink) && platform.clock.now() < end) {
+      await pause(platform.clock, LINKS_WAIT_MS / 20, signal);
+      signal.throwIfAborted();
+    }
+  }
+
   async #round<T>(type: RecordType<T>, signal: AbortSignal, waitMs: number): Promise<void> {
     const { store, delegate, primaryDatacenter, token } = this.#options;
     const call: CallPrimary = (method, args) =>
@@ -127,6 +154,7 @@ export class AclReplicator implements Disposable {
     for (const ids of batchesOf(changed, ID_LIMITS)) {
       const records = await type.read(call, ids);
       missingCount += ids.length - records.length;
+      await this.#waitForLinks(type, records, signal);
       for (const batch of batchesOf(records, type.limits)) {
         failures.push(...(await this.#set(type, batch, signal)));
       }

@@ -11,6 +11,8 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+/** A directory has hundreds of files. One at a time would delay the first handshake of a busy agent, and all need many descriptors. */
+const BATCH_FILES = 32;
 
 /** Returns the texts of the files that can be read. `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the default places. */
 export async function readSystemAuthorities(): Promise<readonly string[]> {
@@ -20,8 +22,10 @@ export async function readSystemAuthorities(): Promise<readonly string[]> {
   const texts = [bundle];
   for (const directory of directories === "" ? DIRECTORIES : directories.split(delimiter)) {
     const names = await fs.readdir(directory).catch(() => []);
-    // One at a time: these hundreds of files share the thread pool with the Raft log.
-    for (const name of names) texts.push(await readText(join(directory, name)));
+    while (names.length > 0) {
+      const batch = names.splice(0, BATCH_FILES).map((name) => readText(join(directory, name)));
+      texts.push(...(await Promise.all(batch)));
+    }
   }
   return texts;
 }

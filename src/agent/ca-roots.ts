@@ -45,6 +45,11 @@ export class CaRootsCache implements Disposable {
     return { ...reply, ageMs };
   }
 
+  /** Whether the servers have stopped responding to the query for the roots. */
+  get isQueryFailing(): boolean {
+    return this.#last?.isCurrent === false;
+  }
+
   /** Calls the listener with the roots once the servers return them, and after each change. */
   follow(listener: (roots: CaRoots) => void): Disposable {
     void this.#first().then((roots) => {

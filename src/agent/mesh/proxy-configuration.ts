@@ -131,9 +131,7 @@ export class ProxyConfiguration implements Disposable {
     return {
       [Symbol.dispose]: () => {
         this.#subscribers.delete(subscriber);
-        if (this.#subscribers.size > 0) return;
-        this[Symbol.dispose]();
-        this.#options.onUnused();
+        if (this.#subscribers.size === 0) this.#options.onUnused();
       },
     };
   }

@@ -314,3 +314,30 @@ test("a transparent proxy keeps a service whose instances are no longer known", 
   expect(new Set(await agent.upstreams())).toEqual(new Set(["api db"]));
   expect(agent.received.at(-1)?.listener).not.toEqual(agent.received[0]?.listener);
 });
+
+test("an Envoy that restarts while no server responds gets the last configuration of its own service", async () => {
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("api", 9000)] }, { Port: 21_000 });
+  const outage = new AbortController();
+  using agent = await agentWith(proxy, undefined, (servers) => ({
+    call: async (method, args, { signal = outage.signal } = {}) => {
+      outage.signal.throwIfAborted();
+      return servers.call(method, args, { signal: AbortSignal.any([signal, outage.signal]) });
+    },
+  }));
+  agent.state.markConfigured(proxy.ID);
+  const first = agent.connect();
+  expect(await agent.upstreams()).toEqual(["api"]);
+  outage.abort(new RollcallError("raft/no-leader"));
+  await agent.clock.run(30_000);
+  first[Symbol.dispose]();
+  await agent.clock.run(60_000);
+  agent.received.length = 0;
+  const second = agent.connect();
+  expect(await agent.upstreams()).toEqual(["api"]);
+
+  second[Symbol.dispose]();
+  const Proxy = { ...proxy.Proxy, DestinationServiceName: "other" };
+  agent.state.putService({ ...proxy, Proxy }, { token: "", origin: "api" });
+  agent.connect();
+  expect(await agent.upstreams()).toHaveLength(1);
+});

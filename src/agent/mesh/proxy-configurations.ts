@@ -3,7 +3,7 @@ import type { PermissionSource } from "../../acl/index.ts";
 import type { ProxySource, ProxySubscriber } from "../../connect/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
-import { RequestScheduler } from "../../platform/index.ts";
+import { every, RequestScheduler } from "../../platform/index.ts";
 import type { LocalState } from "../local/local-state.ts";
 import {
   faultOf,
@@ -16,6 +16,8 @@ import { SharedSources } from "./shared-sources.ts";
 
 /** A token can lose its permission while nothing changes. Until the next check, its stream receives new private keys. */
 const AUTHORIZE_EVERY_MS = 10_000;
+
+const OUTAGE_CHECK_MS = 10_000;
 
 type Refusal = Parameters<ProxySubscriber["refuse"]>;
 
@@ -45,6 +47,8 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #queue: RebuildQueue;
   readonly #scheduler: RequestScheduler;
   readonly #proxies = new Map<string, ProxyConfiguration>();
+  /** Ends the checks of a configuration that no Envoy uses, by proxy ID. */
+  readonly #unused = new Map<string, () => void>();
 
   constructor(options: ProxyConfigurationsOptions) {
     this.#options = options;
@@ -83,7 +87,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       else if (subscription === undefined) {
         accepted = entry.service;
         subscriber.accept();
-        subscription = this.#configurationOf(proxy.id).subscribe({
+        subscription = this.#configurationOf(entry.service).subscribe({
           update: (resources) => subscriber.update(resources),
           refuse,
         });
@@ -111,7 +115,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const proxy of this.#proxies.values()) proxy[Symbol.dispose]();
+    for (const id of this.#proxies.keys()) this.#remove(id);
   }
 
   /** Returns why the token may not configure the proxy, with Consul's texts. */
@@ -129,7 +133,34 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     }
   }
 
-  #configurationOf(id: string): ProxyConfiguration {
+  /** While no server responds, an Envoy that restarts can only get the last configuration. */
+  #removeAfterOutage(service: NodeService): void {
+    const { clock, state, roots } = this.#options;
+    const { ID } = service;
+    if (!this.#proxies.has(ID) || this.#unused.has(ID)) return;
+    const check = (): void => {
+      const isSame = hasSameIdentity(service, state.services.get(ID)?.service);
+      if (!isSame || !roots.isQueryFailing) this.#remove(ID);
+    };
+    const checks = [every(clock, OUTAGE_CHECK_MS, check), state.onChange(ID, check)];
+    this.#unused.set(ID, () => checks.forEach((one) => one[Symbol.dispose]()));
+    check();
+  }
+
+  #endChecks(id: string): void {
+    this.#unused.get(id)?.();
+    this.#unused.delete(id);
+  }
+
+  #remove(id: string): void {
+    this.#endChecks(id);
+    this.#proxies.get(id)?.[Symbol.dispose]();
+    this.#proxies.delete(id);
+  }
+
+  #configurationOf(service: NodeService): ProxyConfiguration {
+    const { ID: id } = service;
+    this.#endChecks(id);
     const known = this.#proxies.get(id);
     if (known !== undefined) return known;
     const created = new ProxyConfiguration({
@@ -139,7 +170,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       queue: this.#queue,
       scheduler: this.#scheduler,
       recent: this.#recent,
-      onUnused: () => void this.#proxies.delete(id),
+      onUnused: () => this.#removeAfterOutage(service),
     });
     this.#proxies.set(id, created);
     return created;

@@ -95,7 +95,7 @@ export async function agentWith(
   };
   const state = new LocalState(clock);
   state.putService(proxy, { token: "", origin: "api" });
-  const roots = new CaRootsCache({ clock, delegate });
+  const roots = new CaRootsCache({ clock, delegate: wrap(delegate) });
   const configurations = new ProxyConfigurations({
     clock: {
       after: clock.after.bind(clock),

@@ -192,8 +192,8 @@ test("logs each restriction once a minute", async () => {
   expect(lines.map(({ fields }) => Object.values(fields).join(": "))).toEqual([
     "intention pay => jwt: JWT",
     "intention pay => permission: JWT",
-    "proxies of extension: EnvoyExtensions builtin/lua",
-    "proxies of authz: EnvoyExtensions builtin/ext-authz",
+    "Envoys of extension: EnvoyExtensions builtin/lua",
+    "Envoys of authz: EnvoyExtensions builtin/ext-authz",
     "upstream db.default.default.external.east: Peer, Partition or Namespace",
     "ingress gateway sds: TLS.SDS",
   ]);

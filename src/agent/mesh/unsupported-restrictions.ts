@@ -41,7 +41,7 @@ const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
         unknownFieldsOf(one).join(),
       ]),
   "ConfigEntry.ResolveServiceConfig": ({ value }, { Name }) =>
-    requiredExtensionsOf(value).map((name) => [`proxies of ${Name}`, `EnvoyExtensions ${name}`]),
+    requiredExtensionsOf(value).map((name) => [`Envoys of ${Name}`, `EnvoyExtensions ${name}`]),
   "DiscoveryChain.Get": ({ value }) =>
     Object.values(value.Chain?.Targets ?? {})
       .filter(isForeignTarget)

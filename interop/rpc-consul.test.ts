@@ -500,7 +500,7 @@ describe("Operator", () => {
   });
 
   test("reads and writes the autopilot configuration", async () => {
-    const Config = await call("Operator.AutopilotGetConfiguration", { Datacenter: "" });
+    const Config = await call("Operator.AutopilotGetConfiguration", DEFAULT_QUERY);
     expect(Config).toMatchObject({ CleanupDeadServers: true, MaxTrailingLogs: 250n });
     const set = (CAS: boolean, ModifyIndex: number): Promise<boolean> =>
       call("Operator.AutopilotSetConfiguration", {

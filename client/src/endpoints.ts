@@ -342,6 +342,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Include the settings of config entries in proxies */
+      readonly "merge-central-config"?: boolean;
     };
     readonly body: undefined;
     readonly answer: NodeServiceList;
@@ -744,13 +746,13 @@ export interface Endpoints {
   };
   /** Get the state of the servers as Autopilot knows it. */
   "GET /v1/operator/autopilot/state": {
-    readonly query: DcQuery;
+    readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: AutopilotState;
   };
   /** Get the health of the servers. */
   "GET /v1/operator/autopilot/health": {
-    readonly query: DcQuery;
+    readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: OperatorHealthReply;
   };
@@ -1335,7 +1337,7 @@ export interface Endpoints {
   };
   /** Get the configuration of the certificate authority. */
   "GET /v1/connect/ca/configuration": {
-    readonly query: DcQuery;
+    readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: CAConfiguration;
   };

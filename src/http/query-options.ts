@@ -60,12 +60,15 @@ export const TAG_PARAMETERS: Parameters = {
   tag: { description: "Tag of the instances; can be repeated", type: "text", repeatable: true },
 };
 export const LIST_PARAMETERS: Parameters = { ...READ_PARAMETERS, ...FILTER_PARAMETERS };
-export const INSTANCES_PARAMETERS: Parameters = {
-  ...LIST_PARAMETERS,
+export const MERGE_PARAMETERS: Parameters = {
   "merge-central-config": {
     description: "Include the settings of config entries in proxies",
     type: "flag",
   },
+};
+export const INSTANCES_PARAMETERS: Parameters = {
+  ...LIST_PARAMETERS,
+  ...MERGE_PARAMETERS,
   ...TAG_PARAMETERS,
   ...NODE_META_PARAMETERS,
   ...NEAR_PARAMETERS,

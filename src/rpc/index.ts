@@ -1,4 +1,5 @@
 /** RPC between servers and agents: the method table, connections, and snapshots. */
+export { UNKNOWN_HEALTH } from "./methods/operator.ts";
 export { DEFAULT_QUERY } from "./methods/query.ts";
 export type { Answer, NodeQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
 export type {

@@ -24,6 +24,7 @@ import {
   DATACENTERS_PARAMETERS,
   INSTANCES_PARAMETERS,
   LIST_PARAMETERS,
+  MERGE_PARAMETERS,
   NEAR_PARAMETERS,
   nearOf,
   NODE_META_PARAMETERS,
@@ -172,7 +173,11 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function listNodeServices(request: HttpRequest): Promise<HttpResponse> {
-  const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
+  const args = {
+    ...queryOptions(request),
+    Node: requireParameter(request, "Missing node name"),
+    MergeCentralConfig: request.query.has("merge-central-config"),
+  };
   const { value, meta } = await read(request, "Catalog.NodeServiceList", args);
   const translated = translateAddresses(
     request,
@@ -294,7 +299,7 @@ export const catalogRoutes = [
     GET: {
       summary: "Get a node, by name or ID, and the list of its services",
       permission: "by-server",
-      query: LIST_PARAMETERS,
+      query: { ...LIST_PARAMETERS, ...MERGE_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Both null for an unknown node", schema: NodeServiceList } },
       counter: "catalog_node_service_list",

@@ -56,9 +56,8 @@ const pemOf = ({ Roots }: Roots): string =>
     .join("");
 
 async function getConfiguration(request: HttpRequest): Promise<HttpResponse> {
-  const { Datacenter, Token } = queryOptions(request);
   const method = "ConnectCA.ConfigurationGet";
-  const configuration = await request.context.delegate.call(method, { Datacenter, Token });
+  const configuration = await request.context.delegate.call(method, queryOptions(request));
   // A server of Consul returns the key.
   return respond(configurationBody(withoutPrivateKey(configuration)));
 }
@@ -70,7 +69,15 @@ async function setConfiguration(request: HttpRequest): Promise<HttpResponse> {
   return EMPTY_RESPONSE;
 }
 
+function requireOwnDatacenter({ query, config }: HttpRequest): void {
+  if (["", config.datacenter].includes(query.get("dc"))) return;
+  throw badRequest(
+    `An agent has only the certificates of its own datacenter, ${config.datacenter}`,
+  );
+}
+
 async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {
+  requireOwnDatacenter(request);
   const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
   const { context } = request;
   const waitMs = blockingTimeoutMs(MaxQueryTimeMs, context.platform.random);
@@ -82,6 +89,7 @@ async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
+  requireOwnDatacenter(request);
   const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
   const { context, pathParameter: service } = request;
   if (service === "") throw refused("URI must be either service or agent");
@@ -127,7 +135,7 @@ export const connectCaRoutes = [
       description:
         "A private key is replaced by `<hidden>`, which keeps it when it is written back.",
       permission: "by-server",
-      query: DC_PARAMETERS,
+      query: READ_PARAMETERS,
       responses: { 200: { description: "The configuration", schema: CaConfiguration } },
       handle: getConfiguration,
     },

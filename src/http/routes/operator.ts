@@ -11,6 +11,7 @@ import {
   list,
   map,
   MILLISECOND,
+  NO_BACKUPS,
   omitEmpty,
   parseUint,
   pointer,
@@ -18,6 +19,7 @@ import {
   text,
 } from "../../model/index.ts";
 import { secondsTimestamp } from "../../platform/index.ts";
+import { UNKNOWN_HEALTH } from "../../rpc/index.ts";
 import { DC_PARAMETERS, queryOptions, READ_PARAMETERS, tokenOf } from "../query-options.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../response.ts";
@@ -146,9 +148,8 @@ async function removePeer(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getAutopilotConfiguration(request: HttpRequest): Promise<HttpResponse> {
-  const { Datacenter, Token } = queryOptions(request);
   const method = "Operator.AutopilotGetConfiguration";
-  const config = await request.context.delegate.call(method, { Datacenter, Token });
+  const config = await request.context.delegate.call(method, queryOptions(request));
   return respond(autopilotBody(config));
 }
 
@@ -171,12 +172,22 @@ function casOf({ query }: HttpRequest): number | undefined {
 
 const UNHEALTHY = 429;
 
+/** Returns the servers for a stale read while there is no leader, which alone knows their health; otherwise undefined. */
+async function findLeaderlessServers(request: HttpRequest) {
+  const options = queryOptions(request);
+  if (options.Consistency !== "stale") return undefined;
+  const { Servers } = await request.context.delegate.call("Operator.RaftGetConfiguration", options);
+  if (Servers.some(({ Leader }) => Leader)) return undefined;
+  return Servers.map((server) => ({ ...server, ...UNKNOWN_HEALTH, Meta: {} }));
+}
+
 async function getHealth(request: HttpRequest): Promise<HttpResponse> {
   const args = datacenterArgs(request);
   const { delegate } = request.context;
+  const leaderless = await findLeaderlessServers(request);
   const [servers, backup] = await Promise.all([
-    delegate.call("Operator.Servers", args),
-    delegate.call("Operator.Backups", args),
+    leaderless ?? delegate.call("Operator.Servers", args),
+    leaderless === undefined ? delegate.call("Operator.Backups", args) : NO_BACKUPS,
   ]);
   const Healthy = servers.every((server) => server.Healthy);
   const body = healthBody({
@@ -194,7 +205,9 @@ async function getHealth(request: HttpRequest): Promise<HttpResponse> {
 
 async function getAutopilotState(request: HttpRequest): Promise<HttpResponse> {
   const args = datacenterArgs(request);
-  const servers = await request.context.delegate.call("Operator.Servers", args);
+  const servers =
+    (await findLeaderlessServers(request)) ??
+    (await request.context.delegate.call("Operator.Servers", args));
   const tolerance = failureTolerance(servers);
   const body = stateBody({
     Healthy: servers.every(({ Healthy }) => Healthy),
@@ -334,7 +347,7 @@ export const operatorRoutes = [
     GET: {
       summary: "Get the state of the servers as Autopilot knows it",
       permission: "by-server",
-      query: DC_PARAMETERS,
+      query: READ_PARAMETERS,
       responses: { 200: { description: "The state", schema: AUTOPILOT_STATE } },
       handle: getAutopilotState,
     },
@@ -343,7 +356,7 @@ export const operatorRoutes = [
     GET: {
       summary: "Get the health of the servers",
       permission: "by-server",
-      query: DC_PARAMETERS,
+      query: READ_PARAMETERS,
       responses: {
         200: { description: "All servers are healthy", schema: OperatorHealth },
         429: { description: "Some servers are unhealthy", schema: OperatorHealth },

@@ -201,8 +201,21 @@ export const CATALOG = {
       { toWire: (value) => value, fromWire: (wire) => ({ NodeServices: wire.NodeServices }) },
     ),
   }),
-  "Catalog.NodeServiceList": query<NodeQuery, { readonly NodeServices: NodeServiceList }>({
-    args: queryArgs({ Node: text() }),
+  "Catalog.NodeServiceList": query<
+    NodeQuery & Pick<ServiceQuery, "MergeCentralConfig">,
+    { readonly NodeServices: NodeServiceList }
+  >({
+    args: convertedQueryArgs(
+      { Node: text(), MergeCentralConfig: SERVICE_QUERY.MergeCentralConfig },
+      {
+        toWire: ({ Node, MergeCentralConfig = false }) => ({ Node, MergeCentralConfig }),
+        fromWire: (wire) => ({
+          ...toQuery(wire),
+          Node: wire.Node,
+          MergeCentralConfig: wire.MergeCentralConfig,
+        }),
+      },
+    ),
     reply: answer(
       { NodeServices: NodeServiceList },
       { toWire: (value) => value, fromWire: (wire) => ({ NodeServices: wire.NodeServices }) },

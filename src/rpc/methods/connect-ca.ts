@@ -13,7 +13,6 @@ import {
 } from "../../model/index.ts";
 import {
   answer,
-  DATACENTER_ARGS,
   method,
   PLAIN_QUERY_ARGS,
   query,
@@ -23,6 +22,7 @@ import {
   type DatacenterArgs,
   type ReplyCodec,
 } from "./method.ts";
+import type { QueryOptions } from "./query.ts";
 import type { SignArgs } from "./server-hooks.ts";
 
 export interface CaConfigurationArgs extends DatacenterArgs {
@@ -68,10 +68,9 @@ export const CONNECT_CA = {
     reply: TEXT_REPLY,
   }),
   /** Private keys are replaced by a placeholder. */
-  "ConnectCA.ConfigurationGet": method<DatacenterArgs, CaConfiguration>({
-    routing: "leader",
-    isIdempotent: true,
-    args: DATACENTER_ARGS,
+  "ConnectCA.ConfigurationGet": method<QueryOptions, CaConfiguration>({
+    routing: "by-consistency",
+    args: PLAIN_QUERY_ARGS,
     reply: unconvertedReply(msgpackCodec(CaConfiguration)),
   }),
   "ConnectCA.ConfigurationSet": method<CaConfigurationArgs, void>({

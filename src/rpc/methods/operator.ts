@@ -253,9 +253,9 @@ export const OPERATOR = {
     args: REMOVE_PEER_ARGS,
     reply: NO_REPLY,
   }),
-  "Operator.AutopilotGetConfiguration": method<DatacenterArgs, AutopilotConfig>({
+  "Operator.AutopilotGetConfiguration": method<QueryOptions, AutopilotConfig>({
     routing: "by-consistency",
-    args: DATACENTER_ARGS,
+    args: PLAIN_QUERY_ARGS,
     reply: unconvertedReply(msgpackCodec(AutopilotConfig)),
   }),
   /** Returns false if `CAS` is set and the configuration has changed. */
@@ -308,7 +308,7 @@ function healthOf(server: ServerHealth | undefined): Health {
     StableSinceMs: wallMs(server.StableSince),
   };
 }
-const UNKNOWN_HEALTH: Health = {
+export const UNKNOWN_HEALTH: Health = {
   SerfStatus: "none",
   Version: "",
   LastContactMs: 0,

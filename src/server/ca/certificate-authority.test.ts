@@ -246,6 +246,13 @@ describe("a rotation", () => {
     ).toEqual([after.ActiveRootID]);
   });
 
+  test("that is forced has no root that the previous one signed", async () => {
+    const tested = authorityUnderTest();
+    const Config = { PrivateKeyBits: 384 };
+    await tested.authority.configure({ ...rotation, Config, ForceWithoutCrossSigning: true });
+    expect(certificatesIn((await sign(tested, "web")).CertPEM)).toHaveLength(1);
+  });
+
   test("needs another key: other settings keep the root, also if they name no type of key", async () => {
     const { authority, store } = authorityUnderTest();
     await authority.configure({ ...rotation, Config: { PrivateKeyBits: 384 } });
@@ -291,7 +298,7 @@ describe("a rotation", () => {
       ...rotation,
       Config: { PrivateKeyBits: 384, RootCertTTL: "9000h" },
     });
-    const root = readRoot(store.view().ca.roots().at(-1)?.RootCert ?? "");
+    const root = readRoot(store.view().ca.roots().find(({ Active }) => Active)?.RootCert ?? "");
     expect(root.notAfterMs - root.notBeforeMs).toBe(9000 * 3_600_000);
   });
 

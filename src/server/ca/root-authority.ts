@@ -78,7 +78,7 @@ export class RootAuthority implements DatacenterAuthority {
       logger.info("CA provider config updated");
       return;
     }
-    const signer = this.#state.signerOf(previous);
+    const signer = next.ForceWithoutCrossSigning ? undefined : this.#state.signerOf(previous);
     const provider = await this.#createProvider(settings, next);
     await this.#activate(provider, next, signer);
     await this.#state.setConfiguration({ ...next, ModifyIndex: 0 });

@@ -164,16 +164,19 @@ test("stores and returns the locality of a node", async () => {
   expect(reply).toMatchObject({ NodeServices: { Node: located } });
 });
 
-test.each(["Catalog.ConnectNodes", "Health.ConnectNodes"] as const)(
-  "%s ignores tags, like Consul",
-  async (method) => {
+test.each([
+  ["Catalog.ConnectNodes", 1],
+  ["Health.ConnectNodes", 0],
+] as const)(
+  "%s returns %i proxies that lack the tag, like a blocking query of Consul",
+  async (method, count) => {
     const { apply, delegate } = endpointsUnderTest();
     const Proxy = { ...ZERO_PROXY, DestinationServiceName: "web" };
     const proxy = { ID: "p", Service: "p", Kind: "connect-proxy", Proxy };
     apply({ type: "Register", body: registration("n1", { service: proxy }) });
     const args = { ServiceName: "web", ServiceTags: ["v1"], NodeMetaFilters: {}, Status: "any" };
     const { value } = await delegate.call(method, query(args as never));
-    expect("Nodes" in value ? value.Nodes : value.ServiceNodes).toHaveLength(1);
+    expect("Nodes" in value ? value.Nodes : value.ServiceNodes).toHaveLength(count);
   },
 );
 

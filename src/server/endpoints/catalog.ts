@@ -221,18 +221,28 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       weight: ({ NodeServices }) => Object.keys(NodeServices?.Services ?? {}).length,
     };
   }),
-  "Catalog.NodeServiceList": queryHandler(({ Node, Filter }, caller) => {
+  "Catalog.NodeServiceList": queryHandler((args, caller) => {
+    const { Node, Filter } = args;
     const { matches, filterKey } = serviceFilter(Filter, caller);
     const nodes = selectReadableNodes(caller, Node);
     return {
-      cacheKey: cacheKeyOf("Catalog.NodeServiceList", Node, filterKey, nodes.cacheKey),
+      cacheKey: cacheKeyOf(
+        "Catalog.NodeServiceList",
+        Node,
+        filterKey,
+        nodes.cacheKey,
+        centralConfigKeyOf(args, caller),
+      ),
       evaluate: (view) => {
-        const found = servicesOfNode(view, Node, nodes, matches);
+        const found = servicesOfNode(view, Node, nodes, matches, (records) =>
+          withCentralConfig(view, args, caller, records),
+        );
         return {
           NodeServices: { Node: found?.node ?? null, Services: found?.services ?? null },
         };
       },
-      index: (indexes, { NodeServices }) => nodeIndex(indexes, NodeServices.Node !== null),
+      index: (indexes, { NodeServices }) =>
+        withCentralConfigIndex(args, () => nodeIndex(indexes, NodeServices.Node !== null))(indexes),
       weight: ({ NodeServices }) => NodeServices.Services?.length ?? 0,
     };
   }),
@@ -368,11 +378,11 @@ function servicesOfNode(
   nameOrId: string,
   readable: NodeSet,
   matches: (record: ServiceRecord) => boolean,
+  merge = (records: readonly ServiceRecord[]) => records,
 ): { readonly node: Node; readonly services: readonly NodeService[] } | undefined {
   const node = view.nodeByNameOrId(nameOrId, readable.has);
   if (node === undefined) return undefined;
-  const services = view
-    .servicesOfNode(node.Node)
+  const services = merge(view.servicesOfNode(node.Node))
     .map(({ Service }) => withNonNullTags(Service))
     .filter((Service) => matches({ Node: node.Node, Service }));
   return { node, services };

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { caContextOf, requestFor, serviceUri } from "../ca/testkit.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
 
@@ -55,7 +56,7 @@ test("private keys do not leave the server", async () => {
   await delegate.call("ConnectCA.ConfigurationSet", { Datacenter: "", Config });
 
   const replies = [
-    await delegate.call("ConnectCA.ConfigurationGet", { Datacenter: "" }),
+    await delegate.call("ConnectCA.ConfigurationGet", DEFAULT_QUERY),
     (await delegate.call("ConnectCA.Roots", query({}))).value,
   ];
   const text = JSON.stringify(replies, (_, value: unknown) =>

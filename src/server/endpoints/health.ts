@@ -46,9 +46,9 @@ export const healthHandlers: Handlers<"Health"> = {
       indexes.serviceIndex(args.ServiceName, [indexRow.nodes, indexRow.services, indexRow.checks]),
     ),
   })),
-  /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
+  /** Applies tags, as Consul does for blocking and cached queries. The index covers all services, since any of them can be a proxy for this one. */
   "Health.ConnectNodes": queryHandler((args, caller) => ({
-    ...instancesQuery("Health.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
+    ...instancesQuery("Health.ConnectNodes", args, caller, (view) =>
       connectInstances(view, args.ServiceName),
     ),
     index: withCentralConfigIndex(args, (indexes) =>

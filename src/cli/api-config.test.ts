@@ -3,12 +3,12 @@ import { describe, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { parseApiAddress, readApiConfig, type ApiConfig } from "./api-config.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "./client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import { parseCommandFlags } from "./flags.ts";
 import { createTestHost } from "./testkit.ts";
 
 const pem = (name: string): string => `-----BEGIN TEST-----\n${name}\n-----END TEST-----`;
-const flagTable = [...clientFlags, ...serverFlags, namespaceFlag];
+const flagTable = [...clientFlags, ...serverFlags, ...scopeFlags];
 
 async function configOf(
   argv: readonly string[],

@@ -4,14 +4,7 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import { parseBool } from "../model/index.ts";
-import type {
-  Disk,
-  IpAddress,
-  Platform,
-  SocketPath,
-  TlsContext,
-  TlsOptions,
-} from "../platform/index.ts";
+import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../platform/index.ts";
 import { readNamedFile, type CommandContext } from "./command.ts";
 import { escapeHost, type Query } from "./go-url.ts";
 
@@ -23,7 +16,7 @@ export interface ApiConfig {
   readonly remote: IpAddress | SocketPath;
   readonly tls: TlsOptions | undefined;
   readonly headers: Readonly<Record<string, string>>;
-  /** Query parameters of every request, from `-datacenter` and `-namespace`. */
+  /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */
   readonly query: Query;
   /** Adds `stale` to reads. */
   readonly stale: boolean;
@@ -38,7 +31,7 @@ export async function readApiConfig(context: CommandContext): Promise<ApiConfig>
   const setting = (flag: string, variable: string): string =>
     flags.has(flag) ? flags.text(flag) : (platform.host.env(variable) ?? "");
 
-  const headers = await readHeaders(platform, setting);
+  const headers = await readHeaders(context, setting);
   const tls = await readTls(context, setting);
   const address =
     flags.text("http-addr") || platform.host.env("CONSUL_HTTP_ADDR") || DEFAULT_ADDRESS;
@@ -46,6 +39,7 @@ export async function readApiConfig(context: CommandContext): Promise<ApiConfig>
   const query = [
     ["dc", flags.text("datacenter")],
     ["ns", setting("namespace", "CONSUL_NAMESPACE")],
+    ["partition", setting("partition", "CONSUL_PARTITION")],
   ] as const;
   return {
     ...parseApiAddress(address, { ssl, tls }),
@@ -98,12 +92,16 @@ export function parseApiAddress(
 type Setting = (flag: string, variable: string) => string;
 
 async function readHeaders(
-  { disk, host }: Platform,
+  { flags, platform: { disk, host } }: CommandContext,
   setting: Setting,
 ): Promise<Record<string, string>> {
   const headers: Record<string, string> = {};
   let token = setting("token", "CONSUL_HTTP_TOKEN") || (host.env("CONSUL_HTTP_TOKEN") ?? "");
-  const tokenFile = setting("token-file", "CONSUL_HTTP_TOKEN_FILE");
+  // Each flag overrides both variables.
+  const tokenFile =
+    flags.text("token") === ""
+      ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
+      : flags.text("token-file");
   if (tokenFile !== "") {
     const text = await prefixed("Error loading token file: ", readNamedFile(tokenFile, disk));
     token = Buffer.from(text).toString("utf8").trim() || token;
@@ -148,7 +146,8 @@ async function readTls(context: CommandContext, setting: Setting): Promise<TlsOp
   };
 }
 
-async function readAuthorities(file: string, folder: string, disk: Disk): Promise<string> {
+/** Returns the certificates of a file, or else of all files in a folder. @throws {RollcallError} */
+export async function readAuthorities(file: string, folder: string, disk: Disk): Promise<string> {
   let paths = [file];
   if (file === "") {
     const entries = await disk.list(folder);

@@ -44,9 +44,19 @@ export const serverFlags: readonly CommandFlag[] = [
   ),
 ];
 
-export const namespaceFlag: CommandFlag = flag(
+export const partitionFlag: CommandFlag = flag(
   "text",
-  "namespace",
-  "Namespace (Consul Enterprise). The agent refuses it.",
+  "partition",
+  "Admin partition (Consul Enterprise). The agent refuses it. Environment: CONSUL_PARTITION.",
   { value: "default" },
 );
+
+export const scopeFlags: readonly CommandFlag[] = [
+  flag(
+    "text",
+    "namespace",
+    "Namespace (Consul Enterprise). The agent refuses it. Environment: CONSUL_NAMESPACE.",
+    { value: "default" },
+  ),
+  partitionFlag,
+];

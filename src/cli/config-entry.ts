@@ -13,7 +13,7 @@ import {
   type TSchema,
 } from "../model/index.ts";
 import { createApiClient } from "./api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "./client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import {
   Failure,
   prefixErrors,
@@ -23,7 +23,7 @@ import {
 } from "./command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./flags.ts";
 
-const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, namespaceFlag];
+const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 const kindFlag = flag("text", "kind", "Kind of the config entry, such as service-defaults.");
 const nameFlag = flag("text", "name", "Name of the config entry.");
 
@@ -122,14 +122,19 @@ Usage: rollcall config list [options] -kind KIND
   Prints the names of the config entries of a kind.
 
       $ rollcall config list -kind=service-defaults`,
-  flags: [...commonFlags, kindFlag],
+  flags: [
+    ...commonFlags,
+    kindFlag,
+    flag("text", "filter", "Filter expression that the entries must match. For service-defaults."),
+  ],
   async run(context) {
     const { flags, stdout } = context;
     const kind = requireFlag(flags, "kind");
+    const query = flags.has("filter") ? ([["filter", flags.text("filter")]] as const) : [];
     using api = await createApiClient(context);
     const entries = await prefixErrors(
       `Error listing config entries for kind "${kind}"`,
-      api.fetch("GET", `/v1/config/${kind}`).then(decodeNames),
+      api.fetch("GET", `/v1/config/${kind}`, { query }).then(decodeNames),
     );
     for (const { Name } of entries ?? []) stdout(`${nameOf({ Kind: kind, Name })}\n`);
     return 0;

@@ -1,6 +1,6 @@
 /** `rollcall force-leave`: forces a failed member into the `left` state. */
 import { createApiClient } from "./api-client.ts";
-import { clientFlags } from "./client-flags.ts";
+import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
 import { failWithUsage } from "./command-usage.ts";
 import { flag } from "./flags.ts";
@@ -16,6 +16,7 @@ Usage: rollcall force-leave [options] name
       $ rollcall force-leave web-7`,
   flags: [
     ...clientFlags,
+    partitionFlag,
     flag("bool", "prune", "Also remove it from the list of members."),
     flag("bool", "wan", "Only in the WAN pool. Requires a server."),
   ],

@@ -21,7 +21,7 @@ import {
   ZERO_INTENTION,
 } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "./client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import {
   Failure,
   prefixErrors,
@@ -33,7 +33,7 @@ import { flag, type CommandFlag } from "./flags.ts";
 import { formatTable } from "./table.ts";
 
 const PATH = "/v1/connect/intentions";
-const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, namespaceFlag];
+const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
 /** Clients always send the hash. */
 const encodeIntention = jsonEncoder(

@@ -1,7 +1,7 @@
 /** `rollcall join`: makes a running agent join a cluster. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { createApiClient } from "./api-client.ts";
-import { clientFlags } from "./client-flags.ts";
+import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { Failure, type Command } from "./command.ts";
 import { failWithUsage } from "./command-usage.ts";
 import { flag } from "./flags.ts";
@@ -16,6 +16,7 @@ Usage: rollcall join [options] address ...
       $ rollcall join 10.0.0.11 10.0.0.12`,
   flags: [
     ...clientFlags,
+    partitionFlag,
     flag("bool", "wan", "Join a server of another datacenter to the WAN pool."),
   ],
   async run(context) {

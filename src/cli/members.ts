@@ -1,7 +1,7 @@
 /** `rollcall members`: lists the members of the gossip pool. */
 import { jsonDecoder, int, list, map, struct, text, type Static } from "../model/index.ts";
 import { createApiClient } from "./api-client.ts";
-import { clientFlags } from "./client-flags.ts";
+import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
 import { flag } from "./flags.ts";
 import { compileStatusPattern } from "./status-pattern.ts";
@@ -33,6 +33,7 @@ Usage: rollcall members [options]
       $ rollcall members -status='failed|left'`,
   flags: [
     ...clientFlags,
+    partitionFlag,
     flag("bool", "detailed", "Show all tags."),
     flag(
       "text",

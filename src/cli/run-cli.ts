@@ -9,6 +9,7 @@ import { Failure, type CliHost, type Command } from "./command.ts";
 import { formatCommandUsage, formatFlagList } from "./command-usage.ts";
 import { parseCommandFlags, type FlagLine } from "./flags.ts";
 import { COMMANDS, GROUPS, listSubcommands, UNSUPPORTED_COMMANDS, type Group } from "./registry.ts";
+import { explainFlagError } from "./unsupported-flags.ts";
 
 const HELP = new Set(["-h", "-help", "--help"]);
 const VERSION = new Set(["-v", "-version", "--version"]);
@@ -152,7 +153,9 @@ async function runCommand(
     line = parseCommandFlags(command.flags, argv);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    host.stderr(`${error.message}\n${formatFlagList(command.flags)}`);
+    host.stderr(
+      `${explainFlagError(command.name, error.message)}\n${formatFlagList(command.flags)}`,
+    );
     return 1;
   }
   return command.run({ ...host, ...line, argv });

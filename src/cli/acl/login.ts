@@ -2,7 +2,7 @@
 import { jsonEncoder, map, omitEmpty, struct, text, type AclToken } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {
   Failure,
   prefixErrors,
@@ -46,7 +46,7 @@ Usage: rollcall login [options]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("text", "bearer-token-file", "File that contains the credentials, such as a JWT.", {
       value: "file",
     }),

@@ -1,7 +1,7 @@
 /** The commands `read`, `list` and `delete`, which all kinds of ACL records have. */
 import type { TSchema } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { formatCommandUsage } from "../command-usage.ts";
 import { prefixErrors, type Command, type CommandContext } from "../command.ts";
 import type { CommandFlag } from "../flags.ts";
@@ -16,7 +16,7 @@ import {
 } from "./record-kind.ts";
 import { openAclApi, outputFlags, printList, printRecord } from "./record-output.ts";
 
-export const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, namespaceFlag];
+export const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
 /** Prints an error and the help. @returns the exit code */
 export function failWithHelp(

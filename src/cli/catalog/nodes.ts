@@ -1,7 +1,7 @@
 /** `rollcall catalog nodes`: lists all nodes, or those that provide a service. */
 import { jsonDecoder, list, Node, ServiceNode } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, partitionFlag, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import type { Query } from "../go-url.ts";
@@ -26,6 +26,7 @@ Usage: rollcall catalog nodes [options]
       $ rollcall catalog nodes -node-meta=rack=r1 -near=_agent`,
   flags: [
     ...clientFlags,
+    partitionFlag,
     ...serverFlags,
     flag("bool", "detailed", "Show complete IDs, tagged addresses and metadata."),
     flag("text", "filter", "Only nodes that match this filter expression."),

@@ -2,7 +2,7 @@
 import { jsonDecoder, list, map, NodeServices, pointer, text } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
 import { nodeMetaQuery } from "./nodes.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import type { Query } from "../go-url.ts";
@@ -25,7 +25,7 @@ Usage: rollcall catalog services [options]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("text", "node", "Only services of this node.", { value: "id or name" }),
     flag("pairs", "node-meta", "Only services of nodes with this metadata. May be repeated."),
     flag("bool", "tags", "Show the tags of each service."),

@@ -1,11 +1,15 @@
 /** `rollcall connect ca`: the configuration of the certificate authority of the service mesh. */
-import { prettyJson } from "../../model/index.ts";
+import { CaConfiguration, jsonDecoder, jsonEncoder, prettyJson } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 
 const PATH = "/v1/connect/ca/configuration";
+
+const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "refuse" });
+const withoutCrossSigning = (json: Uint8Array): string =>
+  jsonEncoder(CaConfiguration)({ ...decodeConfiguration(json), ForceWithoutCrossSigning: true });
 
 export const connectCaGetConfig: Command = {
   name: "connect ca get-config",
@@ -37,12 +41,23 @@ Usage: rollcall connect ca set-config -config-file=<path> [options]
     ...clientFlags,
     ...serverFlags,
     flag("text", "config-file", "File with the configuration as JSON."),
+    flag(
+      "bool",
+      "force-without-cross-signing",
+      "Do not sign a new root with the old one. Connections fail until all services have the new root.",
+    ),
   ],
   async run(context) {
     const path = context.flags.text("config-file");
     if (path === "") throw new Failure("The -config-file flag is required");
     const file = readNamedFile(path, context.platform.disk);
-    const body = await prefixErrors("Error reading config file", file);
+    const given = await prefixErrors("Error reading config file", file);
+    const body = context.flags.bool("force-without-cross-signing")
+      ? await prefixErrors(
+          "Error parsing config file",
+          Promise.resolve(given).then(withoutCrossSigning),
+        )
+      : given;
     using api = await createApiClient(context);
     await prefixErrors("Error setting CA configuration", api.fetch("PUT", PATH, { body }));
     context.stdout("Configuration updated!\n");

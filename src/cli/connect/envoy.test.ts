@@ -9,6 +9,7 @@ import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
 // Loading takes real time.
 beforeAll(() => import("./envoy.ts"));
 
+const PEM = "-----BEGIN CERTIFICATE-----";
 const OPTIONS: BootstrapOptions = {
   proxyId: "web-sidecar-proxy",
   service: "web",
@@ -37,14 +38,14 @@ test("prints the configuration of a registered sidecar, and Consul's errors", as
   expect(JSON.parse(printed.stdout)).toEqual(
     JSON.parse(bootstrap({ ...OPTIONS, grpc: { address: { host: "127.0.0.1", port: 9502 } } })),
   );
-  await platform.disk.replace("/grpc-ca.pem", Buffer.from("PEM"));
+  await platform.disk.replace("/grpc-ca.pem", Buffer.from(PEM));
   for (const [given, address] of [
     ["https://127.0.0.1:9503", { host: "127.0.0.1", port: 9503 }],
     ["unix:///grpc.sock", { path: "/grpc.sock" }],
   ] as const) {
     const flags = [`-grpc-addr=${given}`, "-grpc-ca-file=/grpc-ca.pem", "-token=secret"];
     const { stdout } = await run("-sidecar-for=web", "-bootstrap", ...flags);
-    expect(stdout).toBe(`${bootstrap({ ...OPTIONS, grpc: { address, authorities: "PEM" } })}\n`);
+    expect(stdout).toBe(`${bootstrap({ ...OPTIONS, grpc: { address, authorities: PEM } })}\n`);
   }
   const { stdout } = await run("-sidecar-for=web", "-bootstrap", "-omit-deprecated-tags");
   expect([printed.stdout, stdout].map((json) => json.includes('"consul.service"'))).toEqual([
@@ -82,7 +83,7 @@ test("the clusters and listeners for metrics are valid", () => {
     envoy_statsd_url: "$STATSD",
     envoy_stats_tags: ["a=b"],
   };
-  const grpc = { address: { path: "/run/grpc.sock" }, authorities: "PEM" };
+  const grpc = { address: { path: "/run/grpc.sock" }, authorities: PEM };
   const env = (name: string) => (name === "STATSD" ? "unix:///run/s.sock" : undefined);
   const ready = { host: "127.0.0.1", port: 8888 };
   const json = JSON.parse(bootstrap({ ...OPTIONS, config, grpc, env, ready })) as Bootstrap;

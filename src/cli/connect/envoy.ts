@@ -4,7 +4,7 @@ import { hostPort, pause, type Platform } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
 import { readApiConfig } from "../api-config.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
-import { clientFlags, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {
   abortOnSignal,
   Failure,
@@ -16,6 +16,7 @@ import { flag } from "../flags.ts";
 import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
 import { GATEWAYS, registerGateway } from "./gateway-registration.ts";
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
+import { readProxySelection } from "./proxy-selection.ts";
 
 /** Interval at which the command checks whether Envoy has read its file, and the time after which it is removed anyway. */
 const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
@@ -60,6 +61,7 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       $ rollcall connect envoy -sidecar-for=web -bootstrap`,
   flags: [
     ...clientFlags,
+    ...scopeFlags,
     ...serverFlags,
     flag("text", "address", "LAN address of a gateway for -register: host:port."),
     flag(
@@ -79,6 +81,7 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "deregister-after-critical",
       "Time after which an unreachable gateway is deregistered. Default: 6h.",
     ),
+    flag("bool", "enable-config-gen-logging", "Has no effect: only errors are printed."),
     flag("text", "envoy-binary", "Path of Envoy. Default: envoy in $PATH."),
     flag(
       "text",
@@ -99,10 +102,16 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "CA certificate file (PEM) for gRPC with TLS. Default: -ca-file. Environment: CONSUL_GRPC_CACERT.",
     ),
     flag(
+      "text",
+      "grpc-ca-path",
+      "Directory of CA certificate files (PEM) for gRPC with TLS. Environment: CONSUL_GRPC_CAPATH.",
+    ),
+    flag(
       "bool",
       "ignore-envoy-compatibility",
       "Has no effect: the version of Envoy is not checked.",
     ),
+    flag("bool", "mesh-gateway", "Deprecated: use -gateway=mesh."),
     flag("bool", "no-central-config", "Ignore the envoy_ settings of the proxy's registration."),
     flag(
       "bool",
@@ -119,10 +128,18 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "prometheus-scrape-path",
       "Path of the metrics at envoy_prometheus_bind_addr. Default: /metrics.",
     ),
-    flag("text", "proxy-id", "ID of a proxy or gateway that is registered with the agent."),
+    flag(
+      "text",
+      "proxy-id",
+      "ID of a proxy or gateway that is registered with the agent. Environment: CONNECT_PROXY_ID.",
+    ),
     flag("bool", "register", "Register the gateway with the agent first."),
     flag("text", "service", "Name of the gateway for -register. Default: its kind."),
-    flag("text", "sidecar-for", "ID of a service whose sidecar this proxy is."),
+    flag(
+      "text",
+      "sidecar-for",
+      "ID of a service whose sidecar this proxy is. Environment: CONNECT_SIDECAR_FOR.",
+    ),
     flag(
       "text",
       "wan-address",
@@ -150,9 +167,15 @@ type ServiceRecord = Static<typeof Service>;
 /** @throws {Failure} with Consul's text */
 async function findService(context: CommandContext, api: ApiClient): Promise<ServiceRecord> {
   const { flags } = context;
-  const sidecarFor = flags.text("sidecar-for");
-  const gateway = flags.text("gateway");
-  let id = flags.text("proxy-id");
+  const { proxyId, sidecarFor } = readProxySelection(context);
+  if (flags.bool("mesh-gateway") && flags.has("gateway")) {
+    throw new Failure("Use either -gateway or -mesh-gateway");
+  }
+  const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
+  if (gateway === "" && flags.bool("register")) {
+    throw new Failure("Auto-Registration can only be used for gateways");
+  }
+  let id = proxyId;
   if (gateway !== "") {
     const kind = GATEWAYS[gateway];
     if (kind === undefined) {

@@ -2,6 +2,7 @@
 import { splitHostPort } from "../../model/index.ts";
 import type { ApiClient } from "../api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
+import { readProxySelection } from "./proxy-selection.ts";
 
 /** Kinds of gateways by the values of `-gateway`. */
 export const GATEWAYS: Readonly<Record<string, string>> = {
@@ -19,12 +20,13 @@ interface ServiceAddress {
 
 /** @returns the gateway's ID */
 export async function registerGateway(
-  { flags, platform }: CommandContext,
+  context: CommandContext,
   api: ApiClient,
   kind: string,
 ): Promise<string> {
+  const { flags, platform } = context;
   const name = flags.text("service") || kind;
-  const id = flags.text("proxy-id") || name;
+  const id = readProxySelection(context).proxyId || name;
   const lan = parseAddress(flags.text("address"), DEFAULT_PORT);
   const wan = flags.text("wan-address");
   const bound = flags.list("bind-address").map((given) => {

@@ -2,8 +2,8 @@
 import { jsonDecoder, list, splitHostPort, struct, text } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { readSelfIfAllowed, type ApiClient } from "../api-client.ts";
-import { readApiConfig } from "../api-config.ts";
-import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../command.ts";
+import { readApiConfig, readAuthorities } from "../api-config.ts";
+import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import type { GrpcAddress } from "./envoy-bootstrap.ts";
 
 const DEFAULT_PORT = 8502;
@@ -28,7 +28,7 @@ export async function findGrpcAddress(
     platform.host.env("CONSUL_GRPC_ADDR") ||
     (await askAgent(context, api, "path" in remote ? "127.0.0.1" : remote.host));
   const [, scheme = "", rest = url] = /^(\w+):\/\/(.*)$/.exec(url) ?? [];
-  const ofGrpc = await readAuthorities(context, "grpc-ca-file", "CONSUL_GRPC_CACERT");
+  const ofGrpc = await findAuthorities(context, "grpc-", "CONSUL_GRPC_");
   // The address of a socket cannot request TLS.
   if (scheme === "unix")
     return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
@@ -36,7 +36,7 @@ export async function findGrpcAddress(
   if (scheme !== "https") return { address };
   // The HTTP client ignores its flag for a plaintext address.
   const authorities =
-    ofGrpc || (tls?.context?.ca ?? (await readAuthorities(context, "ca-file", "CONSUL_CACERT")));
+    ofGrpc || (tls?.context?.ca ?? (await findAuthorities(context, "", "CONSUL_")));
   if (authorities !== "") return { address, authorities };
   throw new Failure(
     "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
@@ -68,16 +68,15 @@ async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string
   );
 }
 
-/** Reads the file that a flag or an environment variable names; "" if both are unset. */
-async function readAuthorities(
+/** Reads the file or directory that the flags or variables with these prefixes name; "" if all are unset. */
+async function findAuthorities(
   { flags, platform }: CommandContext,
-  name: "ca-file" | "grpc-ca-file",
+  flag: "" | "grpc-",
   variable: string,
 ): Promise<string> {
-  const path = flags.text(name) || (platform.host.env(variable) ?? "");
-  if (path === "") return "";
-  const pem = await prefixErrors("Error reading CA file", readNamedFile(path, platform.disk));
-  return Buffer.from(pem).toString();
+  const file = flags.text(`${flag}ca-file`) || (platform.host.env(`${variable}CACERT`) ?? "");
+  const folder = flags.text(`${flag}ca-path`) || (platform.host.env(`${variable}CAPATH`) ?? "");
+  return file === "" && folder === "" ? "" : readAuthorities(file, folder, platform.disk);
 }
 
 /** Parses `host:port`. Envoy needs an IP address. */

@@ -29,6 +29,7 @@ import { createApiClient, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";
+import { readProxySelection } from "./proxy-selection.ts";
 
 /** Durations of the check of `-register`: if the proxy is killed, the check fails, and then the agent deregisters the proxy. */
 const TTL = { check: "30s", deregister: "1m0s", refreshMs: 10_000 } as const;
@@ -69,7 +70,11 @@ Usage: rollcall connect proxy [options]
       "metrics-addr",
       "Address on which to serve the number of connections and bytes at /metrics, for Prometheus.",
     ),
-    flag("text", "proxy-id", "ID of a proxy that is registered with the agent."),
+    flag(
+      "text",
+      "proxy-id",
+      "ID of a proxy that is registered with the agent. Environment: CONNECT_PROXY_ID.",
+    ),
     flag("bool", "register", "Register the proxy with the agent while it runs. Needs -listen."),
     flag(
       "text",
@@ -78,7 +83,11 @@ Usage: rollcall connect proxy [options]
     ),
     flag("text", "service", "Name of the service, for a proxy without a registration."),
     flag("text", "service-addr", "Address of the service itself, for -listen."),
-    flag("text", "sidecar-for", "ID of a service whose sidecar this proxy is."),
+    flag(
+      "text",
+      "sidecar-for",
+      "ID of a service whose sidecar this proxy is. Environment: CONNECT_SIDECAR_FOR.",
+    ),
     flag(
       "list",
       "upstream",
@@ -167,9 +176,8 @@ async function configure(
   signal: AbortSignal,
 ): Promise<Configuration> {
   const { flags } = context;
-  const sidecarFor = flags.text("sidecar-for");
-  const id =
-    sidecarFor === "" ? flags.text("proxy-id") : await findSidecar(api, sidecarFor, signal);
+  const { proxyId, sidecarFor } = readProxySelection(context);
+  const id = sidecarFor === "" ? proxyId : await findSidecar(api, sidecarFor, signal);
   if (id !== "") {
     const source: GetRequest = { path: `/v1/agent/service/${id}`, usesHash: true };
     const first = settingsOf(decodeRegistration(await api.get(source, signal)));

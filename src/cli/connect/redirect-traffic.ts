@@ -13,7 +13,7 @@ import {
 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
-import { clientFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags } from "../client-flags.ts";
 import {
   checkArgumentCount,
   Failure,
@@ -57,6 +57,7 @@ Usage: rollcall connect redirect-traffic [options]
           -proxy-id=web-sidecar-proxy`,
   flags: [
     ...clientFlags,
+    ...scopeFlags,
     flag("text", "consul-dns-ip", "IP address of the agent that gets all DNS queries."),
     flag(
       "int",

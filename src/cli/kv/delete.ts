@@ -1,6 +1,6 @@
 /** `rollcall kv delete`: deletes a key, or all keys with a prefix. */
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { deleteKeys, withoutLeadingSlash } from "./kv-api.ts";
@@ -21,7 +21,7 @@ Usage: rollcall kv delete [options] KEY_OR_PREFIX
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("bool", "cas", "Delete only if the key's ModifyIndex equals -modify-index."),
     flag("uint", "modify-index", "Expected ModifyIndex, for -cas."),
     flag("bool", "recurse", "Delete all keys that begin with the prefix."),

@@ -1,7 +1,7 @@
 /** `rollcall kv export`: prints the entries under a prefix as JSON, for `rollcall kv import`. */
 import { encodeBase64, jsonEncoder, text, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../command.ts";
 import { readPrefix, withoutLeadingSlash } from "./kv-api.ts";
 
@@ -16,7 +16,7 @@ Usage: rollcall kv export [KEY_OR_PREFIX]
   them, use "rollcall kv import".
 
       $ rollcall kv export app/ > app.json`,
-  flags: [...clientFlags, ...serverFlags, namespaceFlag],
+  flags: [...clientFlags, ...serverFlags, ...scopeFlags],
   async run(context) {
     checkArgumentCount(context.args, 1);
     using api = await createApiClient(context);

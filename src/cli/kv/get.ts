@@ -1,7 +1,7 @@
 /** `rollcall kv get`: prints a value, its metadata, or the keys and values under a prefix. */
 import { decodeKeyText, encodeBase64, encodeKeyText, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "./kv-api.ts";
@@ -28,7 +28,7 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("bool", "base64", "Print values in base64."),
     flag("bool", "detailed", "Print indexes, flags and session with the value."),
     flag("bool", "keys", "List keys that begin with the prefix, without values."),

@@ -10,7 +10,7 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { unmarshalJson } from "../unmarshal-json.ts";
@@ -34,7 +34,7 @@ Usage: rollcall kv import [DATA]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("text", "prefix", "Path below which the entries are written, such as restored."),
   ],
   async run(context) {

@@ -2,7 +2,7 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";
 import { putKey, type WriteOptions } from "./kv-api.ts";
@@ -32,7 +32,7 @@ Usage: rollcall kv put [options] KEY [DATA]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("bool", "acquire", "Lock the key with -session. The key is created if it does not exist."),
     flag("bool", "base64", "Decode DATA from base64 before writing it."),
     flag("bool", "cas", "Write only if the key's ModifyIndex equals -modify-index."),

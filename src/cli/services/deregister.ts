@@ -1,6 +1,6 @@
 /** `rollcall services deregister`: deregisters services from the local agent. */
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { readServiceFiles } from "./registration.ts";
@@ -18,7 +18,7 @@ Usage: rollcall services deregister [options] [FILE...]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("text", "id", "ID of the service to deregister. Not allowed together with files."),
   ],
   async run(context) {

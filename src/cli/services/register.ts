@@ -1,7 +1,7 @@
 /** `rollcall services register`: registers services with the local agent, from flags or configuration files. */
 import { atoi, splitHostPort, type ServiceAddress } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
-import { clientFlags, namespaceFlag, serverFlags } from "../client-flags.ts";
+import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
 import { flag, type CommandFlags } from "../flags.ts";
 import {
@@ -25,7 +25,7 @@ Usage: rollcall services register [options] [FILE...]
   flags: [
     ...clientFlags,
     ...serverFlags,
-    namespaceFlag,
+    ...scopeFlags,
     flag("text", "address", "Address of the service. Default: the address of the node."),
     flag("text", "id", "ID of the service, unique on the agent. Default: the name."),
     flag("text", "kind", "Kind of the service, such as connect-proxy. Default: a typical service."),

@@ -275,9 +275,11 @@ describe("in a cluster", { shuffle: false }, () => {
       if (common === undefined) return [];
       const probe = OF_OWN_TOKEN.test(titleOf(pair)) ? withKnownToken(common) : common;
       const first = probes === COMMON.blocking ? await fixture.send(operation) : "";
+      // Changes in the background do not reach this index. That of events has no order.
+      const index = operation.includes("/event/") ? /Index: (\d+)/.exec(first)?.[1] : "1000000";
       const fill = (text = ""): string =>
         text
-          .replace("$index", /X-Consul-Index: (\d+)/.exec(first)?.[1] ?? "1")
+          .replace("$index", index ?? "")
           .replace("$hash", /X-Consul-Contenthash: (\w+)/i.exec(first)?.[1] ?? "");
       const base = { ...probe.base, query: fill(probe.base?.query) };
       const [without, changed] = await Promise.all([

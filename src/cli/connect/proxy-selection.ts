@@ -1,7 +1,7 @@
 /** The registered proxy that `connect envoy` and `connect proxy` run. */
 import type { CommandContext } from "../command.ts";
 
-export interface ProxySelection {
+interface ProxySelection {
   readonly proxyId: string;
   /** Empty if `proxyId` is set. */
   readonly sidecarFor: string;

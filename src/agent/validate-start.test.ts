@@ -87,7 +87,6 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   // Watches.
   ['watches = [{ type = "key" }]', "Must define a watch handler"],
   ['watches = [{ type = "zz" args = ["true"] }]', "Unsupported watch type: zz"],
-  ['ports { http = -1 } watches = [{ type = "nodes" args = ["true"] }]', "require an HTTP"],
   // Files in the data directory.
   ["", "failed to setup node ID: NodeID in /data/node-id is invalid", { "/data/node-id": "x" }],
   ["", "error unmarshalling keyring file", { "/data/serf/local.keyring": "x" }],

@@ -46,3 +46,21 @@ test("accepts repeated lists, and a key that a later file overrides", async () =
   const first = 'domain = "a" services { name = "a" } services { name = "b" }';
   expect(await warningsOf({ "/etc/a.hcl": first, "/etc/b.hcl": 'domain = "b"' })).toEqual([]);
 });
+
+test.each([
+  [
+    'acl { default_policy = "allow" }',
+    'acl_default_policy = "deny"',
+    { acl: { defaultPolicy: "deny" } },
+  ],
+  ['acl { tokens { default = "a" } }', 'acl_token = "b"', { tokens: { default: "b" } }],
+  [
+    "tls { defaults { verify_incoming = false } }",
+    "verify_incoming = true",
+    { tls: { rpc: { verifyIncoming: true }, https: { verifyIncoming: true } } },
+  ],
+])("a later file overrides %s also with the older name: %s", async (first, second, expected) => {
+  const platform = await platformWithFiles({ "/etc/a.hcl": first, "/etc/b.hcl": second });
+  const { config } = await loadConfig({ argv: ["-dev", "-config-dir=/etc"], platform });
+  expect(config).toMatchObject(expected);
+});

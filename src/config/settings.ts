@@ -20,6 +20,27 @@ const SINGULARS = [
   ["check", "checks"],
 ] as const;
 
+/** The names of one setting, the newest first. In one source, the newest name counts. */
+const RENAMED = [
+  "primary_datacenter acl_datacenter",
+  "acl.default_policy acl_default_policy",
+  "acl.down_policy acl_down_policy",
+  "acl.token_ttl acl_ttl",
+  "acl.enable_key_list_policy acl_enable_key_list_policy",
+  "acl.enable_token_replication enable_acl_replication",
+  "acl.tokens.default acl_token",
+  "acl.tokens.agent acl_agent_token",
+  "acl.tokens.replication acl_replication_token",
+  "acl.tokens.initial_management acl.tokens.master acl_master_token",
+  "acl.tokens.agent_recovery acl.tokens.agent_master acl_agent_master_token",
+  "tls.https.verify_incoming verify_incoming_https",
+  "tls.internal_rpc.verify_incoming verify_incoming_rpc",
+  "tls.internal_rpc.verify_server_hostname verify_server_hostname",
+  ..."ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming verify_outgoing"
+    .split(" ")
+    .map((key) => `tls.defaults.${key} ${key}`),
+].map((names) => names.split(" "));
+
 export const isPlainMap = (value: Plain | undefined): value is PlainMap =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 const isPlainList = (value: Plain | undefined): value is readonly Plain[] => Array.isArray(value);
@@ -45,6 +66,7 @@ export function fragmentOf(source: string, document: PlainMap): Fragment {
 export function mergeFragments(fragments: readonly Fragment[]): Settings {
   const merged = new Map<string, Plain>();
   for (const { values } of fragments) {
+    removeOverridden(merged, values);
     for (const [key, value] of values) {
       const old = merged.get(key);
       if (isPlainList(old) && isPlainList(value)) merged.set(key, [...old, ...value]);
@@ -54,6 +76,17 @@ export function mergeFragments(fragments: readonly Fragment[]): Settings {
     }
   }
   return new Settings(merged);
+}
+
+/** Removes the keys to which a later source gives another value under an older name. */
+function removeOverridden(merged: Map<string, Plain>, later: Fragment["values"]): void {
+  for (const names of RENAMED) {
+    const given = names.find((name) => later.has(name));
+    if (given === undefined) continue;
+    for (const newer of names.slice(0, names.indexOf(given))) {
+      if (merged.get(newer) !== later.get(given)) merged.delete(newer);
+    }
+  }
 }
 
 /** Merged settings. Getters return the default of an unset key, and throw for an unknown one. */

@@ -1,4 +1,5 @@
 /** Random writes of all kinds for the HTTP API. They use few names, so that they meet each other, and many of them fail. */
+import { generateKeyPairSync } from "node:crypto";
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import { RandomConfigEntries, SERVICES } from "./random-config-entries.ts";
 import { http } from "./testkit.ts";
@@ -11,6 +12,10 @@ const NODES = ["n1", "n2", "n3"];
 const NODE_IDS = ["", "", ...[1, 2, 3].map((at) => `00000000-0000-4000-8000-00000000000${at}`)];
 const CHECKS = ["c1", "c2", "serfHealth"];
 const KV_VERBS = "set set cas lock unlock delete delete-tree delete-cas get check-not-exists";
+const PUBLIC_KEY = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
+  type: "spki",
+  format: "pem",
+});
 const MISSING_ID = "00000000-0000-4000-8000-0000000000ff";
 
 export class RandomWrites {
@@ -53,6 +58,7 @@ export class RandomWrites {
       () => this.#writeIntention(),
       () => this.#writeAcl(),
       () => this.#writeAcl(),
+      () => this.#writeOther(),
     )();
   }
 
@@ -63,7 +69,7 @@ export class RandomWrites {
       headers: { "X-Consul-Token": this.#token },
       body: typeof body === "string" ? body : JSON.stringify(body),
     });
-    const name = `${method} ${/^(acl\/\w+|session\/\w+|catalog\/\w+|\w+)/.exec(path)?.[0]}`;
+    const name = `${method} ${/^((acl|session|catalog|connect)\/[\w-]+|\w+)/.exec(path)?.[0]}`;
     const count = this.counts.get(name) ?? { succeeded: 0, failed: 0 };
     count[response.status === 200 ? "succeeded" : "failed"] += 1;
     this.counts.set(name, count);
@@ -207,6 +213,28 @@ export class RandomWrites {
       ["token", { Policies: links("policy"), Roles: links("role"), ServiceIdentities }],
     );
     return this.#writeRecord(kind, "PUT", `acl/${kind}`, record);
+  }
+
+  #writeOther(): Promise<unknown> {
+    // The snapshots of Consul 1.8.7 contain only the first auth method.
+    const Name = "m";
+    const method = { Name, Type: "jwt", Config: { JWTValidationPubKeys: [PUBLIC_KEY] } };
+    const rule = { AuthMethod: Name, BindType: "service", BindName: "a" };
+    const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
+    const Vec = this.#list(8, 8, () => this.#random.float() / 10);
+    const coordinate = { Node: this.#oneOf(...NODES), Coord: { Vec, Error: 1, Height: 0.001 } };
+    const ca = { Provider: "consul", Config: { LeafCertTTL: this.#oneOf("72h", "48h") } };
+    return this.#oneOf<() => Promise<unknown>>(
+      () => this.send("PUT", "acl/auth-method", method),
+      () => this.send("PUT", "acl/auth-method", method),
+      () => this.send("DELETE", `acl/auth-method/${Name}`),
+      () => this.send("PUT", "acl/binding-rule", rule),
+      () => this.send("PUT", "acl/binding-rule", rule),
+      () => this.send("PUT", "acl/update", legacy),
+      () => this.send("PUT", `acl/destroy/${Name}`),
+      () => this.send("PUT", "coordinate/update", coordinate),
+      () => this.send("PUT", "connect/ca/configuration", ca),
+    )();
   }
 
   /** Creates, updates or deletes a record that has an ID. */

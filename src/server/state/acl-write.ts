@@ -2,12 +2,12 @@
  * Log commands 4, 11, 17 to 20 and 23 to 28: ACL tokens, policies, roles, binding rules and auth methods (Consul:
  * agent/consul/state/acl.go).
  *
- * Links to policies and roles are stored with their current names. A legacy token (command 4) has no accessor, and no
- * hash until a leader upgrades it.
+ * Links to policies and roles are stored with their current names. A legacy token (command 4) has no accessor until a leader
+ * upgrades it.
  */
 import { refused } from "../../errors/index.ts";
-import { goQuote, type OpaqueRecord } from "../../model/index.ts";
-import type { AnyValue } from "../../msgpack/index.ts";
+import { AclToken, goQuote, tokenHash, zeroValue, type OpaqueRecord } from "../../model/index.ts";
+import { decodeGoText, type AnyValue } from "../../msgpack/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getIndex, getRecord, getRecords, getText, getTexts } from "./opaque-record.ts";
 import { indexRow } from "./tables.ts";
@@ -39,6 +39,12 @@ export function applyLegacyAcl(tx: WriteTx, request: OpaqueRecord): string | boo
 
 /** Converts a token of Consul before 1.4, which had no accessors and policies. */
 export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
+  const hash = tokenHash({
+    ...zeroValue(AclToken),
+    Description: getText(acl, "Name"),
+    Type: getText(acl, "Type"),
+    Rules: getText(acl, "Rules"),
+  });
   return {
     AccessorID: "",
     AuthMethod: "",
@@ -47,7 +53,7 @@ export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
     Description: acl["Name"] ?? "",
     ExpirationTTL: 0n,
     ExpirationTime: null,
-    Hash: null,
+    Hash: decodeGoText(hash, 0, hash.length),
     Local: false,
     ModifyIndex: acl["ModifyIndex"] ?? 0n,
     NodeIdentities: null,
@@ -136,16 +142,18 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   ) {
     throw refused("Token has no privileges");
   }
+  const knownAccessor = getText(known ?? {}, "AccessorID");
+  // An update through the legacy API keeps the accessor of an upgraded token.
+  const AccessorID = accessor === "" ? knownAccessor : accessor;
   if (known !== undefined) {
-    const knownAccessor = getText(known, "AccessorID");
-    if (knownAccessor !== "" && knownAccessor !== accessor) {
+    if (knownAccessor !== "" && knownAccessor !== AccessorID) {
       throw refused("The ACL Token AccessorID field is immutable");
     }
     if (getText(known, "SecretID") !== secret) {
       throw refused("The ACL Token SecretID field is immutable");
     }
   }
-  tx.putOpaque("aclTokens", { ...token, Policies, Roles });
+  tx.putOpaque("aclTokens", { ...token, AccessorID, Policies, Roles });
 }
 
 /** Whether the token uses features that legacy tokens do not have. */

@@ -111,6 +111,18 @@ test("commits a transaction whose compare-and-set of a check names a missing nod
   expect(store.view().check("missing", "c")).toBeUndefined();
 });
 
+test("updates the rules of a legacy token that has an accessor since its upgrade", () => {
+  const store = new Store();
+  const Tokens = [{ AccessorID: "accessor", SecretID: "secret", Rules: 'operator = "write"' }];
+  apply(store, { type: "ACLTokenSet", body: { Tokens } });
+  const ACL = { ID: "secret", Type: "client", Rules: "" };
+  expect(apply(store, { type: "ACL", body: { Op: "set", ACL } })).toBe("");
+  expect(store.snapshot().opaque.aclTokens.get("secret")).toMatchObject({
+    AccessorID: "accessor",
+    Rules: "",
+  });
+});
+
 test("compares an expected index above 2^53 with the stored one", () => {
   const encoded = encodeCommand(kvs("cas", "key", {}));
   const body = OPAQUE_RECORD.decode(encoded.subarray(1));

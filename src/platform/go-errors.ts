@@ -51,6 +51,10 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
 const RESOLVER_TEXTS: Readonly<Record<string, string>> = {
   ENOTFOUND: "no such host",
   ENODATA: "no such host",
+  ETIMEOUT: "i/o timeout",
+  ECONNREFUSED: "connection refused",
+  ESERVFAIL: "server misbehaving",
+  EREFUSED: "server misbehaving",
   EAI_AGAIN: "Temporary failure in name resolution",
   EAI_FAIL: "Non-recoverable failure in name resolution",
 };

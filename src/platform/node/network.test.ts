@@ -151,7 +151,7 @@ describe("addresses", () => {
     await expect(nodeNetwork.connect(remote, { signal: NEVER })).rejects.toMatchObject({
       code: "net/dial",
       message: expect.stringMatching(
-        /^dial tcp: lookup nosuch\.invalid: (no such host|Temporary failure in name resolution)$/,
+        /^dial tcp: lookup nosuch\.invalid: (no such host|connection refused|server misbehaving|i\/o timeout)$/,
       ) as string,
     });
   });

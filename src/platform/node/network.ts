@@ -5,9 +5,10 @@
  * are loaded at startup: an update can replace their files while the agent runs.
  */
 import type { Socket as UdpSocket } from "node:dgram";
-import type { Server, Socket } from "node:net";
+import type { LookupFunction, Server, Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Duplex } from "node:stream";
+import { RollcallError } from "../../errors/index.ts";
 import { bindError, dialError, errnoOf, lookupError, refusedDatagramError } from "../go-errors.ts";
 import type {
   Accept,
@@ -22,6 +23,7 @@ import type {
   StreamListener,
 } from "../platform.ts";
 import { ConnectionLimit } from "./connection-limit.ts";
+import { resolveHost, type Addresses } from "./host-resolver.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
 
@@ -173,7 +175,6 @@ async function connect(
   { signal, tls, fromHost }: ConnectOptions,
 ): Promise<Duplex> {
   signal.throwIfAborted();
-  if ("host" in remote) refuseLongHost(remote.host, "tcp");
   const stream = await dial(remote, fromHost, signal);
   if (tls === undefined) return stream;
   return secure(stream, "path" in remote ? "" : remote.host, tls, signal);
@@ -190,6 +191,7 @@ function dial(
       ...(fromHost === undefined ? {} : { localAddress: fromHost }),
       noDelay: true,
       ...KEEPALIVE,
+      lookup: lookupForDial(signal),
       autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
     });
@@ -218,12 +220,27 @@ function dial(
   });
 }
 
+/** Returns a replacement for `dns.lookup` in `net.connect`, which calls it only for names. */
+const lookupForDial =
+  (signal: AbortSignal): LookupFunction =>
+  (host, { all }, found) => {
+    const familyOf = (address: string): number => (address.includes(":") ? 6 : 4);
+    lookUp(host, "tcp", signal).then(
+      (addresses) => {
+        // Node tries only one address if the local address is set.
+        if (all !== true) found(null, addresses[0], familyOf(addresses[0]));
+        else found(null, addresses.map((address) => ({ address, family: familyOf(address) })));
+      },
+      (error: Error) => found(error, []),
+    );
+  };
+
 /** Returns Go's error. If all addresses of a name failed, it is about the first one. */
 function connectError(remote: IpAddress | SocketPath, error: unknown): Error {
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
   if ("path" in remote) return dialError(remote, first);
-  const { syscall, address } = first as { readonly syscall?: string; readonly address?: string };
-  if (syscall === "getaddrinfo") return lookupError(remote.host, first, "tcp");
+  if (first instanceof RollcallError) return first;
+  const { address } = first as { readonly address?: string };
   const cause = errnoOf(first) === "ERR_SOCKET_CONNECTION_TIMEOUT" ? { code: "ETIMEDOUT" } : first;
   return dialError({ host: address ?? remote.host, port: remote.port }, cause);
 }
@@ -237,7 +254,7 @@ async function exchangeDatagram(
   { signal }: { readonly signal: AbortSignal },
 ): Promise<Uint8Array> {
   signal.throwIfAborted();
-  const [host] = await lookUp(remote.host, "udp");
+  const [host] = await lookUp(remote.host, "udp", signal);
   signal.throwIfAborted();
   const type = process.getBuiltinModule("node:net").isIPv6(host) ? "udp6" : "udp4";
   const socket = process.getBuiltinModule("node:dgram").createSocket(type);
@@ -270,27 +287,17 @@ async function exchangeDatagram(
  * Returns all addresses of a host. An address resolves to itself.
  *
  * @param dialing adds `dial tcp: ` or `dial udp: ` to the error text
- * @throws {RollcallError} `net/dial` if the name is unknown
+ * @throws {RollcallError} `net/dial` if the name is unknown, or the signal's reason
  */
-async function lookUp(
-  host: string,
-  dialing?: "tcp" | "udp",
-): Promise<readonly [string, ...string[]]> {
-  refuseLongHost(host, dialing);
+async function lookUp(host: string, dialing?: "tcp" | "udp", signal?: AbortSignal): Promise<Addresses> {
+  if (host.length > HOST_MAX_CHARS) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
   if (process.getBuiltinModule("node:net").isIP(host) !== 0) return [host];
   try {
-    const [first, ...others] = await process
-      .getBuiltinModule("node:dns")
-      .promises.lookup(host, { all: true });
-    if (first === undefined) throw new Error("no address");
-    return [first.address, ...others.map(({ address }) => address)];
+    return await resolveHost(host, signal);
   } catch (error) {
+    signal?.throwIfAborted();
     throw lookupError(host, error, dialing);
   }
-}
-
-function refuseLongHost(host: string, dialing: "tcp" | "udp" | undefined): void {
-  if (host.length > HOST_MAX_CHARS) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
 }
 
 function interfaces(): readonly NetworkInterface[] {

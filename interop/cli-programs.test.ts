@@ -319,6 +319,25 @@ describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, a
   });
 });
 
+// The shell starts another process, which keeps the output of the command open for as long as it runs.
+test.each(["SIGTERM", "SIGHUP", "SIGQUIT", "SIGKILL"] as const)(
+  "%s ends lock together with all processes of its program",
+  async (signal) => {
+    const args = ["lock", newKey(), "(echo ready; exec sleep 100) & wait"];
+    await using running = new BackgroundCommand(ROLLCALL, ROLLCALL_AGENT, args);
+    await running.waitForOutput("ready");
+    running.kill(signal);
+    expect((await running.end()).exitCode).toBe(signal === "SIGKILL" ? null : 0);
+  },
+  LIMIT_MS,
+);
+
+test("lock stops no process that its program has left behind", async () => {
+  const args = ["lock", newKey(), "(sleep 1; echo later) &"];
+  await using running = new BackgroundCommand(ROLLCALL, ROLLCALL_AGENT, args);
+  expect(await running.end()).toEqual({ exitCode: 0, stdout: "later\n", stderr: "" });
+});
+
 // `consul monitor` prints nothing with a Consul agent: it requests gzip, and cannot decode the stream.
 describe.each(
   COMBINATIONS.filter(({ combination }) => combination !== "consul with a Consul agent"),

@@ -2,12 +2,19 @@
  * The `rollcall` program: creates the Node platform and runs the command line. Node modules that few commands need
  * are loaded on demand, to keep the start fast.
  */
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
-import { runCli, type Child, type ChildRequest, type CliHost } from "./cli/index.ts";
-import { nodePlatform, originalEnv } from "./platform/node/index.ts";
+import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
+import {
+  nodePlatform,
+  originalEnv,
+  signalGroup,
+  startWatchdog,
+  waitForGroup,
+} from "./platform/node/index.ts";
 
 /** Maximum size of unread input of a child process. Further input is dropped. */
 const INPUT_MAX_BYTES = 1024 * 1024;
@@ -96,25 +103,52 @@ async function readBundled(name: string): Promise<Uint8Array> {
   return readFile(new URL(name, import.meta.url));
 }
 
-async function startChild({ argv, env, stdin }: ChildRequest): Promise<Child> {
+async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Promise<Child> {
   const [program, ...args] = argv;
   const input = stdin === "inherit" ? "inherit" : stdin === "none" ? "ignore" : "pipe";
-  const child = process.getBuiltinModule("node:child_process").spawn(program, args, {
-    env: { ...originalEnv(), ...env },
-    stdio: [input, "inherit", "inherit"],
-  });
-  const ended = new Promise<Awaited<Child["ended"]>>((resolve) =>
+  const watchdog =
+    isSupervised === true && process.platform !== "win32" ? startWatchdog() : undefined;
+  // A process group of its own would separate the program from the terminal that it reads.
+  const hasGroup =
+    watchdog !== undefined &&
+    !(stdin === "inherit" && process.getBuiltinModule("node:tty").isatty(0));
+  let child: ChildProcess;
+  try {
+    child = process.getBuiltinModule("node:child_process").spawn(program, args, {
+      detached: hasGroup,
+      env: { ...originalEnv(), ...env },
+      stdio: [input, "inherit", "inherit"],
+    });
+    if (child.pid !== undefined) watchdog?.watch(hasGroup ? -child.pid : child.pid);
+    await once(child, "spawn");
+  } catch (error) {
+    watchdog?.release();
+    throw error;
+  }
+  const { pid = 0 } = child;
+  // Ctrl-Z would suspend only this process, and not the group.
+  if (hasGroup) process.on("SIGTSTP", () => {});
+  let isTerminating = false;
+  const exited = new Promise<ChildEnd>((resolve) =>
     child.once("exit", (code, signal) =>
       resolve(signal === null ? { kind: "exit", code: code ?? -1 } : { kind: "signal", signal }),
     ),
   );
-  await once(child, "spawn");
+  const ended = exited.then(async (end) => {
+    if (hasGroup && isTerminating) await waitForGroup(pid);
+    watchdog?.release();
+    return end;
+  });
   // A program may exit without reading its input.
   child.stdin?.on("error", () => {});
   if (stdin instanceof Uint8Array) child.stdin?.end(stdin);
   return {
-    pid: child.pid ?? 0,
-    kill: (signal) => void child.kill(signal),
+    pid,
+    kill: (signal) => {
+      isTerminating ||= signal === "SIGTERM";
+      if (hasGroup) signalGroup(pid, signal);
+      else child.kill(signal);
+    },
     ended,
     write: (text) => {
       const input = child.stdin;

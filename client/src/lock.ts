@@ -235,7 +235,27 @@ export async function* runElection(
   }
 }
 
-/** Interval between renewals, as a fraction of the TTL. */
+const DEFAULT_LOCK_DELAY_MS = 15_000;
+
+/**
+ * Returns for how long a renewal excludes other holders. A failed check can end the session before its TTL; then only the lock
+ * delay remains. A shorter delay than the default does not count: each election of a leader would end the lock.
+ */
+function leaseMsOf(session: SessionInput & { readonly TTL: string }): number {
+  const { TTL, LockDelay = 0, NodeChecks, Checks, ServiceChecks = [] } = session;
+  const hasChecks =
+    (NodeChecks ?? Checks)?.length !== 0 || [...(Checks ?? []), ...ServiceChecks].length > 0;
+  // The API reads a number below 1000 as seconds, and others as nanoseconds.
+  const delayMs =
+    typeof LockDelay === "string"
+      ? durationMs(LockDelay)
+      : LockDelay < 1000
+        ? LockDelay * 1000
+        : LockDelay / 1e6;
+  return Math.min(durationMs(TTL), hasChecks ? Math.max(delayMs, DEFAULT_LOCK_DELAY_MS) : Infinity);
+}
+
+/** Interval between renewals, as a fraction of the lease. */
 const RENEWAL_FRACTION = 1 / 3;
 const RETRY_MS = 250;
 
@@ -247,7 +267,7 @@ export class LockLostError extends Error {
 /**
  * Renews a session, and aborts `signal` when it may have ended.
  *
- * Servers end a session at the earliest one TTL after they received the last renewal. The deadline here counts from the
+ * Servers give its locks away at the earliest one lease after they received the last renewal. The deadline here counts from the
  * time when that renewal was sent, so it is never later, even if the agent is unreachable.
  */
 class RenewedSession {
@@ -255,18 +275,22 @@ class RenewedSession {
   readonly #ended = new AbortController();
   readonly #sessions: Sessions;
   readonly #runtime: Runtime;
-  readonly #ttlMs: number;
+  readonly #leaseMs: number;
   #deadline: Timer;
 
   private constructor(
     runtime: Runtime,
     sessions: Sessions,
-    { id, ttlMs, sentMs }: { readonly id: string; readonly ttlMs: number; readonly sentMs: number },
+    {
+      id,
+      leaseMs,
+      sentMs,
+    }: { readonly id: string; readonly leaseMs: number; readonly sentMs: number },
   ) {
     this.id = id;
     this.#runtime = runtime;
     this.#sessions = sessions;
-    this.#ttlMs = ttlMs;
+    this.#leaseMs = leaseMs;
     this.#deadline = this.#deadlineAfter(sentMs);
   }
 
@@ -276,10 +300,10 @@ class RenewedSession {
     session: SessionInput & { readonly TTL: string },
     options: { readonly signal?: AbortSignal },
   ): Promise<RenewedSession> {
-    const ttlMs = durationMs(session.TTL);
+    const leaseMs = leaseMsOf(session);
     const sentMs = runtime.nowMs();
     const id = await sessions.create(session, options);
-    const renewed = new RenewedSession(runtime, sessions, { id, ttlMs, sentMs });
+    const renewed = new RenewedSession(runtime, sessions, { id, leaseMs, sentMs });
     void renewed.#renew();
     return renewed;
   }
@@ -297,20 +321,23 @@ class RenewedSession {
   /** Destroys the session, which releases its locks. If the agent is unreachable, the session ends with its TTL. */
   async close(): Promise<void> {
     this.end("released");
-    await this.#sessions.destroy(this.id, { timeoutMs: this.#ttlMs }).catch(() => {});
+    await this.#sessions.destroy(this.id, { timeoutMs: this.#leaseMs }).catch(() => {});
   }
 
   async #renew(): Promise<void> {
     const { signal } = this;
-    let pauseMs = this.#ttlMs * RENEWAL_FRACTION;
+    let pauseMs = this.#leaseMs * RENEWAL_FRACTION;
     while (!signal.aborted) {
       try {
         await pause(this.#runtime, pauseMs, signal, "unref");
         const sentMs = this.#runtime.nowMs();
-        await this.#sessions.renew(this.id, { signal, timeoutMs: this.#ttlMs * RENEWAL_FRACTION });
+        await this.#sessions.renew(this.id, {
+          signal,
+          timeoutMs: this.#leaseMs * RENEWAL_FRACTION,
+        });
         this.#deadline.cancel();
         this.#deadline = this.#deadlineAfter(sentMs);
-        pauseMs = this.#ttlMs * RENEWAL_FRACTION;
+        pauseMs = this.#leaseMs * RENEWAL_FRACTION;
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof ApiError && error.status === 404) this.end("the session has ended");
@@ -320,8 +347,8 @@ class RenewedSession {
   }
 
   #deadlineAfter(sentMs: number): Timer {
-    const leftMs = sentMs + this.#ttlMs - this.#runtime.nowMs();
-    const reason = `the session could not be renewed for ${this.#ttlMs} ms`;
+    const leftMs = sentMs + this.#leaseMs - this.#runtime.nowMs();
+    const reason = `the session could not be renewed for ${this.#leaseMs} ms`;
     const timer = this.#runtime.after(leftMs, () => this.end(reason));
     timer.unref();
     return timer;

@@ -32,7 +32,7 @@ export interface CliHost {
   /** @throws {NodeJS.ErrnoException} if the program cannot be started */
   readonly startChild: (request: ChildRequest) => Promise<Child>;
 }
-export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGUSR1";
+export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1";
 
 /** A program that a command runs. It inherits stdout and stderr. */
 export interface ChildRequest {
@@ -42,6 +42,11 @@ export interface ChildRequest {
   readonly env: Readonly<Record<string, string>>;
   /** "inherit": standard input of this process; "open": text passed to `Child.write`. */
   readonly stdin: Uint8Array | "inherit" | "none" | "open";
+  /**
+   * The program ends with this process, even after SIGKILL. `kill` also reaches the processes that the program has started,
+   * and after SIGTERM `ended` waits for them.
+   */
+  readonly isSupervised?: boolean;
 }
 export interface Child {
   readonly pid: number;
@@ -144,17 +149,20 @@ export async function readText(
 }
 
 export interface Interruption extends Disposable {
-  /** Aborted by the first SIGINT or SIGTERM. */
+  /** Aborted by the first signal. */
   readonly signal: AbortSignal;
   /** Returns the name of the first signal received. */
   caught(): SignalName | undefined;
 }
 
-/** Handles SIGINT and SIGTERM until disposed, so that a long-running command can clean up. */
-export function abortOnSignal({ onSignal }: CliHost): Interruption {
+/** Handles SIGINT, SIGTERM and `further` signals until disposed, so that a long-running command can clean up. */
+export function abortOnSignal(
+  { onSignal }: CliHost,
+  ...further: readonly SignalName[]
+): Interruption {
   const abort = new AbortController();
   let first: SignalName | undefined;
-  const handlers = (["SIGINT", "SIGTERM"] as const).map((name) =>
+  const handlers = (["SIGINT", "SIGTERM", ...further] as const).map((name) =>
     onSignal(name, () => {
       first ??= name;
       abort.abort();

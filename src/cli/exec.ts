@@ -35,7 +35,7 @@ import { eventFilterFlags, fireEvent, readEventFilters } from "./event.ts";
 import { flag } from "./flags.ts";
 import { deleteKeys, putKey, readKey, readKeyNames } from "./kv/kv-api.ts";
 import { prefixMessage } from "./lock/distributed-lock.ts";
-import { openSession } from "./lock/session.ts";
+import { openSession, type SessionFields } from "./lock/session.ts";
 
 const PREFIX = "_rexec";
 const WAIT_MS = 2000;
@@ -103,7 +103,7 @@ Usage: rollcall exec [options] [-|command...]
     const session = await prefixErrors(
       "Failed to create session",
       describeSession(api, self, datacenter, log).then((definition) =>
-        openSession(api, platform.clock, { ...definition, behavior: "delete" }),
+        openSession(api, platform.clock, { ...definition, Behavior: "delete" }),
       ),
     );
     const location = {
@@ -158,8 +158,8 @@ async function describeSession(
   self: AgentSelf | undefined,
   datacenter: string,
   log: (line: string) => void,
-): Promise<{ readonly name: string; readonly node?: string }> {
-  if (self === undefined || datacenter === self.datacenter) return { name: "Remote Exec" };
+): Promise<SessionFields> {
+  if (self === undefined || datacenter === self.datacenter) return { Name: "Remote Exec" };
   log("Remote exec in foreign datacenter, using Session TTL");
   const failure = "Failed to find Consul server in remote datacenter";
   const request = api.fetch("GET", "/v1/health/service/consul", { query: [["passing", "1"]] });
@@ -167,7 +167,7 @@ async function describeSession(
   if (server === undefined) throw new RollcallError("request/refused", failure);
   const node = server.Node.Node;
   log(`Binding session to remote node ${node}@${datacenter}`);
-  return { name: `Remote Exec via ${self.nodeName}@${self.datacenter}`, node };
+  return { Name: `Remote Exec via ${self.nodeName}@${self.datacenter}`, Node: node, Checks: [] };
 }
 
 async function storeJob(

@@ -1,7 +1,8 @@
 /** Runs the command line in-process, against an agent with scripted responses, on a simulated platform. */
 import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
-import { noLogger, noMeter } from "../platform/index.ts";
+import { RollcallError } from "../errors/index.ts";
+import { noLogger, noMeter, pause } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate, MethodName } from "../rpc/index.ts";
 import { startServer } from "../server/index.ts";
@@ -164,7 +165,7 @@ export interface CommandFixture extends AsyncDisposable {
   /** Virtual milliseconds since the start. */
   nowMs(): number;
   /** If set, called for each RPC. The returned error makes the RPC fail. */
-  fault: ((method: MethodName) => Error | undefined) | undefined;
+  fault: ((method: MethodName) => Error | "no response" | undefined) | undefined;
   /** The received RPCs. */
   readonly calls: { readonly method: MethodName; readonly atMs: number }[];
   run(...args: readonly string[]): RunningCommand;
@@ -189,10 +190,15 @@ export async function startCommandFixture(): Promise<CommandFixture> {
     },
   });
   const calls: { method: MethodName; atMs: number }[] = [];
+  const disposed = new AbortController();
   const delegate: Delegate = {
     async call(method, args, options) {
       calls.push({ method, atMs: nowMs() });
       const fault = fixture.fault?.(method);
+      if (fault === "no response") {
+        await pause(clock, Number.POSITIVE_INFINITY, disposed.signal);
+        throw new RollcallError("request/aborted");
+      }
       if (fault !== undefined) throw fault;
       return server.delegate.call(method, args, options);
     },
@@ -222,7 +228,9 @@ export async function startCommandFixture(): Promise<CommandFixture> {
       }
     },
     async [Symbol.asyncDispose]() {
-      await http[Symbol.asyncDispose]();
+      disposed.abort();
+      // Deferred queries of clients that have gone wait for a timer.
+      await clock.until(Promise.resolve(http[Symbol.asyncDispose]()));
       await server[Symbol.asyncDispose]();
     },
   };

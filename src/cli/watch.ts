@@ -130,7 +130,7 @@ function errorLogger({ platform, stderr }: CommandContext): Logger {
 }
 
 /**
- * Forwards SIGHUP, SIGINT and SIGTERM to the program, as Consul does.
+ * Forwards SIGHUP, SIGINT and SIGTERM to the program.
  *
  * @returns false after SIGINT or SIGTERM, without waiting for the program
  */

@@ -302,12 +302,16 @@ async function runEnvoy(
       argv: [binary, ...given],
       env: {},
       stdin: "none",
+      isSupervised: true,
     }).catch((error: unknown) => {
       throw new Failure(
         (error as Error).message.replace("Error starting handler:", "Couldn't find envoy binary:"),
       );
     });
     interrupted.signal.addEventListener("abort", () => child.kill("SIGTERM"), { once: true });
+    // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs after SIGUSR1.
+    using _hangup = context.onSignal("SIGHUP", () => child.kill("SIGHUP"));
+    using _reopen = context.onSignal("SIGUSR1", () => child.kill("SIGUSR1"));
     const ended = new AbortController();
     // It contains the token.
     void waitUntilListening(platform, admin, ended.signal).then(() => platform.disk.remove(path));

@@ -5,6 +5,7 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api-client.ts";
+import type { SessionFields } from "./session.ts";
 
 /** Wait of one blocking query during an acquisition without a timeout. */
 const QUERY_WAIT_MS = 15_000;
@@ -30,8 +31,8 @@ export interface AcquiredLock {
 export interface DistributedLock {
   /** Says what is acquired. Printed with `-verbose`. */
   readonly announcement: string;
-  /** The session's behavior for its keys when it ends, if not Consul's default. */
-  readonly behavior?: "delete";
+  /** The fields of a session that excludes other holders for `EXCLUSIVE_MS` after each renewal. */
+  readonly session: SessionFields;
   /** @returns undefined after the timeout */
   acquire(session: string, signal: AbortSignal): Promise<AcquiredLock | undefined>;
   /** Waits for a change after `lastIndex`, and returns whether the session still holds the lock. */

@@ -7,6 +7,7 @@ import type { DirEntry } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { deleteKeys, putKey, readKey } from "../kv/kv-api.ts";
 import { prefixMessage, type DistributedLock, type LockOptions } from "./distributed-lock.ts";
+import { EXCLUSIVE_MS } from "./lease.ts";
 
 const LOCK_FLAGS = 3304740253564472344n;
 /** Pause before the next attempt while a lock-delay prevents the acquisition of a free lock. */
@@ -29,6 +30,7 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
   };
   return {
     announcement: `Setting up lock at path: ${key}`,
+    session: { LockDelay: `${EXCLUSIVE_MS / 1000}s` },
 
     async acquire(session, signal) {
       let lastIndex = 0n;

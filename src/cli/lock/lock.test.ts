@@ -43,44 +43,104 @@ test.each([
   await using fixture = await startCommandFixture();
   const running = await startLocked(fixture, ...flags);
   const [session] = await sessionsOf(fixture);
-  expect(session?.TTL).toBe("15s");
+  expect(session?.TTL).toBe(flags.length === 0 ? "15s" : "20s");
   await fixture.platform.clock.run(10 * 60_000);
   expect((await sessionsOf(fixture)).map(({ ID }) => ID)).toEqual([session?.ID]);
   expect(await entryOf(fixture, key)).toBeDefined();
   expect(running.programs[0]?.signals).toEqual([]);
   const renewals = fixture.calls.filter(({ method }) => method === "Session.Renew");
-  expect(renewals.slice(0, 3).map(({ atMs }) => atMs)).toEqual([7500, 15_000, 22_500]);
+  expect(renewals.slice(0, 3).map(({ atMs }) => atMs)).toEqual([0, 2000, 4000]);
   running.programs[0]?.end(ended);
   expect(await running.exitCode).toBe(0);
   expect([await sessionsOf(fixture), await entryOf(fixture, key)]).toEqual([[], undefined]);
 });
 
-test("retries a failed renewal every second", async () => {
+test("keeps the lock during an election of 10 s", async () => {
   await using fixture = await startCommandFixture();
   const running = await startLocked(fixture);
-  failNext(fixture, "Session.Renew", 3);
+  await fixture.platform.clock.run(1999);
+  failNext(fixture, "Session.Renew");
+  await fixture.platform.clock.run(10_000);
+  fixture.fault = undefined;
   await fixture.platform.clock.run(60_000);
-  const renewals = fixture.calls.filter(({ method }) => method === "Session.Renew");
-  expect(renewals.slice(0, 5).map(({ atMs }) => atMs)).toEqual([7500, 8500, 9500, 10_500, 18_000]);
   expect(running.programs[0]?.signals).toEqual([]);
   running.programs[0]?.end(ended);
   expect(await running.exitCode).toBe(0);
 });
 
-test("stops the program if the session expires because renewals fail", async () => {
+test("a waiting command renews its session, and retries a failed renewal every second", async () => {
   await using fixture = await startCommandFixture();
-  const running = await startLocked(fixture);
-  failNext(fixture, "Session.Renew");
-  await fixture.platform.clock.run(60_000);
-  const [program] = running.programs;
-  // A session can exist for up to twice its TTL.
-  expect(program?.signals[0]).toMatchObject({ name: "SIGTERM" });
-  expect(program?.signals[0]?.atMs).toBeGreaterThan(15_000);
-  expect(program?.signals[0]?.atMs).toBeLessThanOrEqual(30_000);
-  program?.end({ kind: "signal", signal: "SIGTERM" });
-  expect(await running.exitCode).toBe(0);
-  expect(running.stdout()).toContain("Lock lost, killing child\n");
+  const first = await startLocked(fixture);
+  const second = fixture.run("lock", "jobs/a", "more");
+  await fixture.waitFor(
+    () => fixture.calls.filter(({ method }) => method === "KVS.Acquire").length > 1,
+  );
+  await fixture.platform.clock.run(7000);
+  failNext(fixture, "Session.Renew", 5);
+  await fixture.platform.clock.run(12_000);
+  const renewals = fixture.calls.filter(({ method }) => method === "Session.Renew");
+  // The holder renews at even seconds.
+  const own = renewals.map(({ atMs }) => atMs).filter((atMs) => atMs % 2000 !== 0);
+  expect([...new Set(own)]).toEqual([7500, 8500, 9500, 17_000]);
+  for (const running of [first, second]) {
+    await fixture.waitFor(() => running.programs.length === 1);
+    running.programs[0]?.end(ended);
+    expect(await running.exitCode).toBe(0);
+  }
 });
+
+test.each([
+  ["fail", []],
+  ["get no response", []],
+  ["get no response", ["-n=2"]],
+])("stops the program before another one can start, if calls %s, with %j", async (how, flags) => {
+  await using fixture = await startCommandFixture();
+  const running = await startLocked(fixture, ...flags);
+  const { clock } = fixture.platform;
+  const [session] = await sessionsOf(fixture);
+  await clock.run(2500);
+  if (how === "fail") failNext(fixture, "Session.Renew");
+  else fixture.fault = () => "no response";
+  await clock.run(60_000);
+  const [program] = running.programs;
+  // The last renewal was sent at 2 s.
+  expect(program?.signals).toEqual([
+    { name: "SIGTERM", atMs: 16_000 },
+    { name: "SIGKILL", atMs: 21_000 },
+  ]);
+  // A lock has its lock delay. A semaphore has none, so only the TTL may end its session.
+  expect(session).toMatchObject(
+    flags.length === 0 ? { LockDelay: 20e9 } : { TTL: "20s", NodeChecks: [] },
+  );
+  program?.end({ kind: "signal", signal: "SIGKILL" });
+  expect(await clock.until(running.exitCode)).toBe(1);
+  expect(running.stderr()).toContain("Lock lost: no renewal of the session was confirmed for 14s");
+});
+
+test("does not start the program before a renewal is confirmed", async () => {
+  await using fixture = await startCommandFixture();
+  failNext(fixture, "Session.Renew");
+  const running = fixture.run("lock", "jobs/a", "work");
+  await fixture.waitFor(() => fixture.calls.some(({ method }) => method === "KVS.Acquire"));
+  await fixture.platform.clock.run(30_000);
+  expect(running.programs).toEqual([]);
+  expect(await running.exitCode).toBe(1);
+});
+
+test.each(["SIGHUP", "SIGQUIT"] as const)(
+  "%s stops the program, then releases the lock",
+  async (name) => {
+    await using fixture = await startCommandFixture();
+    const running = await startLocked(fixture);
+    running.signal(name);
+    await fixture.platform.clock.run(1000);
+    expect(running.programs[0]?.signals.map((signal) => signal.name)).toEqual([name, "SIGTERM"]);
+    expect(await entryOf(fixture, "jobs/a/.lock")).toBeDefined();
+    running.programs[0]?.end(ended);
+    expect(await running.exitCode).toBe(0);
+    expect(await entryOf(fixture, "jobs/a/.lock")).toBeUndefined();
+  },
+);
 
 test("sends SIGKILL to a program that does not exit 5 s after SIGTERM", async () => {
   await using fixture = await startCommandFixture();

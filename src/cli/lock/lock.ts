@@ -25,11 +25,10 @@ import {
   type DistributedLock,
 } from "./distributed-lock.ts";
 import { createKeyLock } from "./key-lock.ts";
+import { GRACE_MS, LEASE_MS, startLease } from "./lease.ts";
 import { createSemaphore } from "./semaphore.ts";
 import { openSession } from "./session.ts";
 
-/** Time between SIGTERM and SIGKILL. */
-const GRACE_MS = 5000;
 const MONITOR_RETRIES = 3;
 const CHILD_FAILED = 2;
 
@@ -39,8 +38,8 @@ export const lock: Command = {
 Usage: rollcall lock [options] prefix child...
 
   Acquires the lock at a key prefix, and runs a program while holding it. If the
-  lock is lost, the program is stopped. With -n, several programs can hold the
-  lock at the same time.
+  lock is lost, or not confirmed for 14 seconds, the program is stopped. With -n,
+  several programs can hold the lock at the same time.
 
   Waiting programs get the lock in their order. Writes of a program with
   ?fence=$ROLLCALL_LOCK_FENCE&lock=prefix/.lock fail once it has lost the lock.
@@ -93,15 +92,14 @@ Usage: rollcall lock [options] prefix child...
     const log = verboseLog(context);
 
     log(distributedLock.announcement);
-    using interrupted = abortOnSignal(context);
+    using interrupted = abortOnSignal(context, "SIGHUP", "SIGQUIT");
     const { signal } = interrupted;
     const exitCode = await (async () => {
       const name = flags.text("name") || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
-      const { behavior } = distributedLock;
       log("Attempting lock acquisition");
       await using session = await prefixErrors(
         "Lock acquisition failed: failed to create session",
-        openSession(api, clock, { name, ...(behavior === undefined ? {} : { behavior }) }),
+        openSession(api, clock, { ...distributedLock.session, Name: name }),
       );
       const acquired = await acquire(distributedLock, session.id, signal);
       if (acquired === undefined) {
@@ -113,12 +111,23 @@ Usage: rollcall lock [options] prefix child...
         lastIndex: acquired.lastIndex,
         retryMax,
       });
-      try {
-        return await runProgram(context, words, acquired, { lost: monitor.lost, interrupted });
-      } finally {
-        monitor[Symbol.dispose]();
-        await prefixErrors("Lock release failed", distributedLock.release(session.id));
+      using lease = await startLease(session, clock);
+      const lost = AbortSignal.any([monitor.lost, lease.expired]);
+      const isStopped = lost.aborted || signal.aborted;
+      const code = isStopped
+        ? 1
+        : await runProgram(context, words, acquired, { lost, interrupted });
+      monitor[Symbol.dispose]();
+      // A release would wait for the agent without a limit.
+      if (lease.expired.aborted) {
+        throw new Failure(
+          `Lock lost: no renewal of the session was confirmed for ${LEASE_MS / 1000}s. Check the agent and its servers`,
+        );
       }
+      await prefixErrors("Lock release failed", distributedLock.release(session.id));
+      if (isStopped)
+        throw new Failure("Shutdown triggered or lock lost before the program started");
+      return code;
     })();
     const isRemoved = await prefixErrors("Lock cleanup failed", distributedLock.removeUnused());
     log(isRemoved ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
@@ -180,6 +189,7 @@ async function runProgram(
         ...(fence === undefined ? {} : { ROLLCALL_LOCK_FENCE: String(fence) }),
       },
       stdin: flags.bool("pass-stdin") ? "inherit" : "none",
+      isSupervised: true,
     });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

@@ -20,6 +20,7 @@ import {
 } from "../../model/index.ts";
 import { deleteKeys, putKey, readKey, readPrefix } from "../kv/kv-api.ts";
 import { prefixMessage, type DistributedLock, type LockOptions } from "./distributed-lock.ts";
+import { EXCLUSIVE_MS } from "./lease.ts";
 
 const SEMAPHORE_FLAGS = 16210313421097356768n;
 const WAITING = Buffer.from("waiting");
@@ -80,7 +81,8 @@ export function createSemaphore(
 
   return {
     announcement: `Setting up semaphore (limit ${limit}) at prefix: ${prefix}`,
-    behavior: "delete",
+    // A semaphore has no lock delay. So a failed check of the node must not end the session before its TTL.
+    session: { Behavior: "delete", Checks: [], TTL: `${EXCLUSIVE_MS / 1000}s` },
 
     async acquire(session, signal) {
       const contend = async (value: Uint8Array): Promise<void> => {

@@ -7,64 +7,72 @@ import type { ApiClient } from "../api-client.ts";
 const TTL_MS = 15_000;
 /** Delay after a failed renewal. */
 const RETRY_MS = 1000;
+/** Limits how long an agent that does not respond delays the end of the command. */
+const DESTROY_TIMEOUT_MS = 5000;
 
 const decodeSession = jsonDecoder(struct("Session", { ID: text() }), { unknown: "ignore" });
 
 export interface KeySession extends AsyncDisposable {
   readonly id: string;
+  renew(signal: AbortSignal): Promise<"renewed" | "ended" | "failed">;
+}
+
+/** Fields of `PUT /v1/session/create`. */
+export interface SessionFields {
+  readonly Name?: string;
+  /** Required in other datacenters. Default: the agent's node. */
+  readonly Node?: string;
+  /** Empty: the session does not depend on the health of its node. */
+  readonly Checks?: readonly string[];
+  readonly Behavior?: "delete";
+  readonly LockDelay?: string;
+  /** At least the default, 15 s. */
+  readonly TTL?: string;
 }
 
 /** @throws {RollcallError} if the session cannot be created. Disposing it never throws. */
 export async function openSession(
   api: ApiClient,
   clock: Clock,
-  {
-    name,
-    behavior,
-    node,
-  }: {
-    readonly name: string;
-    readonly behavior?: "delete";
-    /** Required in other datacenters. The session does not depend on the node's checks then. Default: the agent's node. */
-    readonly node?: string;
-  },
+  fields: SessionFields,
 ): Promise<KeySession> {
-  const definition = {
-    ...(behavior === undefined ? {} : { Behavior: behavior }),
-    Name: name,
-    ...(node === undefined ? {} : { Node: node, Checks: [] }),
-    TTL: `${TTL_MS / 1000}s`,
-  };
-  const body = `${JSON.stringify(definition)}\n`;
+  const body = `${JSON.stringify({ ...fields, TTL: fields.TTL ?? `${TTL_MS / 1000}s` })}\n`;
   const { ID: id } = decodeSession(await api.fetch("PUT", "/v1/session/create", { body }));
+  const put = (action: string, signal: AbortSignal) =>
+    ignoreFailure(api.send({ method: "PUT", path: `/v1/session/${action}/${id}`, signal }));
+  const renew: KeySession["renew"] = async (signal) => {
+    const status = (await put("renew", signal))?.status;
+    return status === 200 ? "renewed" : status === 404 ? "ended" : "failed";
+  };
   const disposed = new AbortController();
-  const renewing = renewUntilAborted(api, clock, id, disposed.signal);
+  const renewing = renewUntilAborted(renew, clock, disposed.signal);
   return {
     id,
+    renew,
     async [Symbol.asyncDispose]() {
       disposed.abort();
       await renewing;
+      const timeout = new AbortController();
+      using _timer = clock.after(DESTROY_TIMEOUT_MS, () => timeout.abort());
       // If this fails, the session ends with its TTL.
-      await ignoreFailure(api.fetch("PUT", `/v1/session/destroy/${id}`));
+      await put("destroy", timeout.signal);
     },
   };
 }
 
 /** Also stops when the session no longer exists; `monitorLock` reports the loss of the lock. */
 async function renewUntilAborted(
-  api: ApiClient,
+  renew: KeySession["renew"],
   clock: Clock,
-  id: string,
   signal: AbortSignal,
 ): Promise<void> {
   let waitMs = TTL_MS / 2;
   for (;;) {
     await pause(clock, waitMs, signal);
     if (signal.aborted) return;
-    const renewing = api.send({ method: "PUT", path: `/v1/session/renew/${id}`, signal });
-    const response = await ignoreFailure(renewing);
-    if (response?.status === 404) return;
-    waitMs = response?.status === 200 ? TTL_MS / 2 : RETRY_MS;
+    const outcome = await renew(signal);
+    if (outcome === "ended") return;
+    waitMs = outcome === "renewed" ? TTL_MS / 2 : RETRY_MS;
   }
 }
 

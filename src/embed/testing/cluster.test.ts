@@ -46,20 +46,23 @@ test("an isolated leader cannot write, and its watches receive the change after 
   await watch.return();
 });
 
-test("signals the loss of a lock before another client can acquire it", async () => {
-  await using cluster = await startCluster({ servers: 1, clients: 2 });
-  const lock = await cluster.client("node-2").lock("job", { ttl: "10s" });
-  const lostAt = new Promise<number>((resolve) =>
-    lock.signal.addEventListener("abort", () => resolve(cluster.wallMs)),
-  );
-  const split = cluster.partition("node-2");
-  const other = await cluster.client("node-3").lock("job", { ttl: "10s" });
-  // The node was marked as failed after about 5 s: then the lock delay applies.
-  expect(cluster.wallMs - (await lostAt)).toBeGreaterThan(1000);
-  expect(other.fence.number).toBeGreaterThan(lock.fence.number);
-  split[Symbol.dispose]();
-  await Promise.all([lock.release(), other.release()]);
-}, 180_000);
+test.each(["10s", "5m"])(
+  "signals the loss of a lock with a TTL of %s before another client can acquire it",
+  async (ttl) => {
+    await using cluster = await startCluster({ servers: 1, clients: 2 });
+    const lock = await cluster.client("node-2").lock("job", { ttl });
+    let lostAt = Number.POSITIVE_INFINITY;
+    lock.signal.addEventListener("abort", () => (lostAt = cluster.wallMs));
+    const split = cluster.partition("node-2");
+    const other = await cluster.client("node-3").lock("job", { ttl: "10s" });
+    // The node was marked as failed after about 5 s: then the lock delay applies.
+    expect(cluster.wallMs - lostAt).toBeGreaterThan(1000);
+    expect(other.fence.number).toBeGreaterThan(lock.fence.number);
+    split[Symbol.dispose]();
+    await Promise.all([lock.release(), other.release()]);
+  },
+  180_000,
+);
 
 test("rejects an unknown node", async () => {
   await using cluster = await startCluster({ servers: 1 });

@@ -22,7 +22,8 @@ test.each([
 });
 
 test("a hosts file gives each name all its addresses", () => {
-  const text = "127.0.0.1\tlocalhost DB. # web\r\n::1 localhost\n#10.0.0.1 old\nnone x\n::1 localhost";
+  const text =
+    "127.0.0.1\tlocalhost DB. # web\r\n::1 localhost\n#10.0.0.1 old\nnone x\n::1 localhost";
   expect(Object.fromEntries(parseHosts(text))).toEqual({
     localhost: ["127.0.0.1", "::1"],
     db: ["127.0.0.1"],

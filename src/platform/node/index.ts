@@ -1,2 +1,3 @@
 export { nodePlatform } from "./node-platform.ts";
 export { originalEnv } from "./processes.ts";
+export { signalGroup, startWatchdog, waitForGroup } from "./process-group.ts";

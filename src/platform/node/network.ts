@@ -229,7 +229,11 @@ const lookupForDial =
       (addresses) => {
         // Node tries only one address if the local address is set.
         if (all !== true) found(null, addresses[0], familyOf(addresses[0]));
-        else found(null, addresses.map((address) => ({ address, family: familyOf(address) })));
+        else
+          found(
+            null,
+            addresses.map((address) => ({ address, family: familyOf(address) })),
+          );
       },
       (error: Error) => found(error, []),
     );
@@ -289,7 +293,11 @@ async function exchangeDatagram(
  * @param dialing adds `dial tcp: ` or `dial udp: ` to the error text
  * @throws {RollcallError} `net/dial` if the name is unknown, or the signal's reason
  */
-async function lookUp(host: string, dialing?: "tcp" | "udp", signal?: AbortSignal): Promise<Addresses> {
+async function lookUp(
+  host: string,
+  dialing?: "tcp" | "udp",
+  signal?: AbortSignal,
+): Promise<Addresses> {
   if (host.length > HOST_MAX_CHARS) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
   if (process.getBuiltinModule("node:net").isIP(host) !== 0) return [host];
   try {

@@ -6,6 +6,7 @@ import type { ChildProcess } from "node:child_process";
 import { startErrorText } from "../go-errors.ts";
 import { OutputTail } from "../output-tail.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "../platform.ts";
+import { signalGroup } from "./process-group.ts";
 
 /** Names of variables that are not inherited: `CONSUL_HTTP_TOKEN`, `AWS_SECRET_ACCESS_KEY`, `PGPASSWORD`. */
 const SECRET = /token|secret|passw|credential|_auth$|_key$|^encrypt/i;
@@ -103,13 +104,8 @@ function resultOf(
 }
 
 function killGroup(child: ChildProcess): void {
-  if (child.pid === undefined) return;
-  try {
-    if (HAS_GROUPS) process.kill(-child.pid, "SIGKILL");
-    else child.kill("SIGKILL");
-  } catch {
-    // The processes have exited already.
-  }
+  if (HAS_GROUPS && child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
+  else child.kill("SIGKILL");
 }
 
 function outputOf(tail: OutputTail): { output: Uint8Array; outputTotalBytes: number } {

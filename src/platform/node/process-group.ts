@@ -1,0 +1,66 @@
+/** A child process with all processes that it starts, and a watchdog that ends them if this process is killed. */
+import { readdirSync, readFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+
+const POLL_MS = 50;
+
+/**
+ * Reads the argument for `kill`. If its input then ends, the parent has died: it sends SIGTERM, and SIGKILL
+ * after five seconds. Node has no access to PR_SET_PDEATHSIG, which would reach only one process.
+ */
+const WATCHDOG = `read target || exit; read nothing
+kill -s TERM -- $target
+for second in 1 2 3 4 5; do kill -s 0 -- $target || exit; sleep 1; done
+kill -s KILL -- $target`;
+
+export interface Watchdog {
+  /** @param target a process ID, or the negative ID of a process group */
+  watch(target: number): void;
+  /** Ends the watchdog without an effect. */
+  release(): void;
+}
+
+/** Has no effect without /bin/sh. Windows ends the children of Node by itself. */
+export function startWatchdog(): Watchdog {
+  const { spawn } = process.getBuiltinModule("node:child_process");
+  // Detached, so that a signal for the process group of this process does not reach it.
+  const shell = spawn("/bin/sh", ["-c", WATCHDOG], {
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+  });
+  shell.on("error", () => {});
+  shell.stdin.on("error", () => {});
+  return {
+    watch: (target) => void shell.stdin.write(`${target}\n`),
+    release: () => void shell.kill("SIGKILL"),
+  };
+}
+
+/** @returns whether the group exists */
+export function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-id, signal);
+  } catch {
+    return false;
+  }
+}
+
+/** Resolves when no process of the group runs. */
+export async function waitForGroup(id: number): Promise<void> {
+  while (signalGroup(id, 0) && !hasOnlyZombies(id)) await setTimeout(POLL_MS);
+}
+
+/** In a container without an init process, orphans that have ended stay in their group. */
+function hasOnlyZombies(id: number): boolean {
+  if (process.platform !== "linux") return false;
+  // proc(5): the name in parentheses, the state, the parent and the group.
+  const running = new RegExp(`\\) [^Z] \\d+ ${id} `);
+  return !readdirSync("/proc").some((name) => {
+    try {
+      return /^\d+$/.test(name) && running.test(readFileSync(`/proc/${name}/stat`, "latin1"));
+    } catch {
+      // The process has ended.
+      return false;
+    }
+  });
+}

@@ -58,7 +58,7 @@ const SOA = expect.stringContaining(" IN SOA ") as string;
 /**
  * Converts a recorded reply to that of later versions: an address of another type than requested is an additional record
  * (1.11), unknown addresses do not exist (1.17), and names in replies are in the domain of the question (1.10). Names of
- * networks exist, unlike in Consul (RFC 8020).
+ * networks exist, and a CNAME leads only to addresses of the requested type, unlike in Consul (RFC 8020, RFC 1034).
  */
 function ofLaterVersions(question: string, recorded: ShownMessage): ShownMessage {
   const [name = "", type = ""] = question.split(" ");
@@ -66,6 +66,12 @@ function ofLaterVersions(question: string, recorded: ShownMessage): ShownMessage
     const isAddress = /^((0|[1-9]\d*)\.){4}in-addr|^(.\.){32}ip6/.test(name);
     const rcode = isAddress ? "NXDOMAIN" : "NOERROR";
     return { ...recorded, rcode, flags: "aa rd", authority: [SOA] };
+  }
+  if (/^A+$/.test(type) && recorded.answer.some((record) => record.includes(" IN CNAME "))) {
+    const isWanted = (record: string): boolean =>
+      [type, "CNAME"].includes(record.split(" ")[3] ?? "");
+    if (!recorded.answer.every(isWanted))
+      return { ...recorded, answer: recorded.answer.filter(isWanted) };
   }
   if (name.endsWith("alt.example")) {
     const inAltDomain = (records: readonly string[]): string[] =>

@@ -294,7 +294,7 @@ test("resolves names of other domains that are registered in place of an address
   const { recursor, sendQuery } = await start(["10.9.0.1"]);
   const addresses = Array.from({ length: 8 }, (_, i) => `7.7.7.${i}`);
   const queries = await recursor("10.9.0.1", () => ({ addresses }));
-  const node = await sendQuery("ext.node.consul", "AAAA");
+  const node = await sendQuery("ext.node.consul", "A");
   expect(node.answer).toEqual([
     "ext.node.consul. 0 IN CNAME Host.Example.com.",
     ...addresses.map((address) => `Host.Example.com. 99 IN A ${address}`),
@@ -309,6 +309,19 @@ test("resolves names of other domains that are registered in place of an address
     "in.service.consul. 0 IN CNAME web.service.consul.",
     "web.service.consul. 0 IN A 10.0.0.1",
   ]);
+});
+
+test.each([
+  ["many.service.consul", "many.example.com", ["AAAA"]],
+  ["ext.node.consul", "Host.Example.com", ["AAAA"]],
+  ["in.service.consul", "web.service.consul", []],
+])("an AAAA query for %s gets no A record of %s", async (name, target, types) => {
+  const { recursor, sendQuery } = await start(["10.9.0.1"]);
+  const queries = await recursor("10.9.0.1", (_, { questions }) => ({
+    addresses: questions[0]?.type === "A" ? ["7.7.7.7"] : [],
+  }));
+  expect((await sendQuery(name, "AAAA")).answer).toEqual([`${name}. 0 IN CNAME ${target}.`]);
+  expect(queries.map(({ questions }) => questions[0]?.type)).toEqual(types);
 });
 
 test.each([

@@ -88,12 +88,16 @@ export class Recursors implements Disposable {
     return response === undefined ? undefined : withId(response.bytes, id);
   }
 
-  /** Returns the A records of a name, with CNAMEs; none if it has none or no recursor responds. */
-  addressesOf(name: Name, recursion: Recursion): Promise<readonly ResourceRecord[]> {
-    const key = textOf(name);
+  /** Returns the records of a name that have the type, with CNAMEs; none if it has none or no recursor responds. */
+  addressesOf(
+    name: Name,
+    recursion: Recursion,
+    type: "A" | "AAAA" = "A",
+  ): Promise<readonly ResourceRecord[]> {
+    const key = `${type} ${textOf(name)}`;
     const current = this.#addressLookups.get(key);
     if (current !== undefined) return current;
-    const lookup = this.#lookUpAddresses(name, recursion).finally(() =>
+    const lookup = this.#lookUpAddresses(name, recursion, type).finally(() =>
       this.#addressLookups.delete(key),
     );
     this.#addressLookups.set(key, lookup);
@@ -106,9 +110,13 @@ export class Recursors implements Disposable {
     for (const exchange of this.#exchanges) exchange.abort(new RollcallError("request/aborted"));
   }
 
-  async #lookUpAddresses(name: Name, recursion: Recursion): Promise<readonly ResourceRecord[]> {
+  async #lookUpAddresses(
+    name: Name,
+    recursion: Recursion,
+    type: "A" | "AAAA",
+  ): Promise<readonly ResourceRecord[]> {
     const response = await this.#query(recursion, {
-      message: encodeQuestion(name, RECORD_TYPES.A.code),
+      message: encodeQuestion(name, RECORD_TYPES[type].code),
       questionBytes: name.length + TYPE_AND_CLASS_BYTES,
       transport: "udp",
       responseMaxBytes: UDP_PLAIN_MAX_BYTES,

@@ -330,7 +330,7 @@ export class Resolver {
     nesting: Nesting,
   ): Promise<BuiltReply> {
     const { zone } = this.#currentZone(settings, parsed.domain);
-    const resolve = this.#nameResolver(settings, zone, nesting);
+    const resolve = this.#nameResolver(settings, zone, nesting, parsed.type);
     let waiting: Disposable | undefined;
     const resolveName: ResolveName = (name) => {
       waiting ??= this.#waiting.add(result.value ?? result);
@@ -445,27 +445,35 @@ export class Resolver {
     }
   }
 
-  #nameResolver(settings: DnsSettings, zone: Zone, { names, level }: Nesting): ResolveName {
+  /** A query for one type of address gets only that type behind a CNAME (RFC 1034 §3.6.2). Consul adds the other type. */
+  #nameResolver(
+    settings: DnsSettings,
+    zone: Zone,
+    { names, level }: Nesting,
+    queryType: number,
+  ): ResolveName {
+    const isIpv6 = queryType === RECORD_TYPES.AAAA.code;
+    const type = isIpv6 || queryType === RECORD_TYPES.A.code ? queryType : QUERY_TYPES.ANY;
     return (name) =>
       names.get(name, level, () => {
         const { recursion } = settings;
         const isOwn = isInZone(name, zone);
         if (isOwn && level < LEVELS_MAX - 1) {
-          return this.#resolveOwn(name, settings, { names, level: level + 1 });
+          return this.#resolveOwn({ name, type }, settings, { names, level: level + 1 });
         }
         return isOwn || recursion.recursors.length === 0
           ? Promise.resolve([])
-          : this.#recursors.addressesOf(name, recursion);
+          : this.#recursors.addressesOf(name, recursion, isIpv6 ? "AAAA" : "A");
       });
   }
 
   /** Resolves a name in our zones like a query without EDNS. */
   async #resolveOwn(
-    name: Name,
+    target: Pick<Question, "name" | "type">,
     settings: DnsSettings,
     nesting: Nesting,
   ): Promise<readonly ResourceRecord[]> {
-    const question = parseQuestion({ name, type: QUERY_TYPES.ANY }, false, settings);
+    const question = parseQuestion(target, false, settings);
     const build = async (): Promise<BuiltReply> => {
       const result = await this.#read(question.read, "");
       return this.#build(question, result, settings, nesting);

@@ -35,8 +35,15 @@ const SNAPSHOTS: Readonly<Record<PoolName, string>> = {
   wan: "remote.snapshot",
 };
 
-/** @throws {RollcallError} `net/bind`, or `config/invalid` for an invalid key */
-export async function startPool(options: PoolOptions, pool: PoolName): Promise<Serf> {
+/**
+ * @param onOtherMember called for each event about another member
+ * @throws {RollcallError} `net/bind`, or `config/invalid` for an invalid key
+ */
+export async function startPool(
+  options: PoolOptions,
+  pool: PoolName,
+  onOtherMember: () => void,
+): Promise<Serf> {
   const { platform, metrics, config, currentConfig, nodeId } = options;
   const { gossip, nodeName, datacenter } = config;
   const logger = options.logger.named(`serf.${pool}`);
@@ -88,7 +95,10 @@ export async function startPool(options: PoolOptions, pool: PoolName): Promise<S
     disableCoordinates: config.disableCoordinates,
     compilePattern: regexMatcher,
     listener: (event) => {
-      if ("members" in event) for (const member of event.members) nodeIds.update(member);
+      for (const member of "members" in event ? event.members : []) {
+        nodeIds.update(member);
+        if (member.name !== poolNodeName(config, pool)) onOtherMember();
+      }
     },
     checkMerge: (members) => {
       const ownName = poolNodeName(config, pool);

@@ -180,7 +180,7 @@ test.each([
   await clock.until(Promise.resolve(a[Symbol.asyncDispose]()));
 });
 
-test("disable_keyring_file does not write the key to disk; otherwise the keyring file overrides encrypt", async () => {
+test("disable_keyring_file does not write the key to disk", async () => {
   const file = async (platform: SimPlatform): Promise<unknown> => {
     const bytes = await platform.disk.read("/data/serf/local.keyring");
     return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes));
@@ -195,13 +195,74 @@ test("disable_keyring_file does not write the key to disk; otherwise the keyring
     );
     expect(await file(platform)).toBeUndefined();
   }
-  {
-    await using _a = await start("a", platform, `encrypt = "${KEY}"`, "-server");
-    expect(await file(platform)).toEqual([KEY]);
-  }
-  await using a = await start("a", platform, `encrypt = "${OTHER_KEY}"`, "-server");
-  expect(a.lines.join("\n")).toContain("keyring doesn't include key provided with -encrypt");
+  await using _a = await start("a", platform, `encrypt = "${KEY}"`, "-server");
   expect(await file(platform)).toEqual([KEY]);
+});
+
+/** Runs the client b once, on the disk of `machine`. @returns the error of its join, and its log */
+async function joinOnce(machine: SimPlatform, hcl: string): Promise<string> {
+  await using b = await start(
+    "b",
+    machine,
+    `${hcl}\nstart_join = ["${HOSTS.a}"]`,
+    "-data-dir=/data",
+  );
+  const outcome = await machine.clock.until(
+    b.agent.joinConfigured("lan").then(() => "joined", String),
+  );
+  await machine.clock.settle();
+  return [outcome, ...b.lines].join("\n");
+}
+
+test("encrypt replaces the stored key only until the agent has joined", async () => {
+  const platform = createPlatform();
+  await using _a = await start("a", platform, `encrypt = "${KEY}"`);
+  const machine = createSecondPlatform(platform);
+  expect(await joinOnce(machine, `encrypt = "${OTHER_KEY}"`)).toContain("No installed keys");
+  // Without `encrypt`, the stored key still applies.
+  expect(await joinOnce(machine, "")).toContain("No installed keys");
+  expect(await joinOnce(machine, `encrypt = "${KEY}"`)).toMatch(/^joined/);
+  const outdated = await joinOnce(machine, `encrypt = "${OTHER_KEY}"`);
+  expect(outdated).toMatch(/^joined/);
+  expect(outdated).toContain("keyring doesn't include key provided with -encrypt");
+});
+
+test("a server without other members keeps a rotated key", async () => {
+  const platform = createPlatform();
+  {
+    await using a = await start("a", platform, `encrypt = "${OTHER_KEY}"`, "-server");
+    for (const [method, Key] of [
+      ["POST", KEY],
+      ["PUT", KEY],
+      ["DELETE", OTHER_KEY],
+    ] as const) {
+      const request = { method, path: "/v1/operator/keyring", body: JSON.stringify({ Key }) };
+      expect(await platform.clock.until(a.send(request, HOSTS.a))).toMatchObject({ status: 200 });
+    }
+  }
+  const third = Buffer.alloc(16, 3).toString("base64");
+  await using _a = await start("a", platform, `encrypt = "${third}"`, "-server");
+  expect(await joinOnce(createSecondPlatform(platform), `encrypt = "${KEY}"`)).toMatch(/^joined/);
+});
+
+test("both agents log a join with a wrong key, even if another address succeeds", async () => {
+  const platform = createPlatform();
+  await using a = await start("a", platform, `encrypt = "${KEY}"`);
+  const machine = createSecondPlatform(platform);
+  await machine.disk.makeDirectory("/data/serf");
+  await machine.disk.replace("/data/serf/local.keyring", Buffer.from(JSON.stringify([OTHER_KEY])));
+  const log = await joinOnce(machine, `encrypt = "${KEY}"\nstart_join = ["${HOSTS.b}"]`);
+  expect(log).toMatch(
+    /WARN.*Failed to join 10.0.0.1: No installed keys.*encrypt.*\/data\/serf\/local.keyring/,
+  );
+
+  const sender = await platform.network.bindDatagram({ host: HOSTS.b, port: 0 }, () => {});
+  for (let i = 0; i < 3; i++) sender.send(Buffer.alloc(64, 1), { host: HOSTS.a, port: 8301 });
+  await platform.clock.run(1000);
+  expect(a.lines.filter((line) => line.includes("No installed keys"))).toEqual([
+    expect.stringMatching(/ERROR.*memberlist: failed to receive: .*from=/),
+    expect.stringMatching(/ERROR.*memberlist: Decrypt packet failed: .*from=10.0.0.2/),
+  ]);
 });
 
 test("reconnect_timeout and reconnect_timeout_wan: the time until a failed member is removed", async () => {

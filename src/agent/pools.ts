@@ -7,6 +7,7 @@ import { decodeBase64 } from "../model/index.ts";
 import { DisposableScope } from "../platform/index.ts";
 import type { KeyringResponse } from "../rpc/index.ts";
 import { poolsOf, startPool, type PoolOptions, type PoolName } from "./gossip-pool.ts";
+import { discardUnconfirmedKey } from "./keyring-file.ts";
 import { toApiMember } from "./members.ts";
 
 export class Pools implements AsyncDisposable {
@@ -21,9 +22,10 @@ export class Pools implements AsyncDisposable {
     const { config } = options;
     const scope = new DisposableScope();
     try {
+      const confirmKey = await discardUnconfirmedKey(options.platform.disk, options.logger, config);
       const hasWan = poolsOf(config).includes("wan");
-      const wan = hasWan ? scope.use(await startPool(options, "wan")) : undefined;
-      const lan = scope.use(await startPool(options, "lan"));
+      const wan = hasWan ? scope.use(await startPool(options, "wan", confirmKey)) : undefined;
+      const lan = scope.use(await startPool(options, "lan", confirmKey));
       return new Pools(lan, wan, config.datacenter, scope);
     } catch (error) {
       await scope[Symbol.asyncDispose]();

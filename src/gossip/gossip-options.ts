@@ -56,6 +56,8 @@ export interface GossipOptions {
   readonly profile: GossipProfile;
   /** Packets and streams are encrypted if the keyring has keys. */
   readonly keyring?: Keyring;
+  /** Appended to the error of a join with a member that has none of the keys. */
+  readonly keyAdvice?: string | undefined;
   /** Called for each message, so that the result can change while a cluster migrates to encryption. Default: both true. */
   readonly verification?: () => Verification;
   /** Messages with another label are rejected (memberlist 0.3 and later). */

@@ -239,6 +239,7 @@ class GossipNode implements Gossip {
       network: this.#options.platform.network,
       defaultPort: this.#binding.port,
       pushPulls: this.#pushPulls,
+      keyAdvice: this.#options.keyAdvice,
       logger: this.#logger,
       signal,
     });

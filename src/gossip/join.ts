@@ -2,6 +2,7 @@
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { IpAddress, Logger, Network } from "../platform/index.ts";
 import type { PushPulls } from "./push-pull.ts";
+import { NO_KEY_TEXT } from "./wire/index.ts";
 
 interface JoinOptions {
   readonly network: Pick<Network, "resolve">;
@@ -9,6 +10,7 @@ interface JoinOptions {
   readonly pushPulls: Pick<PushPulls, "exchange">;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  readonly keyAdvice?: string | undefined;
 }
 
 /**
@@ -19,13 +21,13 @@ interface JoinOptions {
  * @throws {RollcallError} `net/dial` with the reason for each address if all failed; the signal's reason
  */
 export async function joinAll(addresses: readonly string[], options: JoinOptions): Promise<number> {
-  const { logger, signal } = options;
+  const { logger, signal, keyAdvice } = options;
   let joinedCount = 0;
   const failures: string[] = [];
   const recordFailure = (reason: string): void => {
     signal.throwIfAborted();
-    logger.debug(`memberlist: ${reason}`);
-    failures.push(reason);
+    const hasAdvice = keyAdvice !== undefined && reason.includes(NO_KEY_TEXT);
+    failures.push(hasAdvice ? `${reason}. ${keyAdvice}` : reason);
   };
   for (const text of addresses) {
     signal.throwIfAborted();
@@ -43,6 +45,8 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
     }
   }
   if (joinedCount === 0 && failures.length > 0) throw allFailed(failures);
+  // The only success may be the exchange with this node itself.
+  for (const reason of failures) logger.warn(`memberlist: ${reason}`);
   return joinedCount;
 }
 

@@ -1,5 +1,5 @@
 /** Sends and receives packets (memberlist: net.go). Broadcasts are piggybacked on the messages to a member. */
-import { messageOf, refused, RollcallError } from "../errors/index.ts";
+import { refused, RollcallError } from "../errors/index.ts";
 import type { Clock, DatagramSocket, IpAddress, Logger, Meter } from "../platform/index.ts";
 import {
   compound,
@@ -12,6 +12,7 @@ import {
 } from "./wire/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import type { Broadcasts } from "./broadcasts.ts";
+import { createReceiveFailureLog, type LogReceiveFailure } from "./receive-failures.ts";
 import type { WrapPolicy } from "./wrap-policy.ts";
 
 /** Whether a packet has a CRC-32 checksum, which requires protocol 5. */
@@ -39,10 +40,12 @@ export class Packets {
   readonly #options: PacketsOptions;
   readonly #writer = new MsgpackWriter();
   #socket: DatagramSocket | undefined;
+  readonly #logFailure: LogReceiveFailure;
   #usedMs = 0;
 
   constructor(options: PacketsOptions) {
     this.#options = options;
+    this.#logFailure = createReceiveFailureLog(options.logger, options.clock);
   }
 
   /** Packets are dropped until a socket is attached. */
@@ -96,7 +99,7 @@ export class Packets {
       }
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
-      logger.debug(`memberlist: dropped a packet: ${messageOf(error)}`, { from: from.host });
+      this.#logFailure("packet", error, from);
     }
     const durationMs = clock.now() - startedAt;
     if (durationMs < MEASURED_MS) return;

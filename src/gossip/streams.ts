@@ -1,6 +1,6 @@
 /** Messages over TCP, most with a response. Each exchange has a deadline (memberlist: net.go). */
 import type { Duplex } from "node:stream";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { RollcallError } from "../errors/index.ts";
 import {
   EventLoopQueue,
   type Clock,
@@ -18,6 +18,7 @@ import {
   type GossipKey,
   type StreamMessage,
 } from "./wire/index.ts";
+import { createReceiveFailureLog, type LogReceiveFailure } from "./receive-failures.ts";
 import type { WrapPolicy } from "./wrap-policy.ts";
 
 /** Maximum number of incoming streams. Further ones are closed. memberlist limits only push/pulls. */
@@ -58,6 +59,7 @@ export class Streams {
   readonly #deadlines = new Set<DeadlineSignal>();
   /** A compressed message of 700 bytes can take 100 ms to decode, and as long to answer and to merge. */
   readonly #queue: EventLoopQueue;
+  readonly #logFailure: LogReceiveFailure;
   #isClosed = false;
   /** Accepted connections, the oldest first. */
   readonly #incoming = new Map<Duplex, Incoming>();
@@ -66,6 +68,7 @@ export class Streams {
 
   constructor(options: StreamsOptions) {
     this.#options = options;
+    this.#logFailure = createReceiveFailureLog(options.logger, options.clock);
     this.#queue = new EventLoopQueue(options.clock, "pause after slow jobs");
   }
 
@@ -134,7 +137,7 @@ export class Streams {
   }
 
   async accept(stream: Duplex, from: IpAddress): Promise<void> {
-    const { logger, meter, timeoutMs } = this.#options;
+    const { meter, timeoutMs } = this.#options;
     meter.count("memberlist.tcp.accept");
     if (this.#isClosed) {
       stream.destroy();
@@ -147,9 +150,7 @@ export class Streams {
       await this.#handle(stream, from, deadline.signal);
     } catch (error) {
       if (!(error instanceof RollcallError) && !isStreamError(error)) throw error;
-      logger.debug(`memberlist: a stream failed: ${messageOf(error)}`, {
-        from: formatAddress(from),
-      });
+      this.#logFailure("stream", error, from);
     } finally {
       this.#remove(stream);
     }

@@ -10,7 +10,15 @@ import { USER_EVENT_BYTES_MAX } from "./user-events.ts";
 
 type GossipSettings = Pick<
   GossipOptions,
-  "logger" | "name" | "bind" | "advertise" | "profile" | "keyring" | "verification" | "label"
+  | "logger"
+  | "name"
+  | "bind"
+  | "advertise"
+  | "profile"
+  | "keyring"
+  | "keyAdvice"
+  | "verification"
+  | "label"
 >;
 
 export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {

@@ -1,0 +1,36 @@
+/** Logs why received packets and streams were dropped. */
+import { messageOf } from "../errors/index.ts";
+import { RepeatLimit, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
+
+/** Matches the errors of `wire/` for a sender with another key, or with another setting of encryption. */
+const KEY_MISMATCH = /could decrypt|is (not )?encrypted/;
+
+/** memberlist's texts, on which alerts match. */
+const MISMATCH_TEXTS = { packet: "Decrypt packet failed", stream: "failed to receive" } as const;
+const OTHER_TEXTS = { packet: "dropped a packet", stream: "a stream failed" } as const;
+
+export type LogReceiveFailure = (
+  kind: "packet" | "stream",
+  error: unknown,
+  from: IpAddress,
+) => void;
+
+/** A wrong key is an error of the operator, and is logged once a minute for each sender. Other failures are for debugging. */
+export function createReceiveFailureLog(
+  logger: Logger,
+  clock: Pick<Clock, "now">,
+): LogReceiveFailure {
+  const limit = new RepeatLimit(clock);
+  // Each name has its own limit of records, so forged senders do not displace those of the pool.
+  const mismatches = logger.named("memberlist");
+  return (kind, error, { host: from }) => {
+    const reason = messageOf(error);
+    if (!KEY_MISMATCH.test(reason)) {
+      logger.debug(`memberlist: ${OTHER_TEXTS[kind]}: ${reason}`, { from });
+      return;
+    }
+    const admitted = limit.admit(`${kind} ${from}`);
+    if (admitted !== undefined)
+      mismatches.error(`${MISMATCH_TEXTS[kind]}: ${reason}`, { from, ...admitted });
+  };
+}

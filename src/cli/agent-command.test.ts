@@ -280,12 +280,11 @@ test("log_file contains every log line, without the banner", async () => {
   await waitUntilRunning();
   signals.get("SIGTERM")?.();
   await exitCode();
-  const [entry] = (await platform.disk.list("/log")) ?? [];
-  const logged = Buffer.from((await platform.disk.read(`/log/${entry?.name}`)) ?? []).toString();
+  const logged = Buffer.from((await platform.disk.read("/log/consul.log")) ?? []).toString();
   const printed = output.stdout
     .split("\n")
-    .filter((line) => line.startsWith("    ") && line.includes("Z ["))
-    .map((line) => `${line.slice(4)}\n`);
+    .filter((line) => line.includes("Z ["))
+    .map((line) => `${line}\n`);
   expect(printed.length).toBeGreaterThan(5);
   expect(logged).toBe(printed.join(""));
 });
@@ -333,7 +332,7 @@ test("reports an invalid log_file before the agent starts", async () => {
   expect(output).toEqual({
     stdout: "",
     stderr: expect.stringMatching(
-      /^==> Failed to setup logging: open \/none\/a-\d+\.log: no such file or directory\n$/,
+      /^==> Failed to setup logging: open \/none\/a\.log: no such file or directory\n$/,
     ) as string,
   });
 });
@@ -344,7 +343,7 @@ test("enable_syslog: sends each log line to syslog, with syslog_facility", async
   await waitUntilRunning();
   signals.get("SIGTERM")?.();
   expect(await exitCode()).toBe(1);
-  const lines = output.stdout.match(/^ {4}\d{4}-.*/gm)?.map((line) => line.trim());
+  const lines = output.stdout.match(/(?<=^\d{4}-\S+ \[\w+\] +)\S.*/gm);
   expect(lines?.length).toBeGreaterThan(5);
   expect(
     syslog.slice(0, -1).map((line) => line.replace(/^<(13[6-9]|14[0-3])>/, "").trim()),

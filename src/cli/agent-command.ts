@@ -27,8 +27,9 @@ import { openSyslog, type Syslog } from "./syslog.ts";
 /** Maximum time to stop the agent before the process exits. */
 const STOP_LIMIT_MS = 15_000;
 const PID_FILE_MODE = 0o644;
+/** As in Consul: log shippers read the file through its group. */
+const LOG_FILE_MODE = 0o640;
 const WILDCARDS = new Set(["0.0.0.0", "::"]);
-const LOG_INDENT = "    ";
 
 export const agent: Command = {
   name: "agent",
@@ -59,7 +60,8 @@ async function run(context: CommandContext): Promise<number> {
   const { config } = loaded;
   let file: LogFile | undefined;
   try {
-    if (config.logFile.path !== "") file = await openLogFile(config.logFile, platform);
+    if (config.logFile.path !== "")
+      file = await openLogFile({ ...config.logFile, mode: LOG_FILE_MODE }, platform);
   } catch (error) {
     context.stderr(`==> Failed to setup logging: ${messageOf(error)}\n`);
     return 1;
@@ -259,7 +261,7 @@ class AgentOutput {
 
   #write(record: string): void {
     if (this.#buffered !== undefined) this.#buffered.push(record);
-    else this.#host.stdout(`${this.#json ? "" : LOG_INDENT}${record}\n`);
+    else this.#host.stdout(`${record}\n`);
   }
 }
 

@@ -64,12 +64,14 @@ test("-since collects the log files that contain lines of this time", async () =
   };
   const { exitCode, stderr, disk } = await runScripted({
     args: ["debug", "-since=2h", "-capture=logs", "-archive=false", "-output=/out"],
-    files: Object.fromEntries([5, 3, 1].map((hoursAgo) => [`/log/${logOf(hoursAgo)}`, "line\n"])),
+    files: Object.fromEntries(
+      [...[5, 3, 1].map(logOf), "consul.log"].map((name) => [`/log/${name}`, "line\n"]),
+    ),
     responses: [self, self].map((body) => ({ status: 200, body: JSON.stringify(body) })),
   });
   expect([exitCode, stderr]).toEqual([0, ""]);
   const logs = (await disk.list("/out/logs")) ?? [];
-  expect(logs.map(({ name }) => name)).toEqual([logOf(3), logOf(1)]);
+  expect(logs.map(({ name }) => name)).toEqual([logOf(1), "consul.log"]);
 });
 
 test("keeps the recorded data if the agent stops during the recording", async () => {

@@ -212,10 +212,8 @@ async function collectLogFiles(
   const sinceNs =
     BigInt(Math.floor(platform.clock.wallMs() - sinceMs)) * BigInt(NANOSECONDS_PER_MS);
   const logs = await listLogFiles(LogFilePath, platform.disk);
-  for (const [index, { name, path }] of logs.entries()) {
-    const next = logs[index + 1];
-    // The next file starts where this one ends.
-    if (next !== undefined && next.startedAtNs < sinceNs) continue;
+  for (const { name, path, rotatedAtNs = sinceNs } of logs) {
+    if (rotatedAtNs < sinceNs) continue;
     await record(`logs/${name}`, readNamedFile(path, platform.disk));
   }
 }

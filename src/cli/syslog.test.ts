@@ -30,7 +30,7 @@ test("prefixes each line with facility and severity, for text and JSON records",
   }
   expect(started[0]?.argv.slice(0, 2)).toEqual(["logger", "--prio-prefix"]);
   expect(written).toEqual([
-    "<156>2026-01-02T03:04:05.006Z [WARN]  agent: two\n<156>lines [ERROR]\n",
+    "<156>agent: two\n<156>lines [ERROR]\n",
     '<157>{"@level":"info","@message":"x"}\n',
     "end",
   ]);

@@ -9,7 +9,7 @@ import { startProgram } from "./child-program.ts";
 
 const SEVERITIES: Readonly<Record<string, number>> = {
   TRACE: 7,
-  DEBUG: 7,
+  DEBUG: 6,
   INFO: 5,
   WARN: 4,
   ERROR: 3,
@@ -32,9 +32,14 @@ export async function openSyslog(facility: string, host: CliHost): Promise<Syslo
     stdin: "open",
   });
   return {
-    // Each line of a record becomes an entry in syslog.
+    // Each line of a record becomes an entry in syslog, which has its own time and level.
     write: (record) =>
-      child.write(record.replace(/^/gm, `<${8 * code + severityOf(record)}>`).concat("\n")),
+      child.write(
+        record
+          .replace(/^\S+ \[[A-Z]+\] +/, "")
+          .replace(/^/gm, `<${8 * code + severityOf(record)}>`)
+          .concat("\n"),
+      ),
     [Symbol.dispose]: () => child.endInput(),
   };
 }

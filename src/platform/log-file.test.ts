@@ -30,14 +30,39 @@ async function write(log: LogFile, ...records: readonly string[]): Promise<void>
 }
 
 test.each([
-  ["/log/a.txt", "a-1767225600000000000.txt"],
-  ["/log/a", "a-1767225600000000000.log"],
-  ["/log/", "consul-1767225600000000000.log"],
-  ["/log/a.b.log", "a.b-1767225600000000000.log"],
-])("log_file %s creates %s", async (path, name) => {
-  const { open, names } = await setup();
-  await using _log = await open({ path });
-  expect(await names()).toEqual([name]);
+  ["/log/a.txt", ["a-1767225600000000000.txt", "a.txt"]],
+  ["/log/a", ["a", "a-1767225600000000000.log"]],
+  ["/log/", ["consul-1767225600000000000.log", "consul.log"]],
+  ["/log/a.b.log", ["a.b-1767225600000000000.log", "a.b.log"]],
+])("log_file %s has the files %j after a rotation", async (path, expected) => {
+  const { open, names, clock } = await setup();
+  await using log = await open({ path, rotateBytes: 1 });
+  await write(log, "1", "2");
+  await clock.settle();
+  expect(await names()).toEqual(expected);
+});
+
+test("appends after a restart, a truncation and a removal of the file", async () => {
+  const { open, contents, disk } = await setup();
+  await disk.replace("/log/a.txt", Buffer.from("earlier\n"));
+  await using log = await open({});
+  await write(log, "1");
+  expect(await contents()).toEqual(["earlier\n1\n"]);
+  await (await disk.open("/log/a.txt")).truncate(0);
+  await write(log, "2");
+  expect(await contents()).toEqual(["2\n"]);
+  await disk.remove("/log/a.txt");
+  await write(log, "3");
+  expect(await contents()).toEqual(["3\n"]);
+});
+
+test("a restart does not reset the age of the file since its rotation", async () => {
+  const { open, contents, disk, clock } = await setup();
+  await disk.replace(`/log/a-${clock.wallMs() - 1000}000000.txt`, Buffer.from("1\n"));
+  await disk.replace("/log/a.txt", Buffer.from("2\n"));
+  await using log = await open({ rotateDurationMs: 1000 });
+  await write(log, "3");
+  expect(await contents()).toEqual(["1\n", "2\n", "3\n"]);
 });
 
 test("log_rotate_bytes: starts a new file after this size", async () => {
@@ -77,7 +102,7 @@ test.each([
 test("fails at the start if the directory does not exist", async () => {
   const { open } = await setup();
   await expect(open({ path: "/none/a.log" })).rejects.toThrow(
-    "open /none/a-1767225600000000000.log: no such file or directory",
+    "open /none/a.log: no such file or directory",
   );
 });
 

@@ -1,19 +1,21 @@
 /**
  * Log files (`log_file`) and their rotation (`log_rotate_*`).
  *
- *     log_file "/var/log/a.txt"  ▶  /var/log/a-1795910905162000000.txt      nanoseconds since 1970
- *              "/var/log/"       ▶  /var/log/consul-1795910905162000000.log
+ *     log_file           current file   rotated files, with the nanoseconds since 1970 of their rotation
+ *     "/var/log/a.txt"   a.txt          a-1795910905162000000.txt
+ *     "/var/log/"        consul.log     consul-1795910905162000000.log
  *
- * As in Consul, the first record after a file has reached `rotateBytes` or the age `rotateDurationMs` starts a new file.
- * Then all old files except the last `rotateMaxFiles` are deleted; 0 keeps all old files, -1 none.
+ * As in Consul, the first record after the file has reached `rotateBytes` or the age `rotateDurationMs` rotates it.
+ * Then all rotated files except the last `rotateMaxFiles` are deleted. The file is not kept open, so other programs can rotate it too.
  */
-import { extname, join, parse } from "node:path";
+import { join, parse } from "node:path";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, Disk, DiskFile, Instant, Platform } from "./platform.ts";
+import type { Clock, Disk, Platform } from "./platform.ts";
 
 /** Maximum number of records that wait for the disk. Newer ones are dropped. */
 const QUEUE_MAX = 10_000;
 const ROTATE_AFTER_DEFAULT_MS = 24 * 3600 * 1000;
+const NANOSECONDS_PER_MS = 1_000_000n;
 
 export interface LogFileSettings {
   readonly path: string;
@@ -23,53 +25,54 @@ export interface LogFileSettings {
   readonly rotateDurationMs: number;
   /** Number of old files to keep. 0: all, -1: none. */
   readonly rotateMaxFiles: number;
+  /** Of new files. Default: only the owner has access. */
+  readonly mode?: number;
   /** Called with the reason when records are dropped. */
   readonly onDropped?: (reason: string) => void;
-}
-interface Current {
-  readonly file: DiskFile;
-  readonly openedAt: Instant;
-  sizeBytes: number;
 }
 
 /** The parts of the names of all files of a log. */
 interface LogName {
   readonly directory: string;
+  readonly current: string;
   readonly prefix: string;
   readonly extension: string;
 }
 
 function parseLogPath(path: string): LogName {
-  const { dir, name } = parse(path.endsWith("/") ? `${path}consul` : path);
-  return { directory: dir, prefix: `${name}-`, extension: extname(path) || ".log" };
+  const { dir, base, name, ext } = parse(path.endsWith("/") ? `${path}consul.log` : path);
+  return { directory: dir, current: base, prefix: `${name}-`, extension: ext || ".log" };
 }
 
 export interface FoundLogFile {
   readonly name: string;
   readonly path: string;
-  /** Nanoseconds since 1970. */
-  readonly startedAtNs: bigint;
+  /** Nanoseconds since 1970; undefined for the current file. */
+  readonly rotatedAtNs?: bigint;
 }
 
 /** Returns the existing files of `log_file`, the oldest first. */
 export async function listLogFiles(logPath: string, disk: Disk): Promise<readonly FoundLogFile[]> {
-  const { directory, prefix, extension } = parseLogPath(logPath);
+  const { directory, current, prefix, extension } = parseLogPath(logPath);
   const entries = (await disk.list(directory || ".")) ?? [];
-  return entries.flatMap(({ kind, name }) => {
-    const stamp = name.slice(prefix.length, -extension.length);
-    const isLog = name === `${prefix}${stamp}${extension}` && /^\d+$/.test(stamp);
-    if (kind !== "file" || !isLog) return [];
-    return [{ name, path: join(directory, name), startedAtNs: BigInt(stamp) }];
+  const files = entries
+    .filter(({ kind }) => kind === "file")
+    .map(({ name }) => ({ name, path: join(directory, name) }));
+  const rotated = files.flatMap((file) => {
+    const stamp = file.name.slice(prefix.length, -extension.length);
+    const isLog = file.name === `${prefix}${stamp}${extension}` && /^\d+$/.test(stamp);
+    return isLog ? [{ ...file, rotatedAtNs: BigInt(stamp) }] : [];
   });
+  return [...rotated, ...files.filter(({ name }) => name === current)];
 }
 
-/** @throws {RollcallError} `disk/failed` if the first file cannot be created */
+/** @throws {RollcallError} `disk/failed` if the file cannot be written */
 export async function openLogFile(
   settings: LogFileSettings,
   platform: Pick<Platform, "clock" | "disk">,
 ): Promise<LogFile> {
   const log = new LogFile(settings, platform);
-  await log.rotate();
+  await log.open();
   return log;
 }
 
@@ -78,8 +81,11 @@ export class LogFile implements AsyncDisposable {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #name: LogName;
-  #current: Current | undefined;
-  #lastName = 0n;
+  readonly #path: string;
+  #sizeBytes = 0;
+  /** Wall-clock time of the first record of the file, as far as it is known. */
+  #startedAtMs = 0;
+  #rotatedAtNs = 0n;
   #queue: string[] = [];
   #writing: Promise<void> | undefined;
 
@@ -88,6 +94,7 @@ export class LogFile implements AsyncDisposable {
     this.#disk = disk;
     this.#clock = clock;
     this.#name = parseLogPath(settings.path);
+    this.#path = join(this.#name.directory, this.#name.current);
   }
 
   /** Queues one record, without its line break. */
@@ -101,65 +108,85 @@ export class LogFile implements AsyncDisposable {
   }
 
   /** @throws {RollcallError} `disk/failed` */
-  async rotate(): Promise<void> {
-    await this.#close();
+  async open(): Promise<void> {
+    await this.#append([]);
+    this.#rotatedAtNs = (await this.#listRotated()).at(-1)?.rotatedAtNs ?? 0n;
+    this.#startedAtMs = Number(this.#rotatedAtNs / NANOSECONDS_PER_MS) || this.#clock.wallMs();
     await this.#prune();
-    const file = await this.#disk.open(join(this.#name.directory, this.#nextName()));
-    this.#current = { file, openedAt: this.#clock.now(), sizeBytes: file.sizeBytes };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#writing;
-    await this.#close();
   }
 
   async #writeAll(): Promise<void> {
     while (this.#queue.length > 0) {
-      const records = this.#queue;
-      this.#queue = [];
       try {
-        for (const record of records) await this.#append(Buffer.from(`${record}\n`));
+        if (this.#isFull()) await this.#rotate();
+        if (this.#sizeBytes === 0) this.#startedAtMs = this.#clock.wallMs();
+        await this.#append(this.#takeRecords());
       } catch (error) {
-        // The disk is full or unavailable: drop the records.
+        // The disk is full or unavailable: the records are dropped.
         if (!(error instanceof RollcallError)) throw error;
         this.#settings.onDropped?.(messageOf(error));
       }
     }
   }
 
-  async #append(line: Uint8Array): Promise<void> {
-    if (this.#current === undefined || this.#isFull(this.#current)) await this.rotate();
-    const current = this.#current;
-    if (current === undefined) return;
-    await current.file.write(current.sizeBytes, line);
-    current.sizeBytes += line.byteLength;
+  /** Removes the records from the queue that are written before the next rotation; at least one. */
+  #takeRecords(): readonly string[] {
+    const { rotateBytes } = this.#settings;
+    let freeBytes = rotateBytes > 0 ? rotateBytes - this.#sizeBytes : Number.POSITIVE_INFINITY;
+    const last = this.#queue.findIndex(
+      (record) => (freeBytes -= Buffer.byteLength(record) + 1) <= 0,
+    );
+    return this.#queue.splice(0, last < 0 ? this.#queue.length : last + 1);
   }
 
-  #isFull({ sizeBytes, openedAt }: Current): boolean {
+  async #append(records: readonly string[]): Promise<void> {
+    const lines = Buffer.from(records.map((record) => `${record}\n`).join(""));
+    this.#sizeBytes = await this.#disk.append(this.#path, lines, { mode: this.#settings.mode });
+  }
+
+  /** A device such as /dev/stdout has no size, and is never full. */
+  #isFull(): boolean {
     const { rotateBytes, rotateDurationMs } = this.#settings;
-    if (rotateBytes > 0 && sizeBytes >= rotateBytes) return true;
-    return this.#clock.now() - openedAt >= (rotateDurationMs || ROTATE_AFTER_DEFAULT_MS);
+    if (this.#sizeBytes === 0) return false;
+    if (rotateBytes > 0 && this.#sizeBytes >= rotateBytes) return true;
+    return (
+      this.#clock.wallMs() - this.#startedAtMs >= (rotateDurationMs || ROTATE_AFTER_DEFAULT_MS)
+    );
+  }
+
+  async #rotate(): Promise<void> {
+    const { directory, prefix, extension } = this.#name;
+    const nowNs = BigInt(Math.floor(this.#clock.wallMs())) * NANOSECONDS_PER_MS;
+    // The names increase, even if the wall clock goes back.
+    this.#rotatedAtNs = nowNs > this.#rotatedAtNs ? nowNs : this.#rotatedAtNs + 1n;
+    this.#sizeBytes = 0;
+    try {
+      await this.#disk.rename(
+        this.#path,
+        join(directory, `${prefix}${this.#rotatedAtNs}${extension}`),
+      );
+      await this.#prune();
+    } catch (error) {
+      // Another program has moved the file, or the directory is read-only. The records are still written.
+      if (!(error instanceof RollcallError)) throw error;
+    }
+  }
+
+  async #listRotated(): Promise<readonly FoundLogFile[]> {
+    const files = await listLogFiles(this.#settings.path, this.#disk);
+    return files.filter(({ rotatedAtNs }) => rotatedAtNs !== undefined);
   }
 
   async #prune(): Promise<void> {
     const { rotateMaxFiles } = this.#settings;
     if (rotateMaxFiles === 0) return;
-    const old = await listLogFiles(this.#settings.path, this.#disk);
+    const old = await this.#listRotated();
     for (const { path } of old.slice(0, Math.max(0, old.length - Math.max(0, rotateMaxFiles)))) {
       await this.#disk.remove(path);
     }
-  }
-
-  /** Returns increasing names, even if the wall clock goes back. */
-  #nextName(): string {
-    const now = BigInt(this.#clock.wallMs()) * 1_000_000n;
-    this.#lastName = now > this.#lastName ? now : this.#lastName + 1n;
-    return `${this.#name.prefix}${this.#lastName}${this.#name.extension}`;
-  }
-
-  async #close(): Promise<void> {
-    const current = this.#current;
-    this.#current = undefined;
-    await current?.file[Symbol.asyncDispose]();
   }
 }

@@ -51,6 +51,20 @@ class OverlayDisk implements Disk {
     this.#changes.set(path, Uint8Array.from(bytes));
   }
 
+  async append(path: string, bytes: Uint8Array): Promise<number> {
+    const content = Buffer.concat([(await this.read(path)) ?? EMPTY, bytes]);
+    await this.replace(path, content);
+    return content.byteLength;
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    const content = await this.read(from);
+    if (content === undefined)
+      throw new RollcallError("disk/failed", `rename ${from}: no such file or directory`);
+    await this.remove(from);
+    await this.replace(to, content);
+  }
+
   async makeDirectory(path: string): Promise<void> {
     for (let at = path; at !== "" && at !== "/"; at = splitPath(at)[0]) {
       if ((await this.list(at)) !== undefined) return;

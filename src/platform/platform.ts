@@ -215,6 +215,18 @@ export interface Disk {
    * possibly a file `<name>.<unique>.tmp`. The default `mode` is 0o600.
    */
   replace(path: string, bytes: Uint8Array, options?: { readonly mode?: number }): Promise<void>;
+  /**
+   * Writes at the current end of the file, also if another program has truncated or moved it. Creates a missing file with
+   * `mode`, by default 0o600. Not durable.
+   * @returns the size of the file; 0 for a device
+   */
+  append(
+    path: string,
+    bytes: Uint8Array,
+    options?: { readonly mode?: number | undefined },
+  ): Promise<number>;
+  /** Replaces an existing file at `to`. Not durable. */
+  rename(from: string, to: string): Promise<void>;
   /** Creates missing parents too. Does nothing if the directory exists. The default `mode` is 0o755. */
   makeDirectory(path: string, options?: { readonly mode?: number }): Promise<void>;
   /**

@@ -27,6 +27,20 @@ export function diskConformance(subject: () => Subject): void {
       expect(await disk().list(at())).toEqual([{ name: "file", kind: "file" }]);
     });
 
+    test("append writes at the end of a file that was truncated or renamed", async () => {
+      await disk().append(at("file"), Buffer.from("first"));
+      expect(await disk().append(at("file"), Buffer.from("+"))).toBe(6);
+      await using file = await disk().open(at("file"));
+      await file.truncate(1);
+      expect(await disk().append(at("file"), Buffer.from("+"))).toBe(2);
+      await disk().rename(at("file"), at("old"));
+      expect(await disk().append(at("file"), Buffer.from("+"))).toBe(1);
+      expect(await readText(disk(), at("old"))).toBe("f+");
+      await expect(disk().rename(at("none"), at("old"))).rejects.toMatchObject({
+        code: "disk/failed",
+      });
+    });
+
     test("concurrent replacements of a file leave one of the contents", async () => {
       const texts = ["one", "two", "three", "four"];
       await Promise.all(texts.map((text) => disk().replace(at("file"), Buffer.from(text))));

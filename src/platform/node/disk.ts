@@ -17,6 +17,8 @@ export const nodeDisk: Disk = {
   read,
   list,
   replace,
+  append,
+  rename,
   makeDirectory,
   isOpenToOthers,
   remove: (path) => removeWith(fs.unlink, path),
@@ -84,6 +86,32 @@ async function replace(
   } catch (error) {
     await fs.unlink(temporary).catch(() => undefined);
     throw diskError("open", path, error);
+  }
+}
+
+async function append(
+  path: string,
+  bytes: Uint8Array,
+  options?: { readonly mode?: number | undefined },
+): Promise<number> {
+  try {
+    const file = await fs.open(path, "a", options?.mode ?? FILE_MODE);
+    try {
+      await file.appendFile(bytes);
+      return (await file.stat()).size;
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    throw diskError("open", path, error);
+  }
+}
+
+async function rename(from: string, to: string): Promise<void> {
+  try {
+    await fs.rename(from, to);
+  } catch (error) {
+    throw diskError("rename", from, error);
   }
 }
 

@@ -69,6 +69,21 @@ export class SimDisk implements Disk {
     this.#applyReplacement(replacement);
   }
 
+  async append(path: string, bytes: Uint8Array): Promise<number> {
+    const file = await this.open(path);
+    await file.write(file.sizeBytes, bytes);
+    return file.sizeBytes;
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await this.#access("rename", from);
+    const content = this.#files.get(resolve("/", from));
+    if (content === undefined) throw diskError("rename", from, errnoError("ENOENT"));
+    this.#assertCanCreate(to);
+    this.#files.delete(resolve("/", from));
+    this.#files.set(resolve("/", to), content);
+  }
+
   async makeDirectory(path: string): Promise<void> {
     await this.#access("mkdir", path);
     for (let at = resolve("/", path); !this.#directories.has(at); at = dirname(at)) {

@@ -133,6 +133,8 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     read: (path) => unlessEnded(() => disk.read(path)),
     list: (path) => unlessEnded(() => disk.list(path)),
     replace: (path, bytes) => unlessEnded(() => disk.replace(path, bytes)),
+    append: (path, bytes) => unlessEnded(() => disk.append(path, bytes)),
+    rename: (from, to) => unlessEnded(() => disk.rename(from, to)),
     makeDirectory: (path) => unlessEnded(() => disk.makeDirectory(path)),
     isOpenToOthers: (directory) => unlessEnded(() => disk.isOpenToOthers(directory)),
     remove: (path) => unlessEnded(() => disk.remove(path)),

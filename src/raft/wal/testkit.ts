@@ -181,6 +181,8 @@ export class StoppingDisk implements Disk {
   list = (path: string) => this.#disk.list(path);
   replace = (path: string, bytes: Uint8Array) =>
     this.#change("replace", () => this.#disk.replace(path, bytes));
+  append = (path: string, bytes: Uint8Array) => this.#disk.append(path, bytes);
+  rename = (from: string, to: string) => this.#disk.rename(from, to);
   makeDirectory = (path: string) =>
     this.#change("makeDirectory", () => this.#disk.makeDirectory(path));
   remove = (path: string) => this.#change("remove", () => this.#disk.remove(path));

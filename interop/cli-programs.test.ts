@@ -4,7 +4,10 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startTranscriptAgent } from "./cli-runner.ts";
 import { eventually, http, ROLLCALL } from "./testkit.ts";
 
@@ -336,6 +339,31 @@ test("lock stops no process that its program has left behind", async () => {
   const args = ["lock", newKey(), "(sleep 1; echo later) &"];
   await using running = new BackgroundCommand(ROLLCALL, ROLLCALL_AGENT, args);
   expect(await running.end()).toEqual({ exitCode: 0, stdout: "later\n", stderr: "" });
+});
+
+test("connect envoy passes SIGHUP and SIGUSR1 on, and Envoy ends when the command is killed", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "rollcall-envoy-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const envoy = join(directory, "envoy");
+  const traps = "trap 'echo hangup' HUP; trap 'echo reopen' USR1";
+  writeFileSync(envoy, `#!/bin/sh\n${traps}; echo ready; ${LOOP_FOREVER}`, { mode: 0o755 });
+  const service = { Name: "web", Port: 80, Connect: { SidecarService: {} } };
+  await put(ROLLCALL_AGENT, "/v1/agent/service/register", JSON.stringify(service));
+  const flags = ["-sidecar-for=web", `-grpc-addr=${ROLLCALL_AGENT}:8502`, `-envoy-binary=${envoy}`];
+  await using running = new BackgroundCommand("env", ROLLCALL_AGENT, [
+    `TMPDIR=${directory}`,
+    ROLLCALL,
+    "connect",
+    "envoy",
+    ...flags,
+  ]);
+  await running.waitForOutput("ready");
+  running.kill("SIGHUP");
+  await running.waitForOutput("hangup");
+  running.kill("SIGUSR1");
+  await running.waitForOutput("reopen");
+  running.kill("SIGKILL");
+  expect((await running.end()).exitCode).toBe(null);
 });
 
 // `consul monitor` prints nothing with a Consul agent: it requests gzip, and cannot decode the stream.

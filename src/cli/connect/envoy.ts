@@ -7,6 +7,7 @@ import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import {
   abortOnSignal,
+  type Child,
   Failure,
   prefixErrors,
   type CommandContext,
@@ -297,6 +298,10 @@ async function runEnvoy(
   await platform.disk.replace(path, Buffer.from(json), { mode: 0o600 });
   try {
     using interrupted = abortOnSignal(context);
+    let running: Child | undefined;
+    // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs after SIGUSR1.
+    using _hangup = context.onSignal("SIGHUP", () => running?.kill("SIGHUP"));
+    using _reopen = context.onSignal("SIGUSR1", () => running?.kill("SIGUSR1"));
     const given = ["--config-path", path, "--use-dynamic-base-id", ...ENVOY_ARGS, ...args];
     const child = await startProgram(context, {
       argv: [binary, ...given],
@@ -308,10 +313,8 @@ async function runEnvoy(
         (error as Error).message.replace("Error starting handler:", "Couldn't find envoy binary:"),
       );
     });
+    running = child;
     interrupted.signal.addEventListener("abort", () => child.kill("SIGTERM"), { once: true });
-    // Consul replaces its process with Envoy, which ignores SIGHUP, and reopens its access logs after SIGUSR1.
-    using _hangup = context.onSignal("SIGHUP", () => child.kill("SIGHUP"));
-    using _reopen = context.onSignal("SIGUSR1", () => child.kill("SIGUSR1"));
     const ended = new AbortController();
     // It contains the token.
     void waitUntilListening(platform, admin, ended.signal).then(() => platform.disk.remove(path));

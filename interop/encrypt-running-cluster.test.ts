@@ -138,7 +138,7 @@ function copy(from: string, agent: string, to: string): void {
 function useStep(step: number): void {
   const text = readFileSync(files(`secure/step-${step}.hcl`), "utf8");
   for (const name of NAMES) {
-    const config = text.replaceAll("/etc/rollcall", configOf(name));
+    const config = text.replaceAll("/etc/rollcall.d", configOf(name));
     writeFileSync(join(configOf(name), "encryption.hcl"), config);
   }
 }
@@ -203,7 +203,7 @@ const operate = (directory: string): Promise<CommandResult> =>
   run([
     "sh",
     "-c",
-    '. "$0"/operator/environment.sh && exec "$1" kv get k/0',
+    '. "$0"/../secure/operator/environment.sh && . "$0"/operator/environment.sh && exec "$1" kv get k/0',
     files(directory),
     ROLLCALL,
   ]);

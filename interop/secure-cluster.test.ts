@@ -24,7 +24,7 @@ function startAgent(program: string, directory: string, address: string): void {
   const path = join(output, directory);
   // The file is made for one agent on each machine.
   const config = readFileSync(join(path, "agent.hcl"), "utf8")
-    .replaceAll("/etc/rollcall", path)
+    .replaceAll("/etc/rollcall.d", path)
     .replaceAll("/var/lib/rollcall", join(root, `data-${directory}`));
   writeFileSync(join(path, "agent.hcl"), config);
   const flags = [`-bind=${address}`, `-client=${address}`];

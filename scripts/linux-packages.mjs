@@ -31,9 +31,10 @@ function stage(folder, executable) {
   write("usr/bin/rollcall", "");
   cpSync(executable, join(folder, "usr/bin/rollcall"));
   chmodSync(join(folder, "usr/bin/rollcall"), 0o755);
-  const unit = readFileSync(source("rollcall.service"), "utf8")
-    .replace("/usr/local/bin/", "/usr/bin/")
-    .replace("-config-dir=/etc/rollcall ", "-config-dir=/etc/rollcall.d ");
+  const unit = readFileSync(source("rollcall.service"), "utf8").replace(
+    "/usr/local/bin/",
+    "/usr/bin/",
+  );
   write("usr/lib/systemd/system/rollcall.service", unit);
   write(CONFIG, readFileSync(source("linux/rollcall.hcl"), "utf8"));
   write(

@@ -105,6 +105,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   reload: client,
   rtt: `${client} wan`,
   "secure init": `${client} config-dir data-dir datacenter domain existing output`,
+  "secure renew": "",
   "services deregister": `${client} ${server} id namespace partition`,
   "services register": `${client} ${server} address id kind meta name namespace partition port tag tagged-address socket`,
   "snapshot decode": "",

@@ -390,6 +390,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Writes the files to encrypt a new or a running cluster",
     load: async () => (await import("./secure/init.ts")).secureInit,
   },
+  "secure renew": {
+    synopsis: "Renews the certificates that secure init has written",
+    load: async () => (await import("./secure/renew.ts")).secureRenew,
+  },
   "services deregister": {
     synopsis: "Deregisters services from the local agent",
     load: async () => (await import("./services/deregister.ts")).servicesDeregister,

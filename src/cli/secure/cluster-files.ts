@@ -30,7 +30,7 @@ export interface ClusterOptions {
 }
 
 const AUTHORITY_DAYS = 10 * 365;
-const CERTIFICATE_DAYS = 365;
+export const CERTIFICATE_DAYS = 365;
 const GOSSIP_KEY_BYTES = 32;
 const UUID_BYTES = 16;
 const HTTPS_PORT = 8501;
@@ -56,7 +56,8 @@ export function createClusterFiles(
     dnsToken: createToken(),
   };
   const directories = new Map(servers.map((server, at) => [`server-${at + 1}`, server]));
-  const files = createCertificateFiles(platform, { datacenter, domain, servers: directories });
+  const addresses = new Map([...directories].map(([directory, server]) => [directory, [server]]));
+  const files = createCertificateFiles(platform, { datacenter, domain, servers: addresses });
   const token = secrets.managementToken;
   files.set("operator/environment.sh", environmentScript(servers[0], options.outputDir, token));
   files.set("operator/create-tokens.sh", tokenScript(secrets));
@@ -70,8 +71,8 @@ export function createClusterFiles(
 export interface CertificateOptions {
   readonly datacenter: string;
   readonly domain: string;
-  /** Addresses by directory. */
-  readonly servers: ReadonlyMap<string, string>;
+  /** IP addresses and host names by directory. */
+  readonly servers: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Returns a new authority, and the certificates of operators, servers and clients, by their paths. */
@@ -90,8 +91,8 @@ export function createCertificateFiles(
   files.set(`authority/${domain}-agent-ca.pem`, authority.certificate);
   files.set(`authority/${domain}-agent-ca-key.pem`, authority.privateKey);
   addPair("operator", createAgentCertificate(platform, authority, { ...base, kind: "cli" }));
-  for (const [directory, server] of servers) {
-    const names = isIp(server) ? { ipAddresses: [server] } : { dnsNames: [server] };
+  for (const [directory, all] of servers) {
+    const names = { ipAddresses: all.filter(isIp), dnsNames: all.filter((one) => !isIp(one)) };
     const request = { ...base, ...names, kind: "server" } as const;
     addPair(`${directory}/tls`, createAgentCertificate(platform, authority, request));
   }
@@ -169,11 +170,14 @@ ${tokenLines.join("\n")}
 `;
 }
 
-/** @param token with all permissions; without one, that of the environment stays in use */
+/**
+ * @param server "" keeps the address of the environment
+ * @param token with all permissions; without one, that of the environment stays in use
+ */
 export function environmentScript(server: string, outputDir: string, token?: string): string {
   const host = server.includes(":") ? `[${server}]` : server;
   const variables = {
-    CONSUL_HTTP_ADDR: `https://${host}:${HTTPS_PORT}`,
+    ...(server === "" ? {} : { CONSUL_HTTP_ADDR: `https://${host}:${HTTPS_PORT}` }),
     CONSUL_CACERT: `${outputDir}/operator/ca.pem`,
     CONSUL_CLIENT_CERT: `${outputDir}/operator/certificate.pem`,
     CONSUL_CLIENT_KEY: `${outputDir}/operator/key.pem`,
@@ -183,7 +187,7 @@ export function environmentScript(server: string, outputDir: string, token?: str
     ([name, value]) => `export ${name}=${shellQuote(value)}`,
   );
   const permissions = token === undefined ? "" : ", with all permissions";
-  return `# Connects commands to the first server${permissions}.\n${lines.join("\n")}\n`;
+  return `# Connects commands to ${server === "" ? "the cluster" : "the first server"}${permissions}.\n${lines.join("\n")}\n`;
 }
 
 const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;

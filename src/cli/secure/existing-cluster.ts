@@ -10,10 +10,12 @@
  *     step-3.hcl     refuse connections without encryption
  *
  * Every agent must have completed a step before the next one: each step only needs what the previous one allows.
+ * A cluster that already uses TLS gets only the certificates, with which it replaces its authority.
  */
-import { jsonDecoder, list, map, struct, text } from "../../model/index.ts";
+import { bool, jsonDecoder, list, map, struct, text } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { createApiClient } from "../api-client.ts";
+import { readApiConfig } from "../api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import {
   certificateConfig,
@@ -28,13 +30,27 @@ export interface ExistingCluster {
   readonly datacenter: string;
   readonly domain: string;
   readonly isGossipEncrypted: boolean;
-  readonly servers: readonly { readonly name: string; readonly address: string }[];
+  readonly usesTls: boolean;
+  readonly servers: readonly Server[];
 }
+interface Server {
+  readonly name: string;
+  /** The advertised address, and another one at which this command has reached the server. */
+  readonly addresses: readonly [string, ...string[]];
+}
+
+const IN_ALL_CERTIFICATES: ReadonlySet<string> = new Set(["localhost", "127.0.0.1"]);
+const VERIFY = { VerifyIncoming: bool(), VerifyOutgoing: bool() };
 
 const decodeSelf = jsonDecoder(
   struct("Self", {
-    Config: struct("Config", { Datacenter: text() }),
-    DebugConfig: struct("DebugConfig", { DNSDomain: text() }),
+    Config: struct("Config", { Datacenter: text(), NodeName: text() }),
+    DebugConfig: struct("DebugConfig", {
+      DNSDomain: text(),
+      ...VERIFY,
+      // Consul has moved the fields here in version 1.12.
+      TLS: struct("TLS", { InternalRPC: struct("InternalRPC", VERIFY) }),
+    }),
     Stats: struct("Stats", { serf_lan: struct("SerfLan", { encrypted: text() }) }),
   }),
   { unknown: "ignore" },
@@ -58,31 +74,49 @@ export async function readExistingCluster(context: CommandContext): Promise<Exis
     );
   }
   const members = await read("/v1/agent/members", decodeMembers);
+  const { remote } = await readApiConfig(context);
+  const used = "host" in remote && !IN_ALL_CERTIFICATES.has(remote.host) ? [remote.host] : [];
+  const addressesOf = (name: string, address: string): Server["addresses"] => [
+    address,
+    ...used.filter((host) => name === Config.NodeName && host !== address),
+  ];
   return {
     datacenter: Config.Datacenter,
     domain: DebugConfig.DNSDomain.replace(/\.$/, ""),
     isGossipEncrypted: Stats.serf_lan.encrypted === "true",
+    usesTls: [DebugConfig, DebugConfig.TLS.InternalRPC].some(
+      ({ VerifyIncoming, VerifyOutgoing }) => VerifyIncoming || VerifyOutgoing,
+    ),
     servers: (members ?? [])
       .filter(({ Tags }) => Tags?.["role"] === "consul")
-      .map(({ Name, Addr }) => ({ name: Name, address: Addr }))
+      .map(({ Name, Addr }) => ({ name: Name, addresses: addressesOf(Name, Addr) }))
       .sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }
 
 /** Returns the content of each file by its path below `outputDir`. */
+export function createReplacementFiles(
+  platform: Pick<Platform, "clock" | "random">,
+  { datacenter, domain, servers }: ExistingCluster,
+  { outputDir }: { readonly outputDir: string },
+): Map<string, string> {
+  if (servers.length === 0) throw new Failure("The agent knows no servers");
+  const directories = new Map(servers.map(({ name, addresses }) => [`server-${name}`, addresses]));
+  const files = createCertificateFiles(platform, { datacenter, domain, servers: directories });
+  return files.set("operator/environment.sh", environmentScript("", outputDir));
+}
+
+/** Returns the same files, and the settings that enable encryption and HTTPS. */
 export function createEncryptionFiles(
   platform: Pick<Platform, "clock" | "random">,
   cluster: ExistingCluster,
   { configDir, outputDir }: { readonly configDir: string; readonly outputDir: string },
 ): ReadonlyMap<string, string> {
-  const { datacenter, domain, servers, isGossipEncrypted } = cluster;
-  const [first] = servers;
-  if (first === undefined) throw new Failure("The agent knows no servers");
-  const directories = new Map(servers.map(({ name, address }) => [`server-${name}`, address]));
-  const files = createCertificateFiles(platform, { datacenter, domain, servers: directories });
-  files.set("operator/environment.sh", environmentScript(first.address, outputDir));
-  for (const [directory, address] of directories) {
-    files.set(`${directory}/https.hcl`, httpsConfig(address).trimStart());
+  const { servers, isGossipEncrypted } = cluster;
+  const files = createReplacementFiles(platform, cluster, { outputDir });
+  for (const [at, { name, addresses }] of servers.entries()) {
+    if (at === 0) files.set("operator/environment.sh", environmentScript(addresses[0], outputDir));
+    files.set(`server-${name}/https.hcl`, httpsConfig(addresses[0]).trimStart());
   }
   const gossipKey = isGossipEncrypted ? undefined : createGossipKey(platform);
   for (const [at, describe] of STEPS.entries()) {

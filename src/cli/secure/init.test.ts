@@ -1,5 +1,6 @@
 /** `rollcall secure init`: its arguments and output. interop/secure-cluster.test.ts starts a cluster with the files. */
 import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { runScripted } from "../testkit.ts";
 
@@ -36,10 +37,14 @@ test("writes the files of one server with a host name, and tells where to copy t
 });
 
 /** Runs the command with an agent that describes a cluster with two servers and a client. */
-function initExisting(encrypted: "true" | "false", datacenters: readonly string[] = ["eu"]) {
+function initExisting(
+  encrypted: "true" | "false",
+  datacenters: readonly string[] = ["eu"],
+  tls: object = {},
+) {
   const self = {
-    Config: { Datacenter: "eu" },
-    DebugConfig: { DNSDomain: "corp." },
+    Config: { Datacenter: "eu", NodeName: "a" },
+    DebugConfig: { DNSDomain: "corp.", ...tls },
     Stats: { serf_lan: { encrypted } },
   };
   const member = (Name: string, Addr: string, role: string) => ({ Name, Addr, Tags: { role } });
@@ -74,6 +79,48 @@ test("writes the steps to encrypt an existing cluster", async () => {
     [...use, "encrypt_verify_outgoing"],
     [...use, "verify_incoming", "encrypt_verify_outgoing", "encrypt_verify_incoming"],
   ]);
+});
+
+test.each([
+  { VerifyOutgoing: true },
+  { VerifyIncoming: true },
+  // Consul 1.12 and later.
+  { TLS: { InternalRPC: { VerifyOutgoing: true } } },
+])("prints the steps that replace the authority of a cluster with %j", async (tls) => {
+  const { exitCode, stdout, disk } = await initExisting("true", ["eu"], tls);
+  expect(exitCode).toBe(0);
+  expect(stdout).toContain("Wrote the files to replace the authority of a cluster with 2 servers");
+  // The command has reached `a` at another address, which must remain valid.
+  expect(stdout).toContain("/out/server-a/tls to a, valid for 10.0.0.1, 127.0.0.66\n");
+  expect(stdout).toContain("/out/server-b/tls to b, valid for 10.0.0.2\n");
+  const names = async (path: string) => (await disk.list(path))?.map(({ name }) => name).toSorted();
+  expect(await names("/out")).toEqual(["authority", "client", "operator", "server-a", "server-b"]);
+  expect(await names("/out/server-a")).toEqual(["tls"]);
+  // The cluster may serve HTTPS on another port, or not at all.
+  const environment = Buffer.from((await disk.read("/out/operator/environment.sh")) ?? "");
+  expect(environment.toString().match(/CONSUL_\w+/g)).toEqual([
+    "CONSUL_CACERT",
+    "CONSUL_CLIENT_CERT",
+    "CONSUL_CLIENT_KEY",
+  ]);
+});
+
+test("the steps use the directory of the systemd unit, and let its group read the files", async () => {
+  const unit = readFileSync(
+    new URL("../../../packaging/rollcall.service", import.meta.url),
+    "utf8",
+  );
+  const [, group, directory] = /^Group=(\S+).*-config-dir=(\S+)/ms.exec(unit) ?? [];
+  expect(directory).toBe("/etc/rollcall.d");
+  const results = [
+    await init("10.0.0.1"),
+    await initExisting("false"),
+    await initExisting("true", ["eu"], { VerifyOutgoing: true }),
+  ];
+  for (const { stdout } of results) {
+    expect(stdout).toContain(`chown -R root:${group} ${directory}\n`);
+    expect(stdout).toContain(`chmod -R u=rwX,g=rX,o= ${directory}\n`);
+  }
 });
 
 test("keeps the gossip key of an existing cluster", async () => {

@@ -7,8 +7,15 @@ import { createClusterFiles } from "./cluster-files.ts";
 import {
   createEncryptionFiles,
   readExistingCluster,
-  type ExistingCluster,
+  createReplacementFiles,
 } from "./existing-cluster.ts";
+import {
+  DEFAULT_CONFIG_DIR,
+  describeEncryption,
+  describeNewCluster,
+  describeReplacement,
+  type Paths,
+} from "./steps.ts";
 
 export const secureInit: Command = {
   name: "secure init",
@@ -26,7 +33,8 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
 
   With -existing, it writes the files with which a running cluster begins to
   encrypt all connections, in three steps without an outage. It reads the
-  servers, the datacenter and the domain from an agent.
+  servers, the datacenter and the domain from an agent. If the cluster already
+  uses TLS, it writes the files that replace the authority.
 
       $ rollcall secure init -existing -http-addr=10.0.0.1:8500`,
   flags: [
@@ -35,7 +43,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     flag(
       "text",
       "config-dir",
-      "Directory of the configuration on each machine. Default: /etc/rollcall.",
+      `Directory of the configuration on each machine. Default: ${DEFAULT_CONFIG_DIR}.`,
       { value: "directory" },
     ),
     flag("text", "data-dir", "Data directory on each machine. Default: /var/lib/rollcall.", {
@@ -52,7 +60,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     const output = flags.text("output") || "secure";
     const paths: Paths = {
       output,
-      configDir: flags.text("config-dir") || "/etc/rollcall",
+      configDir: flags.text("config-dir") || DEFAULT_CONFIG_DIR,
       outputDir: output.startsWith("/") ? output : `${platform.host.env("PWD") ?? "."}/${output}`,
     };
     if (!flags.bool("existing")) {
@@ -71,19 +79,14 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     if (args.length > 0)
       throw new Failure("-existing reads the servers from an agent: omit their addresses");
     const cluster = await readExistingCluster(context);
-    await writeFiles(platform, output, createEncryptionFiles(platform, cluster, paths));
-    stdout(describeSteps(paths, cluster));
+    const [createFiles, describe] = cluster.usesTls
+      ? [createReplacementFiles, describeReplacement]
+      : [createEncryptionFiles, describeEncryption];
+    await writeFiles(platform, output, createFiles(platform, cluster, paths));
+    stdout(describe(paths, cluster));
     return 0;
   },
 };
-
-interface Paths {
-  /** As given on the command line. */
-  readonly output: string;
-  readonly outputDir: string;
-  /** On the machines of the agents. */
-  readonly configDir: string;
-}
 
 function readServers([first, ...others]: readonly string[]): readonly [string, ...string[]] {
   if (first === undefined) throw new Failure("Missing SERVER-ADDRESS argument");
@@ -112,47 +115,3 @@ async function writeFiles(
     await disk.replace(`${output}/${path}`, Buffer.from(text));
   }
 }
-
-function describeNewCluster({ output, configDir }: Paths, servers: readonly string[]): string {
-  const copies = servers.map((server, at) => `       ${output}/server-${at + 1} to ${server}\n`);
-  return `Wrote the files of a cluster with ${countServers(servers)} to ${output}. They contain secrets:
-only you can read them.
-
-Next steps:
-
-  1. Copy the content of these directories to ${configDir}:
-${copies.join("")}       ${output}/client to the machines of all client agents
-  2. Start the servers:
-       rollcall agent -config-dir=${configDir}
-  3. Create the tokens of the agents, once:
-       . ${output}/operator/environment.sh
-       sh ${output}/operator/create-tokens.sh
-  4. Start the clients with the same command as the servers.
-  5. Move ${output}/authority to a safe place without network access. Its key can
-     sign certificates for servers. You need it for new servers, and to renew
-     the certificates, which are valid for a year.
-`;
-}
-
-function describeSteps({ output, configDir }: Paths, { servers }: ExistingCluster): string {
-  const copies = servers.map(({ name }) => `       ${output}/server-${name} to ${name}\n`);
-  return `Wrote the files to encrypt a running cluster with ${countServers(servers)} to ${output}. They
-contain secrets: only you can read them.
-
-Complete each step on all agents before the next one:
-
-  1. Copy the content of these directories to ${configDir}:
-${copies.join("")}       ${output}/client to the machines of all client agents
-     Copy ${output}/step-1.hcl to ${configDir}/encryption.hcl on all machines.
-     Restart the agents one after the other.
-  2. Replace encryption.hcl by step-2.hcl, and run rollcall reload.
-  3. Replace encryption.hcl by step-3.hcl, and run rollcall reload.
-
-Then move ${output}/authority to a safe place without network access. Its key can
-sign certificates for servers. You need it for new servers, and to renew the
-certificates, which are valid for a year.
-`;
-}
-
-const countServers = ({ length }: readonly unknown[]): string =>
-  `${length} server${length === 1 ? "" : "s"}`;

@@ -4,8 +4,9 @@ import { referencesOf } from "../../connect/config-entries/index.ts";
 import type { ConfigEntry } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
-/** Entries that concern several services need `operator` permission. */
+/** Entries that concern several services need `mesh` permission, whose default is that for `operator`. */
 const GLOBAL_KINDS: ReadonlySet<string> = new Set([
+  "mesh",
   "proxy-defaults",
   "ingress-gateway",
   "terminating-gateway",
@@ -24,10 +25,6 @@ function requireWrite(
   { Entry }: { readonly Entry: ConfigEntry },
 ): undefined {
   if (GLOBAL_KINDS.has(Entry.Kind)) {
-    requireAccess(caller, "operator", "", "write");
-    return;
-  }
-  if (Entry.Kind === "mesh") {
     requireAccess(caller, "mesh", "", "write");
     return;
   }

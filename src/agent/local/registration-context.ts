@@ -25,7 +25,7 @@ export interface RegistrationContext {
 
 /** Returns the token for what the agent does on behalf of a service or check. */
 export function tokenOf(
-  { config }: Pick<RegistrationContext, "config">,
+  { config }: { readonly config: () => Pick<RuntimeConfig, "tokens"> },
   { token, origin }: Pick<ServiceEntry, "token" | "origin">,
 ): string {
   if (token !== "") return token;

@@ -118,6 +118,14 @@ test("a proxy gets the upstreams that the token of its registration may read", a
   expect(await requestClusters(agent, address, SecretID)).toBe("local_app hidden");
 });
 
+test("a proxy of the configuration reads with config_file_service_registration", async () => {
+  await using agent = await startTestAgent(
+    `acl { enabled = true, default_policy = "deny", tokens { master = "root", config_file_service_registration = "root" } }
+     service { name = "web", port = 8080, connect { sidecar_service {} } }`,
+  );
+  expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 }, "root")).toBe("local_app");
+});
+
 test("refuses a proxy whose configuration would block the agent", async () => {
   await using agent = await startTestAgent("");
   const Upstreams = Array.from({ length: 1001 }, (_, i) => ({

@@ -28,6 +28,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import type { LocalState, ServiceEntry } from "../local/local-state.ts";
+import { tokenOf } from "../local/registration-context.ts";
 import { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
@@ -108,6 +109,8 @@ export class ProxyConfiguration implements Disposable {
   #encoded: Encoded | undefined;
   #firstWait: Disposable | undefined;
   #isFirstWaitOver = false;
+  /** Of the last snapshot. */
+  #token = "";
 
   constructor(options: ProxyConfigurationOptions) {
     this.#options = options;
@@ -115,6 +118,14 @@ export class ProxyConfiguration implements Disposable {
     this.#dependencies = new Dependencies(options.sources, changed);
     this.#registration = options.state.onChange(options.id, changed);
     changed();
+  }
+
+  /** Reads everything again if the agent has got another token for the registration. */
+  followToken(): void {
+    const { state, id, queue } = this.#options;
+    const entry = state.services.get(id);
+    if (entry !== undefined && tokenOf(this.#options, entry) !== this.#token)
+      queue.add(this.#rebuild);
   }
 
   subscribe(subscriber: AcceptedSubscriber): Disposable {
@@ -181,6 +192,7 @@ export class ProxyConfiguration implements Disposable {
   }
 
   #readSnapshot(entry: ServiceEntry, budget: TargetBudget): ProxySnapshot | undefined {
+    this.#token = tokenOf(this.#options, entry);
     using previous = new PreviousUpstreams(this.#previous);
     const generations = new Map<string, Generation>();
     const snapshot = this.#dependencies.run(() =>

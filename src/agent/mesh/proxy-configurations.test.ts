@@ -178,6 +178,22 @@ test("ends a stream within ten seconds after its token was deleted, but not whil
   expect(agent.refusals).toEqual(["unauthenticated: ACL not found"]);
 });
 
+test("a connected proxy reads with a new token of the agent within ten seconds", async () => {
+  const used = new Set<unknown>();
+  using agent = await agentWith(TRANSPARENT, undefined, (delegate) => ({
+    call: (method, args, options) => {
+      if (method === "Intention.Match" && "Token" in args) used.add(args.Token);
+      return delegate.call(method, args, options);
+    },
+  }));
+  agent.state.markConfigured(TRANSPARENT.ID);
+  agent.connect();
+  await agent.clock.run(30_000);
+  agent.setDefaultToken("new");
+  await agent.clock.run(10_000 + SETTLE_MS);
+  expect([...used]).toEqual(["", "new"]);
+});
+
 test.each(KINDS)("the slow filters of subsets run in portions: %s", async (kind) => {
   const filters = Array.from({ length: 30 }, (_, at) => `t${at} not in Service.Tags`);
   using agent = await agentWithSubsets(kind, filters);

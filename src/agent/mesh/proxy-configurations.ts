@@ -91,7 +91,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
           update: (resources) => subscriber.update(resources),
           refuse,
         });
-      }
+      } else this.#proxies.get(proxy.id)?.followToken();
     };
     const registration = state.onChange(proxy.id, () => {
       const entry = state.services.get(proxy.id);

@@ -5,6 +5,7 @@ import type { Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
+import { tokenOf } from "../local/registration-context.ts";
 import {
   leafSource,
   meshSource,
@@ -33,11 +34,12 @@ export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) 
  */
 export function readSnapshot(
   context: SnapshotContext,
-  { service, token }: Pick<ServiceEntry, "service" | "token">,
+  entry: Pick<ServiceEntry, "service" | "token" | "origin">,
   read: Read,
   generationOf: FindGeneration,
 ): ProxySnapshot | undefined {
-  const Token = token || context.config().tokens.default;
+  const { service } = entry;
+  const Token = tokenOf(context, entry);
   const needsExtension = (Name: string): boolean | undefined =>
     context.config().enableCentralServiceConfig &&
     read(

@@ -96,6 +96,7 @@ export async function agentWith(
   const state = new LocalState(clock);
   state.putService(proxy, { token: "", origin: "api" });
   const roots = new CaRootsCache({ clock, delegate: wrap(delegate) });
+  let config = testConfig;
   const configurations = new ProxyConfigurations({
     clock: {
       after: clock.after.bind(clock),
@@ -106,7 +107,7 @@ export async function agentWith(
     delegate: wrap(delegate),
     roots,
     leaves: { get } as unknown as LeafCertificates,
-    config: () => testConfig,
+    config: () => config,
     state,
     permissions,
   });
@@ -119,6 +120,9 @@ export async function agentWith(
     refusals,
     filters,
     register,
+    setDefaultToken(token: string): void {
+      config = { ...config, tokens: { ...config.tokens, default: token } };
+    },
     instanceLists,
     countRunning: (method: MethodName) =>
       [...running].filter((one) => one.method === method).length,

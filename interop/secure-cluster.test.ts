@@ -133,3 +133,21 @@ test("the typed client connects over HTTPS, with options or with the variables o
   const result = await operate(process.execPath, "--input-type=module", "-e", program);
   expect(result).toMatchObject({ code: 0, stdout: "blue\n", stderr: "" });
 });
+
+test("connect envoy finds the gRPC port of a server, and prints no private key", async () => {
+  const agent = `-http-addr=https://${SERVERS[1]}:8501`;
+  const file = join(root, "api.hcl");
+  writeFileSync(file, 'service { name = "api", port = 9000, connect { sidecar_service {} } }');
+  expect(await operate(ROLLCALL, "services", "register", agent, file)).toMatchObject({ code: 0 });
+  const printed = await operate(
+    ROLLCALL,
+    "connect",
+    "envoy",
+    agent,
+    "-sidecar-for=api",
+    "-bootstrap",
+  );
+  expect(printed).toMatchObject({ code: 0, stderr: "" });
+  expect(printed.stdout).toMatch(/"port_value": 8503.*BEGIN CERTIFICATE/s);
+  expect(printed.stdout).not.toContain("PRIVATE KEY");
+});

@@ -10,6 +10,8 @@ export interface GrpcAddress {
   readonly address: { readonly host: string; readonly port: number } | { readonly path: string };
   /** Authorities that the agent's certificate must come from: PEM. Undefined: the connection has no TLS. */
   readonly authorities?: string;
+  /** For an agent with `verify_incoming`: PEM. */
+  readonly client?: { readonly cert: string; readonly key: string };
 }
 
 export interface BootstrapOptions {
@@ -118,7 +120,7 @@ function defaultBootstrap(options: BootstrapOptions): Json {
   };
 }
 
-function agentCluster({ address, authorities }: GrpcAddress): Json {
+function agentCluster({ address, authorities, client }: GrpcAddress): Json {
   const cluster = staticCluster(
     AGENT,
     "path" in address ? { pipe: address } : socketAddress(address),
@@ -134,6 +136,16 @@ function agentCluster({ address, authorities }: GrpcAddress): Json {
               "@type": `${TLS}.UpstreamTlsContext`,
               common_tls_context: {
                 validation_context: { trusted_ca: { inline_string: authorities } },
+                ...(client === undefined
+                  ? {}
+                  : {
+                      tls_certificates: [
+                        {
+                          certificate_chain: { inline_string: client.cert },
+                          private_key: { inline_string: client.key },
+                        },
+                      ],
+                    }),
               },
             },
           },

@@ -316,7 +316,7 @@ async function runEnvoy(
     running = child;
     interrupted.signal.addEventListener("abort", () => child.kill("SIGTERM"), { once: true });
     const ended = new AbortController();
-    // It contains the token.
+    // It contains the token, and can contain a private key.
     void waitUntilListening(platform, admin, ended.signal).then(() => platform.disk.remove(path));
     const end = await child.ended;
     ended.abort();

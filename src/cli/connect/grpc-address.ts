@@ -37,10 +37,16 @@ export async function findGrpcAddress(
   // The HTTP client ignores its flag for a plaintext address.
   const authorities =
     ofGrpc || (tls?.context?.ca ?? (await findAuthorities(context, "", "CONSUL_")));
-  if (authorities !== "") return { address, authorities };
-  throw new Failure(
-    "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
-  );
+  if (authorities === "") {
+    throw new Failure(
+      "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
+    );
+  }
+  const { cert, key } = tls?.context ?? {};
+  // Schedulers call -bootstrap with their own key, and pass the output to the service.
+  if (cert === undefined || key === undefined || flags.bool("bootstrap"))
+    return { address, authorities };
+  return { address, authorities, client: { cert, key } };
 }
 
 /**

@@ -2,8 +2,9 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { parsePage } from "./page-blocks.ts";
+import { parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, findMissingRequirement } from "./page-shell.ts";
+import { parseSecureGuide } from "./secure-guide.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const docs = readdirSync(`${root}docs`).map((name) => `docs/${name}`);
@@ -17,16 +18,14 @@ const MISSING_FOR: Readonly<Record<string, string | undefined>> = {
   "docs/envoy.md": await findMissingRequirement("envoy"),
 };
 
-const options = { timeout: 300_000 };
-test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) => {
-  const blocks = parsePage(readFileSync(`${root}${page}`, "utf8"));
-  const notRun = blocks.filter((block) => block.kind === "not run");
-  if (notRun.length > 0) {
-    const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
-    console.log(`Blocks of ${page} that are not run:\n${lines.join("\n")}`);
-  }
-  const lacking = missing ?? MISSING_FOR[page];
-  if (lacking !== undefined) return skip(`this machine has ${lacking}`);
+/** Guides that also run in the secure configuration. */
+const GUIDES = ["getting-started", "watching", "locks", "backups", "service-mesh", "envoy"].map(
+  (name) => `docs/${name}.md`,
+);
+
+const read = (page: string): string => readFileSync(`${root}${page}`, "utf8");
+
+async function runBlocks(blocks: readonly Block[]): Promise<void> {
   using shell = new PageShell();
   for (const block of blocks) {
     if (block.kind === "file") shell.write(block.name, block.text);
@@ -36,4 +35,28 @@ test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) =>
     // The summary of a run shows only the message, in which the compared texts are shortened.
     expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
   }
+}
+
+const options = { timeout: 300_000 };
+test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) => {
+  const blocks = parsePage(read(page));
+  const notRun = blocks.filter((block) => block.kind === "not run");
+  if (notRun.length > 0) {
+    const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
+    console.log(`Blocks of ${page} that are not run:\n${lines.join("\n")}`);
+  }
+  const lacking = missing ?? MISSING_FOR[page];
+  if (lacking !== undefined) return skip(`this machine has ${lacking}`);
+  await runBlocks(blocks);
 });
+
+test.concurrent.for(GUIDES)(
+  `%s with only HTTPS, client certificates and its own tokens${skipReason}`,
+  options,
+  async (page, { skip }) => {
+    const blocks = parseSecureGuide(read(page));
+    const lacking = missing ?? MISSING_FOR[page];
+    if (lacking !== undefined) return skip(`this machine has ${lacking}`);
+    await runBlocks(blocks);
+  },
+);

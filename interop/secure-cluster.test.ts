@@ -127,6 +127,8 @@ test("the typed client connects over HTTPS, with options or with the variables o
   expect(await client.kv.get("missing")).toBeUndefined();
   const stranger = new Client({ address, tls: { cert, key }, attempts: 1 });
   await expect(stranger.kv.get("color")).rejects.toThrow(NoAnswerError);
+  const anonymous = new Client({ address, tls: { ca }, attempts: 1 });
+  await expect(anonymous.kv.get("color")).rejects.toThrow("set tls.cert and tls.key");
 
   const program = `import { Client } from "@rollcall/client";
     console.log((await new Client().kv.get("color")).text());`;

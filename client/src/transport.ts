@@ -207,7 +207,9 @@ async function decodeResponse<T>(response: Response, endpoint: Endpoint): Promis
 function toCallError(error: unknown, endpoint: Endpoint, address: string): Error {
   if (error instanceof ApiError || error instanceof RangeError) return error;
   const { cause } = error as { readonly cause?: { readonly code?: string; message?: string } };
-  const detail = cause?.message || cause?.code || (error as Error).message;
+  const detail = /ALERT_(CERTIFICATE_REQUIRED|BAD_CERTIFICATE)$/.test(cause?.code ?? "")
+    ? "the agent requires a valid client certificate: set tls.cert and tls.key, or CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY"
+    : cause?.message || cause?.code || (error as Error).message;
   return new NoAnswerError(`no answer from ${address}: ${detail}`, {
     endpoint,
     reason: NOT_SENT_CODES.has(cause?.code ?? "") ? "unreachable" : "broken",

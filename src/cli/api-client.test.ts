@@ -11,6 +11,7 @@ const config: ApiConfig = {
   pathPrefix: "",
   remote,
   tls: undefined,
+  certificates: {},
   headers: {},
   query: [],
   stale: false,

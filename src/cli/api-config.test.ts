@@ -82,6 +82,7 @@ describe("settings", () => {
         pathPrefix: "",
         remote: { host: "127.0.0.1", port: 8500 },
         tls: undefined,
+        certificates: {},
         headers: {},
         query: [],
         stale: false,

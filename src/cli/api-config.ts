@@ -15,6 +15,8 @@ export interface ApiConfig {
   readonly pathPrefix: string;
   readonly remote: IpAddress | SocketPath;
   readonly tls: TlsOptions | undefined;
+  /** Those of the flags and variables, also if the address has no TLS. */
+  readonly certificates: TlsContext;
   readonly headers: Readonly<Record<string, string>>;
   /** Query parameters of every request, from `-datacenter`, `-namespace` and `-partition`. */
   readonly query: Query;
@@ -43,6 +45,7 @@ export async function readApiConfig(context: CommandContext): Promise<ApiConfig>
   ] as const;
   return {
     ...parseApiAddress(address, { ssl, tls }),
+    certificates: tls.context ?? {},
     headers,
     query: query.filter(([, value]) => value !== ""),
     stale: flags.bool("stale"),

@@ -163,3 +163,24 @@ test.each(["current", "1.8"])(
     expect(await findGrpcAddress(agent)).toMatchObject({ code: 0, address: "127.0.0.2:9502" });
   },
 );
+
+test("gives Envoy the client certificate, also if the HTTP API has no TLS", async () => {
+  await using agent = await startTestAgent(WEB);
+  const { platform } = agent;
+  const { clock, disk } = platform;
+  await disk.makeDirectory("/tmp");
+  const flags = ["-sidecar-for=web", "-grpc-addr=https://127.0.0.1:8503"];
+  for (const flag of ["ca-file", "client-cert", "client-key"]) {
+    await disk.replace(`/${flag}`, Buffer.from(`-----BEGIN A----- ${flag}`));
+    flags.push(`-${flag}=/${flag}`);
+  }
+  let json = "";
+  const { host } = createTestHost(platform, {
+    startChild: async ({ argv }) => {
+      json = Buffer.from((await disk.read(argv[2] ?? "")) ?? "").toString();
+      throw new Error("no Envoy");
+    },
+  });
+  await clock.until(runCli(["connect", "envoy", ...flags], host));
+  expect(json).toMatch(/"certificate_chain".*client-cert.*"private_key".*client-key/s);
+});

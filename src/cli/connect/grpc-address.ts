@@ -22,27 +22,25 @@ export async function findGrpcAddress(
   api: ApiClient,
 ): Promise<GrpcAddress> {
   const { flags, platform } = context;
-  const { remote, tls } = await readApiConfig(context);
+  const { remote, certificates } = await readApiConfig(context);
   const url =
     flags.text("grpc-addr") ||
     platform.host.env("CONSUL_GRPC_ADDR") ||
     (await askAgent(context, api, "path" in remote ? "127.0.0.1" : remote.host));
   const [, scheme = "", rest = url] = /^(\w+):\/\/(.*)$/.exec(url) ?? [];
-  const ofGrpc = await findAuthorities(context, "grpc-", "CONSUL_GRPC_");
+  const ofGrpc = await findAuthorities(context);
   // The address of a socket cannot request TLS.
   if (scheme === "unix")
     return { address: { path: rest }, ...(ofGrpc === "" ? {} : { authorities: ofGrpc }) };
   const address = await resolveAddress(context, rest);
   if (scheme !== "https") return { address };
-  // The HTTP client ignores its flag for a plaintext address.
-  const authorities =
-    ofGrpc || (tls?.context?.ca ?? (await findAuthorities(context, "", "CONSUL_")));
+  const { ca = "", cert, key } = certificates;
+  const authorities = ofGrpc || ca;
   if (authorities === "") {
     throw new Failure(
       "gRPC with TLS needs the CA certificate: set -ca-file, or enable ports.grpc of the agent, which has no TLS",
     );
   }
-  const { cert, key } = tls?.context ?? {};
   // Schedulers call -bootstrap with their own key, and pass the output to the service.
   if (cert === undefined || key === undefined || flags.bool("bootstrap"))
     return { address, authorities };
@@ -74,14 +72,10 @@ async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string
   );
 }
 
-/** Reads the file or directory that the flags or variables with these prefixes name; "" if all are unset. */
-async function findAuthorities(
-  { flags, platform }: CommandContext,
-  flag: "" | "grpc-",
-  variable: string,
-): Promise<string> {
-  const file = flags.text(`${flag}ca-file`) || (platform.host.env(`${variable}CACERT`) ?? "");
-  const folder = flags.text(`${flag}ca-path`) || (platform.host.env(`${variable}CAPATH`) ?? "");
+/** Reads the file or directory that the flags or variables for gRPC name; "" if all are unset. */
+async function findAuthorities({ flags, platform }: CommandContext): Promise<string> {
+  const file = flags.text("grpc-ca-file") || (platform.host.env("CONSUL_GRPC_CACERT") ?? "");
+  const folder = flags.text("grpc-ca-path") || (platform.host.env("CONSUL_GRPC_CAPATH") ?? "");
   return file === "" && folder === "" ? "" : readAuthorities(file, folder, platform.disk);
 }
 

@@ -141,6 +141,31 @@ test("authorizes connections after a minute without servers", async () => {
   expect(await authorize("other")).toContain('"Authorized":false');
 });
 
+test("authorizes by the intentions that a client has read, before the cache is refreshed", async () => {
+  await using dc = await startDatacenter(
+    "cache { entry_fetch_rate = 0.01, entry_fetch_max_burst = 1 }",
+  );
+  const { TrustDomain } = JSON.parse((await dc.get("/v1/agent/connect/ca/roots")).body) as {
+    readonly TrustDomain: string;
+  };
+  const request = {
+    Target: "db",
+    ClientCertURI: `spiffe://${TrustDomain}/ns/default/dc/dc1/svc/web`,
+  };
+  const authorize = async () =>
+    (await dc.send("POST", "/v1/agent/connect/authorize", request)).body;
+  const set = (source: string, Action: string) =>
+    dc.root.send("PUT", `/v1/connect/intentions/exact?source=${source}&destination=db`, { Action });
+  await authorize();
+  // This change uses up the burst.
+  await set("other", "deny");
+  await dc.clock.run(1000);
+  await set("web", "deny");
+  expect(await authorize()).toContain('"Authorized":true');
+  await dc.get("/v1/connect/intentions/match?by=destination&name=db");
+  expect(await authorize()).toContain('"Authorized":false');
+});
+
 describe("dns_config.use_cache", () => {
   const NAMES = ["db.service.consul", "x.node.consul", "q.query.consul"];
 

@@ -136,6 +136,12 @@ export class AgentCache implements Disposable {
     return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
   }
 
+  /** Discards a result whose index is lower than one that a client has received by another query. */
+  discardOlder<M extends MethodName>(method: M, args: Methods[M]["args"], index: number): void {
+    const entry = this.#entries.get(queryOf(method, args).key);
+    if (entry !== undefined && indexOf(entry.last.reply) < index) this.#delete(entry);
+  }
+
   [Symbol.dispose](): void {
     this.#isClosed = true;
     for (const entry of this.#entries.values()) this.#delete(entry);

@@ -56,7 +56,6 @@ export { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
 export { followQuery } from "./follow-query.ts";
 export { LastReply } from "./last-reply.ts";
 export { filterByStatus } from "./methods/health.ts";
-export { decodedSizeOf } from "./decoded-size.ts";
 export { RpcPool } from "./rpc-pool.ts";
 export { RpcServer } from "./rpc-server.ts";
 export { sharingDelegate } from "./shared-queries.ts";

@@ -6,11 +6,11 @@ import { ZERO_KV_ENTRY, type DirEntry, type KvsRequest } from "../model/index.ts
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { DisposableScope, noLogger, type Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
+import { decodedSizeOf } from "./decoded-size.ts";
 import type { StreamEvents } from "./byte-stream.ts";
 import { outcomeOf } from "./call-failure.ts";
 import {
   ConnectionDispatcher,
-  decodedSizeOf,
   DEFAULT_QUERY,
   RpcPool,
   RpcServer,

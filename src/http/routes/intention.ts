@@ -122,6 +122,9 @@ function requireQueryParameter({ query }: HttpRequest, name: string): string {
   return value;
 }
 
+const authorizationQuery = (request: HttpRequest, Names: readonly string[]) =>
+  ({ ...DEFAULT_QUERY, Token: tokenOf(request), By: "destination", Names }) as const;
+
 async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   const By = requireQueryParameter(request, "by");
   if (By !== "source" && By !== "destination") {
@@ -132,6 +135,11 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   const query = { ...queryOptions(request), By, Names: names.map(parseServiceName) } as const;
   const { reply, cache } = await readCacheable(request, "Intention.Match", query);
   const { value, meta } = reply;
+  // Proxies authorize their callers again when this query returns, and the cache may get the change later.
+  if (By === "destination") {
+    const cached = authorizationQuery(request, query.Names);
+    request.context.cache.discardOlder("Intention.Match", cached, meta.Index);
+  }
   const found = names.map((name, i) => {
     const matches = value.Matches[i] ?? [];
     return [name, matches.length === 0 ? null : matches.map(withoutFallback)] as const;
@@ -164,8 +172,7 @@ async function authorize(request: HttpRequest): Promise<HttpResponse> {
   requireAccess(await callerOf(request), "service", Target, "write");
   const control = parseCacheControl(request.header("cache-control"));
   const { cache, agent } = request.context;
-  const Token = tokenOf(request);
-  const query = { ...DEFAULT_QUERY, Token, By: "destination", Names: [Target] } as const;
+  const query = authorizationQuery(request, [Target]);
   const { reply, ageMs } = await cache.read("Intention.Match", query, control);
   const roots = await agent.caRoots({ minIndex: 0, waitMs: 0 }, request.disconnectSignal);
   const known = { trustDomain: roots.value.TrustDomain, intentions: reply.value.Matches[0] ?? [] };

@@ -298,7 +298,8 @@ async function lookUp(
   dialing?: "tcp" | "udp",
   signal?: AbortSignal,
 ): Promise<Addresses> {
-  if (host.length > HOST_MAX_CHARS) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
+  const isInvalid = host === "" || host.length > HOST_MAX_CHARS;
+  if (isInvalid) throw lookupError(host, { code: "ENOTFOUND" }, dialing);
   if (process.getBuiltinModule("node:net").isIP(host) !== 0) return [host];
   try {
     return await resolveHost(host, signal);

@@ -129,11 +129,11 @@ describe("operator verify", () => {
     expect(await report()).toEqual([[], 0]);
   }, 120_000);
 
-  test("names a server that it cannot reach", async () => {
+  test.each(["follower", "leader"] as const)("names a %s that it cannot reach", async (role) => {
     await using dc = await startDatacenter("4");
-    dc.datacenter.crash(dc.follower);
+    dc.datacenter.crash(dc[role]);
     expect((await dc.verify()).filter(({ Status }) => Status !== "equal")).toMatchObject([
-      { Name: dc.follower.name, Status: "unknown", Error: expect.stringMatching(/./) },
+      { Name: dc[role].name, Status: "unknown", Error: expect.stringMatching(/./) },
     ]);
   });
 

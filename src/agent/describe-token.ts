@@ -28,6 +28,6 @@ export async function describeToken(
     if (error.code !== "request/forbidden") return { accessorID: "" };
     const keys = KEYS.filter(([slot]) => configured[slot] === secret).map(([, key]) => key);
     const name = keys.join(" and ") || "the token of the registration";
-    return { hint: `${name} is unknown or has expired: replace it` };
+    return { hint: `${name} is unknown or has expired: create or replace it` };
   }
 }

@@ -449,7 +449,7 @@ export const KEYS: readonly KeyRow[] = [
     "peering.enabled",
     "flag",
     false,
-    "it is Consul's default; every request for a peering or a peer is refused",
+    "cluster peering is not supported, and requests for it are refused",
   ),
   ignored("peering.test_allow_peer_registrations", "flag", INTERNAL),
   refused("performance.grpc_keepalive_interval", "duration", "30s", NO_KEEPALIVE),

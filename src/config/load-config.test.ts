@@ -253,7 +253,7 @@ test.each<[hcl: string, warnings: readonly string[]]>([
   [
     "peering { enabled = true }",
     [
-      `config key "peering.enabled" is known but has no effect in this version: it is Consul's default; every request for a peering or a peer is refused`,
+      `config key "peering.enabled" is known but has no effect in this version: cluster peering is not supported, and requests for it are refused`,
     ],
   ],
   ["peering { enabled = false }", []],

@@ -4,6 +4,7 @@ import { NO_BACKUPS, type Command } from "../model/index.ts";
 import {
   callAsNewClient,
   isForNewClients,
+  outcomeOf,
   type RpcPool,
   type CallOptions,
   type NewClientMethod,
@@ -111,12 +112,18 @@ export function createDelegate(
     replicatedPrefixes: config.replicate.filter(({ writable }) => !writable),
     replicationStates: () => later.routines.replications,
     backupStatus: () => later.backups?.status ?? NO_BACKUPS,
-    verifyReplicas: (Token) => {
+    verifyReplicas: async (Token) => {
       const leader = remoteLeader(base);
-      // The leader reports the result in autopilot's health.
-      return leader === undefined || runsConsul(lookup.byAddress(leader.address))
-        ? later.verifier.verify(Token)
-        : rpc.call(leader, "Operator.Verify", { Datacenter: datacenter, Token });
+      if (leader !== undefined && !runsConsul(lookup.byAddress(leader.address))) {
+        try {
+          // The leader reports the result in autopilot's health.
+          return await rpc.call(leader, "Operator.Verify", { Datacenter: datacenter, Token });
+        } catch (error) {
+          // If the leader has failed, this server compares the others.
+          if (outcomeOf(error) === undefined) throw error;
+        }
+      }
+      return later.verifier.verify(Token);
     },
     sessionTimers: { renew: (id) => later.leaderLoop.renewSession(id) },
     coordinates,

@@ -30,10 +30,11 @@ Usage: rollcall operator verify [options]
     const tables = (Tables ?? [])
       .filter(({ Records }) => Records > 0)
       .map(({ Name, Records, Hash }) => [Name, String(Records), Hash]);
+    const isAlone = Servers?.filter(({ Status }) => Status !== "unknown").length === 1;
     const servers = (Servers ?? []).map((server) => [
       server.Name,
       server.Status === "unknown" ? "-" : String(server.Index),
-      describe(server),
+      server.Status === "equal" && isAlone ? "not compared with any server" : describe(server),
     ]);
     context.stdout(`${formatTable([["Table", "Records", "Hash"], ...tables])}\n\n`);
     context.stdout(`${formatTable([["Server", "Index", "State"], ...servers])}\n`);

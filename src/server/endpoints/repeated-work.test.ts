@@ -29,14 +29,15 @@ test.each([
     "splits",
     {
       Kind: "service-splitter",
-      Splits: listOf(5000, (at) => ({ Namespace: `n${at}`, Weight: 0.02 })),
+      Splits: listOf(5000, (at) => ({ ServiceSubset: `k${at}`, Weight: 0.02 })),
     },
   ],
 ])("refuses thousands of %s that repeat a long name", async (what, entry) => {
-  const write = writeOf({ ...entry, Name: "x".repeat(8000) });
-  await expect(endpointsUnderTest().delegate.call("ConfigEntry.Apply", write)).rejects.toThrow(
-    `has too many ${what}`,
-  );
+  const { delegate } = endpointsUnderTest();
+  const write = (fields: object) =>
+    delegate.call("ConfigEntry.Apply", writeOf({ ...fields, Name: "x".repeat(8000) }));
+  await write({ Kind: "service-resolver", Subsets: mapOf(5000, () => ({})) });
+  await expect(write(entry)).rejects.toThrow(`has too many ${what}`);
 });
 
 test("compiles hundreds of routes to a resolver with thousands of subsets", async () => {

@@ -298,7 +298,12 @@ describe("a rotation", () => {
       ...rotation,
       Config: { PrivateKeyBits: 384, RootCertTTL: "9000h" },
     });
-    const root = readRoot(store.view().ca.roots().find(({ Active }) => Active)?.RootCert ?? "");
+    const root = readRoot(
+      store
+        .view()
+        .ca.roots()
+        .find(({ Active }) => Active)?.RootCert ?? "",
+    );
     expect(root.notAfterMs - root.notBeforeMs).toBe(9000 * 3_600_000);
   });
 

@@ -37,7 +37,9 @@ test.each([
   const write = (fields: object) =>
     delegate.call("ConfigEntry.Apply", writeOf({ ...fields, Name: "x".repeat(8000) }));
   await write({ Kind: "service-resolver", Subsets: mapOf(5000, () => ({})) });
-  await expect(write(entry)).rejects.toThrow(`has too many ${what}`);
+  await expect(write(entry)).rejects.toThrow(
+    what === "routes" ? "has too many routes" : "has more than 1000 nodes",
+  );
 });
 
 test("compiles hundreds of routes to a resolver with thousands of subsets", async () => {

@@ -41,8 +41,14 @@ beforeAll(async () => {
   fleet.start({ name: "consul", address: LEADER, implementation: "consul" }, ["-bootstrap"]);
   const spec = { name: "rollcall", address: FOLLOWER, implementation: "rollcall" } as const;
   const argv = [
-    ...["-server", "-node=rollcall", `-bind=${FOLLOWER}`, `-client=${FOLLOWER}`, SETTINGS],
-    ...[`-data-dir=${fleet.dataDirectory(spec)}`, `-retry-join=${LEADER}`, "-retry-interval=1s"],
+    "-server",
+    "-node=rollcall",
+    `-bind=${FOLLOWER}`,
+    `-client=${FOLLOWER}`,
+    SETTINGS,
+    `-data-dir=${fleet.dataDirectory(spec)}`,
+    `-retry-join=${LEADER}`,
+    "-retry-interval=1s",
   ];
   const platform = nodePlatform();
   const readConfig = () => loadConfig({ argv, platform });

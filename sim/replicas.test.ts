@@ -50,7 +50,15 @@ async function startDatacenter(seed: string) {
   const json = async <T>(agent: SimAgent, request: string): Promise<T> =>
     JSON.parse((await call(agent, request))?.body ?? "") as T;
   return {
-    ...{ datacenter, clock, leader, follower, other, client, send, call, json },
+    datacenter,
+    clock,
+    leader,
+    follower,
+    other,
+    client,
+    send,
+    call,
+    json,
     /** Changes a key on one server only. */
     corrupt(server: SimAgent, op: "set" | "delete", key: string) {
       const store = stores.get(server) as Store;
@@ -65,10 +73,10 @@ async function startDatacenter(seed: string) {
 describe("operator verify", () => {
   test("compares all servers at one index while clients write", async () => {
     await using dc = await startDatacenter("1");
-    let isWriting = true;
+    const writing = new AbortController();
     const write = async (agent: SimAgent): Promise<number> => {
       let count = 0;
-      for (; isWriting; count += 1) {
+      for (; !writing.signal.aborted; count += 1) {
         await dc.send(
           agent,
           `${count % 5 === 4 ? "DELETE" : "PUT"} /v1/kv/k${count % 7}?flags=${count}`,
@@ -84,7 +92,7 @@ describe("operator verify", () => {
       for (const { Index } of servers) indexes.add(Index);
     }
     expect(indexes.size).toBe(5);
-    isWriting = false;
+    writing.abort();
     expect(Math.min(...(await dc.clock.until(writers)))).toBeGreaterThan(5);
   });
 

@@ -12,7 +12,7 @@ const GRACE_MS = 200;
 
 export class AbandonedWrites {
   readonly #context: HttpContext;
-  /** Controllers of finished writes. Creating a signal takes a tenth of the time of a write. */
+  /** Controllers of finished writes, since Node creates a signal slowly. */
   readonly #unused: AbortController[] = [];
 
   constructor(context: HttpContext) {
@@ -26,19 +26,18 @@ export class AbandonedWrites {
       if (options?.signal !== undefined || routingOf(method) !== "leader") {
         return delegate.call(method, args, options);
       }
-      let controller: AbortController | undefined;
-      const { signal } = (controller = this.#unused.pop() ?? new AbortController());
+      const controller = this.#unused.pop() ?? new AbortController();
+      let isReusable = true;
       const grace = platform.clock.after(GRACE_MS, () => {
-        const slow = controller;
-        controller = undefined;
+        isReusable = false;
         exchange.abortWhenClientEnds();
-        exchange.onAborted(() => slow?.abort(new RollcallError("request/aborted")));
+        exchange.onAborted(() => controller.abort(new RollcallError("request/aborted")));
       });
       try {
-        return await delegate.call(method, args, { ...options, signal });
+        return await delegate.call(method, args, { signal: controller.signal });
       } finally {
         grace[Symbol.dispose]();
-        if (controller !== undefined) this.#unused.push(controller);
+        if (isReusable) this.#unused.push(controller);
       }
     };
     return { ...this.#context, delegate: { call } };

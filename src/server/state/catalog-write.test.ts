@@ -5,7 +5,6 @@ import { ZERO_CHECK_DEFINITION, type Command, type RegisterRequest } from "../..
 import { nodeInfos } from "./node-info.ts";
 import { OrderedMap } from "./ordered-map.ts";
 import { Store } from "./store.ts";
-import { Table } from "./table.ts";
 import { counted } from "./tables.ts";
 
 const ID_1 = "11111111-1111-4111-8111-111111111111";

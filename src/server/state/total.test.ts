@@ -9,6 +9,7 @@ import {
   type Command,
   type ConfigEntry,
   type ConfigEntryKind,
+  type OpaqueRecord,
   type TxnOp,
 } from "../../model/index.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
@@ -174,8 +175,8 @@ describe("a config entry from a Consul leader", () => {
     fields = {},
   ): string {
     const entry = { ...(zeroValue(CONFIG_ENTRIES[Kind]) as object), Kind, Name, ...fields };
-    const { body } = configEntryCommand(op, entry as ConfigEntry);
-    return apply(store, { type: "ConfigEntry", body: { ...body, Datacenter: "dc1" } } as Command);
+    const body = configEntryCommand(op, entry as ConfigEntry).body as OpaqueRecord;
+    return apply(store, { type: "ConfigEntry", body: { ...body, Datacenter: "dc1" } });
   }
   const splitTo = (Service: string, Weight = 100) => ({
     Weight,

@@ -78,8 +78,8 @@ function* pagesOf({ rowsFrom, contentOf }: ComparedTable, firstKey: string): Gen
 /** Returns "" for a zero value of Go. @param keepsEmpty for metadata, where a key with an empty value matters */
 function canonicalText(value: unknown, keepsEmpty = false): string {
   if (!value) return "";
-  if (typeof value === "string") return JSON.stringify(value);
-  if (typeof value !== "object") return String(value as number | bigint | boolean);
+  if (typeof value === "number" || typeof value === "bigint") return String(value);
+  if (typeof value !== "object") return JSON.stringify(value);
   if (value instanceof Uint8Array) {
     return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
   }

@@ -49,6 +49,7 @@ const UNSUPPORTED =
 
 const REFUSED: readonly RegExp[] = [
   rule("peering|service-virtual-ip", ".*"),
+  rule(UNSUPPORTED, ".*"),
   rule("", SCOPE),
   rule("/ui/", "peer"),
   rule("agent/connect/ca", DC),
@@ -61,9 +62,8 @@ const CACHED =
 const FILTERED =
   "agent/(checks|services|members)|catalog/(nodes|services|service/|connect/|node/|node-services)|/v1/health|/config/|intentions |ui/(nodes|services)";
 
-/** The first rule that matches applies. Consul, too, gives the same result with and without these, except in the first rule. */
+/** The first rule that matches applies. Consul, too, gives the same result with and without these. */
 const HARMLESS: readonly (readonly [rule: RegExp, reason: string])[] = [
-  [rule(UNSUPPORTED, `kind ${DC} ${TOKEN} ${READ}`), "the endpoint never returns a record"],
   [rule("(PUT|DELETE) /v1/kv|session/renew", `keys ${READ}`), "a write has no options of reads"],
   [rule("PUT /v1/snapshot", "stale"), "only the leader restores"],
   [rule("/status/", `${TOKEN} ${READ}`), "every server responds, to every caller"],
@@ -297,7 +297,7 @@ describe("in a cluster", { shuffle: false }, () => {
       const expected =
         findOperation(pair.operation) === undefined
           ? /^404/
-          : /^400.*(Invalid (query parameter|header|use)|own datacenter)|^500.*not supported/s;
+          : /^400.*(Invalid (query parameter|header|use)|own datacenter|endpoint is not supported)|^404.*not enabled|^500.*not supported/s;
       expect(response, titleOf(pair)).toMatch(expected);
     }
   });

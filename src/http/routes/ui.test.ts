@@ -46,7 +46,6 @@ test("summarizes services", async () => {
 test.each([
   ["/v1/internal/ui/node/", 400, "Missing node name"],
   ["/v1/internal/ui/node/ghost", 404, ""],
-  ["/v1/internal/ui/gateway-services-nodes/", 400, "Missing gateway name"],
   ["/v1/internal/ui/nodes?dc=zz", 500, "No path to datacenter"],
 ])("%s returns %i %j", async (path, status, body) => {
   await using server = await startTestServer({

@@ -55,7 +55,7 @@ const ServiceSummary = struct("ServiceSummary", {
 });
 type ServiceSummary = Static<typeof ServiceSummary>;
 const NODES = list(NodeInfo);
-export const SERVICE_SUMMARIES = list(ServiceSummary);
+const SERVICE_SUMMARIES = list(ServiceSummary);
 const EXTERNAL_SOURCE = "external-source";
 
 type Dump = { readonly Dump: readonly NodeInfo[] };

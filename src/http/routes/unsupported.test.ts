@@ -1,7 +1,7 @@
-/** The expected responses are from Consul 1.8.7 with ACLs and Connect disabled. */
+/** The responses of the first table are from Consul 1.8.7 with ACLs and Connect disabled. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { headerOf, startTestServer, type TestServer } from "../testkit.ts";
+import { startTestServer, type TestServer } from "../testkit.ts";
 
 let server: TestServer;
 beforeAll(async () => {
@@ -14,10 +14,6 @@ afterAll(() => server[Symbol.asyncDispose]());
 
 const STATE = "/v1/internal/federation-state";
 test.each<[string, string, number, string]>([
-  ["GET", `${STATE}s`, 200, "[]"],
-  ["GET", `${STATE}s/mesh-gateways`, 200, "{}"],
-  ["GET", `${STATE}/dc1`, 404, ""],
-  ["GET", `${STATE}/`, 400, "Bad request: Missing datacenter name"],
   ["PUT", `${STATE}s`, 405, "method PUT not allowed"],
   ["GET", "/v1/federation-states", 404, ""],
   ["GET", "/v1/discovery-chain/", 400, "Bad request: Missing chain name"],
@@ -27,8 +23,15 @@ test.each<[string, string, number, string]>([
   expect(await server.send({ method, path })).toMatchObject({ status, body });
 });
 
-test("lists of federation states have index headers", async () => {
-  const response = await server.send({ path: `${STATE}s` });
-  expect(headerOf(response, "X-Consul-Index")).toBe("1");
-  expect(headerOf(response, "X-Consul-Knownleader")).toBe("true");
+test.each([
+  `${STATE}s`,
+  `${STATE}s/mesh-gateways`,
+  `${STATE}/dc1`,
+  "/v1/internal/ui/gateway-services-nodes/edge",
+  "/v1/internal/ui/gateway-intentions/edge",
+  "/v1/internal/ui/service-topology/web",
+  "/v1/internal/ui/exported-services",
+])("refuses %s instead of returning an empty result", async (path) => {
+  const body = "This endpoint is not supported by Rollcall";
+  expect(await server.send({ path })).toMatchObject({ status: 400, body });
 });

@@ -83,7 +83,8 @@ describe("?cached", () => {
     for (const path of paths) before.set(path, (await dc.get(path)).body);
     expect(before.get(HEALTH)).toContain("10.9.0.1");
     dc.cut();
-    await dc.clock.run(90_000);
+    // The age starts when the agent notices the outage, within a minute.
+    await dc.clock.run(105_000);
     for (const path of paths) {
       const response = await dc.get(path);
       const { status, body } = response;

@@ -2,9 +2,17 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { eventually, http, LIKE_CONSUL_1_8, Program, ROLLCALL } from "./testkit.ts";
 
-export type Implementation = "rollcall" | "consul";
+/** The commands that start an agent. `consul` is Consul 1.8.7, and `rollcall` keeps the way back to it open. */
+const AGENT_COMMANDS = {
+  rollcall: [ROLLCALL, "agent", LIKE_CONSUL_1_8],
+  consul: ["consul", "agent"],
+  "rollcall-1.16": [ROLLCALL, "agent"],
+  "consul-1.16": [CONSUL_1_16 ?? "CONSUL_1_16 is not set", "agent"],
+} as const;
+export type Implementation = keyof typeof AGENT_COMMANDS;
 
 export interface ServerSpec {
   readonly name: string;
@@ -40,9 +48,7 @@ export class ServerFleet implements AsyncDisposable {
     const data = this.dataDirectory(spec);
     mkdirSync(data, { recursive: true });
     const program = new Program([
-      ...(spec.implementation === "rollcall"
-        ? [ROLLCALL, "agent", LIKE_CONSUL_1_8]
-        : ["consul", "agent"]),
+      ...AGENT_COMMANDS[spec.implementation],
       `-node=${spec.name}`,
       `-bind=${spec.address}`,
       `-client=${spec.address}`,

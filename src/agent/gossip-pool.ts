@@ -9,7 +9,7 @@ import { LAN_PROFILE, WAN_PROFILE, type GossipProfile } from "../gossip/index.ts
 import { startSerf, type Serf } from "../gossip/serf/index.ts";
 import type { Tags } from "../gossip/serf/wire/index.ts";
 import { regexMatcher } from "../model/filter/index.ts";
-import { CONSUL_VERSION, formatDuration, MILLISECOND, parseDuration } from "../model/index.ts";
+import { consulVersionOf, formatDuration, MILLISECOND, parseDuration } from "../model/index.ts";
 import type { Logger, Metrics, Platform } from "../platform/index.ts";
 import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../rpc/wire/index.ts";
 import { openKeyring } from "./keyring-file.ts";
@@ -157,7 +157,7 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
     Datacenter: config.datacenter,
     Segment: SEGMENT,
     NodeID: nodeId,
-    Build: `${CONSUL_VERSION}:`,
+    Build: `${consulVersionOf(config.http.apiCompatibility)}:`,
     Acls: config.acl.enabled ? "enabled" : "disabled",
   } as const;
   if (!config.server) return { ...clientTags(agent), ...reconnectTimeoutTag(config) };

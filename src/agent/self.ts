@@ -1,6 +1,6 @@
 /** The body of `/v1/agent/self`: identity, configuration and statistics of this agent. */
 import type { LoadedConfig, RuntimeConfig } from "../config/index.ts";
-import { CONSUL_VERSION, formatLastContact } from "../model/index.ts";
+import { consulVersionOf, formatLastContact } from "../model/index.ts";
 import { secondsTimestamp, type Platform } from "../platform/index.ts";
 import type { Consensus } from "../server/index.ts";
 import type { CertificateInfo } from "../tls/index.ts";
@@ -22,7 +22,7 @@ export function describeSelf(options: SelfOptions): Record<string, unknown> {
       NodeID: nodeId,
       Revision: "",
       Server: config.server,
-      Version: CONSUL_VERSION,
+      Version: consulVersionOf(config.http.apiCompatibility),
       ...(config.http.apiCompatibility === "current"
         ? {
             PrimaryDatacenter: config.primaryDatacenter,
@@ -31,7 +31,12 @@ export function describeSelf(options: SelfOptions): Record<string, unknown> {
           }
         : {}),
     },
-    DebugConfig: effectiveConfig({ config, debugConfig, nodeId, version: CONSUL_VERSION }),
+    DebugConfig: effectiveConfig({
+      config,
+      debugConfig,
+      nodeId,
+      version: consulVersionOf(config.http.apiCompatibility),
+    }),
     Coord: config.disableCoordinates ? null : pools.lan.coordinate(),
     Member: toApiMember(pools.lan.local),
     Stats: readStats(options),
@@ -82,7 +87,7 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
       checks: counts.checks,
       services: counts.services,
     }),
-    build: { prerelease: "", revision: "", version: CONSUL_VERSION },
+    build: { prerelease: "", revision: "", version: consulVersionOf(config.http.apiCompatibility) },
     ...(role.kind === "server"
       ? {
           consul: toStrings({

@@ -7,6 +7,7 @@ import type { OpaqueCommandType, OpaqueRecord } from "./opaque-record.ts";
 import { DirEntry, Session, type KvsOp } from "./kv.ts";
 import type { PreparedQueryRequest } from "./prepared-query.ts";
 import { int, list, struct, text, type Static } from "./schema.ts";
+import type { SystemMetadataRequest } from "./system-metadata.ts";
 import type { TxnRequest } from "./txn.ts";
 
 export type Command =
@@ -19,6 +20,7 @@ export type Command =
   | Readonly<{ type: "CoordinateBatchUpdate"; body: CoordinateBatch }>
   | Readonly<{ type: "PreparedQuery"; body: PreparedQueryRequest }>
   | Readonly<{ type: "Txn"; body: TxnRequest }>
+  | Readonly<{ type: "SystemMetadata"; body: SystemMetadataRequest }>
   | Readonly<{ type: "ExpireKeys"; body: ExpireKeysRequest }>
   | Readonly<{ type: OpaqueCommandType; body: OpaqueRecord }>;
 

@@ -50,6 +50,7 @@ export * from "./transparent-proxy.ts";
 export * from "./service-ports.ts";
 export * from "./sidecar.ts";
 export * from "./state-change.ts";
+export * from "./system-metadata.ts";
 export * from "./tagged-address.ts";
 export * from "./time.ts";
 export * from "./txn.ts";

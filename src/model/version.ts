@@ -1,4 +1,15 @@
 /** Rollcall's version. */
 export const VERSION = "0.1.0";
 /** The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata. */
-export const CONSUL_VERSION = "1.8.7";
+export const CONSUL_VERSION = "1.16.4";
+
+/** Returns the release that an agent reports. With `api_compatibility = "1.8"` it keeps the feature gates of its cluster closed. */
+export const consulVersionOf = (apiCompatibility: "1.8" | "current"): string =>
+  apiCompatibility === "1.8" ? "1.8.7" : CONSUL_VERSION;
+
+/** Compares versions of the form `1.16.4`. */
+export function isAtLeast(version: string, minimum: string): boolean {
+  const least = minimum.split(".").map(Number);
+  const differences = version.split(".").map((part, at) => Number(part) - (least[at] ?? 0));
+  return (differences.find((difference) => difference !== 0) ?? 0) >= 0;
+}

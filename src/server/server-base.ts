@@ -11,12 +11,14 @@ import {
 } from "../platform/index.ts";
 import type { Peer } from "../raft/index.ts";
 import {
+  knownServer,
   plaintextRpc,
   RpcPool,
   type Delegate,
   type EventFire,
   type KeyringRequest,
   type KeyringResponse,
+  type KnownServer,
   type RemoteServer,
   type RpcTls,
   type Snapshots,
@@ -31,6 +33,7 @@ import {
   forwardKeyringRequest,
   forwardToDatacenter,
 } from "./datacenter-router.ts";
+import { FeatureGates } from "./feature-gates.ts";
 import { LockFences } from "./endpoints/index.ts";
 import type { LeaderLoop } from "./leader/leader-loop.ts";
 import type { LeaderRoutines } from "./leader/leader-routines.ts";
@@ -130,6 +133,14 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
     datacenter,
     self,
     lookup,
+    gates: new FeatureGates({
+      store,
+      ownId: nodeId,
+      servers: () => lookup.all,
+      peerIds: () => later.consensus.members.map(({ id }) => id),
+      primaryServers: () =>
+        datacenter === primaryDatacenter ? undefined : serversOf(pool.wan, primaryDatacenter),
+    }),
     metrics,
     rules,
     store,
@@ -156,6 +167,14 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
     later,
   };
 }
+
+/** Returns the alive and failed servers of a datacenter. */
+const serversOf = (wan: ServerPool["wan"], datacenter: string): readonly KnownServer[] =>
+  wan
+    .members()
+    .filter(({ status }) => status === "alive" || status === "failed")
+    .flatMap((member) => knownServer(member) ?? [])
+    .filter((server) => server.datacenter === datacenter);
 
 export type Wan = ReturnType<typeof connectDatacenters>;
 

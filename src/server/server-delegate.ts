@@ -29,7 +29,8 @@ import { CoordinateBatches } from "./leader/coordinate-batches.ts";
 import { limitRequests } from "./request-limits.ts";
 import { secondaryDelegate } from "./primary-datacenter.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
-import { noLeaderText, runsConsul } from "./server-lookup.ts";
+import { runsConsul } from "./feature-gates.ts";
+import { noLeaderText } from "./server-lookup.ts";
 import { withAppliedPermissions } from "./token-catch-up.ts";
 
 export interface Apply {
@@ -128,7 +129,7 @@ export function createDelegate(
     sessionTimers: { renew: (id) => later.leaderLoop.renewSession(id) },
     coordinates,
     lockDelayMs,
-    consulServer: () => consulServerOf(base),
+    gates: base.gates,
     hasVirtualIps: config.http.apiCompatibility === "current",
     defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: base.lockFences,
@@ -180,16 +181,11 @@ export function createDelegate(
   return later.delegate;
 }
 
-/** Returns the name of a server of this datacenter that runs Consul; undefined if there is none. */
-const consulServerOf = ({ lookup, self }: Base): string | undefined =>
-  lookup.all.find((server) => server.id !== self.id && runsConsul(server))?.name;
-
 /** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */
 export async function bootstrapConfigEntries(base: Base, { apply }: Apply): Promise<void> {
   const { bootstrapEntries, datacenter, primaryDatacenter } = base.currentConfig();
   if (datacenter !== primaryDatacenter) return;
-  const consulServer = (): string | undefined => consulServerOf(base);
-  await createBootstrapEntries({ ...base, apply, consulServer }, bootstrapEntries);
+  await createBootstrapEntries({ ...base, apply }, bootstrapEntries);
 }
 
 /** Forwards the call of a new client agent: as in Consul, the leader accepts it only on a connection for such agents. */

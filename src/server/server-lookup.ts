@@ -133,7 +133,3 @@ export function noLeaderText(
   return `${NO_LEADER}: ${quorum}; missing: ${names.toSorted().join(", ")}`;
 }
 const NO_LEADER = "No cluster leader";
-
-/** Returns false for an unknown server. */
-export const runsConsul = (server: KnownServer | undefined): boolean =>
-  server !== undefined && server.tags.Features["pv"] === undefined;

@@ -136,6 +136,7 @@ const FSM_METRICS: {
   ConnectCA: ["fsm.ca"],
   ConnectCALeaf: ["fsm.ca.leaf"],
   ConfigEntry: ["fsm.config_entry"],
+  SystemMetadata: ["fsm.system_metadata"],
   FederationState: ["fsm.federation_state"],
 };
 const NO_LABELS: Labels = [];

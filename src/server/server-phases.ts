@@ -19,7 +19,7 @@ import type { RaftStorage } from "./raft-storage.ts";
 import { listenRpc, type RpcPort } from "./rpc-port.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
 import { bootstrapConfigEntries, type Apply } from "./server-delegate.ts";
-import { runsConsul } from "./server-lookup.ts";
+import { runsConsul, supportsPreVote } from "./feature-gates.ts";
 import { timeCommands, timeTransport } from "./server-metrics.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "./snapshots.ts";
 import { Verifier } from "./verify/index.ts";
@@ -115,7 +115,7 @@ export function startRaft(
     },
     settings: config.raft,
     addressOf: (id, configured) => lookup.addressOf(id, configured),
-    supportsPreVote: (id) => lookup.byId(id)?.tags.Features["pv"] !== undefined,
+    supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
     onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
   });
 }
@@ -212,6 +212,7 @@ export function createLeaderLoop(
     store,
     consensus,
     lookup,
+    gates: base.gates,
     pool,
     rpc,
     delegate,

@@ -16,7 +16,7 @@ const ownMember: PoolMember = {
     port: "8300",
     vsn: "2",
     raft_vsn: "3",
-    build: "1.8.7:",
+    build: "1.16.4:",
   },
   status: "alive",
   protocol: { current: 2, min: 1, max: 5 },

@@ -52,7 +52,7 @@ const indexOf = (kind: string): ((indexes: IndexView) => number) =>
     : RESULT.index;
 
 type Op = Methods["ConfigEntry.Apply"]["args"]["Op"] | "delete";
-type WriteContext = Pick<EndpointContext, "apply" | "consulServer" | "platform" | "store">;
+type WriteContext = Pick<EndpointContext, "apply" | "gates" | "platform" | "store">;
 
 /**
  * Validates and writes an entry, after all earlier writes: otherwise, two changes that are valid by themselves could contradict each
@@ -132,9 +132,9 @@ async function requireValidChange(
 }
 
 /** @throws {RollcallError} `request/refused` if a server of Consul 1.8 would stop, or drop a part of the entry */
-function requireKnownToAll({ consulServer }: WriteContext, entry: ConfigEntry | undefined): void {
+function requireKnownToAll({ gates }: WriteContext, entry: ConfigEntry | undefined): void {
   const field = entry && laterFieldOf(entry);
-  const server = field === undefined ? undefined : consulServer();
+  const server = field === undefined ? undefined : gates.blockerOf("config entries of Consul 1.16");
   if (server === undefined) return;
   throw refused(`The server ${server} runs Consul 1.8, which does not know ${field}`);
 }

@@ -29,6 +29,7 @@ import type {
 import type { PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
 import type { Logins } from "../login/index.ts";
+import type { Gates } from "../feature-gates.ts";
 import type { ApplyResult, Store } from "../state/index.ts";
 import type { AgentTasks } from "./agent-tasks.ts";
 import type { LockFences } from "./lock-fences.ts";
@@ -66,8 +67,7 @@ export interface EndpointContext {
   readonly changesAfter: (index: number) => RecentChanges;
   /** The last versions of a key, latest first; undefined if none are kept. */
   readonly keyVersions: (key: string) => readonly KeyVersion[] | undefined;
-  /** Returns the name of a server that runs Consul; undefined if all run Rollcall. Consul stores no later fields, and does not expire keys. */
-  readonly consulServer: () => string | undefined;
+  readonly gates: Gates;
   /** Whether services of the mesh get virtual IPs. Consul 1.8 has none. */
   readonly hasVirtualIps: boolean;
   /** "": the default policy of ACLs applies. */

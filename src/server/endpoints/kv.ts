@@ -95,7 +95,7 @@ export const kvHandlers: Handlers<"KVS"> = {
   "KVS.ApplyExpiring": async (context, { Op, DirEnt: given, TtlMs }) => {
     checkWrite(context, Op, given);
     if (TtlMs <= 0 || (Op !== "set" && Op !== "cas")) throw refused("Invalid ttl");
-    const other = context.consulServer();
+    const other = context.gates.blockerOf("key TTL");
     if (other !== undefined) {
       throw refused(`Keys cannot have a TTL while the server ${other} runs Consul`);
     }

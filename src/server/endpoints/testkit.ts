@@ -35,6 +35,7 @@ export interface EndpointsUnderTest {
   apply(command: Command): ApplyResult;
   /** The other servers of the cluster, and the time until they have stored a command. */
   readonly others: {
+    /** The name of a server that keeps all gates closed. */
     consulServer: string | undefined;
     commitMs: number;
     /** Runs prepared queries in a second datacenter. */
@@ -106,7 +107,10 @@ export function endpointsUnderTest(
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),
     },
     lockDelayMs,
-    consulServer: () => others.consulServer,
+    gates: {
+      isOpen: () => others.consulServer === undefined,
+      blockerOf: () => others.consulServer,
+    },
     hasVirtualIps: true,
     defaultIntentionPolicy: "",
     lockFences,

@@ -23,6 +23,7 @@ import { missingVirtualIps, type CaContext } from "../endpoints/index.ts";
 import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
+import type { FeatureGates } from "../feature-gates.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { toReplicationCommand, KvReplicator } from "./kv-replicator.ts";
 import { maintainGatewayIps } from "./maintain-gateway-ips.ts";
@@ -44,6 +45,7 @@ export interface LeaderRoutinesOptions {
   readonly store: Store;
   readonly consensus: Consensus;
   readonly lookup: ServerLookup;
+  readonly gates: FeatureGates;
   readonly pool: Pick<ServerPool, "members" | "forceLeave">;
   readonly rpc: Pick<RpcPool, "call">;
   /** Handles calls for all datacenters. */
@@ -82,7 +84,7 @@ export class LeaderRoutines {
     this.#startMeshReplicator(scope);
     const { ca, config, platform, logger, store, apply } = this.#options;
     const { datacenter } = config;
-    const canUseRanges = (): boolean => this.#isWithoutConsul();
+    const canUseRanges = (): boolean => this.#options.gates.isOpen("key TTL");
     const { clock } = platform;
     scope.use(new KeyExpiry({ clock, logger, store, datacenter, apply, canUseRanges }));
     // A development agent, and a server that has the CA by default, create it at its first use: they start faster.
@@ -108,14 +110,6 @@ export class LeaderRoutines {
         error: messageOf(error),
       });
     }
-  }
-
-  /** Returns false if any server in the Raft configuration runs Consul, or has failed: it may run Consul too. */
-  #isWithoutConsul(): boolean {
-    const { consensus, lookup, nodeId } = this.#options;
-    return consensus.members.every(
-      ({ id }) => id === nodeId || lookup.byId(id)?.tags.Features["pv"] !== undefined,
-    );
   }
 
   #startAclRoutines(scope: DisposableScope): void {
@@ -195,6 +189,7 @@ export class LeaderRoutines {
         consensus,
         ownId,
         servers: () => lookup.all,
+        featureMissingOn: (server) => this.#options.gates.featureMissingOn(server),
       }),
     );
     return new MemberReconciler({

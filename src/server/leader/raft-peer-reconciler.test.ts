@@ -30,6 +30,7 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
     logger: noLogger,
     consensus: consensus as Consensus,
     ownId: "own",
+    featureMissingOn: () => undefined,
     servers: () => [server("own", "a"), ...pool],
   });
   await reconciler.reconcile({ ...server("x", "b", "left"), name: "old" });
@@ -59,6 +60,7 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
     logger: noLogger,
     consensus: consensus as Consensus,
     ownId: "own",
+    featureMissingOn: () => undefined,
     servers: () => [server("own", "a"), ...pool, added],
   });
   await reconciler.reconcile(added);

@@ -21,6 +21,8 @@ export interface RaftPeerReconcilerOptions {
   readonly ownId: string;
   /** All servers of the LAN pool that have not left. */
   readonly servers: () => readonly KnownServer[];
+  /** Returns a feature of the state that the server does not know. */
+  readonly featureMissingOn: (server: KnownServer) => string | undefined;
 }
 
 export class RaftPeerReconciler implements Disposable {
@@ -66,8 +68,16 @@ export class RaftPeerReconciler implements Disposable {
     return this.#work;
   }
 
-  async #add({ name, id, address, tags }: KnownServer): Promise<void> {
-    const { consensus, logger, servers } = this.#options;
+  async #add(server: KnownServer): Promise<void> {
+    const { name, id, address, tags } = server;
+    const { consensus, logger, servers, featureMissingOn } = this.#options;
+    const feature = featureMissingOn(server);
+    if (feature !== undefined) {
+      const text =
+        "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it.";
+      logger.error(text, { name, version: tags.Version, feature });
+      return;
+    }
     if (tags.Bootstrap && this.#isSecondBootstrap(id)) return;
     for (const other of consensus.members) {
       if (other.address !== address) continue;

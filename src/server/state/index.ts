@@ -30,3 +30,4 @@ export type { ServiceRecord, Tables } from "./tables.ts";
 export { missingRecordText } from "./txn-write.ts";
 export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
 export type { ApplyEffects, LockDelay, RecordChange } from "./write-tx.ts";
+export { systemMetadataCommand } from "./system-metadata-write.ts";

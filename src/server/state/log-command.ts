@@ -20,6 +20,7 @@ import {
   PreparedQueryRequest,
   RegisterRequest,
   SessionRequest,
+  SystemMetadataRequest,
   TombstoneRequest,
   TxnRequest,
   type Codec,
@@ -69,6 +70,7 @@ const KINDS: { readonly [T in Command["type"]]: Kind } = {
   ACLAuthMethodSet: kind(27, OPAQUE_RECORD),
   ACLAuthMethodDelete: kind(28, OPAQUE_RECORD),
   FederationState: kind(30, OPAQUE_RECORD),
+  SystemMetadata: kind(31, msgpackCodec(SystemMetadataRequest)),
   ExpireKeys: kind(120, msgpackCodec(ExpireKeysRequest)),
 };
 

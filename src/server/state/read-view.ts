@@ -369,6 +369,16 @@ export class ReadView extends IndexView {
     });
   }
 
+  /** @param key one of `SYSTEM_METADATA` */
+  systemMetadata(key: string): string | undefined {
+    this.#dependencies.add(dependency.row(indexRow.systemMetadata));
+    return this.#tables.systemMetadata.get(key)?.Value || undefined;
+  }
+  hasSystemMetadata(): boolean {
+    this.#dependencies.add(dependency.row(indexRow.systemMetadata));
+    return this.#tables.systemMetadata.size > 0;
+  }
+
   autopilot(): AutopilotConfig | undefined {
     this.#dependencies.add(dependency.row(indexRow.autopilot));
     return this.#tables.autopilot.get(AUTOPILOT_KEY);

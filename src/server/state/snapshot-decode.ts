@@ -164,6 +164,10 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
   [RECORD_TYPE.query, tableReader(CODEC.query, "preparedQueries", indexRow.preparedQueries)],
   [RECORD_TYPE.autopilot, tableReader(CODEC.autopilot, "autopilot", indexRow.autopilot)],
   [
+    RECORD_TYPE.systemMetadata,
+    tableReader(CODEC.systemMetadata, "systemMetadata", indexRow.systemMetadata),
+  ],
+  [
     RECORD_TYPE.legacyAcl,
     (from, { tables }) => {
       const token = tokenOfLegacy(OPAQUE_RECORD.read(from));

@@ -13,6 +13,7 @@ import {
   RegisterRequest,
   Session,
   struct,
+  SystemMetadataEntry,
   text,
   type Node,
   type OpaqueRecord,
@@ -39,6 +40,7 @@ export const RECORD_TYPE = {
   configEntry: 22,
   chunks: 29,
   federationState: 30,
+  systemMetadata: 31,
 } as const;
 
 /** Type bytes of the opaque tables. Consul writes the first group before the KV entries, the second after Autopilot. */
@@ -65,6 +67,7 @@ export const CODEC = {
   coordinates: msgpackCodec(CoordinateBatch),
   query: msgpackCodec(PreparedQuery),
   autopilot: msgpackCodec(AutopilotConfig),
+  systemMetadata: msgpackCodec(SystemMetadataEntry),
 };
 
 /** A slice ends with the record that reaches one of these limits. */
@@ -141,6 +144,9 @@ function* recordsOf({ tables, chunks }: SnapshotContent): Generator<WriteRecord>
   for (const [, State] of tables.opaque.federationStates.rows.entries()) {
     const request: OpaqueRecord = { Datacenter: "", Op: "upsert", State, Token: "" };
     yield record(RECORD_TYPE.federationState, OPAQUE_RECORD, request);
+  }
+  for (const [, entry] of tables.systemMetadata.rows.entries()) {
+    yield record(RECORD_TYPE.systemMetadata, CODEC.systemMetadata, entry);
   }
   for (const [Key, Value] of tables.indexes.entries()) {
     // Consul's snapshots omit this row: a restore derives it from the Autopilot configuration.

@@ -21,14 +21,17 @@ import type {
   TxnResponse,
 } from "../../model/index.ts";
 import * as acl from "./acl-write.ts";
+import { applyConnectCa, applyConnectCaLeaf } from "./ca-write.ts";
 import { applyCoordinates, deregister, register } from "./catalog-write.ts";
-import * as connect from "./connect-write.ts";
+import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
+import { applyIntention } from "./intention-write.ts";
 import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
 import { applyPreparedQuery } from "./prepared-query-write.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache } from "./result-cache.ts";
 import { updateSessionChecks } from "./session-checks.ts";
 import { applySession } from "./session-write.ts";
+import { applySystemMetadata } from "./system-metadata-write.ts";
 import { AUTOPILOT_KEY, cloneTables, emptyTables, indexRow, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./value-arena.ts";
@@ -211,11 +214,11 @@ const OPAQUE_COMMANDS: Readonly<
   ACLBindingRuleDelete: acl.applyBindingRuleDelete,
   ACLAuthMethodSet: acl.applyAuthMethodSet,
   ACLAuthMethodDelete: acl.applyAuthMethodDelete,
-  Intention: connect.applyIntention,
-  ConnectCA: connect.applyConnectCa,
-  ConnectCALeaf: connect.applyConnectCaLeaf,
-  ConfigEntry: connect.applyConfigEntry,
-  FederationState: connect.applyFederationState,
+  Intention: applyIntention,
+  ConnectCA: applyConnectCa,
+  ConnectCALeaf: applyConnectCaLeaf,
+  ConfigEntry: applyConfigEntry,
+  FederationState: applyFederationState,
 };
 
 const isOpaque = (command: Command): command is OpaqueCommand =>
@@ -247,6 +250,8 @@ function run(tx: WriteTx, command: Command): ApplyValue {
       return null;
     case "Txn":
       return applyTxn(tx, command.body.Ops ?? []);
+    case "SystemMetadata":
+      return applySystemMetadata(tx, command.body);
     case "ExpireKeys":
       expireKeys(tx, command.body);
       return null;

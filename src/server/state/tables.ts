@@ -13,6 +13,7 @@ import {
   type NodeService,
   type PreparedQuery,
   type Session,
+  type SystemMetadataEntry,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
 import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
@@ -139,6 +140,8 @@ const coordinateTable = (): Table<NodeCoordinate> =>
 export const AUTOPILOT_KEY = "autopilot";
 const autopilotTable = (): Table<AutopilotConfig> =>
   new Table({ key: () => AUTOPILOT_KEY, indexes: {} });
+const systemMetadataTable = (): Table<SystemMetadataEntry> =>
+  new Table({ key: ({ Key }) => foldCase(Key), indexes: {} });
 /** `byPrefix` has only the templates. */
 const queryTable = (): Table<PreparedQuery, "byName" | "byPrefix" | "bySession"> =>
   new Table({
@@ -184,6 +187,7 @@ export const indexRow = {
   aclBindingRules: "acl-binding-rules",
   aclAuthMethods: "acl-auth-methods",
   preparedQueries: "prepared-queries",
+  systemMetadata: "system-metadata",
   extinction: "service_last_extinction",
   service: (name: string): string => `service.${foldCase(name)}`,
   serviceKind: (kind: string): string => `service_kind.${kind === "" ? "typical" : kind}`,
@@ -199,6 +203,7 @@ export interface Tables {
   readonly preparedQueries: ReturnType<typeof queryTable>;
   readonly coordinates: ReturnType<typeof coordinateTable>;
   readonly autopilot: ReturnType<typeof autopilotTable>;
+  readonly systemMetadata: ReturnType<typeof systemMetadataTable>;
   readonly opaque: OpaqueTables;
   /** Consul's index table: the index of the last change by the name of the row (`indexRow`). */
   readonly indexes: OrderedMap<number>;
@@ -215,6 +220,7 @@ export function emptyTables(): Tables {
     preparedQueries: queryTable(),
     coordinates: coordinateTable(),
     autopilot: autopilotTable(),
+    systemMetadata: systemMetadataTable(),
     opaque: emptyOpaqueTables(),
     indexes: new OrderedMap(),
   };
@@ -232,6 +238,7 @@ export function cloneTables(tables: Tables): Tables {
     preparedQueries: tables.preparedQueries.clone(),
     coordinates: tables.coordinates.clone(),
     autopilot: tables.autopilot.clone(),
+    systemMetadata: tables.systemMetadata.clone(),
     opaque: cloneOpaqueTables(tables.opaque),
     indexes: tables.indexes.clone(),
   };

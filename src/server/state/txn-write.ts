@@ -29,7 +29,7 @@ import {
   putNode,
   putService,
 } from "./catalog-write.ts";
-import { applyIntention } from "./connect-write.ts";
+import { applyIntention } from "./intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv-write.ts";
 import { deleteSession } from "./session-write.ts";

@@ -1,0 +1,27 @@
+/** System metadata: the marks by which servers record the features that their cluster uses. */
+import { int, pointer, struct, text, type Static } from "./schema.ts";
+
+export const SYSTEM_METADATA = {
+  /** `config-entry` once intentions are `service-intentions` entries. */
+  intentionFormat: "intention-format",
+  virtualIps: "virtual-ips",
+  gatewayVirtualIps: "virtual-ips-term-gateway",
+  /** A secret that the servers of this datacenter accept as a management token. */
+  managementToken: "server-management-token",
+} as const;
+
+export const SystemMetadataEntry = struct("SystemMetadataEntry", {
+  Key: text(),
+  Value: text(),
+  CreateIndex: int(),
+  ModifyIndex: int(),
+});
+export type SystemMetadataEntry = Static<typeof SystemMetadataEntry>;
+
+/** Body of log command 31. */
+export const SystemMetadataRequest = struct(
+  "SystemMetadataRequest",
+  { Datacenter: text(), Op: text<"upsert" | "delete">(), Entry: pointer(SystemMetadataEntry) },
+  { Token: text() },
+);
+export type SystemMetadataRequest = Static<typeof SystemMetadataRequest>;

@@ -1,0 +1,108 @@
+/**
+ * Feature gates: what the servers of a cluster may use, given the versions and feature tags of all of them. No other file of the
+ * server reads these tags.
+ *
+ * To add a gate, add a row. A gate with `openedBy` stays open once the state has that mark, as in Consul.
+ */
+import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
+import type { KnownServer } from "../rpc/index.ts";
+import type { ReadView, Store } from "./state/index.ts";
+
+type ServerTags = KnownServer["tags"];
+
+interface Gate {
+  readonly isMetBy: (server: ServerTags) => boolean;
+  /** The servers of the primary datacenter must meet it too. */
+  readonly includesPrimary?: boolean;
+  /** Returns whether the state has records that need the feature. */
+  readonly openedBy?: (view: ReadView) => boolean;
+}
+
+const since =
+  (version: string) =>
+  ({ Version }: ServerTags): boolean =>
+    isAtLeast(Version, version);
+const hasKey =
+  (key: string) =>
+  (view: ReadView): boolean =>
+    view.systemMetadata(key) !== undefined;
+const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
+
+const GATES = {
+  /** Consul has no such gate. Consul 1.8 stops at a log command or snapshot record of type 31. */
+  "system metadata": { isMetBy: since("1.9.0"), openedBy: (view) => view.hasSystemMetadata() },
+  "virtual IPs": { isMetBy: since("1.11.0"), openedBy: hasKey(SYSTEM_METADATA.virtualIps) },
+  "virtual IPs of terminating gateways": {
+    isMetBy: since("1.11.2"),
+    openedBy: hasKey(SYSTEM_METADATA.gatewayVirtualIps),
+  },
+  /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
+  "config entries of Consul 1.16": { isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags) },
+  /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
+  "key TTL": { isMetBy: isRollcall },
+} as const satisfies Readonly<Record<string, Gate>>;
+
+export type GateName = keyof typeof GATES;
+
+export interface Gates {
+  isOpen(name: GateName): boolean;
+  /** Returns the name of a server that keeps the gate closed; undefined if the gate is open. */
+  blockerOf(name: GateName): string | undefined;
+}
+
+export interface FeatureGatesOptions {
+  readonly store: Pick<Store, "view">;
+  readonly ownId: string;
+  /** The alive and failed servers of this datacenter, including this one. */
+  readonly servers: () => readonly KnownServer[];
+  /** The IDs of the Raft configuration. A server that gossip does not know may have any version. */
+  readonly peerIds: () => readonly string[];
+  /** The alive and failed servers of the primary datacenter; undefined if this is the primary one. */
+  readonly primaryServers: () => readonly KnownServer[] | undefined;
+}
+
+export class FeatureGates implements Gates {
+  readonly #options: FeatureGatesOptions;
+
+  constructor(options: FeatureGatesOptions) {
+    this.#options = options;
+  }
+
+  isOpen(name: GateName): boolean {
+    return this.blockerOf(name) === undefined;
+  }
+
+  blockerOf(name: GateName): string | undefined {
+    const { store, ownId, servers, peerIds, primaryServers } = this.#options;
+    const gate: Gate = GATES[name];
+    if (gate.openedBy?.(store.view()) === true) return undefined;
+    const primary = gate.includesPrimary === true ? primaryServers() : undefined;
+    if (primary?.length === 0) return "of the primary datacenter";
+    const known = servers();
+    // A development agent does not advertise pre-votes.
+    const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
+      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
+    return (
+      [...known, ...(primary ?? [])].find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
+      [ownId, ...peerIds()].find((id) => !known.some((server) => server.id === id))
+    );
+  }
+
+  /** Returns a feature of the state at which this server would stop, or diverge. Rollcall refuses such records by itself. */
+  featureMissingOn({ tags }: KnownServer): GateName | undefined {
+    if (isRollcall(tags)) return undefined;
+    const view = this.#options.store.view();
+    return (Object.keys(GATES) as GateName[]).find((name) => {
+      const gate: Gate = GATES[name];
+      return gate.openedBy?.(view) === true && !gate.isMetBy(tags);
+    });
+  }
+}
+
+/** Returns false for an unknown server. */
+export const runsConsul = (server: KnownServer | undefined): boolean =>
+  server !== undefined && !isRollcall(server.tags);
+
+/** Consul 1.16 closes a connection that carries a pre-vote, and later versions have no tag for it. */
+export const supportsPreVote = (server: KnownServer | undefined): boolean =>
+  server !== undefined && isRollcall(server.tags);

@@ -1,0 +1,34 @@
+/** Log command 31 SystemMetadata (Consul: agent/consul/state/system_metadata.go). */
+import { refused } from "../../errors/index.ts";
+import type { Command, SystemMetadataRequest } from "../../model/index.ts";
+import { foldCase } from "./keys.ts";
+import { indexRow } from "./tables.ts";
+import type { WriteTx } from "./write-tx.ts";
+
+/** Returns the command that sets a key. Propose it only while the gate "system metadata" is open. */
+export const systemMetadataCommand = (Key: string, Value: string): Command => ({
+  type: "SystemMetadata",
+  body: { Datacenter: "", Op: "upsert", Entry: { Key, Value, CreateIndex: 0, ModifyIndex: 0 } },
+});
+
+/** @returns true for an upsert, null for a delete */
+export function applySystemMetadata(tx: WriteTx, request: SystemMetadataRequest): true | null {
+  const { Key = "", Value = "" } = request.Entry ?? {};
+  const op: string = request.Op;
+  if (op === "upsert") {
+    putSystemMetadata(tx, Key, Value);
+    return true;
+  }
+  if (op !== "delete") throw refused(`invalid system metadata operation type: ${op}`);
+  const removed = tx.remove(tx.tables.systemMetadata, foldCase(Key));
+  if (removed !== undefined) tx.bump(indexRow.systemMetadata);
+  return null;
+}
+
+export function putSystemMetadata(tx: WriteTx, Key: string, Value: string): void {
+  if (Key === "") throw refused("missing key on system metadata");
+  const table = tx.tables.systemMetadata;
+  const CreateIndex = table.get(foldCase(Key))?.CreateIndex ?? tx.index;
+  tx.put(table, { Key, Value, CreateIndex, ModifyIndex: tx.index });
+  tx.bump(indexRow.systemMetadata);
+}

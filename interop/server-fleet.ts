@@ -12,12 +12,12 @@ const AGENT_COMMANDS = {
   "rollcall-1.16": [ROLLCALL, "agent"],
   "consul-1.16": [CONSUL_1_16 ?? "CONSUL_1_16 is not set", "agent"],
 } as const;
-export type Implementation = keyof typeof AGENT_COMMANDS;
+export type Implementation = "rollcall" | "consul";
 
 export interface ServerSpec {
   readonly name: string;
   readonly address: string;
-  readonly implementation: Implementation;
+  readonly implementation: keyof typeof AGENT_COMMANDS;
 }
 
 /** The running agents by name. An agent keeps its data directory across restarts. */

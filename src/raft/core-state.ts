@@ -94,6 +94,8 @@ export interface Progress {
   unansweredSince: number;
   /** Consecutive failures. */
   failures: number;
+  /** Consecutive rejections because the logs do not match. */
+  mismatches: number;
   retryAt: number;
   /** Index of the entry that removed it. Replication ends once the server knows that. */
   removedBy: Index | undefined;

@@ -54,8 +54,9 @@ export function onSendFailed(core: CoreState, to: ServerId, sent: SentRequest): 
   if (sent.kind === "append" && peer.mode === "snapshot") return;
   // If several requests were in flight, only the first failure counts.
   const isFirstFailure = peer.mode !== "probe" || peer.inflight === 0;
+  // A probe is repeated. Its follower may have no known match yet, and does not need the whole log for that reason.
+  if (peer.mode === "pipeline") peer.nextIndex = peer.matchIndex + 1;
   peer.mode = "probe";
-  peer.nextIndex = peer.matchIndex + 1;
   peer.sentCommit = 0;
   if (isFirstFailure) backOff(core, peer);
   deleteIfRemoved(core, to, peer);
@@ -111,6 +112,7 @@ function acceptResponse(
 
 function onMatch(core: CoreState, id: ServerId, peer: Progress, lastIndex: number): void {
   peer.failures = 0;
+  peer.mismatches = 0;
   if (lastIndex > peer.matchIndex) peer.matchIndex = lastIndex;
   peer.nextIndex = Math.max(peer.nextIndex, peer.matchIndex + 1);
   if (peer.mode === "probe") peer.mode = "pipeline";
@@ -138,6 +140,14 @@ function onMismatch(
   peer.mode = "probe";
   peer.sentCommit = 0;
   peer.failures += 1;
+  peer.mismatches += 1;
+  const isAcknowledged = sent.previousIndex <= peer.matchIndex;
+  if (conflict === undefined && isAcknowledged && lastIndex > sent.previousIndex) {
+    // hashicorp/raft cannot compare the last entry of its snapshot once it has later ones. Try its last entry, once.
+    peer.nextIndex = Math.min(lastIndex, core.log.lastIndex) + 1;
+    peer.matchIndex = 0;
+    return;
+  }
   let next = Math.min(sent.previousIndex, lastIndex + 1);
   if (conflict !== undefined) {
     // Skip all entries of the conflicting term at once (paper §5.3).
@@ -145,8 +155,12 @@ function onMismatch(
     const hasTerm = lastOfTerm !== undefined && lastOfTerm >= conflict.firstIndex;
     next = Math.min(next, hasTerm ? lastOfTerm + 1 : conflict.firstIndex);
   } else if (lastIndex >= sent.previousIndex) {
-    // hashicorp/raft does not report the conflict: go back by 1, 2, 4, … entries.
-    next = Math.min(next, sent.previousIndex + 1 - 2 ** Math.min(peer.failures - 1, 20));
+    // hashicorp/raft does not report the conflict: go back by 1, 2, 4, … entries. The oldest entry is tried before a
+    // snapshot: with its write-ahead log, a follower that installs one also deletes the entries after it.
+    const { log } = core;
+    const oldest = log.firstIndex + (log.termAt(log.firstIndex - 1) === undefined ? 1 : 0);
+    const stepped = sent.previousIndex + 1 - 2 ** Math.min(peer.mismatches - 1, 20);
+    next = Math.min(next, Math.max(stepped, oldest));
   }
   peer.nextIndex = Math.max(1, next);
   // The follower may have lost entries: its latest response counts, not earlier ones.

@@ -1,5 +1,6 @@
 // Replication and commitment. Section numbers refer to the Raft paper.
 import { describe, expect, test } from "vitest";
+import type { Effect } from "./effects.ts";
 import { RULES } from "./rules.ts";
 import { LIMITS, TestCluster, TIMINGS } from "./testkit.ts";
 
@@ -285,4 +286,63 @@ test("a follower that acknowledges an entry late receives the new commit index",
   if (delayed !== undefined) cluster.messages.push(delayed);
   cluster.run(200);
   expect(cluster.at("c").core.commitIndex).toBe(cluster.at("a").core.commitIndex);
+});
+
+// With its write-ahead log, such a follower deletes all its entries when it installs a snapshot, and then refuses new ones.
+describe("a follower that runs hashicorp/raft receives no snapshot that is older than its log", () => {
+  class Cluster extends TestCluster {
+    snapshotCount = 0;
+    protected override onEffect(_: unknown, { kind }: Effect): void {
+      if (kind === "sendSnapshot") this.snapshotCount += 1;
+    }
+  }
+
+  /** Returns a cluster with the leader a, in which b has deleted its log except for the last entry. */
+  function compacted(): Cluster {
+    const cluster = new Cluster(["a", "b", "c"], { reportsConflicts: false, trailingLogs: 0 });
+    cluster.elect("a");
+    for (let count = 0; count < 20; count += 1) cluster.propose("a", "x");
+    cluster.run(TIMINGS.heartbeatTimeoutMs);
+    cluster.takeSnapshot("b");
+    cluster.propose("a", "x");
+    cluster.run(TIMINGS.heartbeatTimeoutMs);
+    return cluster;
+  }
+
+  test.each([0, 1, 6])("after it was unreachable with %d conflicting entries", (conflicts) => {
+    const cluster = compacted();
+    cluster.isolate("a");
+    for (let count = 0; count < conflicts; count += 1) cluster.propose("a", "lost");
+    cluster.elect("b");
+    for (let count = 0; count < 8; count += 1) cluster.propose("b", "y");
+    cluster.run(5 * TIMINGS.heartbeatTimeoutMs);
+    // A new leader starts at the end of its log.
+    for (const [from, to] of [
+      ["b", "c"],
+      ["c", "b"],
+    ] as const) {
+      cluster.transfer(from, to);
+      cluster.settle();
+    }
+    cluster.run(5 * TIMINGS.heartbeatTimeoutMs);
+    heal(cluster);
+    expect(cluster.leaders).toEqual(["b"]);
+    expect(commands(cluster, "a")).toBe(commands(cluster, "b"));
+    expect(cluster.snapshotCount).toBe(0);
+  });
+
+  test("after it rejects an acknowledged entry that is only in its snapshot", () => {
+    const cluster = new Cluster(["a", "b"], { trailingLogs: 0 });
+    cluster.elect("a");
+    cluster.takeSnapshot("a");
+    cluster.propose("a", "x");
+    const [flight] = cluster.messages.splice(0);
+    if (flight === undefined) throw new Error("nothing was sent");
+    const { index: lastIndex, term } = cluster.at("a").core.state.log.last;
+    const response = { kind: "appendEntries", term, success: false, lastIndex } as const;
+    cluster.step("a", { kind: "response", from: "b", sent: flight.sent, response });
+    cluster.propose("a", "y");
+    expect(cluster.messages.map(({ sent }) => sent.previousIndex)).toEqual([lastIndex]);
+    expect(cluster.snapshotCount).toBe(0);
+  });
 });

@@ -101,6 +101,7 @@ function newProgress(next: number): Progress {
     answeredAt: Number.NEGATIVE_INFINITY,
     unansweredSince: Number.POSITIVE_INFINITY,
     failures: 0,
+    mismatches: 0,
     retryAt: Number.NEGATIVE_INFINITY,
     removedBy: undefined,
   };

@@ -220,7 +220,8 @@ export async function recoverAsSingleServer(
 
 export function describeEntry({ type, data, extensions }: Entry): string {
   if (type !== "command") return type;
-  if (extensions !== undefined && extensions.length > 0) return "chunk of a large command";
+  if (isChunk(extensions)) return "chunk of a large command";
+  if (extensions !== undefined && extensions.length > 0) return "checkpoint of log verification";
   try {
     const command = decodeCommand(data);
     return command === undefined ? "unknown command of a newer version" : describe(command);

@@ -191,6 +191,39 @@ test("unknown types that Consul marks as optional are stored and ignored", () =>
   expect(apply(entry).kind).toBe("done");
 });
 
+test("a checkpoint of Consul's log verification is stored and has no effect", () => {
+  // Recorded from Consul 1.16.4.
+  const checkpoint = entryOf(
+    1,
+    Uint8Array.of(0xa9, 0xc0),
+    Buffer.from("03a59203d6f9d1af010000000000000059acbe69aad4e71e", "hex"),
+  );
+  const server = start();
+  const before = server.state();
+  expect(server.faultOf?.(checkpoint)).toBeUndefined();
+  expect(server.apply(checkpoint).kind).toBe("done");
+  expect(server.state()).toEqual(before);
+});
+
+test.each([
+  ["a few bytes", 524_000, 525_000, 3],
+  ["all bytes", 0, 1_200_000, 2],
+])(
+  "no chunk starts with the type of a checkpoint, if %s of a value have it",
+  (_, from, to, count) => {
+    const store = new Store();
+    const fsm = createFsm({ store, random: simPlatform({ seed: 1 }).random });
+    const Value = Buffer.alloc(1_200_000, "a").fill(Uint8Array.of(41, 0xa9), from, to);
+    const command = kvs("set", "k", { Value });
+    const entries = fsm.entriesOf(command);
+    expect(entries.filter(({ data: [first = 0] }) => (first & 0x7f) === 41)).toEqual([]);
+    expect(Buffer.concat(entries.map(({ data }) => data)).equals(encodeCommand(command))).toBe(
+      true,
+    );
+    expect(entries.length).toBe(count);
+  },
+);
+
 test("a small command that decodes to a million records is refused", () => {
   const { apply, store } = start();
   const count = 1_000_000;

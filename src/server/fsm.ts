@@ -11,6 +11,7 @@ import {
   encodeSnapshot,
   faultOfChunk,
   faultOfCommand,
+  isChunk,
   splitCommand,
   type ApplyResult,
   type CommandChunk,
@@ -63,9 +64,7 @@ export function createFsm({
   const operations = random.fork("chunks");
 
   const commandData = ({ term, data, extensions }: Entry): Uint8Array | undefined =>
-    extensions === undefined || extensions.length === 0
-      ? data
-      : chunks.add({ term, data, extensions });
+    isChunk(extensions) ? chunks.add({ term, data, extensions }) : data;
 
   let skipCount = 0;
   const skip = ({ index, term, data }: Entry, error: unknown): ApplyResult => {
@@ -114,9 +113,7 @@ export function createFsm({
         }
       },
       faultOf: ({ data, extensions }) =>
-        extensions === undefined || extensions.length === 0
-          ? faultOfCommand(data)
-          : faultOfChunk(extensions),
+        isChunk(extensions) ? faultOfChunk(extensions) : faultOfCommand(data),
       snapshot: () => encodeSnapshot(content()),
       restore: async (slices) => install(await decode(slices)),
       decode: async (slices) => {

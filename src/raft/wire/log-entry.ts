@@ -35,13 +35,14 @@ export const LOG_TYPES = [
 ] as const;
 export type LogType = (typeof LOG_TYPES)[number];
 
+/** Later versions add `AppendedAt`, which only a metric of their leader reads. It is skipped, and they accept its absence. */
 export const LOG_ENTRY = struct({
   Index: uint64,
   Term: uint64,
   /** Index into `LOG_TYPES`; peers may know more types. */
   Type: uint8,
   Data: nullable(bytes),
-  /** Position of `Data` in a chunked command; null if it is not chunked. */
+  /** Position of `Data` in a chunked command, or the checksum of a checkpoint; otherwise null. */
   Extensions: nullable(bytes),
 });
 export type LogEntry = ValueOf<typeof LOG_ENTRY>;

@@ -10,6 +10,9 @@
  * The command is applied with its last chunk, at the index of that entry. A change of term drops incomplete commands:
  * the new leader cannot complete them, and their clients have to retry. This bounds the collected data too, since a leader
  * writes the chunks of one command at a time.
+ *
+ * A leader of Consul with `raft_logstore.verification` appends checkpoints. Their extensions are a checksum of the log,
+ * which only servers with that setting read.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { COMMAND_BYTES_MAX, commandTooLarge } from "../../model/index.ts";
@@ -27,6 +30,8 @@ import {
 /** Length of a chunk. Commands up to this length are not split. */
 export const CHUNK_BYTES = 524_288;
 const KVS_CODE = 2;
+const CHECKPOINT_CODE = 41;
+const CHECKPOINT_MAGIC = Buffer.from("03a59203d6f9d1af", "hex");
 /** More than any accepted request needs. */
 const CHUNKS_MAX = 65_536;
 
@@ -50,11 +55,25 @@ export function splitCommand(
     return [{ data: encoded, extensions: undefined }];
   }
   const operation = drawOperation();
-  const count = Math.ceil(encoded.length / CHUNK_BYTES);
-  return Array.from({ length: count }, (_, sequence) => ({
-    data: encoded.subarray(sequence * CHUNK_BYTES, (sequence + 1) * CHUNK_BYTES),
-    extensions: encodeChunkPosition({ operation, sequence, count }),
+  const parts: Uint8Array[] = [];
+  for (let start = 0, end = 0; start < encoded.length; start = end) {
+    end = start + CHUNK_BYTES;
+    // A verifying server of Consul would take such a chunk for a damaged checkpoint, and never store it.
+    while (isCheckpointCode(encoded[end])) end += 1;
+    parts.push(encoded.subarray(start, end));
+  }
+  return parts.map((data, sequence) => ({
+    data,
+    extensions: encodeChunkPosition({ operation, sequence, count: parts.length }),
   }));
+}
+
+const isCheckpointCode = (byte = 0): boolean => (byte & 0x7f) === CHECKPOINT_CODE;
+
+/** Whether an entry with these extensions is a chunk, and not a whole command. */
+export function isChunk(extensions: Uint8Array | undefined): extensions is Uint8Array {
+  if (extensions === undefined || extensions.length === 0) return false;
+  return !CHECKPOINT_MAGIC.equals(extensions.subarray(0, CHECKPOINT_MAGIC.length));
 }
 
 interface ChunkPosition {

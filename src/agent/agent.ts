@@ -28,6 +28,7 @@ import type { PoolName } from "./gossip-pool.ts";
 import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
+import { FILE_FORMATS } from "./local/registration-codec.ts";
 import { openRegistrationStore } from "./local/registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
 import { serverAddresses } from "./members.ts";
@@ -139,7 +140,13 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
 
   const state = new LocalState(platform.clock);
   const store = scope.use(
-    await openRegistrationStore({ platform, logger, state, dataDir: devMode ? "" : dataDir }),
+    await openRegistrationStore({
+      platform,
+      logger,
+      state,
+      dataDir: devMode ? "" : dataDir,
+      format: FILE_FORMATS[given.loaded.config.http.apiCompatibility],
+    }),
   );
   const memberCount = (): number => pools.lan.members().length;
   const checkTls = (): TlsOptions => tls.checkOptions();

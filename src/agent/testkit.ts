@@ -28,6 +28,7 @@ import { endpointsUnderTest, query } from "../server/endpoints/testkit.ts";
 import { startAgent, type Agent } from "./agent.ts";
 import { restoreRegistrations, type ConfiguredRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
+import { FILE_FORMATS, type FileFormat } from "./local/registration-codec.ts";
 import {
   EMPTY_STORE,
   openRegistrationStore,
@@ -154,7 +155,12 @@ export async function startRegistrations(
   {
     configured = { services: [], checks: [] },
     scripts = false,
-  }: { readonly configured?: ConfiguredRegistrations; readonly scripts?: boolean } = {},
+    format = FILE_FORMATS.current,
+  }: {
+    readonly configured?: ConfiguredRegistrations;
+    readonly scripts?: boolean;
+    readonly format?: FileFormat;
+  } = {},
 ) {
   const errors: string[] = [];
   const recordError = (message: string, fields: object = {}): void =>
@@ -166,6 +172,7 @@ export async function startRegistrations(
     logger,
     state,
     dataDir: DATA_DIR,
+    format,
   });
   const agent = localAgentUnderTest({ scripts, state, store });
   const { services } = agent;

@@ -29,7 +29,9 @@ export async function refuseConsulLog(disk: Disk, dataDir: string): Promise<void
   throw new RollcallError(
     "config/invalid",
     `${path} is the Raft log of a Consul server, which Rollcall cannot read. Nothing was changed. ` +
-      "If other servers have a quorum, start this one with an empty data directory: they send it all data. " +
-      'Otherwise start Consul again, run "consul snapshot save", and restore that snapshot on servers with empty data directories.',
+      'If other servers have a quorum, make sure that "consul operator raft list-peers" does not list this one: ' +
+      `"consul force-leave NODE" removes it. Then move ${join(dataDir, "raft")} away and start again: they send it all data. ` +
+      'Otherwise start Consul again, run "consul snapshot save FILE", move that directory away on all servers, ' +
+      'start Rollcall, and run "rollcall snapshot restore FILE".',
   );
 }

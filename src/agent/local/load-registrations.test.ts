@@ -1,11 +1,10 @@
 /** Services and checks that were registered over HTTP survive failed and interrupted starts. */
-import { createHash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MINUTE, SECOND } from "../../model/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { check, CHECKS, listFiles, service, startRegistrations, writeFile } from "../testkit.ts";
-import { fileNameOf } from "./registration-codec.ts";
+import { FILE_FORMATS } from "./registration-codec.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
@@ -117,12 +116,12 @@ test("moves the file of a refused check to broken/, and keeps its service critic
   await second.stop();
 });
 
-const sha256 = (id: string): string => createHash("sha256").update(id).digest("hex");
+const fileNameOf = FILE_FORMATS.current.nameOf;
 
 test.each([
   ["service:web", "web", fileNameOf],
   ["service:db:2", "db", fileNameOf],
-  ["service:db:2", "db", sha256],
+  ["service:db:2", "db", FILE_FORMATS["1.8"].nameOf],
   ["_service_maintenance:web", "web", fileNameOf],
   ["_node_maintenance", "", fileNameOf],
 ])("keeps %s critical if its file is damaged", async (CheckID, ServiceID, nameOf) => {

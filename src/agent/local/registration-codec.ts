@@ -1,13 +1,13 @@
 /**
- * The files of registrations in the data directory: JSON that Consul 1.8 reads and writes.
+ * The files of registrations in the data directory: JSON that Consul reads and writes.
  *
- *     services/<md5 of the ID>      {"Token", "Service", "Source"}
- *     checks/<md5 of the ID>        {"Check", "ChkType", "Token", "Source"}; ChkType is null for maintenance
- *     checks/state/<md5 of the ID>  {"CheckID", "Output", "Status", "Expires"}; of TTL checks, in Unix seconds
+ *     services/<hash of the ID>      {"Token", "Service", "Source"}
+ *     checks/<hash of the ID>        {"Check", "ChkType", "Token", "Source"}; ChkType is null for maintenance
+ *     checks/state/<hash of the ID>  {"CheckID", "Output", "Status", "Expires"}; of TTL checks, in Unix seconds
  *
- * Consul 1.8 skips a check whose ChkType has an unknown field, and the check's service then counts as healthy. So for
- * check types of Consul 1.8, newer options are written to "Refined", which Consul 1.8 ignores. Newer check types are
- * written to ChkType: Consul 1.8 skips these files, and does not delete them.
+ * Consul skips a check whose ChkType has an unknown field, and the check's service then counts as healthy. So options
+ * that it does not have are written to "Refined", which it ignores. Check types that Consul 1.8 does not have are always
+ * written to ChkType: it skips these files, and does not delete them.
  */
 import { createHash } from "node:crypto";
 import {
@@ -28,13 +28,14 @@ import {
   struct,
   text,
   validateCheckDefinition,
+  zeroValue,
   type CheckDefinition,
   type CheckStatus,
   type Static,
 } from "../../model/index.ts";
 import type { CheckEntry, ServiceEntry } from "./local-state.ts";
 
-/** Options of later Consul releases, which write them to ChkType. */
+/** Options that Consul 1.8 does not have. */
 const refinements = {
   DisableRedirects: omitEmpty(bool()),
   TCPUseTLS: omitEmpty(bool()),
@@ -79,14 +80,6 @@ const ChkType = struct("CheckType", {
   ...refinements,
 });
 
-/** Consul 1.8 does not write these fields, and the agent derives them from the definition. */
-const {
-  Interval: _interval,
-  Timeout: _timeout,
-  ExposedPort: _port,
-  ...written
-} = HealthCheck.properties;
-
 const ServiceFile = struct("persistedService", {
   Token: text(),
   Service: NodeService,
@@ -108,17 +101,16 @@ const StateFile = struct("persistedCheckState", {
 });
 
 const encodeServiceFile = jsonEncoder(ServiceFile);
-const encodeCheckFile: (file: Static<typeof CheckFile>) => string = jsonEncoder(
-  struct("persistedCheck", { ...CheckFile.properties, Check: struct("HealthCheck", written) }),
-);
 export const encodeTtlState = jsonEncoder(StateFile);
 const readServiceFile = jsonDecoder(ServiceFile, { unknown: "ignore" });
 const readCheckFile = jsonDecoder(CheckFile, { unknown: "ignore" });
 const readStateFile = jsonDecoder(StateFile, { unknown: "ignore" });
 
-/** Files of later Consul releases are named by SHA-256. They are read, and replaced by files with this name. */
-export function fileNameOf(id: string): string {
-  return createHash("md5").update(id).digest("hex");
+/** The differences between versions of Consul. Files of each format are read, and replaced by those of the agent's format. */
+export interface FileFormat {
+  readonly nameOf: (id: string) => string;
+  /** Encodes a check without its status and output: a restart discards them, except those of TTL checks. */
+  readonly encodeCheck: (entry: CheckEntry) => string;
 }
 
 export type PersistedService = Pick<ServiceEntry, "service" | "token" | "isSidecar">;
@@ -148,35 +140,50 @@ export function encodeService({ registered, token, isSidecar }: ServiceEntry): s
   });
 }
 
-const UNREFINED: Static<typeof Refined> = {
-  DisableRedirects: false,
-  TCPUseTLS: false,
-  TLSServerName: "",
-  FailuresBeforeWarning: 0,
-  StartPeriod: 0,
-  InitialDelay: 0,
-};
+const UNREFINED = zeroValue(Refined);
 
-/** Returns the options that Consul 1.8 does not have, or null if all of them have their defaults. */
-function refinedOf(definition: Static<typeof Refined>): Static<typeof Refined> | null {
-  const names = Object.keys(UNREFINED) as (keyof typeof UNREFINED)[];
-  const refined = Object.fromEntries(names.map((name) => [name, definition[name]]));
-  return sameRecord(refined, UNREFINED) ? null : (refined as Static<typeof Refined>);
+/** @param unknown the options that this version does not have, with their defaults */
+function fileFormat(
+  hash: string,
+  unknown: Partial<Static<typeof Refined>>,
+  checkFields: Partial<typeof HealthCheck.properties>,
+): FileFormat {
+  const encode: (file: Static<typeof CheckFile>) => string = jsonEncoder(
+    struct("persistedCheck", {
+      ...CheckFile.properties,
+      Check: struct("HealthCheck", checkFields),
+    }),
+  );
+  const refinedOf = (definition: Static<typeof Refined>): Static<typeof Refined> | null => {
+    const names = Object.keys(unknown) as (keyof typeof unknown)[];
+    const options = Object.fromEntries(names.map((name) => [name, definition[name]]));
+    return sameRecord(options, unknown) ? null : { ...UNREFINED, ...options };
+  };
+  return {
+    nameOf: (id) => createHash(hash).update(id).digest("hex"),
+    encodeCheck: ({ check, definition, token }) =>
+      encode({
+        Check: { ...check, Status: "critical", Output: "" },
+        ChkType:
+          definition === undefined
+            ? null
+            : { ...definition, ...unknown, ProxyHTTP: "", ProxyGRPC: "" },
+        Refined: definition === undefined ? null : refinedOf(definition),
+        Token: token,
+        Source: definition === undefined ? "local" : SOURCE,
+      }),
+  };
 }
 
-/** Encodes a check without its status and output: a restart discards them, except those of TTL checks. */
-export function encodeCheck({ check, definition, token }: CheckEntry): string {
-  return encodeCheckFile({
-    Check: { ...check, Status: "critical", Output: "" },
-    ChkType:
-      definition === undefined
-        ? null
-        : { ...definition, ...UNREFINED, ProxyHTTP: "", ProxyGRPC: "" },
-    Refined: definition === undefined ? null : refinedOf(definition),
-    Token: token,
-    Source: definition === undefined ? "local" : SOURCE,
-  });
-}
+/** The agent derives these fields from the definition, or stores them elsewhere. */
+const { ExposedPort: _port, ...checkFields } = HealthCheck.properties;
+const { Interval: _interval, Timeout: _timeout, ...legacyCheckFields } = checkFields;
+
+/** The formats by `api_compatibility`. */
+export const FILE_FORMATS = {
+  current: fileFormat("sha256", { StartPeriod: 0, InitialDelay: 0 }, checkFields),
+  "1.8": fileFormat("md5", UNREFINED, legacyCheckFields),
+} as const;
 
 /** @throws {Error} with the reason why the text is invalid */
 export function decodeService(json: string): PersistedService {
@@ -196,7 +203,8 @@ export function decodeCheck(json: string): PersistedCheck {
     if (Check.Type !== "maintenance") throw new Error("the check has no type");
     return { check: Check, definition: undefined, token: Token };
   }
-  const definition = definitionOf({ ...type, ...refined }, Check, Token);
+  const options = Object.entries(refined ?? {}).filter(([, value]) => Boolean(value));
+  const definition = definitionOf({ ...type, ...Object.fromEntries(options) }, Check, Token);
   const fault = validateCheckDefinition(definition);
   if (fault !== undefined) throw new Error(fault);
   return { check: Check, definition, token: Token };

@@ -16,9 +16,11 @@ import {
   readText,
 } from "../testkit.ts";
 import { LocalState } from "./local-state.ts";
-import { fileNameOf } from "./registration-codec.ts";
+import { FILE_FORMATS } from "./registration-codec.ts";
 import { openRegistrationStore } from "./registration-store.ts";
 
+const fileNameOf = FILE_FORMATS.current.nameOf;
+const LEGACY = { format: FILE_FORMATS["1.8"] };
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
 const web = service({
@@ -40,7 +42,7 @@ const recorded = JSON.parse(
 
 test("writes the same files as Consul 1.8.7, byte for byte", async () => {
   const machine = simPlatform({ seed: 1 });
-  const agent = await startRegistrations(machine);
+  const agent = await startRegistrations(machine, LEGACY);
   await agent.services.registerService(web, API);
   await agent.services.registerCheck(check({ Name: "mem", TTL: 10 * MINUTE }), "api");
   await agent.services.setNodeMaintenance({ enable: true, reason: "r", token: "" });
@@ -143,11 +145,13 @@ test("restores options that Consul 1.8.7 does not have, written so that Consul i
     Interval: SECOND,
     TLSServerName: "web",
   });
-  const first = await startRegistrations(machine);
+  const first = await startRegistrations(machine, LEGACY);
   await first.services.registerCheck(refined, "api");
   await first.services.registerCheck(ping, "api");
   await first.stop();
-  const file = JSON.parse(await readText(machine, `${CHECKS}/${fileNameOf("refined")}`)) as {
+  const file = JSON.parse(
+    await readText(machine, `${CHECKS}/${LEGACY.format.nameOf("refined")}`),
+  ) as {
     readonly ChkType: object;
   };
   const known = JSON.parse(recorded["checks/1bdaddb7af31f2765e850922014e4548"] ?? "") as {
@@ -155,12 +159,20 @@ test("restores options that Consul 1.8.7 does not have, written so that Consul i
   };
   expect(Object.keys(file.ChkType)).toEqual(Object.keys(known.ChkType));
 
-  const second = await startRegistrations(machine);
-  for (const definition of [refined, ping]) {
-    const id = definition.Name;
-    expect(second.state.checks.get(id)?.definition).toEqual({ ...definition, CheckID: id });
+  // The first start converts the files to the current format, and the second reads those.
+  for (let start = 0; start < 2; start += 1) {
+    const next = await startRegistrations(machine);
+    for (const definition of [refined, ping]) {
+      const id = definition.Name;
+      expect(next.state.checks.get(id)?.definition).toEqual({ ...definition, CheckID: id });
+    }
+    await next.stop();
   }
-  await second.stop();
+  const converted = await readText(machine, `${CHECKS}/${fileNameOf("refined")}`);
+  expect((JSON.parse(converted) as { readonly Refined: object }).Refined).toEqual({
+    StartPeriod: MINUTE,
+    InitialDelay: SECOND,
+  });
 });
 
 test("a restart restores thousands of checks of a service in linear time", async () => {
@@ -282,7 +294,7 @@ test("accepts a registration again after its invalid file was moved", async () =
   await third.stop();
 });
 
-test("renames files that have the names of later Consul versions", async () => {
+test("renames files that have the names of another format", async () => {
   const machine = simPlatform({ seed: 1 });
   const first = await startRegistrations(machine);
   await first.services.registerService(service({ Name: "web" }), API);
@@ -295,7 +307,7 @@ test("renames files that have the names of later Consul versions", async () => {
     [`${CHECKS}/state`, "mem"],
   ] as const) {
     const path = `${directory}/${fileNameOf(id)}`;
-    await writeFile(machine, `${directory}/sha256-of-${id}`, await readText(machine, path));
+    await writeFile(machine, `${directory}/md5-of-${id}`, await readText(machine, path));
     await machine.disk.remove(path);
   }
   const second = await startRegistrations(machine);
@@ -326,6 +338,7 @@ test("stores nothing without a data directory", async () => {
   const machine = simPlatform({ seed: 1 });
   const state = new LocalState(machine.clock);
   const store = await openRegistrationStore({
+    format: FILE_FORMATS.current,
     platform: machine,
     logger: noLogger,
     state,
@@ -391,14 +404,14 @@ test("does not start with a configured check whose service was deregistered", as
   );
 });
 
-test("IDs with the same MD5 hash share a file", async () => {
+test("IDs with the same MD5 hash have their own files", async () => {
   const machine = simPlatform({ seed: 1 });
   const agent = await startRegistrations(machine);
   for (const letter of "AE") {
     const ID = `TEXTCOLLBYfGiJUETHQ4h${letter}cKSMd5zYpgqf1YRDhkmxHkhPWptrkoyz28wnI9V0aHeAuaKnak`;
     await agent.services.registerService(service({ Name: "web", ID }), API);
   }
-  expect(await listFiles(machine, SERVICES)).toHaveLength(1);
+  expect(await listFiles(machine, SERVICES)).toHaveLength(2);
   await agent.stop();
 });
 

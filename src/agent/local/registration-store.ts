@@ -14,10 +14,9 @@ import {
   decodeCheck,
   decodeService,
   decodeTtlState,
-  encodeCheck,
   encodeService,
   encodeTtlState,
-  fileNameOf,
+  type FileFormat,
   type PersistedCheck,
   type PersistedService,
   type PersistedTtlState,
@@ -34,7 +33,7 @@ export interface StoredRecord<T> {
   readonly id: string;
   readonly record: T;
   readonly path: string;
-  /** False for file names of later Consul versions. */
+  /** False for the file names of another format. */
   readonly hasOwnName: boolean;
 }
 /** The status of a TTL check, and the rest of its TTL. */
@@ -76,6 +75,7 @@ export interface RegistrationStoreOptions {
   readonly state: LocalState;
   /** Empty: nothing is stored. */
   readonly dataDir: string;
+  readonly format: FileFormat;
 }
 
 /** Opens the store and reads its files. Unreadable files are logged and skipped. */
@@ -267,10 +267,13 @@ class DiskRegistrationStore implements RegistrationStore {
     for (const id of wanted) this.#own(id, owner);
 
     await runInBatches(platform.clock, checks, (check) =>
-      this.#files.write(this.#checkPath(check.check.CheckID), encodeCheck(check)),
+      this.#files.write(
+        this.#checkPath(check.check.CheckID),
+        this.#options.format.encodeCheck(check),
+      ),
     );
     if (serviceId !== undefined) {
-      const path = join(this.#directories.services, fileNameOf(serviceId));
+      const path = join(this.#directories.services, this.#options.format.nameOf(serviceId));
       await (service === undefined ? this.#files.remove(path) : this.#files.write(path, service));
     }
     await runInBatches(platform.clock, stale, async (id) => {
@@ -309,11 +312,11 @@ class DiskRegistrationStore implements RegistrationStore {
   }
 
   #checkPath(checkId: string): string {
-    return join(this.#directories.checks, fileNameOf(checkId));
+    return join(this.#directories.checks, this.#options.format.nameOf(checkId));
   }
 
   #ttlStatePath(checkId: string): string {
-    return join(this.#directories.states, fileNameOf(checkId));
+    return join(this.#directories.states, this.#options.format.nameOf(checkId));
   }
 
   async saveTtlState(checkId: string, ttlMs: number): Promise<void> {
@@ -390,7 +393,7 @@ class DiskRegistrationStore implements RegistrationStore {
         const record = decode(json);
         const id = idOf(record);
         if (records.has(id)) throw new Error(`there is another file for ${id}`);
-        records.set(id, { id, record, path, hasOwnName: name === fileNameOf(id) });
+        records.set(id, { id, record, path, hasOwnName: name === this.#options.format.nameOf(id) });
         this.#files.setContent(path, json);
       } catch (error) {
         await this.moveToBroken(path, messageOf(error));

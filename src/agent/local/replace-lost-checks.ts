@@ -4,7 +4,6 @@
  *
  * The name of a damaged file is a hash of the check's ID. So only the IDs that the agent assigns itself can be found.
  */
-import { createHash } from "node:crypto";
 import { RollcallError } from "../../errors/index.ts";
 import {
   CheckDefinition,
@@ -15,7 +14,7 @@ import {
 } from "../../model/index.ts";
 import type { LocalServices } from "./local-services.ts";
 import type { LocalState } from "./local-state.ts";
-import { fileNameOf } from "./registration-codec.ts";
+import { FILE_FORMATS } from "./registration-codec.ts";
 import type { RegistrationStore } from "./registration-store.ts";
 
 const NOTES =
@@ -29,7 +28,7 @@ export async function replaceLostChecks(
   if (brokenChecks.size === 0) return;
   const isLost = (id: string): boolean =>
     !state.checks.has(id) &&
-    (brokenChecks.has(fileNameOf(id)) || brokenChecks.has(laterFileNameOf(id)));
+    Object.values(FILE_FORMATS).some(({ nameOf }) => brokenChecks.has(nameOf(id)));
   const replace = async (CheckID: string, ServiceID: string): Promise<void> => {
     const Token = state.services.get(ServiceID)?.token;
     if (Token === undefined || !isLost(CheckID)) return;
@@ -57,6 +56,3 @@ export async function replaceLostChecks(
 function ignoreDisk(error: unknown): void {
   if (!(error instanceof RollcallError) || error.code !== "disk/failed") throw error;
 }
-
-/** The name that Consul 1.16 uses. */
-const laterFileNameOf = (id: string): string => createHash("sha256").update(id).digest("hex");

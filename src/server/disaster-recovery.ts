@@ -19,7 +19,7 @@ import {
   type StoredLogInspection,
   type StoredSnapshot,
 } from "../raft/index.ts";
-import { Store, decodeCommand } from "./state/index.ts";
+import { Store, decodeCommand, isChunk } from "./state/index.ts";
 import { findConsulLog } from "./consul-data-dir.ts";
 import { createFsm } from "./fsm.ts";
 import { openRaftStorage } from "./raft-storage.ts";
@@ -221,7 +221,6 @@ export async function recoverAsSingleServer(
 export function describeEntry({ type, data, extensions }: Entry): string {
   if (type !== "command") return type;
   if (isChunk(extensions)) return "chunk of a large command";
-  if (extensions !== undefined && extensions.length > 0) return "checkpoint of log verification";
   try {
     const command = decodeCommand(data);
     return command === undefined ? "unknown command of a newer version" : describe(command);

@@ -2,11 +2,12 @@
  * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: whoever leads, all have the same
  * roots, and issue certificates that OpenSSL verifies. Another datacenter of either program trusts them too.
  */
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { Certificates } from "./certificates.ts";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { CONSUL_VERSIONS } from "./consul-versions.ts";
 import {
   fetchRaftServers,
   ServerFleet,
@@ -18,9 +19,6 @@ import { eventually, http, run } from "./testkit.ts";
 const CONSUL = "127.0.41.1";
 const SERVERS = [CONSUL, "127.0.41.2", "127.0.41.3"];
 const SECONDARIES = { consul: "127.0.41.4", rollcall: "127.0.41.5" } as const;
-
-const ISSUER = "127.0.41.6";
-const CLIENT = "127.0.41.7";
 
 interface Root {
   readonly ID: string;
@@ -38,20 +36,9 @@ interface Leaf {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-ca-"));
-const fleet = new ServerFleet(["-hcl=connect { enabled = true }"]);
-afterAll(async () => {
-  await fleet[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const nameOf = (address: string): string => `s${address.slice(-1)}`;
-const startServer = (address: string): void => {
-  const implementation = address === CONSUL ? "consul" : "rollcall";
-  fleet.start({ name: nameOf(address), address, implementation }, [
-    "-bootstrap-expect=3",
-    ...SERVERS.map((other) => `-retry-join=${other}`),
-  ]);
-};
 
 const fetchRoots = async (address: string): Promise<Roots> => {
   const { status, body } = await http(address, "/v1/connect/ca/roots");
@@ -86,7 +73,8 @@ async function verifyLeaf(address: string, service: string, root: string): Promi
   const verified = await run([
     "openssl",
     "verify",
-    "-x509_strict",
+    // The intermediates that Consul 1.16 issues have no subject.
+    ...(new X509Certificate(leaf.CertPEM).issuer ? ["-x509_strict"] : []),
     "-purpose",
     "sslserver",
     `-CAfile=${rootFile}`,
@@ -107,95 +95,106 @@ async function verifyLeaf(address: string, service: string, root: string): Promi
   return leaf;
 }
 
-/** Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
-async function makeLeader(implementation: Implementation): Promise<string> {
-  const leader = await waitForLeader(SERVERS);
-  if ((leader === CONSUL) === (implementation === "consul")) return leader;
-  if (leader === CONSUL) {
-    await fleet.kill(nameOf(CONSUL), "SIGKILL");
-    await waitForLeader(SERVERS.filter((address) => address !== CONSUL));
-    startServer(CONSUL);
-  } else {
-    const id = (await fetchRaftServers(leader)).find(({ Address }) =>
-      Address.startsWith(CONSUL),
-    )?.ID;
-    await http(leader, `/v1/operator/raft/transfer-leader?id=${id}`, { method: "PUT" });
-  }
-  return makeLeader(implementation);
+const CONFIGURATION = "/v1/connect/ca/configuration";
+
+async function configure(address: string, fields: object): Promise<void> {
+  const body = JSON.stringify({ Provider: "consul", ...fields });
+  const response = await http(address, CONFIGURATION, { method: "PUT", body });
+  expect(response, response.body).toMatchObject({ status: 200 });
 }
 
-beforeAll(async () => {
-  for (const address of SERVERS) startServer(address);
-  await waitForLeader(SERVERS);
-}, 60_000);
+describe.each(CONSUL_VERSIONS)("with Consul $version", ({ programs }) => {
+  const fleet = new ServerFleet(["-hcl=connect { enabled = true }"]);
+  afterAll(() => fleet[Symbol.asyncDispose]());
 
-/** Starts a datacenter of a single server, whose services trust those of the first datacenter. */
-function startSecondary(implementation: Implementation): void {
-  const address = SECONDARIES[implementation];
-  fleet.start({ name: nameOf(address), address, implementation }, [
-    `-datacenter=${implementation}`,
-    "-bootstrap-expect=1",
-    '-hcl=primary_datacenter = "dc1"',
-    "-retry-interval-wan=1s",
-    ...SERVERS.map((other) => `-retry-join-wan=${other}`),
-  ]);
-}
+  const startServer = (address: string): void => {
+    const implementation = programs[address === CONSUL ? "consul" : "rollcall"];
+    fleet.start({ name: nameOf(address), address, implementation }, [
+      "-bootstrap-expect=3",
+      ...SERVERS.map((other) => `-retry-join=${other}`),
+    ]);
+  };
 
-const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): string =>
-  `spiffe://${TrustDomain}/ns/default/dc/${datacenter}/svc/${service}`;
-
-test("leaders and datacenters of both programs use the same authority, and rotate its root", async () => {
-  await makeLeader("rollcall");
-  const created = await waitForRoots(SERVERS);
-  for (const address of SERVERS) {
-    const { ServiceURI } = await verifyLeaf(address, "web", activeRoot(created));
-    expect(ServiceURI).toBe(uriOf(created, "dc1", "web"));
+  /** Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
+  async function makeLeader(kind: Implementation): Promise<string> {
+    const leader = await waitForLeader(SERVERS);
+    if ((leader === CONSUL) === (kind === "consul")) return leader;
+    if (leader === CONSUL) {
+      await fleet.kill(nameOf(CONSUL), "SIGKILL");
+      await waitForLeader(SERVERS.filter((address) => address !== CONSUL));
+      startServer(CONSUL);
+    } else {
+      const id = (await fetchRaftServers(leader)).find(({ Address }) =>
+        Address.startsWith(CONSUL),
+      )?.ID;
+      await http(leader, `/v1/operator/raft/transfer-leader?id=${id}`, { method: "PUT" });
+    }
+    return makeLeader(kind);
   }
 
-  await makeLeader("consul");
-  const secondaries = Object.values(SECONDARIES);
-  for (const implementation of ["consul", "rollcall"] as const) startSecondary(implementation);
-  const all = [...SERVERS, ...secondaries];
-  expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: created.ActiveRootID });
-  for (const address of all) await verifyLeaf(address, "db", activeRoot(created));
+  beforeAll(async () => {
+    for (const address of SERVERS) startServer(address);
+    await waitForLeader(SERVERS);
+  }, 60_000);
 
-  const leader = await makeLeader("rollcall");
-  const body = JSON.stringify({ Provider: "consul", Config: { PrivateKeyBits: 384 } });
-  const rotation = await http(leader, "/v1/connect/ca/configuration", { method: "PUT", body });
-  expect(rotation, rotation.body).toMatchObject({ status: 200 });
-  const rotated = await waitForRoots(all, created.ActiveRootID);
-  expect(rotated.TrustDomain).toBe(created.TrustDomain);
-  for (const address of all) {
-    // A service that knows only one of the roots accepts the certificate.
-    await verifyLeaf(address, "api", activeRoot(rotated));
-    await verifyLeaf(address, "api", activeRoot(created));
+  /** Starts a datacenter of a single server, whose services trust those of the first datacenter. */
+  function startSecondary(kind: Implementation): void {
+    const address = SECONDARIES[kind];
+    fleet.start({ name: nameOf(address), address, implementation: programs[kind] }, [
+      `-datacenter=${kind}`,
+      "-bootstrap-expect=1",
+      '-hcl=primary_datacenter = "dc1"',
+      "-retry-interval-wan=1s",
+      ...SERVERS.map((other) => `-retry-join-wan=${other}`),
+    ]);
   }
 
-  await makeLeader("consul");
-  expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: rotated.ActiveRootID });
-  await verifyLeaf(CONSUL, "other", activeRoot(created));
-}, 120_000);
+  const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): string =>
+    `spiffe://${TrustDomain}/ns/default/dc/${datacenter}/svc/${service}`;
 
-test("a Consul client without a certificate gets one from a Rollcall server, and uses it for all calls", async () => {
-  using certificates = new Certificates();
-  await certificates.createCa();
-  await certificates.create("server");
-  const tls = `${certificates.ca} verify_outgoing = true verify_server_hostname = true`;
-  fleet.start({ name: "issuer", address: ISSUER, implementation: "rollcall" }, [
-    "-bootstrap",
-    `-hcl=${tls} ${certificates.files("server")} verify_incoming = true`,
-    "-hcl=auto_encrypt { allow_tls = true }",
-  ]);
-  await waitForLeader([ISSUER]);
-  fleet.startClient({ name: "client", address: CLIENT, implementation: "consul" }, [
-    `-retry-join=${ISSUER}`,
-    `-hcl=${tls} auto_encrypt { tls = true }`,
-  ]);
-  const written = await eventually(
-    "the client writes",
-    () => http(CLIENT, "/v1/kv/a", { method: "PUT", body: "b" }).catch(() => undefined),
-    (response) => response?.body.trim() === "true",
-    30_000,
-  );
-  expect(written?.status).toBe(200);
-}, 60_000);
+  test("leaders and datacenters of both programs use the same authority, and rotate its root", async () => {
+    await makeLeader("rollcall");
+    const created = await waitForRoots(SERVERS);
+    for (const address of SERVERS) {
+      const { ServiceURI } = await verifyLeaf(address, "web", activeRoot(created));
+      expect(ServiceURI).toBe(uriOf(created, "dc1", "web"));
+    }
+
+    await makeLeader("consul");
+    const secondaries = Object.values(SECONDARIES);
+    for (const kind of ["consul", "rollcall"] as const) startSecondary(kind);
+    const all = [...SERVERS, ...secondaries];
+    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: created.ActiveRootID });
+    for (const address of all) await verifyLeaf(address, "db", activeRoot(created));
+
+    const leader = await makeLeader("rollcall");
+    await configure(leader, { Config: { PrivateKeyBits: 384 } });
+    const rotated = await waitForRoots(all, created.ActiveRootID);
+    expect(rotated.TrustDomain).toBe(created.TrustDomain);
+    for (const address of all) {
+      // A service that knows only one of the roots accepts the certificate.
+      await verifyLeaf(address, "api", activeRoot(rotated));
+      await verifyLeaf(address, "api", activeRoot(created));
+    }
+
+    await makeLeader("consul");
+    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: rotated.ActiveRootID });
+    await verifyLeaf(CONSUL, "other", activeRoot(created));
+
+    // Consul 1.8 creates another root only for another key of the operator.
+    const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
+    const Config = { PrivateKey, IntermediateCertTTL: "8760h" };
+    for (const settings of [Config, { ...Config, LeafCertTTL: "48h" }]) {
+      const { ModifyIndex } = (await http(CONSUL, CONFIGURATION)).json() as { ModifyIndex: number };
+      await configure(CONSUL, { Config: settings, ModifyIndex });
+    }
+    const ofConsul = await waitForRoots(all, rotated.ActiveRootID);
+    const next = await makeLeader("rollcall");
+    expect((await http(next, CONFIGURATION)).json()).toMatchObject({
+      Config: { LeafCertTTL: "48h" },
+    });
+    for (const address of all) await verifyLeaf(address, "last", activeRoot(ofConsul));
+    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: ofConsul.ActiveRootID });
+  }, 180_000);
+});

@@ -376,7 +376,7 @@ class CertificatesRun {
     }
     if (!this.#issued.includes(agent)) return undefined;
     const self = await this.#call({ host, path: "/v1/agent/self" });
-    const expiry = /"expiry of c\d\.agnt\.[^"]*": ?"([^"]+)"/.exec(self?.body ?? "")?.[1] ?? "";
+    const expiry = /"expiry of [^"]*\/id\/c\d": ?"([^"]+)"/.exec(self?.body ?? "")?.[1] ?? "";
     const expires = parseTime(expiry);
     const isValid = expires !== undefined && wallMsOf(expires) > this.#world.clock.wallMs();
     return isValid ? undefined : `${name}: its certificate expired at ${expiry}`;

@@ -2776,6 +2776,9 @@ export interface IssuedCert {
   readonly ServiceURI?: string;
   readonly Agent?: string;
   readonly AgentURI?: string;
+  readonly ServerURI?: string;
+  readonly Kind?: string;
+  readonly KindURI?: string;
   readonly ValidAfter: string;
   readonly ValidBefore: string;
   readonly CreateIndex: number;

@@ -6,12 +6,7 @@
  */
 import { generateKeyPair } from "node:crypto";
 import { promisify } from "node:util";
-import {
-  commonNameOf,
-  createCertificateRequest,
-  spiffeUri,
-  type ServiceId,
-} from "../connect/csr/index.ts";
+import { createCertificateRequest, spiffeUri, type ServiceId } from "../connect/csr/index.ts";
 import { refused, RollcallError } from "../errors/index.ts";
 import { wallMsOf, type IssuedCertificate } from "../model/index.ts";
 import { Deadline, type Platform } from "../platform/index.ts";
@@ -176,8 +171,7 @@ export class LeafCertificates implements Disposable {
     if (rootId === "") throw refused("internal error: CA root is nil");
     const id: ServiceId = { kind: "service", trustDomain, datacenter, service };
     const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
-    const content = { commonName: commonNameOf(id), uris: [spiffeUri(id)], dnsNames };
-    const CSR = createCertificateRequest(content, privateKey);
+    const CSR = createCertificateRequest({ uris: [spiffeUri(id)], dnsNames }, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };
     const issued = await this.#sign(args);
     const PrivateKeyPEM = privateKey.export({ type: "sec1", format: "pem" }).toString();

@@ -7,6 +7,7 @@ const API_NAMES = [
   "ClusterID",
   "CSRMaxConcurrent",
   "CSRMaxPerSecond",
+  "DisableCrossSigning",
   "IntermediateCertTTL",
   "LeafCertTTL",
   "PrivateKey",
@@ -15,6 +16,7 @@ const API_NAMES = [
   "RootCert",
   "RootCertTTL",
   "RotationPeriod",
+  "SkipValidate",
 ];
 
 export function deriveConnect(settings: Settings, warnings: string[]): RuntimeConfig["connect"] {
@@ -50,15 +52,10 @@ function deriveCaConfig(settings: Settings, warnings: string[]): Record<string, 
 }
 
 /**
- * Since version 1.14, servers of Consul have a certificate authority unless it is disabled. Here, those of the primary datacenter
- * create it at the first request for its roots or for a certificate.
+ * Since version 1.14, servers of Consul have a certificate authority unless it is disabled. Here, they create it at the first
+ * request for its roots or for a certificate.
  */
-function hasAuthorityByDefault(settings: Settings): boolean {
-  const primary = settings.text("primary_datacenter") || settings.text("acl_datacenter");
-  const isPrimary =
-    primary === "" || primary.toLowerCase() === settings.text("datacenter").toLowerCase();
-  const isUnset = !settings.has("connect.enabled");
-  return isUnset && isPrimary && settings.flag("server") && isCurrent(settings);
-}
+const hasAuthorityByDefault = (settings: Settings): boolean =>
+  !settings.has("connect.enabled") && settings.flag("server") && isCurrent(settings);
 
 const isCurrent = (settings: Settings): boolean => settings.text("api_compatibility") === "current";

@@ -92,7 +92,7 @@ export const CaRequest = struct("CARequest", {
 });
 export type CaRequest = Static<typeof CaRequest>;
 
-/** The certificate of a service or of a client agent. */
+/** The certificate of a service, an agent or a mesh gateway. */
 export const IssuedCertificate = struct("IssuedCert", {
   SerialNumber: text({ description: "Hexadecimal" }),
   CertPEM: text({ description: "The certificate and its intermediates" }),
@@ -101,6 +101,9 @@ export const IssuedCertificate = struct("IssuedCert", {
   ServiceURI: omitEmpty(text()),
   Agent: omitEmpty(text()),
   AgentURI: omitEmpty(text()),
+  ServerURI: omitEmpty(text()),
+  Kind: omitEmpty(text()),
+  KindURI: omitEmpty(text()),
   ValidAfter: time(),
   ValidBefore: time(),
   ...INDEXES,

@@ -70,3 +70,4 @@ export {
 } from "../msgpack/index.ts";
 export { reportingUnknownFields, unknownFieldsOf } from "./unknown-fields.ts";
 export * from "./verification.ts";
+export { legacyProviderIdOf, providerIdOf } from "./ca-provider-id.ts";

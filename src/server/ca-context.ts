@@ -14,6 +14,7 @@ export interface CaContextOptions {
   readonly store: Store;
   readonly config: RuntimeConfig;
   readonly isLeader: () => boolean;
+  readonly hasLegacyServers: () => boolean;
   readonly apply: (command: Command) => Promise<ApplyResult>;
   /** Returns the token for calls to the primary datacenter. */
   readonly replicationToken: () => string;
@@ -37,7 +38,7 @@ function primaryAuthority(options: CaContextOptions): CertificateAuthorityOption
 
 /** @returns undefined if the service mesh is disabled */
 export function createCaContext(options: CaContextOptions): CaContext | undefined {
-  const { platform, store, config, isLeader, apply } = options;
+  const { platform, store, config, isLeader, apply, delegate, hasLegacyServers } = options;
   if (!config.connect.isEnabled) return undefined;
   const logger = options.logger.named("connect");
   let loaded: Promise<CertificateAuthority> | undefined;
@@ -53,6 +54,7 @@ export function createCaContext(options: CaContextOptions): CaContext | undefine
           datacenter: config.datacenter,
           domain: config.dnsDomain,
           primary,
+          hasLegacyServers,
           initialConfig: config.connect.caConfig,
           apply: async (command) => valueOf(await apply(command)),
         }),
@@ -60,12 +62,12 @@ export function createCaContext(options: CaContextOptions): CaContext | undefine
   return {
     authority,
     created: async () => {
-      // A secondary datacenter would wait for the primary one.
-      if (!isLeader() || isSecondary || store.view().ca.roots().length > 0) return;
+      if (store.view().ca.roots().length > 0) return;
       try {
-        await (await authority()).initialize();
+        if (isLeader()) await (await authority()).initialize();
+        else await delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
       } catch (error) {
-        logger.error("cannot create the CA", { error: messageOf(error) });
+        if (isLeader()) logger.error("cannot create the CA", { error: messageOf(error) });
       }
     },
   };
@@ -73,9 +75,9 @@ export function createCaContext(options: CaContextOptions): CaContext | undefine
 
 /** @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with `connect.ca_config` */
 export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
-  const { parseCaSettings } = await import("./ca/index.ts");
+  const { validateCaSettings } = await import("./ca/index.ts");
   try {
-    parseCaSettings(connect.caConfig);
+    validateCaSettings(connect.caConfig);
   } catch (error) {
     throw new RollcallError("config/invalid", `connect.ca_config: ${messageOf(error)}`);
   }

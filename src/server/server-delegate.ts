@@ -53,6 +53,7 @@ export function timedApply({ metrics, invalidations, acl, later }: Base): Apply 
 export function createCa(base: Base, { apply }: Apply): CaContext | undefined {
   return createCaContext({
     ...base,
+    hasLegacyServers: () => !base.gates.isOpen("ID of the CA's key"),
     apply,
     isLeader: () => base.later.consensus.isLeader,
     replicationToken: () => base.currentConfig().tokens.replication,

@@ -74,7 +74,7 @@ test("auto_encrypt.dns_san and auto_encrypt.ip_san: names in the certificate req
   const { config } = await loadConfig({ platform: simPlatform({ seed: 1 }), argv });
   const { publicKey: _, ...names } = readCertificateRequest(createAgentRequest(config).request);
   expect(names).toEqual({
-    commonName: "web1.agnt.unknown.consul",
+    commonName: "",
     uris: ["spiffe://unknown/agent/client/dc/dc1/id/Web_1"],
     dnsNames: ["localhost", "web1.example"],
     ipAddresses: ["127.0.0.1", "::1", "10.0.0.7"],

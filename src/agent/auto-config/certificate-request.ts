@@ -1,7 +1,7 @@
 /** The certificate request of a client agent, with the names that Consul's agents request, and the check of the certificate. */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { commonNameOf, createCertificateRequest, spiffeUri } from "../../connect/csr/index.ts";
+import { createCertificateRequest, spiffeUri } from "../../connect/csr/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseIp } from "../../model/index.ts";
 import type { Logger } from "../../platform/index.ts";
@@ -29,7 +29,6 @@ export function createAgentRequest({
     node: nodeName,
   } as const;
   const names = {
-    commonName: commonNameOf(id),
     uris: [spiffeUri(id)],
     dnsNames: ["localhost", ...autoCertificate.dnsNames],
     ipAddresses: ["127.0.0.1", "::1", ...autoCertificate.ipAddresses.filter(isIp)],

@@ -216,7 +216,11 @@ function encodeExtensions(
     ...ipAddresses.map((iPAddress) => new GeneralName({ iPAddress })),
     ...uris.map((uniformResourceIdentifier) => new GeneralName({ uniformResourceIdentifier })),
   ];
-  if (names.length > 0) add(id_ce_subjectAltName, new SubjectAlternativeName(names));
+  if (names.length > 0) {
+    // RFC 5280 §4.2.1.6
+    const encode = content.subject.length === 0 ? critical : extension;
+    extensions.push(encode(id_ce_subjectAltName, new SubjectAlternativeName(names)));
+  }
   if (permittedDomains.length > 0) {
     const subtrees = permittedDomains.map(
       (dNSName) => new GeneralSubtree({ base: new GeneralName({ dNSName }) }),

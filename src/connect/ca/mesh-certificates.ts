@@ -17,8 +17,6 @@ import {
   NO_SUPPORTED_KEY,
   readPrivateKey,
   authorityUri,
-  commonNameOf,
-  shortTrustDomain,
   spiffeUri,
   type CertificateRequest,
   type SpiffeId,
@@ -35,8 +33,6 @@ import {
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-/** Ten years. */
-const ROOT_DAYS = 3653;
 const CROSS_SIGNED_DAYS = 7;
 /** Certificates are valid from a moment before their creation, for callers whose clocks are slow. */
 const CLOCK_TOLERANCE_MS = MINUTE_MS;
@@ -81,7 +77,7 @@ export function authorityName(
   trustDomain: string,
 ): string {
   const id = Array.from(random.bytes(8), (byte) => (byte % 36).toString(36)).join("");
-  return `${role}-${id}.consul.ca.${shortTrustDomain(trustDomain)}.consul`;
+  return `${role}-${id}.consul.ca.${trustDomain.slice(0, 8)}.consul`;
 }
 
 const AUTHORITY = {
@@ -93,7 +89,7 @@ const AUTHORITY = {
 export function issueRoot(
   privateKey: KeyObject,
   { commonName, trustDomain, ...issue }: Issue & { commonName: string; trustDomain: string },
-  lifetimeMs = ROOT_DAYS * DAY_MS,
+  lifetimeMs: number,
 ): string {
   const content: CertificateContent = {
     ...AUTHORITY,
@@ -133,7 +129,7 @@ export interface IssuedLeaf {
   readonly notAfterMs: number;
 }
 
-/** Issues the certificate of a service or agent. */
+/** Issues the certificate of a service, agent or gateway. Its subject is empty. */
 export function issueLeaf(
   signer: Signer,
   { publicKey, dnsNames, ipAddresses }: CertificateRequest,
@@ -141,7 +137,7 @@ export function issueLeaf(
 ): IssuedLeaf {
   const content: CertificateContent = {
     ...issuedNow(issue, signer, lifetimeMs),
-    subject: [[COMMON_NAME, commonNameOf(id)]],
+    subject: [],
     publicKey,
     isAuthority: false,
     keyUsage: ["digitalSignature", "keyEncipherment", "dataEncipherment", "keyAgreement"],
@@ -159,7 +155,7 @@ export function crossSignRoot(root: X509Certificate, previous: Signer, issue: Is
   return crossSign(root, previous, issuedNow(issue, previous, CROSS_SIGNED_DAYS * DAY_MS));
 }
 
-/** A certificate does not outlive its authority. */
+/** A certificate does not outlive its authority. @throws {RollcallError} `request/refused` if the authority has expired */
 function issuedNow(
   { serialNumber, nowMs }: Issue,
   { certificate }: Signer,
@@ -168,6 +164,7 @@ function issuedNow(
   // Certificates have whole seconds.
   const notBeforeMs = Math.floor((nowMs - CLOCK_TOLERANCE_MS) / 1000) * 1000;
   const notAfterMs = Math.min(notBeforeMs + lifetimeMs, readAuthority(certificate).notAfterMs);
+  if (notAfterMs < nowMs) throw refused(`the CA's certificate expired on ${certificate.validTo}`);
   return { serialNumber: bytesOf(serialNumber), notBeforeMs, notAfterMs };
 }
 

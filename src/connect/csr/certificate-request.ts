@@ -39,6 +39,9 @@ const OID = {
   extensionRequest: Uint8Array.of(0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 9, 14),
 } as const;
 
+/** The BOOLEAN true. Alternative names are critical if the subject is empty (RFC 5280 §4.2.1.6). */
+const CRITICAL = Uint8Array.of(1, 1, 0xff);
+
 /** Tags of the names in an alternative name extension. */
 const NAME_TAG = { dns: 0x82, uri: 0x86, ip: 0x87 } as const;
 
@@ -57,11 +60,11 @@ const SIGNATURES: readonly Readonly<{ hash: string; keyType: "ec" | "rsa"; oid: 
 /** @returns the request in PEM format */
 export function createCertificateRequest(
   {
-    commonName,
+    commonName = "",
     uris,
     dnsNames = [],
     ipAddresses = [],
-  }: Pick<CertificateRequest, "commonName" | "uris"> & Partial<AlternativeNames>,
+  }: Pick<CertificateRequest, "uris"> & Partial<Omit<CertificateRequest, "publicKey">>,
   privateKey: KeyObject,
 ): string {
   const publicKey = createPublicKey(privateKey);
@@ -74,6 +77,7 @@ export function createCertificateRequest(
   const extension = der(
     TAG.sequence,
     der(TAG.objectId, OID.alternativeName),
+    ...(commonName === "" ? [CRITICAL] : []),
     der(TAG.octetString, names),
   );
   const attribute = der(
@@ -88,7 +92,7 @@ export function createCertificateRequest(
   const info = der(
     TAG.sequence,
     der(TAG.integer, Uint8Array.of(0)),
-    der(TAG.sequence, subject),
+    commonName === "" ? der(TAG.sequence) : der(TAG.sequence, subject),
     publicKey.export({ type: "spki", format: "der" }),
     der(TAG.attributes, attribute),
   );

@@ -2,12 +2,5 @@
 export { createCertificateRequest, readCertificateRequest, toPem } from "./certificate-request.ts";
 export type { AlternativeNames, CertificateRequest } from "./certificate-request.ts";
 export { NO_SUPPORTED_KEY, readPrivateKey } from "./private-key.ts";
-export {
-  authorityUri,
-  commonNameOf,
-  parseSpiffeId,
-  shortTrustDomain,
-  spiffeUri,
-  trustDomainOf,
-} from "./spiffe-id.ts";
+export { authorityUri, parseSpiffeId, spiffeUri, trustDomainOf } from "./spiffe-id.ts";
 export type { AgentId, ServiceId, SpiffeId } from "./spiffe-id.ts";

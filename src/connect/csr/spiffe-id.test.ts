@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { commonNameOf, parseSpiffeId, spiffeUri, type SpiffeId } from "./spiffe-id.ts";
+import { parseSpiffeId, spiffeUri, type SpiffeId } from "./spiffe-id.ts";
 
 const trustDomain = "13da5dcc-d5ab-5251-2e93-deea5818ee0a.consul";
 const service = (name: string): SpiffeId => ({
@@ -10,20 +10,17 @@ const service = (name: string): SpiffeId => ({
 });
 const agent = (node: string): SpiffeId => ({ kind: "agent", trustDomain, datacenter: "dc1", node });
 
-test.each([
-  [service("fx-web"), "ns/default/dc/dc1/svc/fx-web", "fxweb.svc.default.13da5dcc.consul"],
-  [service("a b/c:d!"), "ns/default/dc/dc1/svc/a%20b%2Fc:d%21", "abcd.svc.default.13da5dcc.consul"],
-  [agent("Web1.x"), "agent/client/dc/dc1/id/Web1.x", "web1x.agnt.13da5dcc.consul"],
-  [
-    service("s".repeat(99)),
-    `ns/default/dc/dc1/svc/${"s".repeat(99)}`,
-    `${"s".repeat(36)}.svc.default.13da5dcc.consul`,
-  ],
-])("%o has the URI and the common name that Consul gives it", (id, path, commonName) => {
+test.each<readonly [SpiffeId, string]>([
+  [service("fx-web"), "ns/default/dc/dc1/svc/fx-web"],
+  [service("a b/c:d!"), "ns/default/dc/dc1/svc/a%20b%2Fc:d%21"],
+  [agent("Web1.x"), "agent/client/dc/dc1/id/Web1.x"],
+  [{ kind: "server", trustDomain, datacenter: "dc1" }, "agent/server/dc/dc1"],
+  [{ kind: "mesh-gateway", trustDomain, datacenter: "dc1" }, "gateway/mesh/dc/dc1"],
+])("%o has the URI that Consul gives it, also with the default partition", (id, path) => {
   const uri = `spiffe://${trustDomain}/${path}`;
   expect(spiffeUri(id)).toBe(uri);
   expect(parseSpiffeId(uri)).toEqual(id);
-  expect(commonNameOf(id)).toBe(commonName);
+  expect(parseSpiffeId(`spiffe://${trustDomain}/ap/default/${path}`)).toEqual(id);
 });
 
 test.each<readonly [uri: string, error: string]>([
@@ -35,7 +32,7 @@ test.each<readonly [uri: string, error: string]>([
     "spiffe://a.consul/ns/default/dc/dc1/svc/%",
     "spiffe://a.consul/ns/other/dc/dc1/svc/web",
     "spiffe://a.consul/ns/default/dc/dc1/svc/web/x",
-    "spiffe://a.consul/agent/server/dc/dc1",
+    "spiffe://a.consul/ap/other/ns/default/dc/dc1/svc/web",
     "spiffe://user@a.consul/ns/default/dc/dc1/svc/web",
   ].map((uri) => [uri, `SPIFFE ID is not in the expected format: ${uri}`] as const),
 ])("refuses %s", (uri, error) => {

@@ -1,10 +1,7 @@
-/**
- * The names in mesh certificates: SPIFFE IDs (URIs), and the common names that Consul derives from them (Consul:
- * agent/connect/uri.go).
- */
+/** The names in mesh certificates: SPIFFE IDs, which are URIs (Consul: agent/connect/uri.go). */
 import { refused } from "../../errors/index.ts";
 
-export type SpiffeId = ServiceId | AgentId;
+export type SpiffeId = ServiceId | AgentId | DatacenterId;
 
 export interface ServiceId {
   readonly kind: "service";
@@ -21,18 +18,25 @@ export interface AgentId {
   readonly node: string;
 }
 
-export const trustDomainOf = (clusterId: string): string => `${clusterId}.consul`;
+/** The servers, or the mesh gateways, of a datacenter. */
+interface DatacenterId {
+  readonly kind: "server" | "mesh-gateway";
+  readonly trustDomain: string;
+  readonly datacenter: string;
+}
+
+export const trustDomainOf = (clusterId: string): string => `${clusterId.toLowerCase()}.consul`;
 
 /** The name of authorities: only the trust domain. */
 export const authorityUri = (trustDomain: string): string => `spiffe://${trustDomain}`;
 
-export function spiffeUri(id: SpiffeId): string {
-  const datacenter = encodePart(id.datacenter);
-  const path =
-    id.kind === "service"
-      ? `ns/default/dc/${datacenter}/svc/${encodePart(id.service)}`
-      : `agent/client/dc/${datacenter}/id/${encodePart(id.node)}`;
-  return `${authorityUri(id.trustDomain)}/${path}`;
+export const spiffeUri = (id: SpiffeId): string => `${authorityUri(id.trustDomain)}/${pathOf(id)}`;
+
+function pathOf(id: SpiffeId): string {
+  const datacenter = `dc/${encodePart(id.datacenter)}`;
+  if (id.kind === "service") return `ns/default/${datacenter}/svc/${encodePart(id.service)}`;
+  if (id.kind === "agent") return `agent/client/${datacenter}/id/${encodePart(id.node)}`;
+  return `${id.kind === "server" ? "agent/server" : "gateway/mesh"}/${datacenter}`;
 }
 
 /** Encodes a part of a path. Leaves the same characters as Go's `URL.String`, so that both create equal names. */
@@ -41,23 +45,26 @@ const encodePart = (part: string): string =>
     .replace(/%(?:24|26|2B|2C|3A|3B|3D|40)/g, decodeURIComponent)
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
-const URI = /^spiffe:\/\/([^/?#@]+)(\/[^?#]*)$/i;
-const SERVICE = /^\/ns\/([^/]+)\/dc\/([^/]+)\/svc\/([^/]+)$/;
-const AGENT = /^\/agent\/client\/dc\/([^/]+)\/id\/([^/]+)$/;
+/** Partitions and namespaces other than `default` exist only in Consul Enterprise. */
+const URI = /^spiffe:\/\/([^/?#@]+)(?:\/ap\/default)?(\/[^?#]*)$/i;
+const PATHS = [
+  ["service", /^\/ns\/default\/dc\/([^/]+)\/svc\/([^/]+)$/],
+  ["agent", /^\/agent\/client\/dc\/([^/]+)\/id\/([^/]+)$/],
+  ["server", /^\/agent\/server\/dc\/([^/]+)$/],
+  ["mesh-gateway", /^\/gateway\/mesh\/dc\/([^/]+)$/],
+] as const;
 
 /** @throws {RollcallError} `request/refused` with Consul's text */
 export function parseSpiffeId(uri: string): SpiffeId {
   if (!/^spiffe:/i.test(uri)) throw refused("SPIFFE ID must have 'spiffe' scheme");
   const [, trustDomain = "", path = ""] = URI.exec(uri) ?? [];
-  const service = SERVICE.exec(path)?.slice(1).map(decodePart);
-  const agent = AGENT.exec(path)?.slice(1).map(decodePart);
-  if (service !== undefined && service[0] === "default" && !service.includes("")) {
-    const [, datacenter = "", name = ""] = service;
-    return { kind: "service", trustDomain, datacenter, service: name };
-  }
-  if (agent !== undefined && !agent.includes("")) {
-    const [datacenter = "", node = ""] = agent;
-    return { kind: "agent", trustDomain, datacenter, node };
+  for (const [kind, pattern] of PATHS) {
+    const parts = pattern.exec(path)?.slice(1).map(decodePart);
+    if (parts === undefined || parts.includes("")) continue;
+    const [datacenter = "", name = ""] = parts;
+    if (kind === "service") return { kind, trustDomain, datacenter, service: name };
+    if (kind === "agent") return { kind, trustDomain, datacenter, node: name };
+    return { kind, trustDomain, datacenter };
   }
   throw refused(`SPIFFE ID is not in the expected format: ${uri}`);
 }
@@ -70,22 +77,3 @@ function decodePart(part: string): string {
     return "";
   }
 }
-
-/** Maximum length of a common name (RFC 5280, `ub-common-name`). */
-const COMMON_NAME_MAX = 64;
-const LABELS = {
-  service: ".svc.default.",
-  agent: ".agnt.",
-} as const;
-
-/** Returns the common name of a certificate: the name without special characters, shortened to the allowed length. */
-export function commonNameOf(id: SpiffeId): string {
-  const end = `${LABELS[id.kind]}${shortTrustDomain(id.trustDomain)}.consul`;
-  const name = (id.kind === "service" ? id.service : id.node)
-    .toLowerCase()
-    .replace(/[^a-z0-9]/g, "");
-  return name.slice(0, COMMON_NAME_MAX - end.length) + end;
-}
-
-/** Returns the part of a trust domain that common names contain. */
-export const shortTrustDomain = (trustDomain: string): string => trustDomain.slice(0, 8);

@@ -39,7 +39,7 @@ export class Mesh {
     this.#rootKey = rootKey;
     this.#nowMs = nowMs;
     const issue = { serialNumber: 1, nowMs, commonName: "root", trustDomain: TRUST_DOMAIN };
-    this.#root = issueRoot(createPrivateKey(rootKey), issue);
+    this.#root = issueRoot(createPrivateKey(rootKey), issue, 87_600 * 3_600_000);
   }
 
   static async create(nowMs: number): Promise<Mesh> {

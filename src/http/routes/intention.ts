@@ -186,7 +186,7 @@ function decide(
   known: { readonly trustDomain: string; readonly intentions: readonly Intention[] },
 ): { readonly Authorized: boolean; readonly Reason: string } {
   if (caller.kind !== "service") {
-    return { Authorized: false, Reason: "Client agents cannot connect to services" };
+    return { Authorized: false, Reason: "Only services can connect to services" };
   }
   if (known.trustDomain.toLowerCase() !== caller.trustDomain.toLowerCase()) {
     const Reason = `Identity from an external trust domain: ${caller.trustDomain}`;

@@ -5,13 +5,17 @@
  *   configuration   the cluster ID, from which the trust domain is derived, and the settings
  *   provider state  the private key and its certificate, under an ID that depends on the settings
  *   roots           the certificates that services trust; one is active
+ *
+ * The key of the active root has exactly one ID: that of Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
  */
-import { createHash } from "node:crypto";
-import { readSigner, type Signer } from "../../connect/ca/index.ts";
+import { readRoot, readSigner, type Signer } from "../../connect/ca/index.ts";
 import { trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   createUuid,
+  legacyProviderIdOf,
+  oncePer,
+  providerIdOf,
   ZERO_PROVIDER_STATE,
   type CaConfiguration,
   type CaProviderState,
@@ -20,13 +24,21 @@ import {
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import { caCommand, indexRow, type Store } from "../state/index.ts";
-import { DEFAULT_CA_CONFIG, parseCaSettings, type CaSettings } from "./ca-settings.ts";
+import {
+  DEFAULT_CA_CONFIG,
+  parseCaSettings,
+  validateCaSettings,
+  withExplicitKey,
+  type CaSettings,
+} from "./ca-settings.ts";
 
 export interface AuthorityStateOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
   readonly store: Store;
   readonly isPrimary: boolean;
+  /** Returns whether a server of Consul 1.8 can become the leader. */
+  readonly hasLegacyServers: () => boolean;
   /** The settings of a new cluster, by their names in the API. */
   readonly initialConfig: NonNullable<CaConfiguration["Config"]>;
   /** Returns the result of the command. @throws {RollcallError} the store's error */
@@ -44,14 +56,13 @@ export interface DatacenterAuthority {
   create(): Promise<void>;
   /** Does what is due, and resolves when there may be more, or when the signal aborts. */
   maintain(signal: AbortSignal): Promise<void>;
-  /** @throws {RollcallError} `request/refused` */
-  configure(configuration: NewConfiguration): Promise<void>;
+  /** Stores a valid configuration, with another key if it requires one. @throws {RollcallError} `request/refused` */
+  configure(configuration: CaConfiguration): Promise<void>;
 }
 
 export class AuthorityState {
   readonly #options: AuthorityStateOptions;
-  /** The parsed keys of provider states, which are replaced when they change. */
-  readonly #signers = new WeakMap<CaProviderState, Signer>();
+  #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(options: AuthorityStateOptions) {
     this.#options = options;
@@ -64,7 +75,7 @@ export class AuthorityState {
     return configuration;
   }
   get settings(): CaSettings {
-    return parseCaSettings(this.configuration.Config);
+    return settingsOf(this.configuration);
   }
   get trustDomain(): string {
     return trustDomainOf(this.configuration.ClusterID ?? "");
@@ -76,36 +87,62 @@ export class AuthorityState {
     return this.roots.find(({ Active }) => Active);
   }
 
-  /** The key that signs; undefined if it was not created yet. */
+  /** The key that belongs to the active root, under any ID. Undefined if there is none, or if another provider has it. */
   get provider(): CaProviderState | undefined {
-    const { ca } = this.#options.store.view();
-    const configuration = ca.configuration();
-    if (configuration === undefined) return undefined;
-    const state = ca.providerState(this.providerId(parseCaSettings(configuration.Config)));
-    return state?.PrivateKey === "" ? undefined : state;
+    const { activeRoot } = this;
+    if (activeRoot === undefined || this.configuration.Provider !== "consul") return undefined;
+    const matching = this.#options.store
+      .view()
+      .ca.providerStates()
+      .filter((state) => {
+        const signing = signingOf(state);
+        return this.#options.isPrimary
+          ? signing?.id === activeRoot.ID
+          : signing?.keyId === activeRoot.SigningKeyID;
+      });
+    const id = this.providerId(this.settings);
+    return matching.find(({ ID }) => ID === id) ?? matching[0];
   }
   get signer(): Signer {
-    const { provider } = this;
-    if (provider === undefined) throw uninitialized();
-    return this.signerOf(provider);
+    const signing = this.provider && signingOf(this.provider);
+    if (signing === undefined) throw uninitialized();
+    return signing.signer;
   }
-  signerOf(provider: CaProviderState): Signer {
-    let signer = this.#signers.get(provider);
-    if (signer === undefined) {
-      const { IntermediateCert, RootCert, PrivateKey } = provider;
-      signer = readSigner(IntermediateCert || RootCert, PrivateKey);
-      this.#signers.set(provider, signer);
-    }
-    return signer;
+  /** Whether every possible leader finds the key. */
+  get isComplete(): boolean {
+    const { provider } = this;
+    return provider !== undefined && provider.ID === this.providerId(this.settings);
   }
 
-  /** Consul identifies the state of its provider by a hash of these settings. */
-  providerId({ privateKey, rootCert }: CaSettings): string {
-    const text = `${privateKey},${rootCert},${this.#options.isPrimary}`;
-    return createHash("sha256")
-      .update(text)
-      .digest("hex")
-      .replace(/(..)(?!$)/g, "$1:");
+  providerId(settings: CaSettings): string {
+    const { isPrimary, hasLegacyServers } = this.#options;
+    return (hasLegacyServers() ? legacyProviderIdOf : providerIdOf)(settings, isPrimary);
+  }
+
+  /** Runs a change after all earlier ones: each consists of several commands. */
+  exclusively(change: () => Promise<void>): Promise<void> {
+    const result = this.#lastChange.then(change);
+    this.#lastChange = result.catch(() => {});
+    return result;
+  }
+
+  /** Returns whether these settings need another key than the current ones. */
+  needsOtherKey(settings: CaSettings): boolean {
+    if (this.provider === undefined) return true;
+    return providerIdOf(settings, true) !== providerIdOf(this.settings, true);
+  }
+
+  /** Moves the key to the ID that the settings and the servers require. */
+  async moveProvider(): Promise<void> {
+    const { provider } = this;
+    if (provider === undefined) return;
+    const { configuration } = this;
+    const Config = withExplicitKey(configuration.Config);
+    if (Config !== configuration.Config) await this.setConfiguration({ ...configuration, Config });
+    const ID = this.providerId(this.settings);
+    if (provider.ID === ID) return;
+    await this.setProvider({ ...provider, ID });
+    await this.deleteProvider(provider);
   }
 
   /** Returns the configuration, which the first leader creates. @param clusterId "": a new one */
@@ -114,14 +151,16 @@ export class AuthorityState {
     const known = store.view().ca.configuration();
     if (known !== undefined) {
       if (known.Provider === "consul") return known;
-      throw refused(`CA provider "${known.Provider}" is not supported`);
+      throw refused(
+        `CA provider "${known.Provider}" is not supported: let a Consul server lead, or change the provider to "consul"`,
+      );
     }
     const { ClusterID, ...Config } = { ...DEFAULT_CA_CONFIG, ...initialConfig };
-    parseCaSettings(Config);
+    validateCaSettings(Config);
     const configured = typeof ClusterID === "string" ? ClusterID : "";
     await this.setConfiguration({
       Provider: "consul",
-      Config,
+      Config: withExplicitKey(Config),
       State: null,
       ForceWithoutCrossSigning: false,
       ClusterID: clusterId || configured || createUuid(platform.random.bytes(16)),
@@ -133,8 +172,7 @@ export class AuthorityState {
 
   /** @throws {RollcallError} `request/refused` if it has a `ModifyIndex` that is not current */
   async setConfiguration(configuration: CaConfiguration): Promise<void> {
-    const isApplied = await this.#options.apply(caCommand.setConfiguration(configuration));
-    if (isApplied === false) throw configurationChanged();
+    await this.#options.apply(caCommand.setConfiguration(configuration));
   }
 
   async setProvider(provider: Partial<CaProviderState>): Promise<CaProviderState> {
@@ -166,6 +204,17 @@ export class AuthorityState {
   }
 }
 
-const uninitialized = () => refused("internal error: CA provider is nil");
-export const configurationChanged = () =>
-  refused("the CA configuration has changed: read it again");
+const settingsOf = oncePer(({ Config }: CaConfiguration) => parseCaSettings(Config));
+
+/** Returns undefined for a state that cannot sign: Consul stores a new key before it has its certificate. */
+const signingOf = oncePer(({ IntermediateCert, RootCert, PrivateKey }: CaProviderState) => {
+  const certificate = IntermediateCert || RootCert;
+  try {
+    return { ...readRoot(certificate), signer: readSigner(certificate, PrivateKey) };
+  } catch {
+    return undefined;
+  }
+});
+
+const uninitialized = () =>
+  refused("CA is uninitialized and unable to sign certificates yet: provider is nil");

@@ -5,6 +5,7 @@ import {
   formatDuration,
   HOUR,
   MILLISECOND,
+  parseBool,
   parseDuration,
   type CaConfiguration,
 } from "../../model/index.ts";
@@ -12,8 +13,8 @@ import {
 export interface CaSettings {
   readonly leafLifetimeMs: number;
   readonly intermediateLifetimeMs: number;
-  /** Applies to roots that are created later. Undefined: ten years. */
-  readonly rootLifetimeMs: number | undefined;
+  /** Applies to roots that are created later. */
+  readonly rootLifetimeMs: number;
   /** 0: no limit. */
   readonly csrMaxPerSecond: number;
   /** Applies without `csrMaxPerSecond`. 0: no limit. */
@@ -22,91 +23,115 @@ export interface CaSettings {
   /** PEM texts from the operator. "": generated. */
   readonly privateKey: string;
   readonly rootCert: string;
+  readonly canCrossSign: boolean;
 }
 
-type Config = NonNullable<CaConfiguration["Config"]>;
+type Config = CaConfiguration["Config"];
 
 /** The settings that a new cluster stores. */
-export const DEFAULT_CA_CONFIG: Config = {
-  RotationPeriod: "2160h",
+export const DEFAULT_CA_CONFIG: NonNullable<Config> = {
   LeafCertTTL: "72h",
   IntermediateCertTTL: "8760h",
+  RootCertTTL: "87600h",
 };
 
-const KEY_BITS: Readonly<Record<string, readonly [bits: readonly number[], error: string]>> = {
+const KEY_BITS = {
   ec: [[224, 256, 384, 521], "EC key length must be one of (224, 256, 384, 521) bits"],
   rsa: [[2048, 4096], "RSA key length must be 2048 or 4096 bits"],
-};
-const DEFAULT_BITS: Readonly<Record<string, number>> = { ec: 256, rsa: 2048 };
+} as const satisfies Record<string, readonly [bits: readonly number[], error: string]>;
 
-/** @throws {RollcallError} `request/refused` with Consul's text */
-export function parseCaSettings(config: CaConfiguration["Config"]): CaSettings {
-  const all: Config = { ...DEFAULT_CA_CONFIG, ...config };
-  const leafNs = durationIn(all, "LeafCertTTL");
-  const intermediateNs = durationIn(all, "IntermediateCertTTL");
-  const fault = faultOfLifetimes(leafNs, intermediateNs);
-  if (fault !== undefined) throw invalid(fault);
-  const rootNs = all["RootCertTTL"] === undefined ? undefined : durationIn(all, "RootCertTTL");
-  if (rootNs !== undefined && rootNs < intermediateNs) {
-    throw invalid("root cert TTL is set and is not greater than intermediate cert ttl");
+/**
+ * Reads settings without checking their ranges: other versions have stored settings by other rules.
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
+export function parseCaSettings(config: Config): CaSettings {
+  const type = textIn(config, "PrivateKeyType") || "ec";
+  if (type !== "ec" && type !== "rsa") {
+    throw invalid("private key type must be either 'ec' or 'rsa'");
   }
   return {
-    leafLifetimeMs: leafNs / MILLISECOND,
-    intermediateLifetimeMs: intermediateNs / MILLISECOND,
-    rootLifetimeMs: rootNs === undefined ? undefined : rootNs / MILLISECOND,
-    csrMaxPerSecond: numberIn(all, "CSRMaxPerSecond", 50),
-    csrMaxConcurrent: numberIn(all, "CSRMaxConcurrent", 0),
-    key: keySettingsIn(all),
-    privateKey: textIn(all, "PrivateKey"),
-    rootCert: textIn(all, "RootCert"),
+    leafLifetimeMs: durationIn(config, "LeafCertTTL") / MILLISECOND,
+    intermediateLifetimeMs: durationIn(config, "IntermediateCertTTL") / MILLISECOND,
+    rootLifetimeMs: durationIn(config, "RootCertTTL") / MILLISECOND,
+    csrMaxPerSecond: numberIn(config, "CSRMaxPerSecond", 50),
+    csrMaxConcurrent: numberIn(config, "CSRMaxConcurrent", 0),
+    key: { type, bits: numberIn(config, "PrivateKeyBits", 0) || (type === "ec" ? 256 : 2048) },
+    privateKey: textIn(config, "PrivateKey"),
+    rootCert: textIn(config, "RootCert"),
+    canCrossSign: !flagIn(config, "DisableCrossSigning"),
   };
 }
 
-function faultOfLifetimes(leafNs: number, intermediateNs: number): string | undefined {
-  if (leafNs < HOUR) return "leaf cert TTL must be greater or equal than 1h0m0s";
-  if (leafNs >= 8760 * HOUR) return "leaf cert TTL must be less than 8760h0m0s";
-  if (intermediateNs < 3 * HOUR) return "Intermediate Cert TTL must be greater or equal than 3h";
-  if (intermediateNs >= 3 * leafNs) return undefined;
-  return `Intermediate Cert TTL must be greater or equal than 3 * LeafCertTTL (>=${formatDuration(3 * leafNs)})`;
+/** Checks new settings. @throws {RollcallError} `request/refused` with Consul's text */
+export function validateCaSettings(config: Config): void {
+  const { key, privateKey, rootCert } = parseCaSettings(config);
+  if (privateKey === "" && rootCert !== "") {
+    throw invalid("must provide a private key when providing a root cert");
+  }
+  const fault = flagIn(config, "SkipValidate") ? undefined : faultOfLifetimes(config);
+  if (fault !== undefined) throw invalid(fault);
+  const [allowed, error] = KEY_BITS[key.type];
+  if (!allowed.some((bits) => bits === key.bits)) throw invalid(error);
 }
 
-function keySettingsIn(config: Config): KeySettings {
-  const type = textIn(config, "PrivateKeyType") || "ec";
-  const [allowed, error] = KEY_BITS[type] ?? [];
-  if (allowed === undefined || (type !== "ec" && type !== "rsa")) {
-    throw invalid("private key type must be either 'ec' or 'rsa'");
+/** Returns the settings with the type and size of the key, if Consul's defaults would give another key. Otherwise the same object. */
+export function withExplicitKey(config: Config): Config {
+  const { type, bits } = parseCaSettings(config).key;
+  const isClear =
+    (valueIn(config, "PrivateKeyType") ?? "ec") === type &&
+    numberIn(config, "PrivateKeyBits", 256) === bits;
+  return isClear ? config : { ...config, PrivateKeyType: type, PrivateKeyBits: bits };
+}
+
+function faultOfLifetimes(config: Config): string | undefined {
+  const leafNs = durationIn(config, "LeafCertTTL");
+  const intermediateNs = durationIn(config, "IntermediateCertTTL");
+  const rootNs = durationIn(config, "RootCertTTL");
+  if (rootNs < intermediateNs) {
+    const lifetimes = `root cert ttl: ${formatDuration(rootNs)}, intermediate cert ttl: ${formatDuration(intermediateNs)}`;
+    return `root cert TTL is set and is not greater than intermediate cert ttl. ${lifetimes}`;
   }
-  const bits = numberIn(config, "PrivateKeyBits", 0) || (DEFAULT_BITS[type] ?? 0);
-  if (!allowed.includes(bits)) throw invalid(error ?? "");
-  return { type, bits };
+  if (leafNs < HOUR) return "leaf cert TTL must be greater or equal than 1h0m0s";
+  if (leafNs > 8760 * HOUR) return "leaf cert TTL must be less than 8760h0m0s";
+  if (intermediateNs < 3 * HOUR) return "Intermediate Cert TTL must be greater or equal than 3h";
+  if (intermediateNs >= 3 * leafNs) return undefined;
+  return `Intermediate Cert TTL must be greater or equal than 3 * LeafCertTTL (>=${formatDuration(3 * leafNs)}).`;
 }
 
 const invalid = (text: string) => refused(`error configuring provider: ${text}`);
-const undecodable = (name: string) =>
-  refused(`error configuring provider: error decoding config: invalid value of '${name}'`);
+const undecodable = (name: string) => invalid(`error decoding config: invalid value of '${name}'`);
 
-/** Texts of log entries and API requests. */
+/** Consul ignores the case of names. */
+function valueIn(config: Config, name: string): unknown {
+  const isName = ([given]: readonly [string, unknown]): boolean =>
+    given.toLowerCase() === name.toLowerCase();
+  return config?.[name] ?? Object.entries(config ?? {}).find(isName)?.[1];
+}
+
 function textIn(config: Config, name: string): string {
-  const value: unknown = config[name] ?? "";
+  const value = valueIn(config, name) ?? "";
   if (typeof value !== "string") throw undecodable(name);
   return value;
 }
 
-/** Consul also accepts numbers in texts. */
+function flagIn(config: Config, name: string): boolean {
+  const value = valueIn(config, name);
+  const flag = typeof value === "string" && value !== "" ? parseBool(value).value : Boolean(value);
+  if (flag === undefined) throw undecodable(name);
+  return flag;
+}
+
+/** Consul also accepts numbers in texts. A negative number counts as 0. */
 function numberIn(config: Config, name: string, unset: number): number {
-  const value: unknown = config[name] ?? unset;
-  const isNumeric =
-    typeof value === "string"
-      ? /^\d+$/.test(value)
-      : typeof value === "number" || typeof value === "bigint";
-  const number = isNumeric ? Number(value) : NaN;
-  if (!(number >= 0 && number < 2 ** 31)) throw undecodable(name);
-  return number;
+  const value = valueIn(config, name) ?? unset;
+  const number = typeof value === "object" ? NaN : Number(value);
+  if (!Number.isFinite(number)) throw undecodable(name);
+  return Math.max(0, number);
 }
 
 /** @returns nanoseconds */
 function durationIn(config: Config, name: string): number {
-  const value: unknown = config[name];
+  const value = valueIn(config, name) ?? DEFAULT_CA_CONFIG[name];
   const number = typeof value === "bigint" ? Number(value) : value;
   const duration = typeof number === "string" ? parseDuration(number) : number;
   if (typeof duration !== "number" || Number.isNaN(duration)) throw undecodable(name);

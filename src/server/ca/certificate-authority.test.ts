@@ -1,10 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { issueRoot, readRoot } from "../../connect/ca/index.ts";
 import { keyWithLongExponent } from "../../connect/csr/testkit.ts";
 import { wallMsOf } from "../../model/index.ts";
-import { decodeSnapshot, Store } from "../state/index.ts";
+import { Store } from "../state/index.ts";
 import { mayNameServer } from "./certificate-authority.ts";
 import { authorityUnderTest, requestFor, serviceUri, TRUST_DOMAIN } from "./testkit.ts";
 
@@ -39,7 +38,7 @@ describe("a new cluster", () => {
     expect(TrustDomain).toBe(TRUST_DOMAIN);
     expect(root).toMatchObject({
       ID: ActiveRootID,
-      Name: "Consul CA Root Cert",
+      Name: "Consul CA Primary Cert",
       ExternalTrustDomain: TRUST_DOMAIN.replace(".consul", ""),
       Active: true,
       PrivateKeyType: "ec",
@@ -63,24 +62,6 @@ describe("a new cluster", () => {
   });
 });
 
-test("signs with the authority that Consul has created", async () => {
-  const bytes = readFileSync(new URL("../state/testdata/snapshot/state.bin", import.meta.url));
-  const store = new Store();
-  store.restore(await decodeSnapshot([Uint8Array.from(bytes)]));
-  const { lastIndex } = store;
-  const root = store.view().ca.publicRoots();
-  const { authority } = authorityUnderTest(store);
-  await authority.initialize();
-  expect(store.lastIndex).toBe(lastIndex);
-  const uri = `spiffe://${root.TrustDomain}/ns/default/dc/dc1/svc/api`;
-  const { CertPEM, SerialNumber } = await authority.sign(requestFor({ uris: [uri] }), anyName);
-  const [leaf] = certificatesIn(CertPEM);
-  const [authorityCertificate] = certificatesIn(root.Roots?.[0]?.RootCert ?? "");
-  expect(leaf?.verify((authorityCertificate as X509Certificate).publicKey)).toBe(true);
-  expect(leaf?.issuer).toBe(authorityCertificate?.subject);
-  expect(SerialNumber).toMatch(/^(..)+$/);
-});
-
 describe("a certificate", () => {
   test("has the names, usages and lifetime of Consul's", async () => {
     const tested = authorityUnderTest();
@@ -90,7 +71,7 @@ describe("a certificate", () => {
     expect(others).toEqual([]);
     expect(leaf).toMatchObject({
       ca: false,
-      subject: "CN=fxweb.svc.default.11111111.consul",
+      subject: undefined,
       subjectAltName: `URI:${serviceUri("fx-web")}`,
       keyUsage: ["1.3.6.1.5.5.7.3.2", "1.3.6.1.5.5.7.3.1"],
     });
@@ -125,16 +106,32 @@ describe("a certificate", () => {
       { kind: "agent", trustDomain: TRUST_DOMAIN, datacenter: "dc1", node: "Web1" },
     ]);
     const [leaf] = certificatesIn(CertPEM);
-    expect(leaf?.subject).toBe("CN=web1.agnt.11111111.consul");
     expect(leaf?.subjectAltName).toBe(
       `DNS:localhost, DNS:web1.example, IP Address:10.0.0.7, URI:${AgentURI}`,
     );
   });
 
+  test.each([
+    ["agent/server/dc/dc1", "ServerURI", ""],
+    ["gateway/mesh/dc/dc1", "KindURI", "mesh-gateway"],
+  ])("for %s has the %s", async (path, field, Kind) => {
+    const uri = `spiffe://${TRUST_DOMAIN}/${path}`;
+    const csr = requestFor({ uris: [uri], dnsNames: [`server.dc1.peering.${TRUST_DOMAIN}`] });
+    const issued = await authorityUnderTest().authority.sign(csr, anyName);
+    expect(issued).toMatchObject({ [field]: uri, Kind, Service: "", Agent: "" });
+  });
+
+  test("is refused after the root has expired", async () => {
+    const tested = authorityUnderTest();
+    await tested.authority.initialize();
+    await tested.platform.clock.run(87_601 * 3_600_000);
+    await expect(sign(tested, "web")).rejects.toThrow("the CA's certificate expired on");
+  });
+
   const uri = serviceUri("web");
   test.each([
-    ["no URI", { dnsNames: ["web.example"] }, "exactly one URI SAN, and has 0"],
-    ["two URIs", { uris: [uri, uri] }, "exactly one URI SAN, and has 2"],
+    ["no URI", { dnsNames: ["web.example"] }, "invalid number of URIs: 0"],
+    ["two URIs", { uris: [uri, uri] }, "invalid number of URIs: 2"],
     [
       "another trust domain",
       { uris: [uri.replace("1111", "2222")] },
@@ -145,7 +142,11 @@ describe("a certificate", () => {
       { uris: [uri.replace("dc/dc1", "dc/dc2")] },
       "SPIFFE ID in CSR from a different datacenter: dc2, we are dc1",
     ],
-    ["the URI of a server", { uris: [`spiffe://${TRUST_DOMAIN}/agent/server/dc/dc1`] }, "format"],
+    [
+      "a server of another cluster",
+      { uris: ["spiffe://a.consul/agent/server/dc/dc1"] },
+      "trust domain",
+    ],
     [
       "the name of a server",
       { uris: [uri], dnsNames: ["Server.dc1.consul"] },
@@ -253,11 +254,11 @@ describe("a rotation", () => {
     expect(certificatesIn((await sign(tested, "web")).CertPEM)).toHaveLength(1);
   });
 
-  test("needs another key: other settings keep the root, also if they name no type of key", async () => {
+  test("needs another key: other settings keep the root", async () => {
     const { authority, store } = authorityUnderTest();
     await authority.configure({ ...rotation, Config: { PrivateKeyBits: 384 } });
     const { ActiveRootID } = store.view().ca.publicRoots();
-    for (const Config of [{ PrivateKeyBits: 384, LeafCertTTL: "24h" }, { LeafCertTTL: "48h" }]) {
+    for (const Config of [{ PrivateKeyBits: 384, LeafCertTTL: "24h" }, { privatekeybits: "384" }]) {
       await authority.configure({ ...rotation, Config });
       expect(store.view().ca.publicRoots().ActiveRootID).toBe(ActiveRootID);
       expect(store.view().ca.configuration()?.Config).toMatchObject(Config);
@@ -267,8 +268,7 @@ describe("a rotation", () => {
   test("uses the operator's root and key, whose placeholder keeps them", async () => {
     const other = authorityUnderTest();
     await other.authority.initialize();
-    const [id = ""] = other.store.view().ca.providerStateIds();
-    const { PrivateKey = "", RootCert = "" } = other.store.view().ca.providerState(id) ?? {};
+    const { PrivateKey = "", RootCert = "" } = other.store.view().ca.providerStates()[0] ?? {};
 
     const { authority, store } = authorityUnderTest();
     await authority.initialize();
@@ -279,7 +279,7 @@ describe("a rotation", () => {
       .ca.roots()
       .find(({ Active }) => Active);
     expect(active?.RootCert).toBe(RootCert);
-    expect(store.view().ca.providerStateIds()).toHaveLength(1);
+    expect(store.view().ca.providerStates()).toHaveLength(1);
 
     await authority.configure({
       ...rotation,
@@ -289,6 +289,15 @@ describe("a rotation", () => {
     expect(store.view().ca.configuration()?.Config).toMatchObject({
       PrivateKey,
       LeafCertTTL: "24h",
+    });
+  });
+
+  test("to RSA stores the size of the key, without which a Consul leader would refuse the settings", async () => {
+    const { authority, store } = authorityUnderTest();
+    await authority.configure({ ...rotation, Config: { PrivateKeyType: "rsa" } });
+    expect(store.view().ca.configuration()?.Config).toEqual({
+      PrivateKeyType: "rsa",
+      PrivateKeyBits: 2048,
     });
   });
 
@@ -311,12 +320,13 @@ describe("a rotation", () => {
     [{ Provider: "zz" }, 'could not initialize provider: unknown CA provider "zz"'],
     [{ Provider: "vault" }, 'unknown CA provider "vault": only "consul" is supported'],
     [{ Config: { RootCertTTL: "100h" } }, "root cert TTL is set and is not greater"],
-    [{ Config: { RootCert: "junk" } }, "error parsing root fingerprint: no PEM-encoded data found"],
+    [{ Config: { RootCert: "junk" } }, "must provide a private key when providing a root cert"],
+    [{ State: { a: "b" } }, "CA Provider State is read-only"],
     [{ Config: { PrivateKey: "junk" } }, "error configuring provider: error parsing private key"],
     [{ Config: { PrivateKeyType: "dsa" } }, "private key type must be either 'ec' or 'rsa'"],
     [{ Config: { PrivateKeyBits: 100 } }, "EC key length must be one of (224, 256, 384, 521) bits"],
     [{ Config: { CSRMaxPerSecond: "x" } }, "error decoding config"],
-    [{ ModifyIndex: 99 }, "the CA configuration has changed"],
+    [{ ModifyIndex: 99 }, "ModifyIndex did not match existing"],
   ])("to %o is refused, and changes nothing", async (change, error) => {
     const { authority, store } = authorityUnderTest();
     await authority.initialize();
@@ -342,6 +352,6 @@ test("signs the authority of another datacenter, which cannot create further one
 
 test("refuses a root certificate whose key has a long exponent", () => {
   const issue = { commonName: "root", trustDomain: TRUST_DOMAIN, serialNumber: 1, nowMs: 1e12 };
-  const root = issueRoot(keyWithLongExponent(), issue);
+  const root = issueRoot(keyWithLongExponent(), issue, 1000);
   expect(() => readRoot(root)).toThrow("the public key is too large");
 });

@@ -1,5 +1,6 @@
 /** The built-in certificate authority (CA) of the service mesh: checks requests, and signs certificates. Only the leader does. */
-import { issueIntermediate, issueLeaf } from "../../connect/ca/index.ts";
+import { isDeepStrictEqual } from "node:util";
+import { authorityName, issueIntermediate, issueLeaf } from "../../connect/ca/index.ts";
 import {
   authorityUri,
   parseSpiffeId,
@@ -9,14 +10,20 @@ import {
   type SpiffeId,
 } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
-import { timeAt, ZERO_ISSUED_CERTIFICATE, type IssuedCertificate } from "../../model/index.ts";
+import {
+  REDACTED_SECRET,
+  timeAt,
+  ZERO_ISSUED_CERTIFICATE,
+  type CaConfiguration,
+  type IssuedCertificate,
+} from "../../model/index.ts";
 import {
   AuthorityState,
-  configurationChanged,
   type AuthorityStateOptions,
   type DatacenterAuthority,
   type NewConfiguration,
 } from "./authority-state.ts";
+import { validateCaSettings, withExplicitKey } from "./ca-settings.ts";
 import { IntermediateAuthority, type PrimaryAuthority } from "./intermediate-authority.ts";
 import { RootAuthority } from "./root-authority.ts";
 import { SigningLimiter } from "./signing-limiter.ts";
@@ -49,20 +56,26 @@ export class CertificateAuthority {
 
   /** Creates what the replicated state lacks: nothing, if another leader has done it. */
   initialize(): Promise<void> {
-    const root = this.#state.provider?.RootCert;
-    if (root !== undefined && root === this.#state.activeRoot?.RootCert) return Promise.resolve();
-    this.#creating ??= this.#ofDatacenter.create().finally(() => (this.#creating = undefined));
+    if (this.#state.isComplete) return Promise.resolve();
+    this.#creating ??= this.#state
+      .exclusively(async () => {
+        await this.#state.moveProvider();
+        if (!this.#state.isComplete) await this.#ofDatacenter.create();
+      })
+      .finally(() => (this.#creating = undefined));
     return this.#creating;
   }
 
   /** Maintains the authority until the signal aborts. @throws if that fails: the caller should call it again */
   async maintain(signal: AbortSignal): Promise<void> {
-    await this.initialize();
-    while (!signal.aborted) await this.#ofDatacenter.maintain(signal);
+    while (!signal.aborted) {
+      await this.initialize();
+      await this.#ofDatacenter.maintain(signal);
+    }
   }
 
   /**
-   * Signs the certificate of a service or a client agent.
+   * Signs the certificate of a service, an agent or a mesh gateway.
    * @param authorize checks whether the caller may have a certificate with this name
    * @throws {RollcallError} `request/refused`, `request/rate-limited`, the error of `authorize`
    */
@@ -81,15 +94,14 @@ export class CertificateAuthority {
         lifetimeMs: settings.leafLifetimeMs,
         nowMs: platform.clock.wallMs(),
       });
-      const uri = spiffeUri(id);
       const index = await this.#state.nextLeafIndex(datacenter);
       return {
         ...ZERO_ISSUED_CERTIFICATE,
         SerialNumber: hexSerial(serialNumber),
-        CertPEM: [certificate, ...(this.#state.activeRoot?.IntermediateCerts ?? [])].join(""),
-        ...(id.kind === "service"
-          ? { Service: id.service, ServiceURI: uri }
-          : { Agent: id.node, AgentURI: uri }),
+        CertPEM: [certificate, ...(this.#state.activeRoot?.IntermediateCerts ?? [])]
+          .map((pem) => `${pem.trimEnd()}\n`)
+          .join(""),
+        ...namesOf(id),
         ValidAfter: timeAt(notBeforeMs),
         ValidBefore: timeAt(notAfterMs),
         CreateIndex: index,
@@ -102,19 +114,25 @@ export class CertificateAuthority {
   async signIntermediate(csr: string): Promise<string> {
     const { platform, primary } = this.#options;
     const request = readCertificateRequest(csr);
-    if (primary !== undefined) throw refused("only the primary datacenter signs intermediate CAs");
+    if (primary !== undefined) throw refused("not the primary datacenter");
     await this.initialize();
     const expected = authorityUri(this.#state.trustDomain);
     if (request.uris.length !== 1 || request.uris[0]?.toLowerCase() !== expected.toLowerCase()) {
       throw refused(`the certificate request of an intermediate CA must have the name ${expected}`);
     }
-    const { settings } = this.#state;
+    const { settings, trustDomain } = this.#state;
+    // The requests of Consul 1.16 have no subject, but an authority needs one (RFC 5280 §4.1.2.6).
+    const commonName = request.commonName || authorityName("sec", platform.random, trustDomain);
     return this.#limiter.run(settings, async () =>
-      issueIntermediate(this.#state.signer, request, {
-        serialNumber: await this.#state.nextSerial(),
-        nowMs: platform.clock.wallMs(),
-        lifetimeMs: settings.intermediateLifetimeMs,
-      }),
+      issueIntermediate(
+        this.#state.signer,
+        { ...request, commonName },
+        {
+          serialNumber: await this.#state.nextSerial(),
+          nowMs: platform.clock.wallMs(),
+          lifetimeMs: settings.intermediateLifetimeMs,
+        },
+      ),
     );
   }
 
@@ -122,31 +140,27 @@ export class CertificateAuthority {
    * Changes the settings. If they require another root, creates it, and signs it with the previous one too.
    * @throws {RollcallError} `request/refused`
    */
-  async configure(configuration: NewConfiguration): Promise<void> {
-    await this.initialize();
-    const { Provider, ModifyIndex } = configuration;
-    if (Provider !== "consul") {
-      throw refused(
-        `could not initialize provider: unknown CA provider "${Provider}": only "consul" is supported`,
-      );
-    }
-    if (ModifyIndex !== 0 && ModifyIndex !== this.#state.configuration.ModifyIndex) {
-      throw configurationChanged();
-    }
-    await this.#ofDatacenter.configure(configuration);
+  async configure(given: NewConfiguration): Promise<void> {
+    // A new configuration can also repair an authority that cannot sign.
+    await this.initialize().catch((error: unknown) => {
+      if (this.#state.activeRoot === undefined) throw error;
+    });
+    await this.#state.exclusively(() =>
+      this.#ofDatacenter.configure(nextConfiguration(this.#state.configuration, given)),
+    );
   }
 
-  /** @throws {RollcallError} `request/refused` for names that the certificate of a service or client must not have */
+  /** @throws {RollcallError} `request/refused` for names that a certificate must not have */
   #identify({ uris, dnsNames }: CertificateRequest): SpiffeId {
     const { datacenter, domain } = this.#options;
     const [uri, ...others] = uris;
     if (uri === undefined || others.length > 0) {
-      throw refused(`CSR must have exactly one URI SAN, and has ${uris.length}`);
+      throw refused(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
     }
     const id = parseSpiffeId(uri);
     const { trustDomain } = this.#state;
     // A client agent does not know the trust domain before it has a certificate.
-    if (id.kind === "service" && id.trustDomain.toLowerCase() !== trustDomain.toLowerCase()) {
+    if (id.kind !== "agent" && id.trustDomain.toLowerCase() !== trustDomain.toLowerCase()) {
       throw refused(
         `SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`,
       );
@@ -162,6 +176,40 @@ export class CertificateAuthority {
     }
     return { ...id, trustDomain };
   }
+}
+
+/** @throws {RollcallError} `request/refused` with Consul's text */
+function nextConfiguration(current: CaConfiguration, given: NewConfiguration): CaConfiguration {
+  const { Provider, State, ForceWithoutCrossSigning, ModifyIndex } = given;
+  if (
+    Object.keys(State ?? {}).length > 0 &&
+    !isDeepStrictEqual({ ...State }, { ...current.State })
+  ) {
+    throw refused("CA Provider State is read-only");
+  }
+  if (Provider !== "consul") {
+    throw refused(
+      `could not initialize provider: unknown CA provider "${Provider}": only "consul" is supported`,
+    );
+  }
+  if (ModifyIndex !== 0 && ModifyIndex !== current.ModifyIndex) {
+    throw refused("ModifyIndex did not match existing");
+  }
+  // Operators see a placeholder instead of the private key.
+  const settings =
+    given.Config?.["PrivateKey"] === REDACTED_SECRET
+      ? { ...given.Config, PrivateKey: current.Config?.["PrivateKey"] ?? "" }
+      : given.Config;
+  validateCaSettings(settings);
+  const Config = withExplicitKey(settings);
+  return { ...current, Provider, Config, State: null, ForceWithoutCrossSigning, ModifyIndex };
+}
+
+function namesOf(id: SpiffeId): Partial<IssuedCertificate> {
+  const uri = spiffeUri(id);
+  if (id.kind === "service") return { Service: id.service, ServiceURI: uri };
+  if (id.kind === "agent") return { Agent: id.node, AgentURI: uri };
+  return id.kind === "server" ? { ServerURI: uri } : { Kind: id.kind, KindURI: uri };
 }
 
 /**
@@ -182,8 +230,8 @@ export function mayNameServer(name: string, domain: string): boolean {
   return server === "server" || (mayBe(server, "server") && datacenter !== "ingress");
 }
 
-/** Hexadecimal with an even number of digits. */
+/** Returns hexadecimal pairs with colons. */
 function hexSerial(serialNumber: number): string {
   const digits = serialNumber.toString(16);
-  return digits.length % 2 === 0 ? digits : `0${digits}`;
+  return (digits.length % 2 === 0 ? digits : `0${digits}`).replace(/(..)(?!$)/g, "$1:");
 }

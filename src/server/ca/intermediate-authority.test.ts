@@ -106,6 +106,14 @@ test("its certificate is renewed after half of the lifetime, and for a new root"
   expect(state.signedCount).toBe(3);
   const activeIn = ({ store }: typeof primary) => store.view().ca.publicRoots().ActiveRootID;
   expect(activeIn(secondary)).toBe(activeIn(primary));
+  // Consul takes the last intermediate for the one that signs, and refuses to sign when it has expired.
+  const { ca } = secondary.store.view();
+  expect(
+    ca
+      .roots()
+      .find(({ Active }) => Active)
+      ?.IntermediateCerts?.slice(1),
+  ).toEqual(ca.providerStates().map(({ IntermediateCert }) => IntermediateCert));
 });
 
 test("only the primary datacenter signs authorities, and has keys of the operator", async () => {

@@ -4,16 +4,17 @@
  */
 import { createPrivateKey } from "node:crypto";
 import { authorityName, createAuthorityKey, readRoot } from "../../connect/ca/index.ts";
-import { authorityUri, createCertificateRequest } from "../../connect/csr/index.ts";
+import { authorityUri, createCertificateRequest, trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
-import type { CaProviderState, CaRoot, CaRoots } from "../../model/index.ts";
-import type {
-  AuthorityState,
-  DatacenterAuthority,
-  DatacenterOptions,
-  NewConfiguration,
-} from "./authority-state.ts";
-import { DEFAULT_CA_CONFIG, parseCaSettings } from "./ca-settings.ts";
+import {
+  timeAt,
+  type CaConfiguration,
+  type CaProviderState,
+  type CaRoot,
+  type CaRoots,
+} from "../../model/index.ts";
+import type { AuthorityState, DatacenterAuthority, DatacenterOptions } from "./authority-state.ts";
+import { parseCaSettings, type CaSettings } from "./ca-settings.ts";
 
 /** The primary datacenter, as its servers respond to the replication token. */
 export interface PrimaryAuthority {
@@ -51,58 +52,76 @@ export class IntermediateAuthority implements DatacenterAuthority {
   /** Waits for other roots. Blocking queries also return after some minutes, so that the certificate is renewed in time. */
   async maintain(signal: AbortSignal): Promise<void> {
     const { value, meta } = await this.#primary.roots(this.#rootsIndex, signal);
-    await this.#update(value);
+    await this.#state.exclusively(() => this.#update(value));
     this.#rootsIndex = meta.Index;
   }
 
-  async configure({ Config, ...rest }: NewConfiguration): Promise<void> {
-    const current = this.#state.configuration;
-    const next = { ...current, ...rest, Config: { ...DEFAULT_CA_CONFIG, ...Config } };
-    const { privateKey, rootCert } = parseCaSettings(next.Config);
-    if (privateKey !== "" || rootCert !== "") {
+  async configure(next: CaConfiguration): Promise<void> {
+    const state = this.#state;
+    const settings = parseCaSettings(next.Config);
+    // The files of all datacenters can have the same `ca_config`.
+    if (settings.privateKey !== "" && settings.privateKey !== state.settings.privateKey) {
       throw refused("PrivateKey and RootCert can only be set in the primary datacenter");
     }
-    await this.#state.setConfiguration(next);
-    this.#options.logger.info("CA provider config updated");
+    if (state.needsOtherKey(settings))
+      await this.#update((await this.#primary.roots(0)).value, next);
+    else await state.setConfiguration(next);
+    this.#options.logger.info("Secondary CA provider config updated");
   }
 
-  async #update({ Roots }: CaRoots): Promise<void> {
+  /** @param next a configuration that requires another key */
+  async #update({ Roots }: CaRoots, next?: CaConfiguration): Promise<void> {
+    const state = this.#state;
     const active = Roots?.find(({ Active }) => Active);
     if (Roots === null || active === undefined) {
       throw refused("the primary datacenter has no CA root yet");
     }
     const ClusterID = active.ExternalTrustDomain;
-    const configuration = await this.#state.createConfiguration(ClusterID);
-    if (configuration.ClusterID !== ClusterID) {
-      await this.#state.setConfiguration({ ...configuration, ClusterID, ModifyIndex: 0 });
-    }
-    const known = this.#state.provider;
+    const configuration = next ?? (await state.createConfiguration(ClusterID));
+    const known = state.provider;
     const provider =
-      known !== undefined && this.#isUsable(known, active)
+      next === undefined && known !== undefined && this.#isUsable(known, active)
         ? known
-        : await this.#createProvider(active);
-    const { keyId: SigningKeyID } = readRoot(provider.IntermediateCert);
+        : await this.#createProvider(active, parseCaSettings(configuration.Config));
     const own = Roots.map((root) =>
-      root === active
-        ? {
-            ...root,
-            SigningKeyID,
-            IntermediateCerts: [provider.IntermediateCert, ...(root.IntermediateCerts ?? [])],
-          }
-        : root,
+      root === active ? this.#signedBy(provider, root) : this.#rotatedOut(root),
     );
-    await this.#state.replaceRoots((roots) => (isEqual(roots, own) ? roots : own));
+    await state.replaceRoots((roots) => (isEqual(roots, own) ? roots : own));
+    if (next !== undefined || configuration.ClusterID !== ClusterID) {
+      await state.setConfiguration({ ...configuration, ClusterID, ModifyIndex: 0 });
+    }
+    if (known !== undefined && known.ID !== provider.ID) await state.deleteProvider(known);
+    await state.moveProvider();
+  }
+
+  /** Returns the active root of this datacenter. Consul expects the certificate that signs at the end of the intermediates. */
+  #signedBy({ IntermediateCert }: CaProviderState, root: CaRoot): CaRoot {
+    const nowMs = this.#options.platform.clock.wallMs();
+    const { IntermediateCerts } = this.#state.roots.find(({ ID }) => ID === root.ID) ?? root;
+    const others = (IntermediateCerts ?? []).filter(
+      (pem) => pem !== IntermediateCert && readRoot(pem).notAfterMs > nowMs,
+    );
+    const SigningKeyID = readRoot(IntermediateCert).keyId;
+    return { ...root, SigningKeyID, IntermediateCerts: [...others, IntermediateCert] };
+  }
+
+  /** Keeps the intermediates of this datacenter. A Consul leader removes the root by its time of rotation. */
+  #rotatedOut(root: CaRoot): CaRoot {
+    const known = this.#state.roots.find(({ ID }) => ID === root.ID);
+    if (known?.Active === false) return known;
+    const RotatedOutAt = timeAt(this.#options.platform.clock.wallMs());
+    return { ...(known ?? root), Active: false, RotatedOutAt };
   }
 
   /** Whether the certificate was signed by the active root, and has more than half of its lifetime left. */
   #isUsable({ RootCert, IntermediateCert }: CaProviderState, active: CaRoot): boolean {
-    if (RootCert !== active.RootCert || IntermediateCert === "") return false;
+    if (IntermediateCert === "" || RootCert.trim() !== active.RootCert.trim()) return false;
     const { notBeforeMs, notAfterMs } = readRoot(IntermediateCert);
     return this.#options.platform.clock.wallMs() < (notBeforeMs + notAfterMs) / 2;
   }
 
-  async #createProvider({ RootCert }: CaRoot): Promise<CaProviderState> {
-    const { settings, trustDomain } = this.#state;
+  async #createProvider(root: CaRoot, settings: CaSettings): Promise<CaProviderState> {
+    const trustDomain = trustDomainOf(root.ExternalTrustDomain);
     const PrivateKey = await createAuthorityKey(settings.key);
     const csr = createCertificateRequest(
       {
@@ -113,7 +132,7 @@ export class IntermediateAuthority implements DatacenterAuthority {
     );
     const IntermediateCert = await this.#primary.signIntermediate(csr);
     const ID = this.#state.providerId(settings);
-    return this.#state.setProvider({ ID, PrivateKey, RootCert, IntermediateCert });
+    return this.#state.setProvider({ ID, PrivateKey, RootCert: root.RootCert, IntermediateCert });
   }
 }
 

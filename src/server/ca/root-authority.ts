@@ -13,7 +13,7 @@ import {
 import { NO_SUPPORTED_KEY, readPrivateKey, trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
-  REDACTED_SECRET,
+  providerIdOf,
   timeAt,
   wallMsOf,
   ZERO_CA_ROOT,
@@ -22,17 +22,13 @@ import {
   type CaRoot,
 } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
-import {
-  configurationChanged,
-  type AuthorityState,
-  type DatacenterAuthority,
-  type DatacenterOptions,
-  type NewConfiguration,
-} from "./authority-state.ts";
-import { DEFAULT_CA_CONFIG, parseCaSettings, type CaSettings } from "./ca-settings.ts";
+import type { AuthorityState, DatacenterAuthority, DatacenterOptions } from "./authority-state.ts";
+import { parseCaSettings } from "./ca-settings.ts";
 
 /** Time between searches for expired roots. */
 const PERIOD_MS = 60 * 60 * 1000;
+const NO_KEY =
+  "the servers lack the private key of the active CA root: restore a snapshot, or set the CA configuration with ForceWithoutCrossSigning";
 
 export class RootAuthority implements DatacenterAuthority {
   readonly #options: DatacenterOptions;
@@ -44,50 +40,50 @@ export class RootAuthority implements DatacenterAuthority {
   }
 
   async create(): Promise<void> {
-    const { logger } = this.#options;
-    const configuration = await this.#state.createConfiguration("");
-    const settings = parseCaSettings(configuration.Config);
-    const provider = this.#state.provider ?? (await this.#createProvider(settings, configuration));
-    await this.#activate(provider, configuration, undefined);
-    logger.info("initialized primary datacenter CA with provider", { provider: "consul" });
+    const state = this.#state;
+    const configuration = await state.createConfiguration("");
+    if (state.activeRoot === undefined) {
+      const provider = await this.#createProvider(configuration, state.providerId(state.settings));
+      await this.#activate(provider, configuration, undefined);
+      const { logger } = this.#options;
+      logger.info("initialized primary datacenter CA with provider", { provider: "consul" });
+    }
+    if (state.provider === undefined) throw refused(NO_KEY);
   }
 
   async maintain(signal: AbortSignal): Promise<void> {
-    await this.removeExpiredRoots();
+    await this.#state.exclusively(() => this.#removeExpiredRoots());
     await pause(this.#options.platform.clock, PERIOD_MS, signal);
   }
 
-  async configure({ Provider, Config, ...rest }: NewConfiguration): Promise<void> {
+  async configure(next: CaConfiguration): Promise<void> {
     const { logger } = this.#options;
-    const current = this.#state.configuration;
-    const next: CaConfiguration = {
-      ...current,
-      ...rest,
-      Provider,
-      Config: withKnownKey({ ...DEFAULT_CA_CONFIG, ...Config }, current.Config),
-    };
+    const state = this.#state;
     const settings = parseCaSettings(next.Config);
-    const previous = this.#state.provider;
-    if (previous === undefined) throw configurationChanged();
-    const isSameProvider = this.#state.providerId(settings) === previous.ID;
-    // A configuration that names no type of key keeps the root, whatever its key is.
-    const isSameKey =
-      settings.privateKey !== "" || !namesKey(Config) || hasKey(previous.RootCert, settings);
-    if (isSameProvider && isSameKey) {
-      await this.#state.setConfiguration(next);
+    if (!state.needsOtherKey(settings)) {
+      await state.setConfiguration(next);
       logger.info("CA provider config updated");
       return;
     }
-    const signer = next.ForceWithoutCrossSigning ? undefined : this.#state.signerOf(previous);
-    const provider = await this.#createProvider(settings, next);
+    const previous = state.provider;
+    const isForced = next.ForceWithoutCrossSigning;
+    if (!isForced && (previous === undefined || !state.settings.canCrossSign)) {
+      throw refused(
+        "The current CA Provider does not support cross-signing. Set ForceWithoutCrossSigning: connections can then fail until all services have new certificates",
+      );
+    }
+    const signer = isForced ? undefined : state.signer;
+    // The ID of Consul 1.8 can be that of the previous key, which must stay until the root is replaced.
+    const provider = await this.#createProvider(next, providerIdOf(settings, true));
     await this.#activate(provider, next, signer);
-    await this.#state.setConfiguration({ ...next, ModifyIndex: 0 });
-    if (!isSameProvider) await this.#state.deleteProvider(previous);
-    logger.info("CA rotated to new root under provider", { provider: Provider });
+    await state.setConfiguration({ ...next, ModifyIndex: 0 });
+    if (previous !== undefined && previous.ID !== provider.ID) await state.deleteProvider(previous);
+    await state.moveProvider();
+    logger.info("CA rotated to new root under provider", { provider: next.Provider });
   }
 
   /** Removes the roots whose certificates have all expired. */
-  async removeExpiredRoots(): Promise<void> {
+  async #removeExpiredRoots(): Promise<void> {
     const { platform, logger } = this.#options;
     const endMs = platform.clock.wallMs() - 2 * this.#state.settings.leafLifetimeMs;
     const isNeeded = ({ Active, RotatedOutAt }: CaRoot): boolean =>
@@ -102,20 +98,20 @@ export class RootAuthority implements DatacenterAuthority {
 
   /** Stores the operator's key and root, or creates them. */
   async #createProvider(
-    settings: CaSettings,
-    { ClusterID = "" }: CaConfiguration,
+    { ClusterID = "", Config }: CaConfiguration,
+    ID: string,
   ): Promise<CaProviderState> {
     const { platform } = this.#options;
+    const settings = parseCaSettings(Config);
     const PrivateKey = settings.privateKey || (await createAuthorityKey(settings.key));
     const privateKey = parsePrivateKey(PrivateKey);
-    const ID = this.#state.providerId(settings);
     if (settings.rootCert !== "") {
       readSigner(settings.rootCert, PrivateKey);
       return this.#state.setProvider({ ID, PrivateKey, RootCert: settings.rootCert });
     }
     const trustDomain = trustDomainOf(ClusterID);
     // As in Consul, serial numbers start near the index of the first provider state.
-    if (this.#state.provider?.ID !== ID) await this.#state.setProvider({ ID });
+    await this.#state.setProvider({ ID });
     const issue = {
       commonName: authorityName("pri", platform.random, trustDomain),
       trustDomain,
@@ -142,13 +138,13 @@ export class RootAuthority implements DatacenterAuthority {
     const root: CaRoot = {
       ...ZERO_CA_ROOT,
       ID,
-      Name: "Consul CA Root Cert",
+      Name: "Consul CA Primary Cert",
       SerialNumber: serialNumber,
       SigningKeyID: keyId,
       ExternalTrustDomain: ClusterID,
       NotBefore: timeAt(notBeforeMs),
       NotAfter: timeAt(notAfterMs),
-      RootCert,
+      RootCert: RootCert.endsWith("\n") ? RootCert : `${RootCert}\n`,
       IntermediateCerts: crossSigned ?? null,
       Active: true,
       PrivateKeyType: key.type,
@@ -163,22 +159,6 @@ export class RootAuthority implements DatacenterAuthority {
       root,
     ]);
   }
-}
-
-const namesKey = (config: CaConfiguration["Config"]): boolean =>
-  config?.["PrivateKeyType"] !== undefined || config?.["PrivateKeyBits"] !== undefined;
-
-function hasKey(rootCert: string, { key }: CaSettings): boolean {
-  const known = readRoot(rootCert).key;
-  return known.type === key.type && known.bits === key.bits;
-}
-
-type Config = NonNullable<CaConfiguration["Config"]>;
-
-/** Replaces the placeholder that operators see instead of the private key. */
-function withKnownKey(config: Config, current: CaConfiguration["Config"]): Config {
-  if (config["PrivateKey"] !== REDACTED_SECRET) return config;
-  return { ...config, PrivateKey: current?.["PrivateKey"] ?? "" };
 }
 
 function parsePrivateKey(pem: string): KeyObject {

@@ -24,6 +24,7 @@ export function authorityUnderTest(
     datacenter: "dc1",
     domain: "consul.",
     primary: undefined,
+    hasLegacyServers: () => false,
     // Consul stores unknown settings too.
     initialConfig: { ClusterID: CLUSTER_ID, Comment: "needs-permission" },
     apply: async (command) => {
@@ -49,4 +50,4 @@ const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
 
 /** Returns a request for a certificate with these names. */
 export const requestFor = (names: Partial<AlternativeNames>): string =>
-  createCertificateRequest({ commonName: "x", uris: [], ...names }, privateKey);
+  createCertificateRequest({ uris: [], ...names }, privateKey);

@@ -49,8 +49,7 @@ test("a query for the roots blocks until a rotation", async () => {
 test("private keys do not leave the server", async () => {
   const { delegate, store } = serverWithCa();
   await delegate.call("ConnectCA.Roots", query({}));
-  const [id = ""] = store.view().ca.providerStateIds();
-  const PrivateKey = store.view().ca.providerState(id)?.PrivateKey ?? "";
+  const PrivateKey = store.view().ca.providerStates()[0]?.PrivateKey ?? "";
   expect(PrivateKey).toContain("PRIVATE KEY");
   const Config = { ...CONFIGURATION, Config: { PrivateKey } };
   await delegate.call("ConnectCA.ConfigurationSet", { Datacenter: "", Config });

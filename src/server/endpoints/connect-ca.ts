@@ -21,7 +21,8 @@ async function nameAuthorizer(
   const caller = acl === undefined ? ANYONE : await acl.tokens.resolve(token);
   return (id) => {
     if (id.kind === "service") requireAccess(caller, "service", id.service, "write");
-    else requireAccess(caller, "node", id.node, "write");
+    else if (id.kind === "agent") requireAccess(caller, "node", id.node, "write");
+    else requireAccess(caller, id.kind === "server" ? "acl" : "mesh", "", "write");
   };
 }
 

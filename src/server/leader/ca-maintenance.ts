@@ -9,16 +9,19 @@ export interface CaMaintenanceOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly ca: CaContext;
+  /** An authority that is not in use is not loaded. */
+  readonly isUsed: () => boolean;
 }
 
 /** Runs until it is disposed. */
-export function maintainCa({ clock, logger, ca }: CaMaintenanceOptions): Disposable {
+export function maintainCa({ clock, logger, ca, isUsed }: CaMaintenanceOptions): Disposable {
   const stopped = new AbortController();
   const { signal } = stopped;
   const run = async (): Promise<void> => {
     while (!signal.aborted) {
       try {
-        await (await ca.authority()).maintain(signal);
+        if (isUsed()) await (await ca.authority()).maintain(signal);
+        else await pause(clock, RETRY_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
         const text = "failed to maintain the CA of the service mesh";

@@ -88,9 +88,11 @@ export class LeaderRoutines {
     const { clock } = platform;
     scope.use(new KeyExpiry({ clock, logger, store, datacenter, apply, canUseRanges }));
     // A development agent, and a server that has the CA by default, create it at its first use: they start faster.
-    const isUsed = config.connect.isRequested || store.view().ca.roots().length > 0;
-    if (ca !== undefined && !config.devMode && isUsed) {
-      scope.use(maintainCa({ clock: platform.clock, logger: logger.named("connect"), ca }));
+    const isUsed = (): boolean =>
+      (config.connect.isRequested && !config.devMode) ||
+      store.view().ca.configuration() !== undefined;
+    if (ca !== undefined) {
+      scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));
     }
     if (config.http.apiCompatibility === "current") {
       void this.#addVirtualIps();

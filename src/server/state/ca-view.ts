@@ -1,6 +1,5 @@
 /** Reads of the mesh's certificate authority: its configuration, its keys and the roots that services trust. */
 import { CaConfiguration, CaProviderState, CaRoot, type CaRoots } from "../../model/index.ts";
-import { getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
 import { recordDecoder } from "./record-decoder.ts";
 import { indexRow, type Tables } from "./tables.ts";
@@ -25,14 +24,8 @@ export class CaView {
   }
 
   /** Contains private keys. Records no dependency. */
-  providerState(id: string): CaProviderState | undefined {
-    const record = this.#tables.opaque.caProviderStates.get(id);
-    return record && decodeProviderState(record);
-  }
-  providerStateIds(): readonly string[] {
-    return this.#tables.opaque.caProviderStates.rows
-      .values()
-      .map((record) => getText(record, "ID"));
+  providerStates(): readonly CaProviderState[] {
+    return this.#tables.opaque.caProviderStates.rows.values().map(decodeProviderState);
   }
 
   /** Sorted by ID. */
@@ -47,7 +40,7 @@ export class CaView {
     const Roots = this.roots().map(({ SigningKey: _key, SigningCert: _cert, ...root }) => root);
     return {
       ActiveRootID: Roots.find(({ Active }) => Active)?.ID ?? "",
-      TrustDomain: clusterId === "" ? "" : `${clusterId}.consul`,
+      TrustDomain: clusterId === "" ? "" : `${clusterId.toLowerCase()}.consul`,
       Roots,
     };
   }

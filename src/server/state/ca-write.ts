@@ -1,6 +1,6 @@
 /** Log commands 13 ConnectCA and 21 ConnectCALeaf (Consul: agent/consul/state/connect_ca.go). */
 import { refused } from "../../errors/index.ts";
-import type { OpaqueRecord } from "../../model/index.ts";
+import { legacyProviderIdOf, type OpaqueRecord } from "../../model/index.ts";
 import { getIndex, getRecord, getRecords, getText } from "./opaque-record.ts";
 import { CA_CONFIG_KEY } from "./opaque-tables.ts";
 import { indexRow } from "./tables.ts";
@@ -8,7 +8,6 @@ import type { WriteTx } from "./write-tx.ts";
 
 const ROOTS = "connect-ca-roots";
 const PROVIDER = "connect-ca-builtin";
-const LEAVES = "connect-ca-leaf-certs";
 
 /** @returns for conditional operations whether they were applied; for `increment-provider-serial` the serial number */
 export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | number | null {
@@ -25,10 +24,7 @@ export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | nu
       tx.deleteOpaque("caProviderStates", getText(getRecord(request, "ProviderState"), "ID"));
       return true;
     case "set-roots-config":
-      return (
-        setCaRoots(tx, request) &&
-        compareAndSetCaConfig(tx, getRecord(request, "Config"), tx.index + 1)
-      );
+      return setRootsAndConfig(tx, request);
     case "increment-provider-serial":
       return nextSerial(tx);
     default:
@@ -36,18 +32,42 @@ export function applyConnectCa(tx: WriteTx, request: OpaqueRecord): boolean | nu
   }
 }
 
-/** @returns the index after which agents request new leaf certificates */
+/** Changes nothing. @returns the index of a new certificate */
 export function applyConnectCaLeaf(tx: WriteTx, request: OpaqueRecord): number {
   const op = getText(request, "Op");
-  if (op !== "increment-index") throw refused(`Invalid CA Leaf operation '${op}'`);
-  tx.bump(LEAVES);
+  if (op !== "increment-index") throw refused(`Invalid CA operation '${op}'`);
   return tx.index;
 }
 
 function setCaConfig(tx: WriteTx, config: OpaqueRecord): boolean | null {
-  if (getIndex(config, "ModifyIndex") > 0) return compareAndSetCaConfig(tx, config, tx.index);
-  putCaConfig(tx, config, tx.index);
-  return null;
+  if (getIndex(config, "ModifyIndex") === 0) {
+    putCaConfig(tx, config, tx.index);
+    return null;
+  }
+  if (compareAndSetCaConfig(tx, config, tx.index)) return true;
+  throw refused("ModifyIndex did not match existing");
+}
+
+/** Each of the two conditions decides only about its own part. */
+function setRootsAndConfig(tx: WriteTx, request: OpaqueRecord): boolean {
+  const config = getRecord(request, "Config");
+  const areRootsSet = setCaRoots(tx, request);
+  if (!hasLegacyKey(tx, config)) return compareAndSetCaConfig(tx, config, tx.index);
+  // Consul 1.8 stores the next index, and its later commands have that as their condition.
+  return areRootsSet && compareAndSetCaConfig(tx, config, tx.index + 1);
+}
+
+/** Returns whether the leader is Consul 1.8: a leader stores the key under the ID of its version before it sets the roots. */
+function hasLegacyKey(tx: WriteTx, config: OpaqueRecord): boolean {
+  const settings = getRecord(config, "Config");
+  const key = {
+    privateKey: getText(settings, "PrivateKey"),
+    rootCert: getText(settings, "RootCert"),
+  };
+  return [true, false].some(
+    (isPrimary) =>
+      tx.tables.opaque.caProviderStates.get(legacyProviderIdOf(key, isPrimary)) !== undefined,
+  );
 }
 
 function compareAndSetCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): boolean {
@@ -67,9 +87,10 @@ function putCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): void {
 function setCaRoots(tx: WriteTx, request: OpaqueRecord): boolean {
   const roots = getRecords(request, "Roots");
   if (roots.filter((root) => root["Active"] === true).length !== 1) {
-    throw refused("there must be exactly one active CA root");
+    throw refused("there must be exactly one active CA");
   }
   if ((tx.tables.indexes.get(ROOTS) ?? 0) !== getIndex(request, "Index")) return false;
+  if (roots.some((root) => getText(root, "ID") === "")) throw refused("Missing CA Root ID");
   const table = tx.tables.opaque.caRoots;
   const keys = new Set(roots.map((root) => table.keyOf(root)));
   for (const old of table.rows.values()) {

@@ -1,6 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import type { OpaqueCommandType, OpaqueRecord } from "../../model/index.ts";
+import {
+  legacyProviderIdOf,
+  type OpaqueCommandType,
+  type OpaqueRecord,
+} from "../../model/index.ts";
 import { decodeCommand } from "./log-command.ts";
 import { decodeSnapshot } from "./snapshot-decode.ts";
 import { Store } from "./store.ts";
@@ -194,7 +198,7 @@ describe("compare and set", () => {
       Roots: active.map((Active, at) => ({ ID: `r${at}`, Active })),
     });
     expect(run(store, "ConnectCA", roots(0n, true, true))).toBe(
-      "there must be exactly one active CA root",
+      "there must be exactly one active CA",
     );
     expect(run(store, "ConnectCA", roots(0n, true))).toBe(true);
     expect(run(store, "ConnectCA", roots(0n, true))).toBe(false);
@@ -202,11 +206,37 @@ describe("compare and set", () => {
     const Config = { ClusterID: "c", Provider: "consul", ModifyIndex: 0n };
     expect(run(store, "ConnectCA", { Op: "set-config", Config })).toBeNull();
     const next = { ...Config, ClusterID: "", ModifyIndex: 4n };
-    expect(run(store, "ConnectCA", { Op: "set-config", Config: next })).toBe(false);
+    expect(run(store, "ConnectCA", { Op: "set-config", Config: next })).toBe(
+      "ModifyIndex did not match existing",
+    );
     const right = { ...next, ModifyIndex: BigInt(store.lastIndex - 1) };
     expect(run(store, "ConnectCA", { Op: "set-config", Config: right })).toBe(true);
     expect(store.snapshot().opaque.caConfig.rows.values()).toMatchObject([{ ClusterID: "c" }]);
   });
+
+  test.each([
+    ["1.16", "other", [2, 3]],
+    ["1.8", legacyProviderIdOf({ privateKey: "", rootCert: "" }, true), [3, 3]],
+  ])(
+    "of both together give the configuration the indexes that Consul %s does",
+    (_, ID, indexes) => {
+      const store = new Store();
+      run(store, "ConnectCA", { Op: "set-provider-state", ProviderState: { ID } });
+      // The second command has an outdated index of the roots.
+      const results = indexes.map(() => {
+        const ModifyIndex = BigInt(store.view().ca.configuration()?.ModifyIndex ?? 0);
+        const Roots = [{ ID: "r", Active: true }];
+        run(store, "ConnectCA", {
+          Op: "set-roots-config",
+          Index: 0n,
+          Roots,
+          Config: { ModifyIndex },
+        });
+        return store.view().ca.configuration()?.ModifyIndex;
+      });
+      expect(results).toEqual(indexes);
+    },
+  );
 });
 
 test("source and destination of an intention are unique, and exact names have a higher precedence", () => {

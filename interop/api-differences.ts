@@ -2,6 +2,7 @@
  * The differences between the recorded responses of Consul 1.8.7 and those of an agent with `api_compatibility = "current"`:
  * each with the version of Consul that introduced it. http-fixtures.test.ts fails for any other difference.
  */
+import { CONSUL_VERSION } from "../src/model/index.ts";
 import { findValueSpans, type RawResponse } from "./fixture-normalize.ts";
 import type { Fixture } from "./fixture-replay.ts";
 
@@ -21,8 +22,13 @@ const FIELDS: Readonly<Record<string, string>> = {
   PrimaryDatacenter: "1.10",
   ServiceSocketPath: "1.10",
   Timeout: "1.10",
+  read_replica: "1.9",
+  grpc_port: "1.13",
+  grpc_tls_port: "1.14",
+  version_metadata: "1.12",
   LastIndex: "1.16",
-  "consul-version": "1.18",
+  RollcallVersion: "only Rollcall",
+  "consul-version": "1.16",
 };
 
 /** The start of error texts until version 1.12. */
@@ -71,10 +77,10 @@ export const changedResponse = ({ group, id }: Fixture): string | undefined =>
 /** The cases with another status or text. */
 export const CHANGED: readonly string[] = CHANGED_CASES.flatMap(({ cases }) => Object.keys(cases));
 
-/** Returns the recorded response with the text of later versions. */
+/** Returns the recorded response with the text and the version of later versions. */
 export const withNewText = (recorded: RawResponse): RawResponse => ({
   ...recorded,
-  body: recorded.body.replace(OLD_PREFIX, ""),
+  body: recorded.body.replace(OLD_PREFIX, "").replaceAll('"1.8.7', `"${CONSUL_VERSION}`),
 });
 
 /** Returns the response without new headers. */

@@ -108,10 +108,10 @@ test.each(["consul", "rollcall"] as const)(
       (await run([COMMANDS[command], "members", `-http-addr=${at}:8500`])).stdout;
     const expected = await table(CONSUL.server);
     expect(expected).toMatch(
-      /^first +127\.0\.0\.143:8301 +alive +server +1\.8\.7 +2 +dc1 +<all>$/m,
+      /^first +127\.0\.0\.143:8301 +alive +server +1\.16\.4 +2 +dc1 +(default +)?<all>/m,
     );
     expect(expected).toMatch(
-      /^client +127\.0\.0\.142:8301 +alive +client +1\.8\.7 +2 +dc1 +<default>$/m,
+      /^client +127\.0\.0\.142:8301 +alive +client +1\.8\.7 +2 +dc1 +(default +)?<default>/m,
     );
     for (const at of observers()) expect(await table(at)).toBe(expected);
   },

@@ -16,6 +16,7 @@ const NO_MESH = "recorded with proxies and gateways; the replay has none";
 const NO_ACLS = "recorded with ACLs enabled; acl-enforcement.test.ts compares such responses";
 const PRE_VOTE_TAG = "`ft_pv` is a tag of Rollcall servers that support pre-votes";
 const EXTERNAL_NODES_TAG = "`ft_en` is a tag of Rollcall servers that check external nodes";
+const VERSION_TAG = "`rollcall` has the version of Rollcall";
 const NO_UI = "the web UI and its endpoints are not supported";
 
 export const EXCLUDED_CASES: readonly Exclusion[] = [
@@ -66,13 +67,20 @@ export const EXCLUDED_PARTS: ReadonlyArray<{
   { of: "event/event-list-name", parts: ["/0/Name"], reason: "contains the number of the run" },
   {
     of: "agent/agent-members-wan",
-    parts: ["/1", "/0/Tags/ft_pv", "/0/Tags/ft_en"],
-    reason: `${NO_WAN}; ${PRE_VOTE_TAG}; ${EXTERNAL_NODES_TAG}`,
+    parts: ["/1", "/0/Tags/ft_pv", "/0/Tags/ft_en", "/0/Tags/rollcall"],
+    reason: `${NO_WAN}; ${PRE_VOTE_TAG}; ${EXTERNAL_NODES_TAG}; ${VERSION_TAG}`,
   },
   {
     of: "agent/agent-self-server",
-    parts: ["/Coord", "/xDS", "/Member/Tags/ft_pv", "/Member/Tags/ft_en"],
-    reason: `coordinates need other members; xDS contains the supported versions of Envoy; ${PRE_VOTE_TAG}; ${EXTERNAL_NODES_TAG}`,
+    parts: [
+      "/Coord",
+      "/xDS",
+      "/Member/Tags/ft_pv",
+      "/Member/Tags/ft_en",
+      "/Member/Tags/rollcall",
+      "/Stats/rollcall",
+    ],
+    reason: `coordinates need other members; xDS contains the supported versions of Envoy; ${PRE_VOTE_TAG}; ${EXTERNAL_NODES_TAG}; ${VERSION_TAG}`,
   },
 ];
 

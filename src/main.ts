@@ -34,7 +34,12 @@ for (const name of IGNORED_SIGNALS) process.on(name, () => {});
 // A request to reload can follow the start immediately, and loading the agent takes long. It reads its configuration afterwards.
 if (process.argv[2] === "agent") process.on("SIGHUP", () => {});
 
+/** bin/rollcall passes on its name, which child processes must not inherit. */
+const calledAs = isSea() ? process.argv0 : (process.env["ROLLCALL_CALLED_AS"] ?? "");
+delete process.env["ROLLCALL_CALLED_AS"];
+
 const host: CliHost = {
+  isCalledAsConsul: /(^|[/\\])consul(\.exe)?$/i.test(calledAs),
   platform: nodePlatform(),
   // This bundle is dist/bin/rollcall.cjs, started by bin/rollcall.
   program: isSea()

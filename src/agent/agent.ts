@@ -8,6 +8,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
 import { startHttpServer, type LocalAgent } from "../http/index.ts";
 import { messageOf } from "../errors/index.ts";
+import { consulVersionOf } from "../model/index.ts";
 import {
   KeyedQueue,
   DisposableScope,
@@ -152,7 +153,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const checkTls = (): TlsOptions => tls.checkOptions();
   const registrations = createRegistrations({ ...core, state, store, memberCount, checkTls });
   setGauges(() => [
-    ...readGauges(platform.host, pools, role),
+    ...readGauges(platform.host, pools, role, consulVersionOf(config.http.apiCompatibility)),
     ...expiryGauges(platform, tls),
     { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
   ]);

@@ -9,7 +9,14 @@ import { LAN_PROFILE, WAN_PROFILE, type GossipProfile } from "../gossip/index.ts
 import { startSerf, type Serf } from "../gossip/serf/index.ts";
 import type { Tags } from "../gossip/serf/wire/index.ts";
 import { regexMatcher } from "../model/filter/index.ts";
-import { consulVersionOf, formatDuration, MILLISECOND, parseDuration } from "../model/index.ts";
+import {
+  consulVersionOf,
+  formatDuration,
+  MILLISECOND,
+  parseDuration,
+  ROLLCALL_TAG,
+  VERSION,
+} from "../model/index.ts";
 import type { Logger, Metrics, Platform } from "../platform/index.ts";
 import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../rpc/wire/index.ts";
 import { openKeyring } from "./keyring-file.ts";
@@ -153,6 +160,9 @@ export function reconnectTimeoutMsOf(tags: Tags): number | undefined {
 }
 
 export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName): Tags {
+  const { grpc, grpcTls } = config.ports;
+  const isCurrent = config.http.apiCompatibility === "current";
+  const own = { [ROLLCALL_TAG]: VERSION };
   const agent = {
     Datacenter: config.datacenter,
     Segment: SEGMENT,
@@ -160,11 +170,16 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
     Build: `${consulVersionOf(config.http.apiCompatibility)}:`,
     Acls: config.acl.enabled ? "enabled" : "disabled",
   } as const;
-  if (!config.server) return { ...clientTags(agent), ...reconnectTimeoutTag(config) };
+  if (!config.server) {
+    const client = clientTags(isCurrent ? { ...agent, Acls: "unknown" } : agent);
+    return { ...client, ...reconnectTimeoutTag(config), ...own };
+  }
   const server = {
     ...agent,
     Port: config.ports.server,
     WanJoinPort: Math.max(config.ports.serfWan, 0),
+    ...(isCurrent && grpc > 0 && { GrpcPort: grpc }),
+    ...(isCurrent && grpcTls > 0 && { GrpcTlsPort: grpcTls }),
     RaftVersion: 3,
     Bootstrap: config.bootstrap,
     Expect: config.bootstrapExpect,
@@ -176,5 +191,5 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
       ? { fs: 1 }
       : { fs: 1, ...(!config.disableExternalChecks && { en: 1 }), pv: 1 },
   };
-  return serverTags(server, pool);
+  return { ...serverTags(server, pool), ...own };
 }

@@ -1,15 +1,17 @@
 import { expect, test } from "vitest";
+import { VERSION } from "../model/index.ts";
 import { startTestAgent } from "./testkit.ts";
 
-/** The names in the output of `consul info` 1.8.7, for a development agent. */
+/** The names in the output of `consul info` 1.16.4, for a development agent, and Rollcall's section. */
 const CONSUL: Readonly<Record<string, string>> = {
   agent: "check_monitors check_ttls checks services",
-  build: "prerelease revision version",
+  build: "prerelease revision version version_metadata",
   consul: "acl bootstrap known_datacenters leader leader_addr server",
   raft: `applied_index commit_index fsm_pending last_contact last_log_index last_log_term
     last_snapshot_index last_snapshot_term latest_configuration latest_configuration_index num_peers
     protocol_version protocol_version_max protocol_version_min snapshot_version_max
     snapshot_version_min state term`,
+  rollcall: "release",
   runtime: "arch cpu_count goroutines max_procs os version",
   serf_lan: `coordinate_resets encrypted event_queue event_time failed health_score intent_queue left
     member_time members query_queue query_time`,
@@ -48,4 +50,30 @@ test("the values follow the agent's state", async () => {
   expect(after["raft"]?.["latest_configuration"]).toMatch(
     /^\[\{Suffrage:Voter ID:[\da-f-]{36} Address:127\.0\.0\.1:8300\}\]$/,
   );
+});
+
+test.each([
+  ["current", "1.16.4"],
+  ["1.8", "1.8.7"],
+])("with api_compatibility %s, every place reports Consul %s", async (compatibility, version) => {
+  await using running = await startTestAgent(`api_compatibility = "${compatibility}"`);
+  await running.platform.clock.run(15_000);
+  expect(await running.get("/v1/agent/self")).toMatchObject({
+    Config: { Version: version },
+    DebugConfig: { Version: version },
+    Member: { Tags: { build: `${version}:`, rollcall: VERSION } },
+    Stats: { build: { version }, rollcall: { release: VERSION } },
+  });
+  expect(await running.get("/v1/agent/version")).toMatchObject({ HumanVersion: version });
+  expect(await running.get("/v1/catalog/service/consul")).toMatchObject([
+    { ServiceMeta: { version } },
+  ]);
+  expect(await running.get("/v1/operator/autopilot/health")).toMatchObject({
+    Servers: [{ Version: version }],
+  });
+  expect(await running.get("/v1/agent/metrics")).toMatchObject({
+    Gauges: expect.arrayContaining([
+      { Name: "consul.version", Value: 1, Labels: { pre_release: "", version } },
+    ]) as unknown,
+  });
 });

@@ -1,6 +1,6 @@
 /** The body of `/v1/agent/self`: identity, configuration and statistics of this agent. */
 import type { LoadedConfig, RuntimeConfig } from "../config/index.ts";
-import { consulVersionOf, formatLastContact } from "../model/index.ts";
+import { BUILD_DATE, consulVersionOf, formatLastContact, VERSION } from "../model/index.ts";
 import { secondsTimestamp, type Platform } from "../platform/index.ts";
 import type { Consensus } from "../server/index.ts";
 import type { CertificateInfo } from "../tls/index.ts";
@@ -26,8 +26,9 @@ export function describeSelf(options: SelfOptions): Record<string, unknown> {
       ...(config.http.apiCompatibility === "current"
         ? {
             PrimaryDatacenter: config.primaryDatacenter,
-            BuildDate: "0001-01-01T00:00:00Z",
+            BuildDate: BUILD_DATE,
             BindAddr: config.bindAddr,
+            RollcallVersion: VERSION,
           }
         : {}),
     },
@@ -80,6 +81,7 @@ type StatValues = Readonly<Record<string, string | number | boolean>>;
 function readStats(options: SelfOptions): Record<string, Record<string, string>> {
   const { config, platform, certificates, counts, role, pools } = options;
   const { host } = platform;
+  const { apiCompatibility } = config.http;
   return {
     agent: toStrings({
       check_monitors: counts.monitors,
@@ -87,7 +89,12 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
       checks: counts.checks,
       services: counts.services,
     }),
-    build: { prerelease: "", revision: "", version: consulVersionOf(config.http.apiCompatibility) },
+    build: {
+      prerelease: "",
+      revision: "",
+      version: consulVersionOf(apiCompatibility),
+      ...(apiCompatibility === "current" && { version_metadata: "" }),
+    },
     ...(role.kind === "server"
       ? {
           consul: toStrings({
@@ -107,6 +114,8 @@ function readStats(options: SelfOptions): Record<string, Record<string, string>>
             server: false,
           }),
         }),
+    // A section of its own, and not named `version`: scripts search the output for that word.
+    rollcall: { release: VERSION },
     runtime: toStrings({
       arch: host.arch,
       cpu_count: host.cpuCount,

@@ -11,7 +11,7 @@ import {
   type RuntimeConfig,
 } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
-import { VERSION } from "../model/index.ts";
+import { consulVersionOf, VERSION } from "../model/index.ts";
 import {
   hostPort,
   lineLogger,
@@ -275,7 +275,8 @@ function banner({ config, nodeId, isGossipEncrypted }: Agent): string {
     ...(ports.dns > 0 ? dnsAddrs : []),
   ]);
   const rows = [
-    ["Version", `'${VERSION}'`],
+    ["Version", `'${consulVersionOf(config.http.apiCompatibility)}'`],
+    ["Rollcall", `'${VERSION}'`],
     ["Node ID", `'${nodeId}'`],
     ["Node name", `'${config.nodeName}'`],
     ["Datacenter", `'${config.datacenter}' (Segment: '<all>')`],

@@ -11,6 +11,8 @@ export interface CliHost {
   readonly platform: Platform;
   /** Path of the program, as a shell can run it. */
   readonly program: string;
+  /** Whether the program's file or link has the name `consul`. Scripts then get exactly Consul's formats. */
+  readonly isCalledAsConsul?: boolean;
   /** Returns the licenses of Rollcall and of everything that is bundled with it. */
   readonly readLicenses: () => Promise<string>;
   /** Returns the built web UI (scripts/build-ui.mjs); undefined if it was not built. */

@@ -13,7 +13,7 @@ test("version: Consul's format with Rollcall's name", async () => {
   const pretty = await runScripted({ args: ["version"] });
   expect(pretty).toMatchObject({ exitCode: 0, stderr: "" });
   expect(pretty.stdout).toBe(
-    `Rollcall v${VERSION}\n` +
+    `Rollcall v${VERSION}\nConsul v1.16.4\nBuild Date 1970-01-01T00:00:01Z\n` +
       "Protocol 2 spoken by default, understands 2 to 3 " +
       "(agent will automatically use protocol >2 when speaking to compatible agents)\n\n",
   );
@@ -22,10 +22,7 @@ test("version: Consul's format with Rollcall's name", async () => {
     expect((await runScripted({ args })).stdout).toBe(pretty.stdout);
   }
   const json = await runScripted({ args: ["version", "-format=json"] });
-  expect(json.stdout).toBe(
-    `{\n   "Version": "${VERSION}",\n   "Revision": "",\n   "Prerelease": "",\n` +
-      '   "RPC": {\n      "Default": 2,\n      "Min": 2,\n      "Max": 3\n   }\n}\n',
-  );
+  expect(JSON.parse(json.stdout)).toMatchObject({ Version: "1.16.4", RollcallVersion: VERSION });
   const bad = await runScripted({ args: ["version", "-format=zz"] });
   expect(bad).toMatchObject({ exitCode: 1, stdout: "", stderr: "Unknown format: zz\n" });
 });

@@ -67,7 +67,7 @@ export const API_CHANGES = {
   "description of the agent": {
     since: "1.10",
     meaning:
-      "`Config` in `/v1/agent/self` has the fields `PrimaryDatacenter`, `BuildDate` and `BindAddr`.",
+      "`Config` in `/v1/agent/self` has the fields `PrimaryDatacenter`, `BuildDate`, `BindAddr`, and Rollcall's own `RollcallVersion`.",
   },
   "log of a server": {
     since: "1.16",
@@ -75,7 +75,7 @@ export const API_CHANGES = {
     fields: { RaftServer: ["LastIndex"] },
   },
   "version of a node": {
-    since: "1.18",
+    since: "1.16",
     meaning: "The metadata of nodes contains `consul-version`.",
   },
   "mesh of a service": {

@@ -69,6 +69,7 @@ test("fills the settings of the agent into the start page, with ui_config.dashbo
   const content = /content="([^"]*)"/.exec(body)?.[1] ?? "";
   const json = content.replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
   expect(JSON.parse(json)).toMatchObject({
+    consulVersion: "1.16.4",
     datacenter: "dc1",
     hasAcls: false,
     apiPath: "",

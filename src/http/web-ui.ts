@@ -4,7 +4,7 @@
  */
 import { gunzipSync } from "node:zlib";
 import type { RuntimeConfig } from "../config/index.ts";
-import { VERSION } from "../model/index.ts";
+import { consulVersionOf, VERSION } from "../model/index.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { HttpRequest } from "./request.ts";
 import {
@@ -141,6 +141,7 @@ function headersOf(request: HttpRequest, caching: readonly string[]): readonly s
 function settingsElements(config: RuntimeConfig, prefix: string): string {
   const settings = {
     version: VERSION,
+    consulVersion: consulVersionOf(config.http.apiCompatibility),
     datacenter: config.datacenter,
     node: config.nodeName,
     hasAcls: config.acl.enabled,

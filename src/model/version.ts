@@ -2,6 +2,10 @@
 export const VERSION = "0.1.0";
 /** The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata. */
 export const CONSUL_VERSION = "1.16.4";
+/** What Consul reports if it was built without a date. */
+export const BUILD_DATE = "1970-01-01T00:00:01Z";
+/** The gossip tag with Rollcall's version. The tag `build` has Consul's. */
+export const ROLLCALL_TAG = "rollcall";
 
 /** Returns the release that an agent reports. With `api_compatibility = "1.8"` it keeps the feature gates of its cluster closed. */
 export const consulVersionOf = (apiCompatibility: "1.8" | "current"): string =>

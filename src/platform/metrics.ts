@@ -40,6 +40,7 @@ export interface SampleAggregate extends Aggregate {
 export interface Gauge {
   readonly name: string;
   readonly value: number;
+  readonly labels?: Labels;
 }
 /** All lists are sorted by name. */
 export interface MetricsInterval {
@@ -128,7 +129,7 @@ export class Metrics implements Meter {
   publishGauges(): void {
     for (const gauge of this.#gauges()) {
       for (const listener of this.#listeners) {
-        listener({ kind: "gauge", ...gauge, labels: NO_LABELS });
+        listener({ kind: "gauge", labels: NO_LABELS, ...gauge });
       }
     }
   }
@@ -174,7 +175,7 @@ export class Metrics implements Meter {
     const { prefix, gaugeHost, allows } = this.#naming;
     const before = [prefix, gaugeHost].filter((part) => part !== "");
     return this.#readGauges()
-      .map(({ name, value }) => ({ name: [...before, name].join("."), value }))
+      .map((gauge) => ({ ...gauge, name: [...before, gauge.name].join(".") }))
       .filter(({ name }) => allows(name))
       .toSorted(byName);
   }

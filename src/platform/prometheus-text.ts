@@ -76,7 +76,7 @@ function labelText(labels: Labels): string {
   return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
 }
 
-function valueLine({ name, value, labels = [] }: Gauge & { readonly labels?: Labels }): string {
+function valueLine({ name, value, labels = [] }: Gauge): string {
   return `${promName(name)}${labelText(labels)} ${numberText(value)}\n`;
 }
 

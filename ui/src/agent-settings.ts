@@ -1,6 +1,8 @@
 /** The settings that the agent fills into the start page (src/http/web-ui.ts). */
 export interface AgentSettings {
   readonly version: string;
+  /** The release of Consul that the agent reports. */
+  readonly consulVersion: string;
   /** Datacenter and node of the agent that serves this page. */
   readonly datacenter: string;
   readonly node: string;
@@ -16,6 +18,7 @@ export interface AgentSettings {
 
 const DEFAULTS: AgentSettings = {
   version: "",
+  consulVersion: "",
   datacenter: "dc1",
   node: "",
   hasAcls: false,

@@ -46,6 +46,7 @@ process_* gauge Memory and start time of the process. Prometheus format only.
 process_cpu_seconds_total counter CPU time of the process, in seconds. Prometheus format only.
 runtime.alloc_bytes gauge Size of the used JavaScript heap, in bytes.
 runtime.sys_bytes gauge Resident memory of the process, in bytes.
+version gauge Always 1. The label \`version\` has the Consul version that the agent reports.
 dns.domain_query sample Time to answer a DNS query for a name, in ms.
 dns.ptr_query sample Time to answer a reverse DNS query, in ms.
 memberlist.health.score gauge 0 if the agent is healthy. Higher if its own probes fail, which indicates an overloaded agent or network.

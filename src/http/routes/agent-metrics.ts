@@ -94,7 +94,11 @@ function streamMetrics({ context }: HttpRequest): HttpResponse {
 function summarize(measured: MetricsInterval): Static<typeof MetricsSummary> {
   return {
     Timestamp: intervalTimestamp(measured),
-    Gauges: measured.gauges.map(({ name, value }) => ({ Name: name, Value: value, Labels: {} })),
+    Gauges: measured.gauges.map(({ name, value, labels = [] }) => ({
+      Name: name,
+      Value: value,
+      Labels: Object.fromEntries(labels),
+    })),
     Points: [],
     Counters: measured.counters.map(sampledValue),
     Samples: measured.samples.map(sampledValue),

@@ -2,7 +2,8 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   any,
-  CONSUL_VERSION,
+  BUILD_DATE,
+  consulVersionOf,
   goQuote,
   int,
   list,
@@ -43,7 +44,7 @@ const Member = struct("Member", {
 });
 const MEMBERS = list(Member);
 /** Empty or zero: what Rollcall's builds do not contain. */
-const BUILD = { SHA: "", BuildDate: "0001-01-01T00:00:00Z", FIPS: "" };
+const BUILD = { SHA: "", BuildDate: BUILD_DATE, FIPS: "" };
 const Version = struct("VersionInfo", {
   SHA: text(),
   BuildDate: text(),
@@ -189,7 +190,10 @@ export const agentRoutes = [
       permission: "none",
       query: TOKEN_PARAMETERS,
       responses: { 200: { description: "The version", schema: Version } },
-      handle: () => respond(versionBody({ ...BUILD, HumanVersion: CONSUL_VERSION })),
+      handle: ({ config }) => {
+        const HumanVersion = consulVersionOf(config.http.apiCompatibility);
+        return respond(versionBody({ ...BUILD, HumanVersion }));
+      },
     },
   }),
   defineRoute("/v1/agent/members", TAG, {

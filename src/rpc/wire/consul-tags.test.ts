@@ -94,6 +94,10 @@ test.each([
   [{ nonvoter: "1" }, { NonVoter: true }],
   [{ read_replica: "1" }, { NonVoter: true }],
   [{ build: "v1.17.0+ent:4e3f428b" }, { Version: "1.17.0" }],
+  [
+    { grpc_port: "8502", grpc_tls_port: "8503" },
+    { GrpcPort: 8502, GrpcTlsPort: 8503 },
+  ],
   [{ acls: "2" }, { Acls: "legacy" }],
   [{ acls: "9" }, { Acls: "unknown" }],
   [{ ft_si: "1" }, { Features: { fs: 1, si: 1 } }],

@@ -17,14 +17,18 @@ export interface AgentTags {
   /** Empty for the default segment. */
   readonly Segment: string;
   readonly NodeID: string;
-  /** `1.8.7:`, followed by the first eight characters of the revision, if known. */
+  /** `1.16.4:`, followed by the first eight characters of the revision, if known. */
   readonly Build: string;
+  /** "unknown" omits the tag, like the clients of Consul 1.16. */
   readonly Acls: AclMode;
 }
 export interface ServerTags extends AgentTags {
   readonly Port: number;
   /** 0 without a WAN pool. */
   readonly WanJoinPort: number;
+  /** Only if the server listens on them. */
+  readonly GrpcPort?: number;
+  readonly GrpcTlsPort?: number;
   readonly RaftVersion: number;
   readonly Bootstrap: boolean;
   /** `bootstrap_expect`; 0 if it was not given. */
@@ -62,6 +66,8 @@ export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
     port: String(Port),
     raft_vsn: String(RaftVersion),
     ...(pool === "lan" && WanJoinPort > 0 ? { wan_join_port: String(WanJoinPort) } : {}),
+    ...(server.GrpcPort === undefined ? {} : { grpc_port: String(server.GrpcPort) }),
+    ...(server.GrpcTlsPort === undefined ? {} : { grpc_tls_port: String(server.GrpcTlsPort) }),
     ...(Bootstrap ? { bootstrap: "1" } : {}),
     ...(Expect > 0 ? { expect: String(Expect) } : {}),
     ...(NonVoter ? { nonvoter: "1" } : {}),
@@ -78,7 +84,9 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
   const expect = integerOf(tags["expect"] ?? "0");
   const raftVersion = integerOf(tags["raft_vsn"] ?? "0");
   const wanJoinPort = integerOf(tags["wan_join_port"] ?? "0");
-  const version = VERSION.exec(tags["build"] ?? "")?.[0];
+  const grpcPort = integerOf(tags["grpc_port"]) ?? 0;
+  const grpcTlsPort = integerOf(tags["grpc_tls_port"]) ?? 0;
+  const version = versionOf(tags);
   const features = featuresOf(tags);
   if (
     port === undefined ||
@@ -101,6 +109,8 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
     Acls: ACL_MODES[Number(tags["acls"])] ?? "unknown",
     Port: port,
     WanJoinPort: wanJoinPort,
+    ...(grpcPort > 0 && { GrpcPort: grpcPort }),
+    ...(grpcTlsPort > 0 && { GrpcTlsPort: grpcTlsPort }),
     RaftVersion: raftVersion,
     Expect: expect,
     Bootstrap: Object.hasOwn(tags, "bootstrap"),
@@ -110,6 +120,9 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
   };
 }
 
+/** Returns the version number in the tag `build` of a server or a client. */
+export const versionOf = (tags: Tags): string | undefined => VERSION.exec(tags["build"] ?? "")?.[0];
+
 function agentTags({ Datacenter, Segment, NodeID, Build, Acls }: AgentTags): Tags {
   return {
     dc: Datacenter,
@@ -117,7 +130,7 @@ function agentTags({ Datacenter, Segment, NodeID, Build, Acls }: AgentTags): Tag
     id: NodeID,
     ...PROTOCOL,
     build: Build,
-    acls: String(ACL_MODES.indexOf(Acls)),
+    ...(Acls === "unknown" ? {} : { acls: String(ACL_MODES.indexOf(Acls)) }),
   };
 }
 

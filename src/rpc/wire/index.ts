@@ -5,6 +5,7 @@ export {
   clientTags,
   serverOf,
   serverTags,
+  versionOf,
 } from "./consul-tags.ts";
 export type { AclMode, AgentTags, ConsulServer, ServerTags } from "./consul-tags.ts";
 export {

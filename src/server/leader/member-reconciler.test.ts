@@ -109,6 +109,27 @@ test("registers a server with the service consul, at the port of its tag", async
   ]);
 });
 
+test("writes the rows of Consul 1.16 when a server is upgraded, and only then", async () => {
+  const { change, store, writes } = setup();
+  await change(member({ name: "s1", tags: SERVER }));
+  const upgraded = { ...SERVER, build: "1.16.4:abc", grpc_tls_port: "8503" };
+  await change(member({ name: "s1", tags: upgraded }));
+  await change(member({ name: "s1", tags: upgraded }));
+  expect(writes()).toBe(2);
+  expect(store.view().servicesOfNode("s1")[0]?.Service.Meta).toEqual({
+    grpc_tls_port: "8503",
+    non_voter: "false",
+    raft_version: "3",
+    read_replica: "false",
+    serf_protocol_current: "2",
+    serf_protocol_max: "5",
+    serf_protocol_min: "1",
+    version: "1.16.4",
+  });
+  await change(member({ name: "c1", tags: { ...CLIENT, build: "1.16.4:" } }));
+  expect(store.view().node("c1")?.Meta).toEqual({ "consul-version": "1.16.4" });
+});
+
 test("marks failed members critical and returning ones passing, and deregisters those that left", async () => {
   const { change, health, nodes } = setup();
   await change(member({ name: "c1" }));

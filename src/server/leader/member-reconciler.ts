@@ -10,6 +10,7 @@ import {
   ZERO_CHECK,
   DEFAULT_SERVICE,
   CONSUL_SERVICE,
+  isAtLeast,
   SERF_HEALTH,
   type Command,
   type HealthCheck,
@@ -20,7 +21,7 @@ import {
 import { yieldToEvents, type Clock, type Logger, type Meter } from "../../platform/index.ts";
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
-import { serverOf } from "../../rpc/wire/index.ts";
+import { serverOf, versionOf } from "../../rpc/wire/index.ts";
 import { timed } from "../server-metrics.ts";
 
 export interface MemberReconcilerOptions {
@@ -204,7 +205,7 @@ export class MemberReconciler implements Disposable {
     await this.#register(member, {
       // Preserved, because only the node's own agent sets these fields.
       TaggedAddresses: node?.TaggedAddresses ?? null,
-      NodeMeta: node?.Meta ?? null,
+      NodeMeta: node === undefined ? initialMetaOf(member) : node.Meta,
       Locality: node?.Locality ?? null,
       Service: service ?? null,
       Check: serfHealth(name, "passing"),
@@ -268,6 +269,12 @@ function hasId({ ID }: Node, { tags }: PoolMember): boolean {
   return id === "" || id.toLowerCase() === ID.toLowerCase();
 }
 
+/** Returns the metadata of a new node. An older agent would remove the version again. */
+function initialMetaOf({ tags }: PoolMember): Node["Meta"] {
+  const version = versionOf(tags) ?? "0.0.0";
+  return isAtLeast(version, "1.16.0") ? { "consul-version": version } : null;
+}
+
 /** Returns the service `consul` of a server; undefined for a client. */
 function serviceOf({ tags, protocol }: PoolMember): NodeService | undefined {
   const server = serverOf(tags);
@@ -279,8 +286,13 @@ function serviceOf({ tags, protocol }: PoolMember): NodeService | undefined {
     Tags: [],
     Port: server.Port,
     Meta: {
-      non_voter: "false",
+      ...(server.GrpcPort !== undefined && { grpc_port: String(server.GrpcPort) }),
+      ...(server.GrpcTlsPort !== undefined && { grpc_tls_port: String(server.GrpcTlsPort) }),
+      non_voter: String(tags["nonvoter"] === "1"),
       raft_version: String(server.RaftVersion),
+      ...(isAtLeast(server.Version, "1.9.0") && {
+        read_replica: String(tags["read_replica"] === "1"),
+      }),
       serf_protocol_current: String(protocol.current),
       serf_protocol_max: String(protocol.max),
       serf_protocol_min: String(protocol.min),
@@ -291,9 +303,11 @@ function serviceOf({ tags, protocol }: PoolMember): NodeService | undefined {
 
 function hasService(
   registered: readonly { readonly Service: NodeService }[],
-  { Port }: NodeService,
+  { Port, Meta }: NodeService,
 ): boolean {
-  return registered.some(({ Service }) => Service.ID === CONSUL_SERVICE && Service.Port === Port);
+  const known = registered.find(({ Service }) => Service.ID === CONSUL_SERVICE)?.Service;
+  const names = Object.keys({ ...Meta, ...known?.Meta });
+  return known?.Port === Port && names.every((name) => known.Meta?.[name] === Meta?.[name]);
 }
 
 const OUTPUTS = {

@@ -65,6 +65,8 @@ export function Menu() {
         <p class="detail">
           Rollcall {agentSettings.version}
           <br />
+          compatible with Consul {agentSettings.consulVersion}
+          <br />
           agent {agentSettings.node}
         </p>
       </div>

@@ -2,6 +2,7 @@
  * Generates the tables of docs/compatibility.md: the features of Consul (consul-features.ts), and whether Rollcall's
  * routes, commands, keys and records have them. Reasons for commands and keys come from their own tables.
  */
+import { unsupportedFeatureOf } from "../src/connect/config-entries/index.ts";
 import { UNSUPPORTED_COMMANDS, COMMANDS as OWN_COMMANDS } from "../src/cli/registry.ts";
 import type { KeyRow } from "../src/config/key-row.ts";
 import { KEYS as OWN_KEYS } from "../src/config/keys.ts";
@@ -117,6 +118,9 @@ function fieldFault(name: string): string | undefined {
 /** @param path `kind`, or `kind.Field.Field` */
 function configEntryFault(path: string): string | undefined {
   const [kind = "", ...names] = path.split(".");
+  const parts = [kind, ...names];
+  if (parts.some((name, at) => unsupportedFeatureOf(name, parts[at - 1]) !== undefined))
+    return "refused; kept if Consul wrote it";
   let schema = isConfigEntryKind(kind) ? (OWN_ENTRIES[kind] as FieldSchema) : undefined;
   for (const name of names) {
     const items = schema?.items ?? (schema && valuesOf(schema));

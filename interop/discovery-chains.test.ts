@@ -73,7 +73,7 @@ function chainErrors(entries: Entries): readonly string[] {
   }) as FindEntry;
   return SERVICES.flatMap((service) => {
     try {
-      const datacenters = { datacenter: "dc1", proxyDatacenter: "dc1" };
+      const datacenters = { datacenter: "dc1", legacyDatacenter: "dc1" };
       compileDiscoveryChain({ service, ...datacenters, trustDomain: "" }, find);
       return [];
     } catch (error) {

@@ -1195,7 +1195,7 @@ export interface Endpoints {
       readonly filter?: string;
     };
     readonly body: undefined;
-    readonly answer: ServiceConfigEntry | readonly ServiceConfigEntry[] | ProxyConfigEntry | readonly ProxyConfigEntry[] | ServiceRouterConfigEntry | readonly ServiceRouterConfigEntry[] | ServiceSplitterConfigEntry | readonly ServiceSplitterConfigEntry[] | ServiceResolverConfigEntry | readonly ServiceResolverConfigEntry[] | IngressGatewayConfigEntry | readonly IngressGatewayConfigEntry[] | TerminatingGatewayConfigEntry | readonly TerminatingGatewayConfigEntry[] | ServiceIntentionsConfigEntry | readonly ServiceIntentionsConfigEntry[] | MeshConfigEntry | readonly MeshConfigEntry[] | null;
+    readonly answer: ServiceConfigEntry | readonly ServiceConfigEntry[] | ProxyConfigEntry | readonly ProxyConfigEntry[] | ServiceRouterConfigEntry | readonly ServiceRouterConfigEntry[] | ServiceSplitterConfigEntry | readonly ServiceSplitterConfigEntry[] | ServiceResolverConfigEntry | readonly ServiceResolverConfigEntry[] | IngressGatewayConfigEntry | readonly IngressGatewayConfigEntry[] | TerminatingGatewayConfigEntry | readonly TerminatingGatewayConfigEntry[] | ServiceIntentionsConfigEntry | readonly ServiceIntentionsConfigEntry[] | MeshConfigEntry | readonly MeshConfigEntry[] | ExportedServicesConfigEntry | readonly ExportedServicesConfigEntry[] | APIGatewayConfigEntry | readonly APIGatewayConfigEntry[] | BoundAPIGatewayConfigEntry | readonly BoundAPIGatewayConfigEntry[] | HTTPRouteConfigEntry | readonly HTTPRouteConfigEntry[] | TCPRouteConfigEntry | readonly TCPRouteConfigEntry[] | InlineCertificateConfigEntry | readonly InlineCertificateConfigEntry[] | FileSystemCertificateConfigEntry | readonly FileSystemCertificateConfigEntry[] | JWTProviderConfigEntry | readonly JWTProviderConfigEntry[] | null;
   };
   /** Delete a config entry. */
   "DELETE /v1/config/:kindAndName": {
@@ -1824,6 +1824,34 @@ export interface ACLTokenRoleLinkInput {
   readonly Name?: string;
 }
 
+export interface APIGatewayConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Listeners: readonly APIGatewayListener[] | null;
+  readonly Status: Status;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface APIGatewayListener {
+  readonly Name: string;
+  readonly Hostname: string;
+  readonly Port: number;
+  readonly Protocol: string;
+  readonly TLS: APIGatewayTLSConfiguration;
+  readonly MaxRequestHeadersKB?: number | null;
+}
+
+export interface APIGatewayTLSConfiguration {
+  readonly Certificates: readonly ResourceReference[] | null;
+  readonly MaxVersion: string;
+  readonly MinVersion: string;
+  readonly CipherSuites: readonly string[] | null;
+}
+
 export interface AccessLogsConfig {
   readonly Enabled?: boolean;
   /** Whether connections that no listener accepts are left out */
@@ -2040,6 +2068,25 @@ export interface BackupStatus {
   readonly LastError: string;
 }
 
+export interface BoundAPIGatewayConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Listeners: readonly BoundAPIGatewayListener[] | null;
+  /** The routes to each service */
+  readonly Services: Readonly<Record<string, readonly ResourceReference[] | null>> | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface BoundAPIGatewayListener {
+  readonly Name: string;
+  readonly Routes: readonly ResourceReference[] | null;
+  readonly Certificates: readonly ResourceReference[] | null;
+}
+
 export interface CAConfiguration {
   /** Must be "consul" */
   readonly Provider: string;
@@ -2169,13 +2216,30 @@ export interface CheckUpdate {
 export interface CompiledDiscoveryChain {
   readonly ServiceName: string;
   readonly Namespace: string;
+  readonly Partition: string;
   readonly Datacenter: string;
   /** Differs between chains of one service that overrides have changed */
   readonly CustomizationHash?: string;
+  /** Whether no router, splitter or resolver changes it */
+  readonly Default?: boolean;
   readonly Protocol?: string;
+  /** `Meta` of the service's `service-defaults` */
+  readonly ServiceMeta?: Readonly<Record<string, string>> | null;
+  readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
   readonly StartNode?: string;
   readonly Nodes?: Readonly<Record<string, DiscoveryGraphNode>> | null;
   readonly Targets?: Readonly<Record<string, DiscoveryTarget>> | null;
+  readonly AutoVirtualIPs: readonly string[] | null;
+  readonly ManualVirtualIPs: readonly string[] | null;
+}
+
+export interface Condition {
+  readonly Type: string;
+  readonly Status: string;
+  readonly Reason: string;
+  readonly Message: string;
+  readonly Resource: ResourceReference | null;
+  readonly LastTransitionTime: string | null;
 }
 
 export interface ConnectAuthorizeRequest {
@@ -2283,6 +2347,11 @@ export interface DeregisterRequest {
   readonly Address?: string;
 }
 
+export interface DestinationConfig {
+  readonly Addresses?: readonly string[] | null;
+  readonly Port?: number;
+}
+
 export interface DirEntry {
   /** Number of times the key was locked */
   readonly LockIndex: number;
@@ -2308,6 +2377,7 @@ export interface DiscoveryChainReadResponse {
 
 export interface DiscoveryFailover {
   readonly Targets?: readonly string[] | null;
+  readonly Policy?: ServiceResolverFailoverPolicy | null;
 }
 
 export interface DiscoveryGraphNode {
@@ -2319,11 +2389,15 @@ export interface DiscoveryGraphNode {
   readonly LoadBalancer?: LoadBalancer | null;
 }
 
+export interface DiscoveryPrioritizeByLocality {
+  readonly Mode?: string;
+}
+
 export interface DiscoveryResolver {
   /** No config entry sets anything */
   readonly Default?: boolean;
   readonly ConnectTimeout: string;
-  readonly RequestTimeout?: string;
+  readonly RequestTimeout?: number;
   readonly Target?: string;
   readonly Failover?: DiscoveryFailover | null;
 }
@@ -2344,14 +2418,27 @@ export interface DiscoveryTarget {
   readonly Service?: string;
   readonly ServiceSubset?: string;
   readonly Namespace?: string;
+  readonly Partition?: string;
   readonly Datacenter?: string;
+  readonly Peer?: string;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Subset: ServiceResolverSubset;
+  readonly TransparentProxy?: TransparentProxyConfig;
+  readonly ConnectTimeout?: string;
   readonly External?: boolean;
   /** Name that TLS connections request */
   readonly SNI?: string;
   /** Name of the cluster in Envoy */
   readonly Name?: string;
+  readonly PrioritizeByLocality?: DiscoveryPrioritizeByLocality | null;
+}
+
+export interface EnvoyExtension {
+  readonly Name: string;
+  readonly Required: boolean;
+  readonly Arguments: Readonly<Record<string, unknown>> | null;
+  readonly ConsulVersion: string;
+  readonly EnvoyVersion: string;
 }
 
 export interface ExcludedInstance {
@@ -2363,6 +2450,23 @@ export interface ExcludedInstance {
 export interface ExplainedInstances {
   readonly Instances: readonly CheckServiceNode[] | null;
   readonly Excluded: readonly ExcludedInstance[] | null;
+}
+
+export interface ExportedService {
+  readonly Name: string;
+  readonly Namespace?: string;
+  readonly Consumers?: readonly ServiceConsumer[] | null;
+}
+
+export interface ExportedServicesConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Services?: readonly ExportedService[] | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
 }
 
 export interface ExposeConfig {
@@ -2402,6 +2506,18 @@ export interface FailingCheck {
   readonly Output?: string;
   /** Last change of the status, if it was recorded */
   readonly Since?: string | null;
+}
+
+export interface FileSystemCertificateConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Certificate: string;
+  readonly PrivateKey: string;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
 }
 
 export interface FullCheck {
@@ -2460,13 +2576,23 @@ export interface GatewayService {
   readonly ModifyIndex: number;
 }
 
+export interface GatewayServiceTLSConfig {
+  readonly SDS?: GatewayTLSSDSConfig | null;
+}
+
 export interface GatewayTLSConfig {
   readonly Enabled: boolean;
+  readonly SDS?: GatewayTLSSDSConfig | null;
   /** TLSv1_0 to TLSv1_3, or TLS_AUTO */
   readonly TLSMinVersion?: string;
   readonly TLSMaxVersion?: string;
   /** Up to TLS 1.2 */
   readonly CipherSuites?: readonly string[] | null;
+}
+
+export interface GatewayTLSSDSConfig {
+  readonly ClusterName?: string;
+  readonly CertResource?: string;
 }
 
 export interface GaugeValue {
@@ -2475,24 +2601,23 @@ export interface GaugeValue {
   readonly Labels: Readonly<Record<string, string>> | null;
 }
 
-export interface HTTPHeaderMatch {
-  readonly Name: string;
-  readonly Present?: boolean;
-  readonly Exact?: string;
-  readonly Prefix?: string;
-  readonly Suffix?: string;
-  readonly Regex?: string;
-  readonly Invert?: boolean;
+export interface HTTPFilters {
+  readonly Headers: readonly HTTPHeaderFilter[] | null;
+  readonly URLRewrite: URLRewrite | null;
+  readonly RetryFilter?: RetryFilter | null;
+  readonly TimeoutFilter?: TimeoutFilter | null;
 }
 
-export interface HTTPHeaderMatchInput {
-  readonly Name?: string;
-  readonly Present?: boolean;
-  readonly Exact?: string;
-  readonly Prefix?: string;
-  readonly Suffix?: string;
-  readonly Regex?: string;
-  readonly Invert?: boolean;
+export interface HTTPHeaderFilter {
+  readonly Add: Readonly<Record<string, string>> | null;
+  readonly Remove: readonly string[] | null;
+  readonly Set: Readonly<Record<string, string>> | null;
+}
+
+export interface HTTPHeaderMatch {
+  readonly Match: string;
+  readonly Name: string;
+  readonly Value: string;
 }
 
 export interface HTTPHeaderModifiers {
@@ -2501,6 +2626,56 @@ export interface HTTPHeaderModifiers {
   /** Replace the values that a header has */
   readonly Set?: Readonly<Record<string, string>> | null;
   readonly Remove?: readonly string[] | null;
+}
+
+export interface HTTPMatch {
+  readonly Headers: readonly HTTPHeaderMatch[] | null;
+  readonly Method: string;
+  readonly Path: HTTPPathMatch;
+  readonly Query: readonly HTTPQueryMatch[] | null;
+}
+
+export interface HTTPPathMatch {
+  readonly Match: string;
+  readonly Value: string;
+}
+
+export interface HTTPQueryMatch {
+  readonly Match: string;
+  readonly Name: string;
+  readonly Value: string;
+}
+
+export interface HTTPResponseFilters {
+  readonly Headers: readonly HTTPHeaderFilter[] | null;
+}
+
+export interface HTTPRouteConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Parents: readonly ResourceReference[] | null;
+  readonly Rules: readonly HTTPRouteRule[] | null;
+  readonly Hostnames: readonly string[] | null;
+  readonly Status: Status;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface HTTPRouteRule {
+  readonly Filters: HTTPFilters;
+  readonly ResponseFilters?: HTTPResponseFilters | null;
+  readonly Matches: readonly HTTPMatch[] | null;
+  readonly Services: readonly HTTPService[] | null;
+}
+
+export interface HTTPService {
+  readonly Name: string;
+  readonly Weight: number;
+  readonly Filters: HTTPFilters;
+  readonly ResponseFilters?: HTTPResponseFilters | null;
 }
 
 export interface HashPolicy {
@@ -2641,6 +2816,8 @@ export interface IngressGatewayConfigEntry {
   readonly Listeners: readonly IngressListener[] | null;
   readonly Defaults?: IngressServiceConfig | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -2655,6 +2832,7 @@ export interface IngressListener {
 export interface IngressService {
   readonly Name: string;
   readonly Hosts: readonly string[] | null;
+  readonly TLS?: GatewayServiceTLSConfig | null;
   readonly RequestHeaders?: HTTPHeaderModifiers | null;
   readonly ResponseHeaders?: HTTPHeaderModifiers | null;
   readonly MaxConnections?: number;
@@ -2665,10 +2843,22 @@ export interface IngressService {
 }
 
 export interface IngressServiceConfig {
-  readonly MaxConnections?: number;
-  readonly MaxPendingRequests?: number;
-  readonly MaxConcurrentRequests?: number;
+  readonly MaxConnections: number;
+  readonly MaxPendingRequests: number;
+  readonly MaxConcurrentRequests: number;
   readonly PassiveHealthCheck?: PassiveHealthCheck | null;
+}
+
+export interface InlineCertificateConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Certificate: string;
+  readonly PrivateKey: string;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
 }
 
 export interface InstancesInDns {
@@ -2709,11 +2899,31 @@ export interface IntentionCreateResponse {
   readonly ID: string;
 }
 
+export interface IntentionHTTPHeaderPermission {
+  readonly Name: string;
+  readonly Present?: boolean;
+  readonly Exact?: string;
+  readonly Prefix?: string;
+  readonly Suffix?: string;
+  readonly Regex?: string;
+  readonly Invert?: boolean;
+}
+
+export interface IntentionHTTPHeaderPermissionInput {
+  readonly Name?: string;
+  readonly Present?: boolean;
+  readonly Exact?: string;
+  readonly Prefix?: string;
+  readonly Suffix?: string;
+  readonly Regex?: string;
+  readonly Invert?: boolean;
+}
+
 export interface IntentionHTTPPermission {
   readonly PathExact?: string;
   readonly PathPrefix?: string;
   readonly PathRegex?: string;
-  readonly Header?: readonly HTTPHeaderMatch[] | null;
+  readonly Header?: readonly IntentionHTTPHeaderPermission[] | null;
   readonly Methods?: readonly string[] | null;
 }
 
@@ -2721,7 +2931,7 @@ export interface IntentionHTTPPermissionInput {
   readonly PathExact?: string;
   readonly PathPrefix?: string;
   readonly PathRegex?: string;
-  readonly Header?: readonly HTTPHeaderMatchInput[];
+  readonly Header?: readonly IntentionHTTPHeaderPermissionInput[];
   readonly Methods?: readonly string[];
 }
 
@@ -2781,6 +2991,85 @@ export interface IssuedCert {
   readonly KindURI?: string;
   readonly ValidAfter: string;
   readonly ValidBefore: string;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface JSONWebKeySet {
+  readonly Local?: LocalJWKS | null;
+  readonly Remote?: RemoteJWKS | null;
+}
+
+export interface JWKSCluster {
+  readonly DiscoveryType?: string;
+  readonly TLSCertificates?: JWKSTLSCertificate | null;
+  readonly ConnectTimeout?: number;
+}
+
+export interface JWKSRetryPolicy {
+  readonly NumRetries?: number;
+  readonly RetryPolicyBackOff?: RetryPolicyBackOff | null;
+}
+
+export interface JWKSTLSCertProviderInstance {
+  readonly InstanceName?: string;
+  readonly CertificateName?: string;
+}
+
+export interface JWKSTLSCertTrustedCA {
+  readonly Filename?: string;
+  readonly EnvironmentVariable?: string;
+  readonly InlineString?: string;
+  readonly InlineBytes?: string | null;
+}
+
+export interface JWKSTLSCertificate {
+  readonly CaCertificateProviderInstance?: JWKSTLSCertProviderInstance | null;
+  readonly TrustedCA?: JWKSTLSCertTrustedCA | null;
+}
+
+export interface JWTCacheConfig {
+  readonly Size?: number;
+}
+
+export interface JWTForwardingConfig {
+  readonly HeaderName?: string;
+  readonly PadForwardPayloadHeader: boolean;
+}
+
+export interface JWTLocation {
+  readonly Header?: JWTLocationHeader | null;
+  readonly QueryParam?: JWTLocationQueryParam | null;
+  readonly Cookie?: JWTLocationCookie | null;
+}
+
+export interface JWTLocationCookie {
+  readonly Name?: string;
+}
+
+export interface JWTLocationHeader {
+  readonly Name?: string;
+  readonly ValuePrefix?: string;
+  readonly Forward?: boolean;
+}
+
+export interface JWTLocationQueryParam {
+  readonly Name?: string;
+}
+
+export interface JWTProviderConfigEntry {
+  readonly Kind: string;
+  readonly Name?: string;
+  readonly JSONWebKeySet?: JSONWebKeySet | null;
+  readonly Issuer?: string;
+  readonly Audiences?: readonly string[] | null;
+  readonly Locations?: readonly (JWTLocation | null)[] | null;
+  readonly Forwarding?: JWTForwardingConfig | null;
+  readonly ClockSkewSeconds?: number;
+  readonly CacheConfig?: JWTCacheConfig | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -2858,6 +3147,11 @@ export interface LoadBalancer {
   readonly HashPolicies?: readonly HashPolicy[] | null;
 }
 
+export interface LocalJWKS {
+  readonly JWKS?: string;
+  readonly Filename?: string;
+}
+
 export interface Locality {
   readonly Region: string;
   readonly Zone: string;
@@ -2887,11 +3181,20 @@ export interface MeshConfigEntry {
   readonly Kind: string;
   readonly Name: string;
   readonly TransparentProxy: TransparentProxyMeshConfig;
+  readonly AllowEnablingPermissiveMutualTLS?: boolean;
+  readonly ValidateClusters?: boolean;
   readonly TLS?: MeshTLSConfig | null;
   readonly HTTP?: MeshHTTPConfig | null;
+  readonly Peering?: PeeringMeshConfig | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
+}
+
+export interface MeshDirectionalHTTPConfig {
+  readonly RequestNormalization?: RequestNormalizationMeshConfig | null;
 }
 
 export interface MeshDirectionalTLSConfig {
@@ -2914,6 +3217,7 @@ export interface MeshGatewayConfigInput {
 
 export interface MeshHTTPConfig {
   readonly SanitizeXForwardedClientCert: boolean;
+  readonly Incoming?: MeshDirectionalHTTPConfig | null;
 }
 
 export interface MeshTLSConfig {
@@ -3067,6 +3371,10 @@ export interface PassiveHealthCheck {
   readonly BaseEjectionTime?: number;
 }
 
+export interface PeeringMeshConfig {
+  readonly PeerThroughMeshGateways: boolean;
+}
+
 export interface PreparedQuery {
   readonly ID: string;
   readonly Name: string;
@@ -3122,11 +3430,12 @@ export interface PreparedQueryInput {
 export interface ProxyConfigEntry {
   readonly Kind: string;
   readonly Name: string;
-  readonly Config?: Readonly<Record<string, unknown>> | null;
+  readonly Config: Readonly<Record<string, unknown>> | null;
   /** transparent, or direct: through the ports of its upstreams */
   readonly Mode?: string;
-  readonly TransparentProxy?: TransparentProxyConfig | null;
-  readonly AccessLogs?: AccessLogsConfig | null;
+  readonly TransparentProxy?: TransparentProxyConfig;
+  /** strict (default) */
+  readonly MutualTLSMode?: string;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
@@ -3137,7 +3446,13 @@ export interface ProxyConfigEntry {
       readonly Protocol?: string;
     }[] | null;
   };
+  readonly AccessLogs?: AccessLogsConfig;
+  readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
+  readonly FailoverPolicy?: ServiceResolverFailoverPolicy | null;
+  readonly PrioritizeByLocality?: ServiceResolverPrioritizeByLocality | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3242,6 +3557,16 @@ export interface RegisterRequest {
   readonly SkipNodeUpdate?: boolean;
 }
 
+export interface RemoteJWKS {
+  readonly URI?: string;
+  readonly RequestTimeoutMs?: number;
+  readonly CacheDuration?: number;
+  readonly FetchAsynchronously?: boolean;
+  readonly UseSNI?: boolean;
+  readonly RetryPolicy?: JWKSRetryPolicy | null;
+  readonly JWKSCluster?: JWKSCluster | null;
+}
+
 export interface ReplicaResult {
   readonly ID: string;
   readonly Name: string;
@@ -3259,6 +3584,31 @@ export interface ReplicaResult {
   readonly Difference: string;
   /** Reason why it was not compared */
   readonly Error: string;
+}
+
+export interface RequestNormalizationMeshConfig {
+  readonly InsecureDisablePathNormalization?: boolean;
+  readonly MergeSlashes?: boolean;
+  readonly PathWithEscapedSlashesAction?: string;
+  readonly HeadersWithUnderscoresAction?: string;
+}
+
+export interface ResourceReference {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly SectionName: string;
+}
+
+export interface RetryFilter {
+  readonly NumRetries: number;
+  readonly RetryOn: readonly string[] | null;
+  readonly RetryOnStatusCodes: readonly number[] | null;
+  readonly RetryOnConnectFailure: boolean;
+}
+
+export interface RetryPolicyBackOff {
+  readonly BaseInterval?: number;
+  readonly MaxInterval?: number;
 }
 
 export interface RingHashConfig {
@@ -3318,10 +3668,12 @@ export interface ServiceConfigEntry {
   readonly Kind: string;
   readonly Name: string;
   /** tcp (default), http, http2 or grpc */
-  readonly Protocol?: string;
+  readonly Protocol: string;
   /** transparent, or direct: through the ports of its upstreams */
   readonly Mode?: string;
-  readonly TransparentProxy?: TransparentProxyConfig | null;
+  readonly TransparentProxy?: TransparentProxyConfig;
+  /** strict (default) */
+  readonly MutualTLSMode?: string;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
@@ -3335,12 +3687,17 @@ export interface ServiceConfigEntry {
   /** Name of a service outside the mesh, for TLS */
   readonly ExternalSNI?: string;
   readonly UpstreamConfig?: UpstreamConfiguration | null;
+  readonly Destination?: DestinationConfig | null;
   readonly MaxInboundConnections?: number;
   readonly LocalConnectTimeoutMs?: number;
   readonly LocalRequestTimeoutMs?: number;
   /** exact_balance: all threads of Envoy get the same number of connections */
   readonly BalanceInboundConnections?: string;
+  readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
+  readonly MaxRequestHeadersKB?: number | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3352,6 +3709,12 @@ export interface ServiceConnect {
 export interface ServiceConnectInput {
   readonly Native?: boolean;
   readonly SidecarService?: SidecarService;
+}
+
+export interface ServiceConsumer {
+  readonly Partition?: string;
+  readonly Peer?: string;
+  readonly SamenessGroup?: string;
 }
 
 export interface ServiceDefinition {
@@ -3384,6 +3747,8 @@ export interface ServiceIntentionsConfigEntry {
   readonly Name: string;
   readonly Sources: readonly SourceIntention[] | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3466,10 +3831,13 @@ export interface ServiceResolverConfigEntry {
   readonly Redirect?: ServiceResolverRedirect | null;
   /** By subset; * applies to all others */
   readonly Failover?: Readonly<Record<string, ServiceResolverFailover>> | null;
+  readonly PrioritizeByLocality?: ServiceResolverPrioritizeByLocality | null;
   readonly ConnectTimeout?: string;
   readonly RequestTimeout?: string;
   readonly LoadBalancer?: LoadBalancer | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3480,19 +3848,36 @@ export interface ServiceResolverFailover {
   readonly Namespace?: string;
   readonly Datacenters?: readonly string[] | null;
   readonly Targets?: readonly ServiceResolverFailoverTarget[] | null;
+  readonly Policy?: ServiceResolverFailoverPolicy | null;
+  readonly SamenessGroup?: string;
+}
+
+export interface ServiceResolverFailoverPolicy {
+  readonly Mode?: string;
+  readonly Regions?: readonly string[] | null;
 }
 
 export interface ServiceResolverFailoverTarget {
   readonly Service?: string;
   readonly ServiceSubset?: string;
+  readonly Partition?: string;
+  readonly Namespace?: string;
   readonly Datacenter?: string;
+  readonly Peer?: string;
+}
+
+export interface ServiceResolverPrioritizeByLocality {
+  readonly Mode?: string;
 }
 
 export interface ServiceResolverRedirect {
   readonly Service?: string;
   readonly ServiceSubset?: string;
   readonly Namespace?: string;
+  readonly Partition?: string;
   readonly Datacenter?: string;
+  readonly Peer?: string;
+  readonly SamenessGroup?: string;
 }
 
 export interface ServiceResolverSubset {
@@ -3509,6 +3894,7 @@ export interface ServiceRouteDestination {
   readonly Service?: string;
   readonly ServiceSubset?: string;
   readonly Namespace?: string;
+  readonly Partition?: string;
   readonly PrefixRewrite?: string;
   readonly RequestTimeout?: string;
   readonly NumRetries?: number;
@@ -3527,9 +3913,19 @@ export interface ServiceRouteHTTPMatch {
   readonly PathRegex?: string;
   /** Applies to PathExact and PathPrefix */
   readonly CaseInsensitive?: boolean;
-  readonly Header?: readonly HTTPHeaderMatch[] | null;
+  readonly Header?: readonly ServiceRouteHTTPMatchHeader[] | null;
   readonly QueryParam?: readonly ServiceRouteHTTPMatchQueryParam[] | null;
   readonly Methods?: readonly string[] | null;
+}
+
+export interface ServiceRouteHTTPMatchHeader {
+  readonly Name: string;
+  readonly Present?: boolean;
+  readonly Exact?: string;
+  readonly Prefix?: string;
+  readonly Suffix?: string;
+  readonly Regex?: string;
+  readonly Invert?: boolean;
 }
 
 export interface ServiceRouteHTTPMatchQueryParam {
@@ -3548,6 +3944,8 @@ export interface ServiceRouterConfigEntry {
   readonly Name: string;
   readonly Routes: readonly ServiceRoute[] | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3558,6 +3956,7 @@ export interface ServiceSplit {
   readonly Service?: string;
   readonly ServiceSubset?: string;
   readonly Namespace?: string;
+  readonly Partition?: string;
   readonly RequestHeaders?: HTTPHeaderModifiers | null;
   readonly ResponseHeaders?: HTTPHeaderModifiers | null;
 }
@@ -3567,6 +3966,8 @@ export interface ServiceSplitterConfigEntry {
   readonly Name: string;
   readonly Splits: readonly ServiceSplit[] | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3742,6 +4143,27 @@ export interface StateChange {
   readonly Count?: number;
 }
 
+export interface Status {
+  readonly Conditions: readonly Condition[] | null;
+}
+
+export interface TCPRouteConfigEntry {
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Parents: readonly ResourceReference[] | null;
+  readonly Services: readonly TCPService[] | null;
+  readonly Status: Status;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface TCPService {
+  readonly Name: string;
+}
+
 export interface TableSummary {
   readonly Name: string;
   readonly Records: number;
@@ -3751,10 +4173,17 @@ export interface TableSummary {
 export interface TerminatingGatewayConfigEntry {
   readonly Kind: string;
   readonly Name: string;
-  readonly Services?: readonly LinkedService[] | null;
+  readonly Services: readonly LinkedService[] | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Computed from the content */
+  readonly Hash?: number;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
+}
+
+export interface TimeoutFilter {
+  readonly RequestTimeout: number;
+  readonly IdleTimeout: number;
 }
 
 export interface TransparentProxyConfig {
@@ -3796,6 +4225,10 @@ export interface TxnResult {
   readonly Check?: HealthCheck | null;
 }
 
+export interface URLRewrite {
+  readonly Path: string;
+}
+
 export interface Upstream {
   readonly DestinationType?: string;
   readonly DestinationNamespace?: string;
@@ -3815,6 +4248,7 @@ export interface Upstream {
 export interface UpstreamConfig {
   /** Only in Overrides */
   readonly Name?: string;
+  readonly Peer: string;
   readonly Protocol?: string;
   readonly ConnectTimeoutMs?: number;
   readonly MeshGateway: MeshGatewayConfig;

@@ -2,7 +2,8 @@
 import { decodeConfigEntry } from "../connect/config-entries/index.ts";
 import { parseHcl, toPlain } from "../hcl/index.ts";
 import {
-  CONFIG_ENTRIES,
+  ENTRY_JSON,
+  type FieldSchema,
   jsonDecoder,
   jsonEncoder,
   list,
@@ -53,8 +54,13 @@ async function readEntry(path: string, context: CommandContext): Promise<ConfigE
 const nameOf = ({ Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">): string =>
   Kind === "mesh" ? Kind : Name;
 
+/** Omits the empty fields that Consul 1.8 would refuse. */
 function encodeEntry(entry: ConfigEntry): string {
-  return jsonEncoder<TSchema>(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind])(entry);
+  const schema = ENTRY_JSON[entry.Kind as ConfigEntryKind] as FieldSchema;
+  const fields = Object.entries(schema.properties ?? {}).map(
+    ([name, field]) => [name, { ...field, "x-omitzero": field["x-extra"] }] as const,
+  );
+  return jsonEncoder<TSchema>({ ...schema, properties: Object.fromEntries(fields) })(entry);
 }
 
 export const configWrite: Command = {

@@ -5,7 +5,7 @@
  * Consul 1.8, and its errors replace those of Consul 1.8 otherwise. Any other difference is a condition in a handler:
  * `request.follows("name of the row")`. The reference in docs/ is generated from this table.
  */
-import type { FieldSchema, TSchema } from "../model/index.ts";
+import { CONFIG_ENTRIES, type FieldSchema, type TSchema } from "../model/index.ts";
 
 /** The version of Consul whose API an agent follows: 1.8, or the latest. */
 export type ApiGeneration = "1.8" | "current";
@@ -16,6 +16,8 @@ interface ApiChange {
   readonly meaning: string;
   /** New fields of responses, by the name of their struct. */
   readonly fields?: Readonly<Record<string, readonly string[]>>;
+  /** Fields that Consul 1.8 omits while they are zero, or does not have. */
+  readonly zeroFields?: Readonly<Record<string, readonly string[]>>;
   readonly headers?: readonly string[];
   readonly errors?: readonly ErrorChange[];
 }
@@ -92,6 +94,41 @@ export const API_CHANGES = {
       ],
     },
   },
+  "hash of a config entry": {
+    since: "1.16",
+    meaning: "Config entries have the field `Hash`.",
+    fields: Object.fromEntries(
+      Object.values<TSchema>(CONFIG_ENTRIES).map((entry: FieldSchema) => [
+        entry["x-struct"] ?? "",
+        ["Hash"],
+      ]),
+    ),
+  },
+  "empty fields of config entries": {
+    since: "1.10",
+    meaning:
+      "Config entries have some fields also when they are empty, such as `TransparentProxy`.",
+    zeroFields: {
+      ServiceConfigEntry: ["Protocol", "TransparentProxy"],
+      ProxyConfigEntry: ["Config", "TransparentProxy", "AccessLogs"],
+      TerminatingGatewayConfigEntry: ["Services"],
+    },
+  },
+  "discovery chains": {
+    since: "1.11",
+    meaning:
+      "The IDs in discovery chains contain the partition: `web.default.default.dc1`. Chains and their targets have more fields.",
+    fields: {
+      CompiledDiscoveryChain: [
+        "Partition",
+        "Default",
+        "ServiceMeta",
+        "AutoVirtualIPs",
+        "ManualVirtualIPs",
+      ],
+      DiscoveryTarget: ["TransparentProxy", "ConnectTimeout"],
+    },
+  },
   "missing path": {
     since: "1.10",
     meaning: "A path without an endpoint returns an error text. Before, the response was empty.",
@@ -159,11 +196,14 @@ const HEADERS: ReadonlySet<string> = new Set(CHANGES.flatMap(({ headers = [] }) 
 export const withoutNewHeaders = (headers: readonly string[]): string[] =>
   headers.filter((_, at) => !HEADERS.has(headers[at - (at % 2)] as string));
 
-const FIELDS: ReadonlySet<string> = new Set(
-  CHANGES.flatMap(({ fields = {} }) =>
-    Object.entries(fields).flatMap(([struct, names]) => names.map((name) => `${struct}.${name}`)),
-  ),
-);
+const fieldsOf = (key: "fields" | "zeroFields"): ReadonlySet<string> =>
+  new Set(
+    CHANGES.flatMap(({ [key]: fields = {} }) =>
+      Object.entries(fields).flatMap(([struct, names]) => names.map((name) => `${struct}.${name}`)),
+    ),
+  );
+const FIELDS = fieldsOf("fields");
+const ZERO_FIELDS = fieldsOf("zeroFields");
 
 /** Returns the schema of a response without the fields that Consul 1.8 does not send. */
 export function withoutNewFields<T extends TSchema>(schema: T): T {
@@ -187,5 +227,10 @@ const olderFields = (
   Object.fromEntries(
     Object.entries(fields)
       .filter(([name]) => !FIELDS.has(`${struct}.${name}`))
-      .map(([name, field]) => [name, older(field)]),
+      .map(([name, field]) => [
+        name,
+        ZERO_FIELDS.has(`${struct}.${name}`)
+          ? { ...older(field), "x-omitzero": true }
+          : older(field),
+      ]),
   );

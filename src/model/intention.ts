@@ -19,7 +19,7 @@ import { unknownFieldsOf } from "./unknown-fields.ts";
 import { zeroValue } from "./zero-value.ts";
 
 /** A condition for a header of an HTTP request. Exactly one of `Present` and the texts is set. */
-export const HeaderMatch = struct("HTTPHeaderMatch", {
+const HeaderMatch = struct("IntentionHTTPHeaderPermission", {
   Name: text(),
   Present: omitEmpty(bool()),
   Exact: omitEmpty(text()),

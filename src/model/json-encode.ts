@@ -12,6 +12,7 @@ import { JsonWriter, literal, type Literal } from "./json-writer.ts";
 import { compareKeys } from "./key-text.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 import { formatTime } from "./time.ts";
+import { isZeroValue } from "./zero-value.ts";
 
 type Encode = (into: JsonWriter, value: unknown) => void;
 
@@ -159,7 +160,12 @@ function structEncoder(
     firstLabel: literal(`{${first}${encodeString(name)}${colon}`),
     nextLabel: literal(`${next}${encodeString(name)}${colon}`),
     encode: compile(schema, inner()),
-    isEmpty: schema["x-omitempty"] === true ? emptyTest(schema) : undefined,
+    isEmpty:
+      schema["x-omitzero"] === true
+        ? (value) => isZeroValue(schema, value)
+        : schema["x-omitempty"] === true
+          ? emptyTest(schema)
+          : undefined,
   }));
   const end = literal(`${last}}`);
   const interpret: Encode = (into, value) => {

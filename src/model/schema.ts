@@ -29,6 +29,8 @@ export interface FieldSchema extends TSchema {
   "x-go"?: GoKind;
   /** Go's `omitempty`. */
   "x-omitempty"?: boolean;
+  /** Go's `omitzero`: also omits a struct whose fields are all zero. */
+  "x-omitzero"?: boolean;
   /** May be null: a Go pointer, slice or map. */
   "x-nullable"?: boolean;
   /** Name of the Go struct, for error texts. */
@@ -43,7 +45,9 @@ export interface FieldSchema extends TSchema {
   "x-unknown"?: boolean;
   /** The value of the struct if a message has nil. */
   "x-nil"?: object;
-  /** Size of a float in messages, if not 64. */
+  /** The field exists only in versions of Consul after 1.16. */
+  "x-newest"?: boolean;
+  /** Size of a number in Go, if not 64 bits. Such an integer is unsigned. */
   "x-bits"?: 32;
   /** "string": JSON output has a Go duration ("10s") instead of nanoseconds. */
   "x-output"?: "string";
@@ -73,6 +77,8 @@ export const nullableInt = (options: { description?: string } = {}): TUnsafe<num
     "x-nullable": true,
     ...options,
   });
+/** Marks an integer that Consul cannot decode unless it is between 0 and 2^32 - 1. Decoders do not check it. */
+export const uint32 = <T extends TSchema>(integer: T): T => ({ ...integer, "x-bits": 32 });
 export const float = (options: { description?: string } = {}): TUnsafe<number> =>
   schemaOf<number>({ type: "number", ...options });
 /** A number that messages encode with 32 bits. */
@@ -90,6 +96,12 @@ export const duration = (
     "x-go": "duration",
     ...(options.output === "string" ? { "x-output": "string" } : {}),
     ...(options.description === undefined ? {} : { description: options.description }),
+  });
+export const nullableDuration = (): TUnsafe<number | null> =>
+  schemaOf<number | null>({
+    ...duration(),
+    type: ["integer", "string", "null"],
+    "x-nullable": true,
   });
 /** Go's time.Time; RFC 3339 in JSON. */
 export const time = (options: { description?: string } = {}): TUnsafe<GoTime> =>

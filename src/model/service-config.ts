@@ -1,20 +1,26 @@
 /** The settings that config entries contain for the proxies of one service, as servers send them to agents. */
 import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
-import { AccessLogsConfig, PROXY_MODE } from "./config-entry.ts";
-import { any, bool, extension, list, map, pointer, struct, text, type Static } from "./schema.ts";
+import { AccessLogsConfig, DestinationConfig, EnvoyExtension, PROXY_MODE } from "./config-entry.ts";
+import { any, list, map, struct, text, type Static } from "./schema.ts";
 
-export const ServiceId = struct("ServiceID", { ID: text() });
+export const UpstreamName = struct("PeeredServiceName", {
+  Peer: text(),
+  ServiceName: struct("ServiceName", { Name: text() }),
+});
+export type UpstreamName = Static<typeof UpstreamName>;
 
 export const ServiceConfig = struct("ServiceConfigResponse", {
-  AccessLogs: extension(pointer(AccessLogsConfig)),
-  /** Only from servers that run Consul. */
-  EnvoyExtensions: extension(list(struct("EnvoyExtension", { Name: text(), Required: bool() }))),
+  AccessLogs: AccessLogsConfig,
+  Destination: DestinationConfig,
+  EnvoyExtensions: list(EnvoyExtension),
   Expose: ExposeConfig,
   MeshGateway: MeshGatewayConfig,
+  Meta: map(text()),
   ...PROXY_MODE,
   ProxyConfig: map(any()),
-  /** By the names of upstreams, for agents that send names. */
-  UpstreamConfigs: map(map(any())),
-  UpstreamIDConfigs: list(struct("UpstreamConfig", { Config: map(any()), Upstream: ServiceId })),
+  /** The upstream `*` has the settings for all that are not listed. */
+  UpstreamConfigs: list(
+    struct("OpaqueUpstreamConfig", { Config: map(any()), Upstream: UpstreamName }),
+  ),
 });
 export type ServiceConfig = Static<typeof ServiceConfig>;

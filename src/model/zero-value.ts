@@ -49,3 +49,16 @@ const ZEROS = {
   time: ZERO_TIME,
   uint64: 0n,
 } as const;
+
+/** Whether a field is unset. Empty lists and maps are, and structs whose fields all are; a pointer to such a struct is not. */
+export function isZeroValue(field: TSchema, value: unknown): boolean {
+  const schema: FieldSchema = field;
+  if (value === null || value === undefined) return true;
+  const kind = fieldKind(schema);
+  if (kind === "list" || kind === "map" || kind === "bytes") return Object.keys(value).length === 0;
+  if (schema["x-nullable"] === true) return false;
+  if (kind !== "struct") return value === ZEROS[kind];
+  return Object.entries(schema.properties ?? {}).every(([name, inner]) =>
+    isZeroValue(inner, (value as Readonly<Record<string, unknown>>)[name]),
+  );
+}

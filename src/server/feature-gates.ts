@@ -40,6 +40,9 @@ const GATES = {
   "config entries of Consul 1.16": { isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags) },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */
   "ID of the CA's key": { isMetBy: since("1.11.0") },
+  "config entries after Consul 1.16": {
+    isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
+  },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall },
 } as const satisfies Readonly<Record<string, Gate>>;

@@ -83,14 +83,10 @@ export class ProxySettings implements Disposable {
   }
 
   #requestOf(entry: ServiceEntry): Request {
-    const { service: Name, upstreams, meshGatewayMode } = serviceConfigRequest(entry.registered);
     return {
       ...DEFAULT_QUERY,
       Token: tokenOf(this.#options, entry),
-      Name,
-      UpstreamIDs: upstreams.map((ID) => ({ ID })),
-      Upstreams: null,
-      MeshGateway: { Mode: meshGatewayMode },
+      ...serviceConfigRequest(entry.registered),
     };
   }
 

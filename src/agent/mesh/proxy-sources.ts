@@ -97,7 +97,7 @@ export const needsExtensionSource = (
 ): Source<boolean> => ({
   follow: (emit, signal) => {
     let needs: boolean | undefined;
-    const rest = { UpstreamIDs: null, Upstreams: null, MeshGateway: { Mode: "" } };
+    const rest = { UpstreamServiceNames: [], Mode: "", MeshGateway: { Mode: "" } };
     return repeat(options, { name: "extensions", token: service.Token }, signal, async (index) => {
       const query = { ...DEFAULT_QUERY, ...service, ...rest, MinQueryIndex: index };
       const method = "ConfigEntry.ResolveServiceConfig";

@@ -1,6 +1,10 @@
 /** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
-import { isService, mergeServiceConfig } from "../../connect/proxy-config/index.ts";
+import {
+  isService,
+  mergeServiceConfig,
+  serviceConfigRequest,
+} from "../../connect/proxy-config/index.ts";
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import {
   foldCase,
@@ -56,15 +60,13 @@ export function readDialedServices(
   );
   const instancesOf = (name: string) => instances.get(name) ?? [];
   const inMesh = others.filter((name) => instancesOf(name).length > 0);
-  const { DestinationServiceName: Name, MeshGateway } = proxy.Proxy;
-  const UpstreamIDs = inMesh.map((ID) => ({ ID }));
-  const request = { ...DEFAULT_QUERY, Token, Name, UpstreamIDs, Upstreams: null, MeshGateway };
-  const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
-  if (settings === undefined) return undefined;
   const withUpstreams = {
     ...proxy,
     Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
   };
+  const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(withUpstreams) };
+  const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+  if (settings === undefined) return undefined;
   const implicit = (mergeServiceConfig(withUpstreams, settings).Proxy.Upstreams ?? []).flatMap(
     (upstream) =>
       readUpstream(context, upstream, Token, read) ?? context.previous.reuse(upstream) ?? [],

@@ -1,7 +1,14 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { memoryUpTo, MILLISECOND, SECOND, type DiscoveryChain } from "../../model/index.ts";
+import {
+  memoryUpTo,
+  MILLISECOND,
+  SECOND,
+  DiscoveryChain,
+  DiscoveryTarget,
+  zeroValue,
+} from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
@@ -68,10 +75,10 @@ export function readPreparedQuery(
   const name = `${QueryIDOrName}.default.${Datacenter || datacenter}.query.${trustDomain}`;
   const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? DEFAULT_TIMEOUT_MS;
   const chain: DiscoveryChain = {
+    ...zeroValue(DiscoveryChain),
     ServiceName: QueryIDOrName,
     Namespace: "default",
     Datacenter: Datacenter || datacenter,
-    CustomizationHash: "",
     Protocol: protocolIn(Config) || "tcp",
     StartNode: TARGET,
     Nodes: {
@@ -92,14 +99,11 @@ export function readPreparedQuery(
     },
     Targets: {
       [TARGET]: {
+        ...zeroValue(DiscoveryTarget),
         ID: TARGET,
         Service: result.Service,
-        ServiceSubset: "",
         Namespace: "default",
         Datacenter: result.Datacenter || datacenter,
-        MeshGateway: { Mode: "" },
-        Subset: { Filter: "", OnlyPassing: false },
-        External: false,
         SNI: name,
         Name: name,
       },

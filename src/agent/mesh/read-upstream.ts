@@ -114,6 +114,7 @@ export function readChain(
     ...DEFAULT_QUERY,
     EvaluateInDatacenter: "",
     EvaluateInNamespace: "default",
+    EvaluateInPartition: "default",
     OverrideProtocol: "",
     OverrideConnectTimeout: 0,
     OverrideMeshGateway: { Mode: "" },

@@ -173,7 +173,10 @@ describe("/v1/agent/connect/authorize", () => {
 test("reads the settings of local upstreams from the list of Consul 1.16", () => {
   const method = "ConfigEntry.ResolveServiceConfig";
   const { UpstreamConfigs } = decode(method, recorded(`${method} extension`)).value;
-  expect(UpstreamConfigs?.["db"]).toMatchObject({ connect_timeout_ms: 200n });
+  const db = UpstreamConfigs?.find(
+    ({ Upstream }) => Upstream.ServiceName.Name === "db" && Upstream.Peer === "",
+  );
+  expect(db?.Config).toMatchObject({ connect_timeout_ms: 200n });
 });
 
 test("logs each restriction once a minute", async () => {

@@ -5,7 +5,7 @@
 import {
   isLocalScope,
   unknownFieldsOf,
-  type ConfigEntry,
+  type IngressGateway,
   type DiscoveryTarget,
   type ServiceConfig,
 } from "../../model/index.ts";
@@ -21,11 +21,17 @@ export const requiredExtensionsOf = ({ EnvoyExtensions }: ServiceConfig): readon
 /** Whether the instances are in a peer, a partition or a namespace. The local service with the same name is another service. */
 export const isForeignTarget = (target: DiscoveryTarget): boolean =>
   !isLocalScope("namespace", target.Namespace) ||
-  unknownFieldsOf(target).some((name) => name === "Peer" || name === "Partition");
+  !isLocalScope("partition", target.Partition) ||
+  target.Peer !== "";
 
 /** Whether an ingress gateway, or the `TLS` of one of its services, gets certificates by SDS. Without them, it would accept plain text. */
-export const usesSds = (entry: ConfigEntry): boolean =>
-  unknownFieldsOf(entry).some((name) => name === "SDS" || name === "TLS");
+export const usesSds = ({ TLS, Listeners }: IngressGateway): boolean =>
+  [
+    TLS,
+    ...(Listeners ?? []).flatMap((listener) =>
+      [listener, ...(listener.Services ?? [])].map((one) => one.TLS),
+    ),
+  ].some((tls) => tls?.SDS?.ClusterName || tls?.SDS?.CertResource);
 
 type Describe<M extends MethodName> = (
   reply: Methods[M]["reply"],
@@ -47,7 +53,9 @@ const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
       .filter(isForeignTarget)
       .map(({ ID }) => [`upstream ${ID}`, "Peer, Partition or Namespace"]),
   "ConfigEntry.Get": ({ value: { Entry } }) =>
-    Entry !== null && usesSds(Entry) ? [[`ingress gateway ${Entry.Name}`, "TLS.SDS"]] : [],
+    Entry?.Kind === "ingress-gateway" && usesSds(Entry as IngressGateway)
+      ? [[`ingress gateway ${Entry.Name}`, "TLS.SDS"]]
+      : [],
 };
 
 /** Logs the restrictions in the replies of the servers. */

@@ -13,6 +13,7 @@ import {
   oncePer,
   parseDuration,
   parseJson,
+  parseTime,
   valuesOf,
   zeroFactory,
   type ConfigEntry,
@@ -50,7 +51,7 @@ const foldName = (name: string): string => name.replaceAll("_", "").toLowerCase(
 interface RecordForm {
   /** The names of the fields by their folded names. */
   readonly names: ReadonlyMap<string, string>;
-  /** Folded names of fields that only agents set. HashiCorp's Go client sends them with zero values. */
+  /** Folded names of fields that only agents set. Clients send them back, or with zero values. */
   readonly computed: ReadonlySet<string>;
   readonly createZero: () => Record<string, unknown>;
 }
@@ -62,7 +63,12 @@ function formOf(schema: FieldSchema): RecordForm {
   if (known !== undefined) return known;
   const form = {
     names: new Map(Object.keys(schema.properties ?? {}).map((name) => [foldName(name), name])),
-    computed: new Set(Object.keys(schema["x-wire-only"] ?? {}).map(foldName)),
+    computed: new Set(
+      Object.keys({
+        ...schema["x-wire-only"],
+        ...(schema.properties?.["Hash"] && { Hash: 0 }),
+      }).map(foldName),
+    ),
     createZero: zeroFactory({ ...schema, "x-nullable": false }) as RecordForm["createZero"],
   };
   forms.set(schema, form);
@@ -105,13 +111,19 @@ class Decoder {
         return plainValue(value);
       case "duration":
         return this.#duration(value, path);
+      case "bytes":
+        return typeof value === "string"
+          ? new TextEncoder().encode(value)
+          : this.#wrongType("a string", value, path);
+      case "time":
+        return (
+          (typeof value === "string" && parseTime(value)) || this.#wrongType("a time", value, path)
+        );
       case "text":
       case "bool":
       case "int":
       case "float":
       case "uint64":
-      case "bytes":
-      case "time":
         return this.#scalar(schema, value, path);
     }
   }

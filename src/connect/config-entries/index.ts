@@ -1,14 +1,15 @@
 /** Config entries: decoding, normalization, and validation against the other entries. */
 export { decodeConfigEntry } from "./decode-entry.ts";
-export { isKindOfConsul18, laterFieldOf } from "./later-fields.ts";
-export { parseBootstrapEntries } from "./parse-bootstrap-entries.ts";
 export {
-  referencesOf,
-  requireHttpForPermissions,
-  validateConfigEntryChange,
-  type ConfigEntries,
-  type ConfigEntryChange,
-} from "./validate-change.ts";
+  KINDS_OF_CONSUL_1_8,
+  laterFieldOf,
+  newestFieldOf,
+  unsupportedFeatureOf,
+  unsupportedPartOf,
+} from "./later-fields.ts";
+export { parseBootstrapEntries } from "./parse-bootstrap-entries.ts";
+export type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
+export { validateConfigEntryChange, validateLikeConsul } from "./validate-change.ts";
 export { normalizeConfigEntry } from "./validate-entry.ts";
 export { ENVOY_CIPHER_SUITES } from "./validate-mesh.ts";
 export { listenerTls } from "./validate-gateway.ts";

@@ -160,18 +160,29 @@ test.each([
 });
 
 test.each([
-  [{ ...HTTP, MutualTLSMode: "permissive" }, "MutualTLSMode"],
-  [{ ...HTTP, Destination: { Addresses: ["a.example"], Port: 443 } }, "Destination"],
-  [{ Kind: "ingress-gateway", Name: "edge", TLS: { SDS: { ClusterName: "a" } } }, "TLS.SDS"],
   [
-    { Kind: "service-resolver", Name: "a", PrioritizeByLocality: { Mode: "failover" } },
-    "PrioritizeByLocality",
+    { ...HTTP, MutualTLSMode: "permissive" },
+    "Rollcall does not support MutualTLSMode (permissive mutual TLS)",
   ],
-  [intentions({ Name: "a", Action: "allow", Peer: "eu" }), "Sources[0].Peer"],
-  [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "Sources[0].Permissions[0].JWT"],
-])("refuses what proxies would not apply: %j", (entry, key) => {
-  const body = `Bad request: Request decoding failed: 1 error occurred:\n\t* invalid config key "${key}"\n\n`;
-  expect(new EntryList().put(entry)).toEqual({ status: 400, body });
+  [
+    { ...HTTP, Destination: { Addresses: ["a.example"], Port: 443 } },
+    "does not support Destination",
+  ],
+  [{ ...HTTP, EnvoyExtensions: [{ Name: "builtin/lua" }] }, "does not support EnvoyExtensions"],
+  [ingress({ TLS: { SDS: { ClusterName: "a" } } }), "does not support SDS"],
+  [
+    resolver({ PrioritizeByLocality: { Mode: "failover" } }),
+    "does not support PrioritizeByLocality",
+  ],
+  [resolver({ Failover: { "*": { Targets: [{ Peer: "eu" }] } } }), "Peer (cluster peering)"],
+  [upstreams({ Overrides: [{ Name: "a", Peer: "eu" }] }), "Peer (cluster peering)"],
+  [routed({ Partition: "a" }), "Partitions are a Consul Enterprise feature"],
+  [{ Kind: "mesh", Peering: { PeerThroughMeshGateways: true } }, "does not support Peering"],
+  [{ Kind: "http-route", Name: "a" }, "http-route (API gateways)"],
+  [intentions({ Name: "a", Action: "allow", Peer: "eu" }), "Peer"],
+  [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "JWT"],
+])("refuses what proxies would not apply: %j", (entry, text) => {
+  expect(new EntryList().put(entry).body).toContain(text);
 });
 
 test("a service that only splits requests has the protocol of its destinations", () => {
@@ -229,6 +240,11 @@ test.each([
 test.each([
   ["NumRetries -1 is out of range", routed({ NumRetries: -1 })],
   ["RetryOnStatusCodes 4294967296 is out of range", routed({ RetryOnStatusCodes: [503, 2 ** 32] })],
+  [
+    "MaxFailures -1 is out of range",
+    upstreams({ Defaults: { PassiveHealthCheck: { MaxFailures: -1 } } }),
+  ],
+  ["MaxConnections 4294967296 is out of range", ingress({ MaxConnections: 2 ** 32 })],
   [
     "MinimumRingSize must be",
     balanced({ Policy: "ring_hash", RingHashConfig: { MinimumRingSize: -1 } }),

@@ -1,44 +1,140 @@
-/** Finds what Consul 1.8 does not know in a config entry. Its servers would stop, or ignore it. */
+/** Finds the parts of a config entry that this version cannot apply, or that servers of Consul would not know. */
 import {
   CONFIG_ENTRIES,
   fieldKind,
+  isScopeField,
+  isZeroValue,
+  requireLocalScope,
+  unknownFieldsOf,
   valuesOf,
-  zeroFactory,
-  sameRecord,
   type ConfigEntry,
   type ConfigEntryKind,
   type FieldSchema,
 } from "../../model/index.ts";
 
-const LATER_KINDS: ReadonlySet<string> = new Set(["mesh"]);
+/** The kinds that Consul 1.8 stores, and replicates to other datacenters. */
+export const KINDS_OF_CONSUL_1_8: readonly string[] = [
+  "service-defaults",
+  "proxy-defaults",
+  "service-router",
+  "service-splitter",
+  "service-resolver",
+  "ingress-gateway",
+  "terminating-gateway",
+];
 
-/** Kinds that Consul 1.8 replicates to other datacenters. */
-export const isKindOfConsul18 = (kind: string): boolean => !LATER_KINDS.has(kind);
+const PEERING = "cluster peering";
+const PERMISSIVE = "permissive mutual TLS";
+const API_GATEWAYS = "API gateways";
 
-/** Returns the kind, or the name of a field that is set; undefined if Consul 1.8 knows everything. */
-export function laterFieldOf(entry: ConfigEntry): string | undefined {
-  if (LATER_KINDS.has(entry.Kind)) return entry.Kind;
-  return findField(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind] as FieldSchema, entry);
+/** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ["exported-services", PEERING],
+  ["Peering", PEERING],
+  ["Peer", PEERING],
+  ["api-gateway", API_GATEWAYS],
+  ["bound-api-gateway", API_GATEWAYS],
+  ["http-route", API_GATEWAYS],
+  ["tcp-route", API_GATEWAYS],
+  ["inline-certificate", API_GATEWAYS],
+  ["file-system-certificate", API_GATEWAYS],
+  ["jwt-provider", "JWT authorization"],
+  ["JWT", "JWT authorization"],
+  ["EnvoyExtensions", "Envoy extensions"],
+  ["service-defaults.Destination", "destinations outside of the catalog"],
+  ["AllowEnablingPermissiveMutualTLS", PERMISSIVE],
+  ["SDS", "certificates by SDS"],
+  ["FailoverPolicy", "routing by locality"],
+  ["Failover.Policy", "routing by locality"],
+  ["PrioritizeByLocality", "routing by locality"],
+  ["MaxRequestHeadersKB", "the limit of headers"],
+  ["ValidateClusters", "the validation of clusters"],
+  ["HTTP.Incoming", "the normalization of requests"],
+]);
+
+/** Returns the feature that a kind, or a field, belongs to; undefined if Rollcall has it. */
+export const unsupportedFeatureOf = (name: string, parent = ""): string | undefined =>
+  UNSUPPORTED.get(name) ?? UNSUPPORTED.get(`${parent}.${name}`);
+
+/** Returns the first part of an entry that Rollcall keeps but does not apply, and its feature: `SDS (certificates by SDS)`. */
+export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
+  const describe = (name: string, feature: string | undefined): string | undefined =>
+    feature && `${name} (${feature})`;
+  const [unknown] = unknownFieldsOf(entry);
+  return (
+    describe(entry.Kind, unsupportedFeatureOf(entry.Kind)) ??
+    (unknown && describe(unknown, "a field of a later version of Consul")) ??
+    findInFields(entry, ({ name, parent, value }) =>
+      name === "MutualTLSMode" && value === "permissive"
+        ? describe(name, PERMISSIVE)
+        : describe(name, unsupportedFeatureOf(name, parent)),
+    )
+  );
 }
 
-function findField(schema: FieldSchema, value: unknown): string | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  const kind = fieldKind(schema);
-  if (kind === "struct") {
-    for (const [name, field] of Object.entries(schema.properties ?? {})) {
-      const own = (value as Readonly<Record<string, unknown>>)[name];
-      if (field["x-extra"] === true && !sameRecord({ own }, { own: zeroFactory(field)() }))
-        return name;
-      const inner = findField(field, own);
-      if (inner !== undefined) return inner;
-    }
-    return undefined;
-  }
-  if (kind !== "list" && kind !== "map") return undefined;
-  const items = kind === "list" ? (schema.items ?? {}) : valuesOf(schema);
-  for (const item of Object.values(value)) {
-    const inner = findField(items, item);
-    if (inner !== undefined) return inner;
+/**
+ * Returns an error for a number that the state machine of Consul would panic at.
+ * @throws {RollcallError} `request/bad` for another namespace or partition
+ */
+export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined =>
+  findInFields(entry, ({ name, schema, value }) => {
+    if (isScopeField(name)) requireLocalScope({ [name]: value });
+    const isUint32 = schema["x-bits"] === 32 && fieldKind(schema) === "int";
+    return isUint32 && (value as number) >>> 0 !== value
+      ? `${name} ${value as number} is out of range`
+      : undefined;
+  });
+
+/** Returns the kind, or the name of a field that is set; undefined if Consul 1.8 knows everything. Its servers would stop, or ignore it. */
+export function laterFieldOf(entry: ConfigEntry): string | undefined {
+  if (entry.Kind === "service-intentions") return undefined;
+  if (!KINDS_OF_CONSUL_1_8.includes(entry.Kind)) return entry.Kind;
+  return findInFields(entry, ({ name, schema }) =>
+    schema["x-extra"] === true && name !== "Hash" ? name : undefined,
+  );
+}
+
+/** Returns the name of a field that is set, and that Consul 1.16 would ignore. */
+export const newestFieldOf = (entry: ConfigEntry): string | undefined =>
+  findInFields(entry, ({ name, schema }) => (schema["x-newest"] === true ? name : undefined));
+
+/** A field that is set, or an element of it. */
+interface Field {
+  readonly name: string;
+  /** The name of the field that contains it, or the kind of the entry. */
+  readonly parent: string;
+  readonly schema: FieldSchema;
+  readonly value: unknown;
+}
+type Describe = (field: Field) => string | undefined;
+
+/** Returns the first text that `describe` returns. */
+function findInFields(entry: ConfigEntry, describe: Describe): string | undefined {
+  const schema = CONFIG_ENTRIES[entry.Kind as ConfigEntryKind] as FieldSchema;
+  return findBelow({ name: entry.Kind, parent: "", schema, value: entry }, describe);
+}
+
+function findBelow(outer: Field, describe: Describe): string | undefined {
+  for (const field of partsOf(outer)) {
+    if (isZeroValue(field.schema, field.value)) continue;
+    const found = describe(field) ?? findBelow(field, describe);
+    if (found !== undefined) return found;
   }
   return undefined;
+}
+
+function partsOf(outer: Field): readonly Field[] {
+  const kind = fieldKind(outer.schema);
+  const values = outer.value as Readonly<Record<string, unknown>>;
+  if (kind === "struct") {
+    return Object.entries(outer.schema.properties ?? {}).map(([name, schema]) => ({
+      name,
+      parent: outer.name,
+      schema,
+      value: values[name],
+    }));
+  }
+  if (kind !== "list" && kind !== "map") return [];
+  const schema = outer.schema.items ?? valuesOf(outer.schema);
+  return Object.values(values).map((value) => ({ ...outer, schema, value }));
 }

@@ -2,11 +2,8 @@
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import {
-  validateConfigEntryChange,
-  type ConfigEntries,
-  type ConfigEntryChange,
-} from "./validate-change.ts";
+import type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
+import { validateConfigEntryChange } from "./validate-change.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
 export class EntryList implements ConfigEntries {

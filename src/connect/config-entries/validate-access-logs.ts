@@ -10,7 +10,6 @@ import { validateFormat } from "./validate-format.ts";
 const FORMAT_DEPTH_MAX = 16;
 
 export function validateAccessLogs({ AccessLogs }: ProxyDefaults): string | undefined {
-  if (AccessLogs === null) return undefined;
   const sizeFault = faultOfAccessLogs(AccessLogs);
   if (sizeFault !== undefined) return sizeFault;
   const { Type, Path, JSONFormat, TextFormat } = AccessLogs;

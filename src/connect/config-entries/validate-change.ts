@@ -1,43 +1,40 @@
-/**
- * Validates a change of the config entries against the others: every discovery chain that contains the changed entry must
- * still compile (Consul: agent/consul/state/config_entry.go).
- */
-import { refused } from "../../errors/index.ts";
+/** Validates a change of the config entries against the others (Consul: agent/consul/state/config_entry.go). */
+import { formatErrorList, LimitError, refused } from "../../errors/index.ts";
 import {
   foldCase,
   type ConfigEntry,
-  type ConfigEntryKind,
-  type ConfigEntryOf,
   type DiscoveryChain,
   type IngressGateway,
+  type ProxyDefaults,
   type ServiceIntentions,
 } from "../../model/index.ts";
 import {
-  compileDiscoveryChain,
   GLOBAL,
+  globalProtocolOf,
   isHttpLike,
   protocolOf,
-  type FindEntry,
+  referencesOf,
 } from "../discovery-chain/index.ts";
+import {
+  chainEntries,
+  compileChain,
+  withChange,
+  type ConfigEntries,
+  type ConfigEntryChange,
+} from "./entry-change.ts";
+import {
+  exportTest,
+  requireExportable,
+  requireSameTargets,
+  validateExports,
+} from "./validate-exports.ts";
 
-/** The stored entries. */
-export interface ConfigEntries {
-  readonly find: FindEntry;
-  list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[];
-}
-
-/** An entry that is written, or removed if `next` is undefined. */
-export interface ConfigEntryChange {
-  readonly kind: ConfigEntryKind;
-  readonly name: string;
-  readonly next: ConfigEntry | undefined;
-}
-
-/** The kinds that give a service a discovery chain which differs from the default one. */
-const CHAIN_KINDS = ["service-router", "service-splitter", "service-resolver"] as const;
 const REFERENCES_PER_STEP = 10_000;
 
 /**
+ * Validates a change before a leader proposes it. Beyond the rules of the state machine, it applies the limits of chains, and checks
+ * the chains that contain the changed entry only through others.
+ *
  * A generator that continues after each compiled chain, so that the caller can do other work between them.
  * @throws {RollcallError} `request/refused` with Consul's text
  */
@@ -45,79 +42,183 @@ export function* validateConfigEntryChange(
   entries: ConfigEntries,
   change: ConfigEntryChange,
 ): Generator<void> {
-  const changed = withChange(entries, change);
-  const { kind, name, next } = change;
-  if (next !== undefined) requireOneGatewayKind(entries.find, change);
-  if (kind === "terminating-gateway" || kind === "mesh") return;
-  if (kind === "service-intentions") {
-    if (next !== undefined) requireHttpForPermissions(changed.find, next as ServiceIntentions);
+  yield* validateLikeConsul(entries, change);
+  const { kind, name } = change;
+  if (kind !== "proxy-defaults" && !/^service-(defaults|router|splitter|resolver)$/.test(kind))
     return;
-  }
-  if (kind === "ingress-gateway") {
-    if (next !== undefined) yield* requireListenerProtocols(changed.find, next as IngressGateway);
-    return;
-  }
-  const isGlobal = name === GLOBAL && kind === "proxy-defaults";
+  const folded = foldCase(name);
+  const changed = withChange(entries, change, (other) => foldCase(other) === folded);
+  const isGlobal = kind === "proxy-defaults";
   const affected = yield* affectedServices(changed, isGlobal, name);
+  const chains = new Map<string, ChainSummary>();
   for (const service of affected) {
-    compileChain(changed.find, service);
+    chains.set(foldCase(service), summaryOf(compileChain(changed.find, service)));
     yield;
   }
-  const folded = new Set([...affected].map((service) => foldCase(service)));
-  const isAffected = (service: string): boolean => isGlobal || folded.has(foldCase(service));
-  for (const gateway of changed.list("ingress-gateway")) {
-    yield* requireListenerProtocols(changed.find, gateway, isAffected);
-  }
-  for (const intentions of changed.list("service-intentions")) {
-    requireHttpForPermissions(changed.find, intentions);
-  }
+  const chainOf = (service: string): ChainSummary | undefined =>
+    chains.get(foldCase(service)) ??
+    (isGlobal ? { protocol: protocolOf(changed.find, service), isResolver: true } : undefined);
+  for (const gateway of changed.list("ingress-gateway"))
+    requireListenerProtocols(gateway, chainOf, true);
 }
 
-/** A server of Consul would refuse the log entry, and differ from the others afterwards. */
-function requireOneGatewayKind(find: FindEntry, { kind, name }: ConfigEntryChange): void {
-  if (kind !== "ingress-gateway" && kind !== "terminating-gateway") return;
-  const other = kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
-  if (find(other, name) === undefined) return;
-  throw refused(
-    `cannot create a "${kind}" config entry with name "${name}", a "${other}" config entry with that name already exists`,
-  );
-}
-
-/** The names of datacenters do not decide whether a chain is valid. */
-const compileChain = (find: FindEntry, service: string): DiscoveryChain =>
-  compileDiscoveryChain(
-    { service, datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" },
-    find,
-  );
-
-/** Proxies can apply permissions only to HTTP requests. */
-export function requireHttpForPermissions(
-  find: FindEntry,
-  { Name, Sources }: ServiceIntentions,
-): void {
-  if (!(Sources ?? []).some(({ Permissions }) => Permissions?.length)) return;
-  const protocol = protocolOf(find, Name);
-  if (isHttpLike(protocol)) return;
-  throw refused(
-    `service "${Name}" has protocol "${protocol}", which is incompatible with L7 intentions permissions`,
-  );
-}
-
-function withChange(
+/**
+ * Refuses exactly the changes that the state machine of Consul 1.16.4 refuses. A chain beyond the limits counts as valid.
+ * @throws {RollcallError} `request/refused` with Consul's text
+ */
+export function* validateLikeConsul(
   entries: ConfigEntries,
-  { kind: changedKind, name: changedName, next }: ConfigEntryChange,
-): ConfigEntries {
-  const folded = foldCase(changedName);
-  const isChanged = (kind: string, name: string): boolean =>
-    kind === changedKind && foldCase(name) === folded;
+  change: ConfigEntryChange,
+): Generator<void> {
+  requireValidKind(entries, change);
+  if (change.kind === "mesh") return;
+  if (change.kind === "exported-services") return yield* validateExports(entries, change);
+  const { services, gateways, intentions } = yield* dependentsOf(entries, change);
+  const { find } = withChange(entries, change);
+  const isExported = exportTest(entries, change);
+  const chains = new Map<string, ChainSummary>();
+  const named = [
+    ...services,
+    ...gateways.flatMap(servicesOf),
+    ...intentions.map(({ Name }) => Name),
+  ];
+  for (const service of new Set(named)) {
+    try {
+      const chain = compileChain(find, service);
+      chains.set(service, summaryOf(chain));
+      if (isExported(service)) {
+        requireExportable(find, service);
+        requireSameTargets(entries.find, chain);
+      }
+    } catch (error) {
+      if (!(error instanceof LimitError)) throw error;
+    }
+    yield;
+  }
+  const chainOf = (service: string): ChainSummary | undefined => chains.get(service);
+  for (const gateway of gateways)
+    requireListenerProtocols(gateway, chainOf, change.kind === "ingress-gateway");
+  for (const entry of intentions)
+    requireHttpForPermissions(entry, chainOf(entry.Name)?.protocol ?? "http");
+}
+
+/** Applies the rules that concern only some kinds. */
+function requireValidKind(entries: ConfigEntries, change: ConfigEntryChange): void {
+  const { kind, name, next } = change;
+  if (kind === "ingress-gateway" || kind === "terminating-gateway") {
+    const other = kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
+    if (entries.find(other, name) === undefined) return;
+    throw refused(
+      `cannot create a "${kind}" config entry with name "${name}", a "${other}" config entry with that name already exists`,
+    );
+  }
+  if (
+    kind === "proxy-defaults" &&
+    globalProtocolOf(next as ProxyDefaults | undefined) === undefined
+  ) {
+    throw refused("Config.protocol must be a string");
+  }
+  if (
+    isPermissive(next) &&
+    !isPermissive(entries.find(kind, name)) &&
+    entries.find("mesh", "mesh")?.AllowEnablingPermissiveMutualTLS !== true
+  ) {
+    throw refused(
+      "cannot set MutualTLSMode=permissive because AllowEnablingPermissiveMutualTLS=false in the mesh config entry",
+    );
+  }
+  requireJwtProviders(entries, change);
+}
+
+const isPermissive = (entry: ConfigEntry | undefined): boolean =>
+  entry !== undefined && "MutualTLSMode" in entry && entry.MutualTLSMode === "permissive";
+
+interface WithJwt {
+  readonly JWT?: {
+    readonly Providers: readonly ({ readonly Name: string } | null)[] | null;
+  } | null;
+}
+
+function providersOf(entry: ServiceIntentions): readonly string[] {
+  const parts = [
+    entry,
+    ...(entry.Sources ?? []).flatMap(({ Permissions }) => Permissions ?? []),
+  ] as readonly WithJwt[];
+  return parts.flatMap(({ JWT }) => JWT?.Providers ?? []).map((provider) => provider?.Name ?? "");
+}
+
+function requireJwtProviders(
+  entries: ConfigEntries,
+  { kind, name, next }: ConfigEntryChange,
+): void {
+  if (kind === "service-intentions" && next !== undefined) {
+    const missing = [...new Set(providersOf(next as ServiceIntentions))].filter(
+      (provider) => entries.find("jwt-provider", provider)?.Name !== provider,
+    );
+    if (missing.length === 0) return;
+    throw refused(
+      formatErrorList(
+        missing.map(
+          (provider) => `Referenced JWT Provider does not exist. Provider Name: ${provider}`,
+        ),
+      ),
+    );
+  }
+  if (kind !== "jwt-provider" || next !== undefined) return;
+  const provider = entries.find(kind, name)?.Name ?? name;
+  const user = entries
+    .list("service-intentions")
+    .find((entry) => providersOf(entry).includes(provider));
+  if (user === undefined) return;
+  throw refused(
+    `cannot delete jwt provider config entry referenced by an intention. Provider name: ${provider}, intention name: ${user.Name}`,
+  );
+}
+
+/** What Consul checks again after a change. */
+interface Dependents {
+  readonly services: readonly string[];
+  readonly gateways: readonly IngressGateway[];
+  readonly intentions: readonly ServiceIntentions[];
+}
+
+function* dependentsOf(
+  entries: ConfigEntries,
+  { kind, name, next }: ConfigEntryChange,
+): Generator<void, Dependents> {
+  const none = { services: [], gateways: [], intentions: [] };
+  const own = next === undefined ? [] : [next];
+  if (kind === "service-intentions") return { ...none, intentions: own as ServiceIntentions[] };
+  if (kind === "ingress-gateway") return { ...none, gateways: own as IngressGateway[] };
+  const intentions = entries.list("service-intentions");
+  const gateways = entries.list("ingress-gateway");
+  if (kind === "proxy-defaults") {
+    return name === GLOBAL
+      ? { services: chainEntries(entries).map(({ Name }) => Name), gateways, intentions }
+      : none;
+  }
+  const referrers = yield* referrersOf(entries, [name]);
   return {
-    find: <K extends ConfigEntryKind>(kind: K, name: string) =>
-      isChanged(kind, name) ? (next as ConfigEntryOf<K> | undefined) : entries.find(kind, name),
-    list: <K extends ConfigEntryKind>(kind: K) => [
-      ...entries.list(kind).filter(({ Name }) => !isChanged(kind, Name)),
-      ...(next !== undefined && kind === changedKind ? [next as ConfigEntryOf<K>] : []),
-    ],
+    services: [name, ...(referrers.get(name) ?? [])],
+    gateways: gateways.filter((gateway) => servicesOf(gateway).includes(name)),
+    intentions,
   };
+}
+
+/** Returns, for each of the services, the names of the entries that send requests to it. */
+function* referrersOf(
+  entries: ConfigEntries,
+  services: readonly string[],
+): Generator<void, ReadonlyMap<string, readonly string[]>> {
+  const referrers = new Map(services.map((name) => [name, [] as string[]]));
+  let count = 0;
+  for (const entry of chainEntries(entries)) {
+    for (const service of referencesOf(entry)) {
+      referrers.get(service)?.push(entry.Name);
+      if (++count % REFERENCES_PER_STEP === 0) yield;
+    }
+  }
+  return referrers;
 }
 
 /** Returns the services whose chains can contain the changed service; the changed one first. */
@@ -126,19 +227,12 @@ function* affectedServices(
   isGlobal: boolean,
   changed: string,
 ): Generator<void, ReadonlySet<string>> {
-  const chains = CHAIN_KINDS.flatMap((kind): readonly ConfigEntry[] => entries.list(kind));
-  const names = new Set(chains.map(({ Name }) => Name));
-  if (isGlobal) return names;
+  const names = chainEntries(entries).map(({ Name }) => Name);
+  if (isGlobal) return new Set(names);
   // A service without such an entry refers to no other service.
-  const referrers = new Map([changed, ...names].map((name) => [name, [] as string[]]));
-  let count = 0;
-  for (const entry of chains) {
-    for (const service of referencesOf(entry)) {
-      referrers.get(service)?.push(entry.Name);
-      if (++count % REFERENCES_PER_STEP === 0) yield;
-    }
-  }
+  const referrers = yield* referrersOf(entries, [changed, ...names]);
   const affected = new Set([changed]);
+  let count = 0;
   // Also the services that refer to it through others: the set grows during the loop.
   for (const service of affected) {
     for (const referrer of referrers.get(service) ?? []) {
@@ -149,32 +243,50 @@ function* affectedServices(
   return affected;
 }
 
-/** Returns the names of the services to which an entry sends requests. */
-export function referencesOf(entry: ConfigEntry): readonly string[] {
-  if ("Routes" in entry)
-    return (entry.Routes ?? []).map((route) => route.Destination?.Service ?? "");
-  if ("Splits" in entry) return (entry.Splits ?? []).map(({ Service }) => Service);
-  if (!("Subsets" in entry)) return [];
-  const failovers = Object.values(entry.Failover ?? {});
-  const targets = failovers.flatMap(({ Targets }) => Targets ?? []);
-  return [entry.Redirect, ...failovers, ...targets].map((to) => to?.Service ?? "");
+interface ChainSummary {
+  /** A service that only splits requests has the protocol of its destinations. */
+  readonly protocol: string;
+  /** Whether the chain has neither a router nor a splitter. */
+  readonly isResolver: boolean;
 }
 
-/** Compares with the protocol of the chain: a service that only splits requests has that of its destinations. */
-function* requireListenerProtocols(
-  find: FindEntry,
+const summaryOf = ({ Protocol, StartNode }: DiscoveryChain): ChainSummary => ({
+  protocol: Protocol,
+  isResolver: StartNode.startsWith("resolver:"),
+});
+
+const servicesOf = ({ Listeners }: IngressGateway): readonly string[] =>
+  (Listeners ?? [])
+    .flatMap(({ Services }) => Services ?? [])
+    .flatMap(({ Name }) => (Name === "*" ? [] : [Name]));
+
+/** @param isStrict false: the service of a TCP listener may have another protocol, as long as it has no router or splitter */
+function requireListenerProtocols(
   { Listeners }: IngressGateway,
-  isAffected: (service: string) => boolean = () => true,
-): Generator<void> {
+  chainOf: (service: string) => ChainSummary | undefined,
+  isStrict: boolean,
+): void {
   for (const { Protocol, Services } of Listeners ?? []) {
     for (const { Name } of Services ?? []) {
-      if (Name === "*" || !isAffected(Name)) continue;
-      const protocol = compileChain(find, Name).Protocol;
-      yield;
-      if (protocol === Protocol) continue;
+      const chain = Name === "*" ? undefined : chainOf(Name);
+      if (chain === undefined || chain.protocol === Protocol) continue;
+      if (!isStrict && Protocol === "tcp" && chain.isResolver) continue;
       throw refused(
-        `service "${Name}" has protocol "${protocol}", which does not match defined listener protocol "${Protocol}"`,
+        `service "${Name}" has protocol "${chain.protocol}", which does not match defined listener protocol "${Protocol}"`,
       );
     }
   }
+}
+
+/** Proxies can apply permissions only to HTTP requests. */
+function requireHttpForPermissions({ Name, Sources }: ServiceIntentions, protocol: string): void {
+  if (
+    Name === "*" ||
+    isHttpLike(protocol) ||
+    !(Sources ?? []).some(({ Permissions }) => Permissions?.length)
+  )
+    return;
+  throw refused(
+    `service "${Name}" has protocol "${protocol}", which is incompatible with L7 intentions permissions`,
+  );
 }

@@ -45,9 +45,13 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
 export function validateProxyMode({
   Mode,
   TransparentProxy,
-}: Pick<ServiceDefaults, "Mode" | "TransparentProxy">): string | undefined {
+  MutualTLSMode,
+}: Pick<ServiceDefaults, "Mode" | "TransparentProxy" | "MutualTLSMode">): string | undefined {
   if (!["", "direct", "transparent"].includes(Mode)) return `Invalid Proxy Mode: "${Mode}"`;
-  const port = TransparentProxy?.OutboundListenerPort ?? 0;
+  if (!["", "strict"].includes(MutualTLSMode)) {
+    return `Invalid MutualTLSMode "${MutualTLSMode}". Must be one of "", "strict", or "permissive".`;
+  }
+  const port = TransparentProxy.OutboundListenerPort;
   return port >= 0 && port <= 65_535 ? undefined : `Invalid OutboundListenerPort: ${port}`;
 }
 

@@ -1,13 +1,13 @@
 /** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import {
-  requireLocalScope,
   validateGatewayMode,
   type ConfigEntry,
   type ConfigEntryKind,
   type ConfigEntryOf,
 } from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
+import { unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
 import { validateAccessLogs } from "./validate-access-logs.ts";
 import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
@@ -21,11 +21,9 @@ interface Rules<E> {
   readonly normalize?: (entry: E) => E;
   /** Returns Consul's text for the first error. */
   readonly validate?: (entry: E) => string | undefined;
-  /** Returns the parts that refer to a service in a namespace. */
-  readonly targets?: (entry: E) => readonly ({ readonly Namespace: string } | null)[] | null;
 }
 
-const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
+const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
   "service-defaults": {
     normalize: normalizeDefaults,
     validate: (entry) => validateDefaults(entry) ?? validateGatewayMode(entry.MeshGateway.Mode),
@@ -34,20 +32,9 @@ const RULES: { readonly [K in ConfigEntryKind]: Rules<ConfigEntryOf<K>> } = {
     normalize: (entry) => ({ ...entry, Name: GLOBAL }),
     validate: (entry) => validateProxyMode(entry) ?? validateAccessLogs(entry),
   },
-  "service-router": {
-    normalize: normalizeRouter,
-    validate: validateRouter,
-    targets: ({ Routes }) => (Routes ?? []).map(({ Destination }) => Destination),
-  },
-  "service-splitter": {
-    normalize: normalizeSplitter,
-    validate: validateSplitter,
-    targets: ({ Splits }) => Splits,
-  },
-  "service-resolver": {
-    validate: validateResolver,
-    targets: ({ Redirect, Failover }) => [Redirect, ...Object.values(Failover ?? {})],
-  },
+  "service-router": { normalize: normalizeRouter, validate: validateRouter },
+  "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },
+  "service-resolver": { validate: validateResolver },
   "ingress-gateway": {
     normalize: (entry) => ({
       ...entry,
@@ -76,14 +63,18 @@ const META_VALUE_MAX = 512;
  * @throws {RollcallError} `request/refused` with Consul's text; `request/bad` for another namespace
  */
 export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
-  const rules = RULES[entry.Kind as ConfigEntryKind] as Rules<E>;
+  const rules = (RULES[entry.Kind as ConfigEntryKind] ?? {}) as Rules<E>;
   const normalized = rules.normalize?.(entry) ?? entry;
+  const unsupported = unsupportedPartOf(normalized);
+  if (unsupported !== undefined)
+    throw refused(`Rollcall does not support ${unsupported}: remove it from the config entry`);
   const metaErrors = validateMeta(entry.Meta ?? {});
   if (metaErrors.length > 0) throw refused(formatErrorList(metaErrors));
   const error =
-    rules.validate?.(normalized) ?? (normalized.Name === "" ? "Name is required" : undefined);
+    rules.validate?.(normalized) ??
+    validateScopesAndRanges(normalized) ??
+    (normalized.Name === "" ? "Name is required" : undefined);
   if (error !== undefined) throw refused(error);
-  for (const target of rules.targets?.(normalized) ?? []) requireLocalScope(target ?? {});
   return normalized;
 }
 

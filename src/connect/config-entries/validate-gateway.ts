@@ -18,6 +18,7 @@ export const listenerTls = (
   own: GatewayTlsConfig | null,
 ): GatewayTlsConfig => ({
   Enabled: gateway.Enabled || own?.Enabled === true,
+  SDS: own?.SDS ?? gateway.SDS,
   TLSMinVersion: own?.TLSMinVersion || gateway.TLSMinVersion,
   TLSMaxVersion: own?.TLSMaxVersion || gateway.TLSMaxVersion,
   CipherSuites: own?.CipherSuites?.length ? own.CipherSuites : gateway.CipherSuites,

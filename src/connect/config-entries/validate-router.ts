@@ -41,16 +41,10 @@ export function validateRouter({ Routes }: ServiceRouter): string | undefined {
   return undefined;
 }
 
-const isUint32 = (value: number): boolean => value >= 0 && value < 2 ** 32;
-
 function validateDestination(
   destination: NonNullable<ServiceRoute["Destination"]>,
 ): string | undefined {
   const condition = destination.RetryOn?.find((name) => !RETRY_CONDITIONS.has(name));
   if (condition !== undefined) return `contains an invalid retry condition: "${condition}"`;
-  const { NumRetries, RetryOnStatusCodes } = destination;
-  if (!isUint32(NumRetries)) return `NumRetries ${NumRetries} is out of range`;
-  const code = RetryOnStatusCodes?.find((one) => !isUint32(one));
-  if (code !== undefined) return `RetryOnStatusCodes ${code} is out of range`;
   return validateHeaderChanges(destination);
 }

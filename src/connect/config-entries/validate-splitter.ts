@@ -1,11 +1,20 @@
 /** Normalizes and validates a `service-splitter`: its weights add up to 100. */
-import { HASHED_CHARS_MAX, type ServiceSplitter } from "../../model/index.ts";
+import { HASHED_CHARS_MAX, type HeaderModifiers, type ServiceSplitter } from "../../model/index.ts";
 import { roundWeight } from "../discovery-chain/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
+/** The state machine of Consul 1.16 panics if it merges the headers of nested splits into a nil map. */
+const withMaps = (headers: HeaderModifiers | null): HeaderModifiers | null =>
+  headers && { ...headers, Add: headers.Add ?? {}, Set: headers.Set ?? {} };
+
 export const normalizeSplitter = (entry: ServiceSplitter): ServiceSplitter => ({
   ...entry,
-  Splits: (entry.Splits ?? []).map((split) => ({ ...split, Weight: roundWeight(split.Weight) })),
+  Splits: (entry.Splits ?? []).map((split) => ({
+    ...split,
+    Weight: roundWeight(split.Weight),
+    RequestHeaders: withMaps(split.RequestHeaders),
+    ResponseHeaders: withMaps(split.ResponseHeaders),
+  })),
 });
 
 export function validateSplitter({ Name, Splits }: ServiceSplitter): string | undefined {

@@ -1,5 +1,5 @@
 /** Settings of a proxy that replace those of config entries in its discovery chains. */
-import { blake2b256 } from "../../model/index.ts";
+import { duration, MeshGatewayConfig, struct, structHash, text } from "../../model/index.ts";
 
 export interface ChainOverrides {
   readonly protocol?: string;
@@ -8,6 +8,12 @@ export interface ChainOverrides {
   readonly meshGatewayMode?: string;
 }
 
+const Customization = struct("", {
+  OverrideMeshGateway: MeshGatewayConfig,
+  OverrideProtocol: text(),
+  OverrideConnectTimeout: duration(),
+});
+
 /**
  * Returns eight hexadecimal digits, or "" without overrides. Names of clusters in Envoy begin with it, so that chains of one
  * service with different overrides do not share them.
@@ -15,6 +21,10 @@ export interface ChainOverrides {
 export function customizationHash(overrides: ChainOverrides): string {
   const { protocol = "", connectTimeout = 0, meshGatewayMode = "" } = overrides;
   if (protocol === "" && connectTimeout === 0 && meshGatewayMode === "") return "";
-  const text = JSON.stringify([protocol, connectTimeout, meshGatewayMode]);
-  return Buffer.from(blake2b256(new TextEncoder().encode(text)).subarray(0, 4)).toString("hex");
+  const hash = structHash(Customization, {
+    OverrideMeshGateway: { Mode: meshGatewayMode },
+    OverrideProtocol: protocol,
+    OverrideConnectTimeout: connectTimeout,
+  });
+  return hash.toString(16).slice(0, 8);
 }

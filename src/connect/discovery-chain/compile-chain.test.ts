@@ -1,6 +1,7 @@
 /** Replays discovery chains that were recorded from Consul. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { withoutNewFields } from "../../http/api-changes.ts";
 import { DiscoveryChain, jsonEncoder, parseDuration } from "../../model/index.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "./compile-chain.ts";
@@ -24,7 +25,7 @@ const directory = new URL("../testdata/chains/", import.meta.url);
 const recordings = readdirSync(directory).map(
   (name) => JSON.parse(readFileSync(new URL(name, directory), "utf8")) as Recording,
 );
-const encode = jsonEncoder(DiscoveryChain);
+const encode = jsonEncoder(withoutNewFields(DiscoveryChain));
 
 test.each(recordings)("$title", ({ entries: written, requests }) => {
   const entries = new EntryList();
@@ -40,7 +41,7 @@ test.each(recordings)("$title", ({ entries: written, requests }) => {
     const request = {
       service: url.pathname.split("/").at(-1) ?? "",
       datacenter: url.searchParams.get("compile-dc") ?? "dc1",
-      proxyDatacenter: "dc1",
+      legacyDatacenter: "dc1",
       trustDomain: "{{trust-domain}}",
       overrides,
     };
@@ -64,7 +65,7 @@ test("a nested split has the header changes of both splitters; its own take prec
   entries.put({ Kind: "service-defaults", Name: "c", Protocol: "http" });
   split("b", "c", { Set: { both: "inner" }, Remove: ["x"] });
   split("a", "b", { Set: { both: "outer", outer: "1" }, Remove: ["y"] });
-  const request = { service: "a", datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" };
+  const request = { service: "a", datacenter: "dc1", trustDomain: "" };
   const { Nodes, StartNode } = compileDiscoveryChain(request, entries.find);
   expect(Nodes?.[StartNode]?.Splits?.[0]?.Definition?.RequestHeaders).toEqual({
     Add: {},
@@ -77,7 +78,7 @@ test("an override that disables a splitter changes the hash, even with the servi
   const entries = new EntryList();
   entries.put({ Kind: "service-defaults", Name: "b", Protocol: "http" });
   entries.put({ Kind: "service-splitter", Name: "a", Splits: [{ Weight: 100, Service: "b" }] });
-  const request = { service: "a", datacenter: "dc1", proxyDatacenter: "dc1", trustDomain: "" };
+  const request = { service: "a", datacenter: "dc1", trustDomain: "" };
   const chain = compileDiscoveryChain({ ...request, overrides: { protocol: "tcp" } }, entries.find);
   expect(chain.CustomizationHash).not.toBe("");
 });

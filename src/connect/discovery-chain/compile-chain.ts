@@ -8,16 +8,24 @@ import { LimitError, refused } from "../../errors/index.ts";
 import {
   hasKeys,
   SECOND,
+  type ServiceRoute,
   type DiscoveryChain,
   type DiscoveryNode,
   type DiscoveryTarget,
   type ServiceResolver,
-  type ServiceRoute,
   type ServiceRouter,
   type ServiceSplitter,
 } from "../../model/index.ts";
 import { customizationHash, type ChainOverrides } from "./chain-overrides.ts";
-import { GLOBAL, isHttpLike, protocolOf, type FindEntry } from "./entry-lookup.ts";
+import {
+  DEFAULT_SCOPE,
+  nextDestination,
+  redirect,
+  sniOf,
+  targetId,
+  type Destination,
+} from "./destination.ts";
+import { GLOBAL, isHttpLike, protocolOf, relatedServices, type FindEntry } from "./entry-lookup.ts";
 import {
   CHAIN_SIZE_MAX,
   chainSize,
@@ -30,13 +38,15 @@ export interface ChainRequest {
   readonly service: string;
   /** Datacenter of targets whose config entry names none. */
   readonly datacenter: string;
-  /** Datacenter of the proxies that use the chain: only targets elsewhere are reached through mesh gateways. */
-  readonly proxyDatacenter: string;
+  /**
+   * The datacenter of a caller that needs the form of Consul 1.8: IDs without a partition, and modes of mesh gateways only for targets
+   * in other datacenters.
+   */
+  readonly legacyDatacenter?: string | undefined;
   readonly trustDomain: string;
   readonly overrides?: ChainOverrides;
 }
 
-const NAMESPACE = "default";
 /** Limits the time and the depth of the recursion, also for targets and redirects. */
 const NODES_MAX = 1000;
 /** Limits the time for routes, splits, failover targets and redirects. They can repeat without adding a node. */
@@ -49,12 +59,6 @@ type Resolver = NonNullable<DiscoveryNode["Resolver"]>;
 interface Resolved {
   readonly target: DiscoveryTarget;
   readonly entry: ServiceResolver | undefined;
-}
-/** Names instances of a service. */
-interface Destination {
-  readonly Service: string;
-  readonly ServiceSubset: string;
-  readonly Datacenter: string;
 }
 
 /** @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each other */
@@ -78,10 +82,13 @@ class ChainCompiler {
   /** The overrides that changed something. */
   #effective: ChainOverrides = {};
   #stepCount = 0;
+  readonly #partition: string;
+  #related: ReadonlySet<string> | undefined;
 
   constructor(request: ChainRequest, find: FindEntry) {
     this.#request = request;
     this.#find = find;
+    this.#partition = request.legacyDatacenter === undefined ? DEFAULT_SCOPE : "";
   }
 
   compile(): DiscoveryChain {
@@ -97,15 +104,26 @@ class ChainCompiler {
     const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes), start);
     const protocol = overrides.protocol || this.#protocol;
     if (protocol !== this.#protocol) this.#effective = { ...this.#effective, protocol };
+    const { Default = false, Target = "" } = nodes.get(start)?.Resolver ?? {};
+    const defaults = this.#find("service-defaults", service);
+    const extensions = [this.#find("proxy-defaults", GLOBAL), defaults].flatMap(
+      (entry) => entry?.EnvoyExtensions ?? [],
+    );
     return {
       ServiceName: service,
-      Namespace: NAMESPACE,
+      Namespace: DEFAULT_SCOPE,
+      Partition: this.#partition,
       Datacenter: datacenter,
       CustomizationHash: customizationHash(this.#effective),
+      Default: Default && this.#targets.get(Target)?.Service === service,
       Protocol: protocol,
+      ServiceMeta: defaults?.Meta ?? null,
+      EnvoyExtensions: extensions.length === 0 ? null : extensions,
       StartNode: start,
       Nodes: Object.fromEntries(nodes),
       Targets: Object.fromEntries([...this.#targets].filter(([id]) => targetIds.has(id))),
+      AutoVirtualIPs: null,
+      ManualVirtualIPs: null,
     };
   }
 
@@ -113,7 +131,7 @@ class ChainCompiler {
   #start(): string {
     const { service } = this.#request;
     const router = this.#unlessDisabled(this.#find("service-router", service));
-    if (router === undefined) return this.#splitterOrResolver(service);
+    if (router === undefined) return this.#splitterOrResolver(this.#local({ Service: service }));
     this.#requireProtocol(service);
     return this.#router(router);
   }
@@ -154,7 +172,7 @@ class ChainCompiler {
     const { service } = this.#request;
     const node = {
       Type: "router",
-      Name: `${Name}.${NAMESPACE}`,
+      Name: this.#nodeName(Name),
       Splits: null,
       Resolver: null,
       LoadBalancer: null,
@@ -162,13 +180,13 @@ class ChainCompiler {
     const key = `router:${node.Name}`;
     this.#add(key, {
       ...node,
-      Routes: [...(Routes ?? []), routeToAll(service)].map((Definition) => {
-        const { Service = "", ServiceSubset = "" } = Definition.Destination ?? {};
-        const name = Service || service;
+      Routes: [...(Routes ?? []), routeToAll(this.#local({ Service: Name }))].map((Definition) => {
+        const name = Definition.Destination?.Service || service;
+        const destination = this.#local({ ...Definition.Destination, Service: name });
         const NextNode =
-          ServiceSubset === ""
-            ? this.#splitterOrResolver(name)
-            : this.#resolver(this.#local(name, ServiceSubset));
+          destination.ServiceSubset === ""
+            ? this.#splitterOrResolver(destination)
+            : this.#resolver(destination);
         this.#countStep(name.length + NextNode.length, "routes");
         return { Definition, NextNode };
       }),
@@ -177,15 +195,17 @@ class ChainCompiler {
   }
 
   /** The protocol of a service with a splitter is ignored: only that of its destinations counts. */
-  #splitterOrResolver(service: string): string {
-    const splitter = this.#unlessDisabled(this.#find("service-splitter", service));
-    return splitter === undefined ? this.#resolver(this.#local(service)) : this.#splitter(splitter);
+  #splitterOrResolver(destination: Destination): string {
+    const splitter = this.#unlessDisabled(this.#find("service-splitter", destination.Service));
+    return splitter === undefined
+      ? this.#resolver(destination)
+      : this.#splitter(destination.Service, splitter);
   }
 
-  #splitter({ Name, Splits }: ServiceSplitter): string {
+  #splitter(Name: string, { Splits }: ServiceSplitter): string {
     const node = {
       Type: "splitter",
-      Name: `${Name}.${NAMESPACE}`,
+      Name: this.#nodeName(Name),
       Routes: null,
       Resolver: null,
       LoadBalancer: null,
@@ -199,13 +219,18 @@ class ChainCompiler {
       Splits: (Splits ?? []).map((split) => {
         const { Weight, Service, ServiceSubset, RequestHeaders, ResponseHeaders } = split;
         const name = Service || Name;
+        const destination = this.#local({ Service: name, ServiceSubset });
         const NextNode =
           name !== Name && ServiceSubset === ""
-            ? this.#splitterOrResolver(name)
-            : this.#resolver(this.#local(name, ServiceSubset));
+            ? this.#splitterOrResolver(destination)
+            : this.#resolver(destination);
         this.#countStep(name.length + NextNode.length, "splits");
         const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
-        return { Definition: changesHeaders ? split : null, Weight, NextNode };
+        return {
+          Definition: changesHeaders || this.#partition !== "" ? split : null,
+          Weight,
+          NextNode,
+        };
       }),
     });
     return key;
@@ -217,7 +242,7 @@ class ChainCompiler {
     if (this.#nodes.has(key)) return key;
     const Resolver: Resolver = {
       Default: entry === undefined || isEmpty(entry),
-      ConnectTimeout: this.#connectTimeout(entry),
+      ConnectTimeout: target.ConnectTimeout,
       RequestTimeout: entry?.RequestTimeout ?? 0,
       Target: target.ID,
       Failover: this.#failover(target, entry),
@@ -240,14 +265,14 @@ class ChainCompiler {
     let resolved = this.#resolved.get(start);
     for (let destination = from; resolved === undefined;) {
       const id = this.#visit(destination);
-      this.#requireProtocol(destination.Service);
+      if (destination.Peer === "") this.#requireProtocol(destination.Service);
       if (visited.has(id)) {
         const path = [...visited, id].join(" -> ");
         throw refused(`detected circular resolver redirect: [${path}]`);
       }
       this.#requireAtMost(visited.add(id).size);
-      const entry = this.#find("service-resolver", destination.Service);
-      const next = nextDestination(destination, entry);
+      const entry = this.#findFor("service-resolver", destination);
+      const next = nextDestination(destination, entry, this.#request.datacenter);
       if (targetId(next) === id) resolved = { target: this.#target(destination, entry), entry };
       destination = next;
     }
@@ -255,41 +280,53 @@ class ChainCompiler {
     return resolved;
   }
 
+  /** Like Consul, applies the entries of a local service to that of a peer only if the chain refers to the local one too. */
+  #findFor<K extends "service-resolver" | "service-defaults">(
+    kind: K,
+    { Service, Peer }: Destination,
+  ) {
+    if (Peer === "") return this.#find(kind, Service);
+    this.#related ??= relatedServices(this.#find, this.#request.service);
+    return this.#related.has(Service) ? this.#find(kind, Service) : undefined;
+  }
+
   #target(destination: Destination, entry: ServiceResolver | undefined): DiscoveryTarget {
-    const { Service, ServiceSubset, Datacenter } = destination;
+    const { Service, ServiceSubset, Datacenter, Peer } = destination;
+    const ID = targetId(destination);
+    const known = this.#targets.get(ID);
+    if (known !== undefined) return known;
     const Subset = entry?.Subsets?.[ServiceSubset];
     if (ServiceSubset !== "" && Subset === undefined) {
       throw refused(`service "${Service}" does not have a subset named "${ServiceSubset}"`);
     }
-    const ID = targetId(destination);
-    const known = this.#targets.get(ID);
-    if (known !== undefined) return known;
-    const defaults = this.#find("service-defaults", Service);
+    const defaults = this.#findFor("service-defaults", destination);
+    const global = this.#find("proxy-defaults", GLOBAL);
     const External = (defaults?.ExternalSNI ?? "") !== "";
     if (External) requireNoSettings(Service, entry);
-    const Name = `${ID}.internal.${this.#request.trustDomain}`;
-    const isRemote = Datacenter !== this.#request.proxyDatacenter && !External;
+    const Name = sniOf(destination, this.#request.trustDomain);
+    const hasMode = !External && Datacenter !== this.#request.legacyDatacenter;
+    const mode = defaults?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "");
+    const DialedDirectly =
+      !External && [defaults, global].some((one) => one?.TransparentProxy.DialedDirectly);
     const target = {
       ID,
-      Service,
-      ServiceSubset,
-      Namespace: NAMESPACE,
-      Datacenter,
-      MeshGateway: { Mode: isRemote ? this.#meshGatewayMode(Service) : "" },
+      ...destination,
+      MeshGateway: { Mode: hasMode ? this.#meshGatewayMode(mode) : "" },
       Subset: Subset ?? { Filter: "", OnlyPassing: false },
+      TransparentProxy: { OutboundListenerPort: 0, DialedDirectly },
+      ConnectTimeout: this.#connectTimeout(entry),
       External,
       SNI: defaults?.ExternalSNI || Name,
       Name,
+      PrioritizeByLocality:
+        Peer === "" ? (entry?.PrioritizeByLocality ?? global?.PrioritizeByLocality ?? null) : null,
     };
     this.#targets.set(ID, target);
     this.#requireAtMost(this.#targets.size);
     return target;
   }
 
-  #meshGatewayMode(service: string): string {
-    const mode =
-      this.#find("service-defaults", service)?.MeshGateway.Mode ||
-      (this.#find("proxy-defaults", GLOBAL)?.MeshGateway.Mode ?? "");
+  #meshGatewayMode(mode: string): string {
     const { meshGatewayMode = "" } = this.#request.overrides ?? {};
     if (meshGatewayMode === "" || meshGatewayMode === mode) return mode;
     this.#effective = { ...this.#effective, meshGatewayMode };
@@ -309,26 +346,28 @@ class ChainCompiler {
     const failover = entry?.Failover?.[target.ServiceSubset] ?? entry?.Failover?.["*"];
     if (failover === undefined) return null;
     const datacenters = failover.Datacenters?.length ? failover.Datacenters : [""];
-    const destinations = failover.Targets?.length
+    const destinations: readonly Partial<Destination>[] = failover.Targets?.length
       ? failover.Targets
       : datacenters.map((Datacenter) => ({ ...failover, Datacenter }));
     const Targets = destinations
-      .map((destination) => redirect(target, destination))
+      .map((destination) => redirect(target, destination, this.#request.datacenter))
       .filter((destination) => this.#visit(destination) !== target.ID)
-      .map((destination) => {
-        const resolved = this.#resolve(destination);
-        // As in Consul, an override that differs from this target's timeout changes the hash.
-        this.#connectTimeout(resolved.entry);
-        return resolved.target.ID;
-      });
-    return Targets.length === 0 ? null : { Targets };
+      .map((destination) => this.#resolve(destination).target.ID);
+    const Policy = failover.Policy ?? this.#find("proxy-defaults", GLOBAL)?.FailoverPolicy ?? null;
+    return Targets.length === 0 ? null : { Targets, Policy };
   }
 
-  #local = (Service: string, ServiceSubset = ""): Destination => ({
-    Service,
-    ServiceSubset,
+  #local = (to: Pick<Destination, "Service"> & Partial<Destination>): Destination => ({
+    Service: to.Service,
+    ServiceSubset: to.ServiceSubset ?? "",
+    Namespace: to.Namespace || DEFAULT_SCOPE,
+    Partition: this.#partition && (to.Partition || this.#partition),
     Datacenter: this.#request.datacenter,
+    Peer: "",
   });
+
+  #nodeName = (service: string): string =>
+    targetId({ ...this.#local({ Service: service }), Datacenter: "" });
 
   #requireProtocol(service: string): void {
     const protocol = protocolOf(this.#find, service);
@@ -340,11 +379,8 @@ class ChainCompiler {
   }
 }
 
-const targetId = ({ Service, ServiceSubset, Datacenter }: Destination): string =>
-  [...(ServiceSubset === "" ? [] : [ServiceSubset]), Service, NAMESPACE, Datacenter].join(".");
-
 /** Requests that no other route matches go to the service itself. */
-const routeToAll = (Service: string): ServiceRoute => ({
+const routeToAll = ({ Service, Namespace, Partition }: Destination): ServiceRoute => ({
   Match: {
     HTTP: {
       PathExact: "",
@@ -359,7 +395,8 @@ const routeToAll = (Service: string): ServiceRoute => ({
   Destination: {
     Service,
     ServiceSubset: "",
-    Namespace: NAMESPACE,
+    Namespace,
+    Partition,
     PrefixRewrite: "",
     RequestTimeout: 0,
     NumRetries: 0,
@@ -372,29 +409,12 @@ const routeToAll = (Service: string): ServiceRoute => ({
   },
 });
 
-/** Another service has other subsets. */
-function redirect(from: Destination, to: Destination): Destination {
-  const isSame = to.Service === "" || to.Service === from.Service;
-  return {
-    Service: to.Service || from.Service,
-    ServiceSubset: to.ServiceSubset || (isSame ? from.ServiceSubset : ""),
-    Datacenter: to.Datacenter || from.Datacenter,
-  };
-}
-
-/** Returns the same destination if the entry neither redirects it nor has a default subset. */
-function nextDestination(from: Destination, entry: ServiceResolver | undefined): Destination {
-  if (entry === undefined) return from;
-  const redirected = entry.Redirect === null ? from : redirect(from, entry.Redirect);
-  if (targetId(redirected) !== targetId(from) || from.ServiceSubset !== "") return redirected;
-  return { ...from, ServiceSubset: entry.DefaultSubset };
-}
-
 const isEmpty = (entry: ServiceResolver): boolean =>
   entry.DefaultSubset === "" &&
   entry.ConnectTimeout === 0 &&
   entry.RequestTimeout === 0 &&
   entry.LoadBalancer === null &&
+  entry.PrioritizeByLocality === null &&
   entry.Redirect === null &&
   !hasKeys(entry.Subsets) &&
   !hasKeys(entry.Failover);

@@ -1,5 +1,11 @@
 /** Access to config entries by their names, and what follows from several of them. */
-import type { ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
+import {
+  oncePer,
+  type ConfigEntry,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
+  type ProxyDefaults,
+} from "../../model/index.ts";
 
 export type FindEntry = <K extends ConfigEntryKind>(
   kind: K,
@@ -17,6 +23,48 @@ export const isHttpLike = (protocol: string): boolean => HTTP_PROTOCOLS.has(prot
 export function protocolOf(find: FindEntry, service: string): string {
   const defaults = find("service-defaults", service);
   if (defaults !== undefined) return defaults.Protocol.toLowerCase() || "tcp";
-  const protocol: unknown = find("proxy-defaults", GLOBAL)?.Config?.["protocol"];
-  return (typeof protocol === "string" && protocol.toLowerCase()) || "tcp";
+  return globalProtocolOf(find("proxy-defaults", GLOBAL))?.toLowerCase() || "tcp";
+}
+
+/** Returns `Config.protocol` as Consul converts it to a text; undefined for a list or a map. */
+export const globalProtocolOf = (
+  defaults: Pick<ProxyDefaults, "Config"> | undefined,
+): string | undefined => (defaults === undefined ? "" : protocolInConfig(defaults));
+
+const protocolInConfig = oncePer(
+  ({ Config }: Pick<ProxyDefaults, "Config">): string | undefined => {
+    const names = ["protocol", ...Object.keys(Config ?? {})];
+    const name = names.find(
+      (one) => one.toLowerCase() === "protocol" && Config?.[one] !== undefined,
+    );
+    const value = (Config?.[name ?? "protocol"] ?? "") as string | number | boolean | object;
+    if (typeof value === "object") return undefined;
+    return String(typeof value === "boolean" ? Number(value) : value);
+  },
+);
+
+/** Returns the names of the local services, and of the redirects to peers, to which an entry sends requests; "" is its own. */
+export function referencesOf(entry: ConfigEntry): readonly string[] {
+  if ("Routes" in entry)
+    return (entry.Routes ?? []).map((route) => route.Destination?.Service ?? "");
+  if ("Splits" in entry) return (entry.Splits ?? []).map(({ Service }) => Service);
+  if (!("Subsets" in entry)) return [];
+  const failovers = Object.values(entry.Failover ?? {}).flatMap(
+    (failover): readonly { readonly Service: string }[] =>
+      failover.Targets?.length ? failover.Targets.filter(({ Peer }) => Peer === "") : [failover],
+  );
+  return [entry.Redirect, ...failovers].map((to) => to?.Service ?? "");
+}
+
+/** Returns the services whose entries Consul reads for a chain, whether or not requests can reach them. */
+export function relatedServices(find: FindEntry, service: string): ReadonlySet<string> {
+  const related = new Set([service]);
+  const addReferences = (entry: ConfigEntry | undefined): void => {
+    for (const name of entry === undefined ? [] : referencesOf(entry)) related.add(name || service);
+  };
+  addReferences(find("service-router", service));
+  // The set grows during the loops.
+  for (const name of related) addReferences(find("service-splitter", name));
+  for (const name of related) addReferences(find("service-resolver", name));
+  return related;
 }

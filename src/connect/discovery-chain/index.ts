@@ -1,5 +1,13 @@
 /** The discovery chains of services, compiled from config entries. */
 export { compileDiscoveryChain, type ChainRequest } from "./compile-chain.ts";
 export type { ChainOverrides } from "./chain-overrides.ts";
-export { GLOBAL, isHttpLike, protocolOf, type FindEntry } from "./entry-lookup.ts";
+export {
+  GLOBAL,
+  globalProtocolOf,
+  isHttpLike,
+  protocolOf,
+  referencesOf,
+  relatedServices,
+  type FindEntry,
+} from "./entry-lookup.ts";
 export { CHAIN_SIZE_MAX, chainSize, HEADERS_MAX, isHashBased, roundWeight } from "./node-graph.ts";

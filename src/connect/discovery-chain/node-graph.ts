@@ -46,7 +46,7 @@ const SPLITS_MAX = 10_000;
 
 /**
  * Returns the load balancer whose hash policies apply to the requests of a splitter. A route has only one list of them, so that it is
- * that of the first resolver with such policies.
+ * that of the first resolver with such policies that follows the splitter directly.
  */
 function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): LoadBalancer | null {
   const balancers = (splits ?? []).map(({ NextNode }) => nodes.get(NextNode)?.LoadBalancer ?? null);
@@ -60,7 +60,7 @@ const NESTED_HEADERS_MAX_CHARS = 1024 * 1024;
 /** Envoy's limit for one route or split. */
 export const HEADERS_MAX = 1000;
 
-/** Returns the header changes of two splits that a request passes. The inner one takes precedence. */
+/** Returns the header changes of two splits that a request passes. As in Consul, the inner one takes precedence for requests, the outer one for responses. */
 function mergeDefinitions(
   outer: Split["Definition"],
   inner: Split["Definition"],
@@ -69,19 +69,19 @@ function mergeDefinitions(
   return {
     ...inner,
     RequestHeaders: mergeModifiers(outer.RequestHeaders, inner.RequestHeaders),
-    ResponseHeaders: mergeModifiers(outer.ResponseHeaders, inner.ResponseHeaders),
+    ResponseHeaders: mergeModifiers(inner.ResponseHeaders, outer.ResponseHeaders),
   };
 }
 
 function mergeModifiers(
-  outer: HeaderModifiers | null,
-  inner: HeaderModifiers | null,
+  base: HeaderModifiers | null,
+  override: HeaderModifiers | null,
 ): HeaderModifiers | null {
-  if (outer === null || inner === null) return inner ?? outer;
+  if (base === null || override === null) return override ?? base;
   const merged = {
-    Add: { ...outer.Add, ...inner.Add },
-    Set: { ...outer.Set, ...inner.Set },
-    Remove: [...new Set([...(outer.Remove ?? []), ...(inner.Remove ?? [])])],
+    Add: { ...base.Add, ...override.Add },
+    Set: { ...base.Set, ...override.Set },
+    Remove: [...new Set([...(base.Remove ?? []), ...(override.Remove ?? [])])],
   };
   if (Object.keys(merged.Add).length + Object.keys(merged.Set).length <= HEADERS_MAX) return merged;
   throw new LimitError(`nested splitters change more than ${HEADERS_MAX} headers`);
@@ -96,7 +96,9 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
   let count = 0;
   let headerChars = 0;
   const requireFewHeaders = (definition: Split["Definition"]): void => {
-    headerChars += definition === null ? 0 : JSON.stringify(definition).length;
+    const { RequestHeaders = null, ResponseHeaders = null } = definition ?? {};
+    if (RequestHeaders === null && ResponseHeaders === null) return;
+    headerChars += JSON.stringify([RequestHeaders, ResponseHeaders]).length;
     if (headerChars <= NESTED_HEADERS_MAX_CHARS) return;
     throw new LimitError(
       `the headers of nested splitters have more than ${NESTED_HEADERS_MAX_CHARS} characters`,
@@ -128,7 +130,7 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
     [...nodes].map(([key, node]) => {
       if (node.Type !== "splitter") return [key, node];
       const Splits = splitsOf(key, node);
-      return [key, { ...node, Splits, LoadBalancer: loadBalancerOf(nodes, Splits) }];
+      return [key, { ...node, Splits, LoadBalancer: loadBalancerOf(nodes, node.Splits) }];
     }),
   );
 }

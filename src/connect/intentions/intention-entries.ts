@@ -55,6 +55,7 @@ function toEntry(intentions: readonly Intention[]): ServiceIntentions | undefine
       LegacyUpdateTime: null,
     })),
     Meta: isShared ? first.Meta : null,
+    Hash: 0n,
     CreateIndex: found.reduce((min, { CreateIndex }) => Math.min(min, CreateIndex), Infinity),
     ModifyIndex: found.reduce((max, { ModifyIndex }) => Math.max(max, ModifyIndex), 0),
   };

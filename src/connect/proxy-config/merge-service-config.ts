@@ -3,12 +3,15 @@
  * (Consul: agent/configentry/merge_service_config.go).
  */
 import {
+  AccessLogsConfig,
+  isZeroValue,
+  TransparentProxyConfig,
   transparentSettings,
   type ConnectProxyConfig,
   type NodeService,
   type ServiceConfig,
 } from "../../model/index.ts";
-import { isService, mergeTransparent } from "./resolve-service-config.ts";
+import { isService, keyOfUpstream, mergeTransparent } from "./resolve-service-config.ts";
 
 type Settings = Readonly<Record<string, unknown>>;
 type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
@@ -17,12 +20,12 @@ type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): NodeService {
   const { Proxy } = proxy;
   const MeshGateway = { Mode: Proxy.MeshGateway.Mode || config.MeshGateway.Mode };
-  const ofUpstreams = new Map<string, Settings | null>([
-    ...Object.entries(config.UpstreamConfigs ?? {}),
-    ...(config.UpstreamIDConfigs ?? []).map(
-      ({ Upstream, Config }) => [Upstream.ID, Config] as const,
-    ),
-  ]);
+  const ofUpstreams = new Map(
+    (config.UpstreamConfigs ?? []).map(({ Upstream, Config }) => [
+      keyOfUpstream(Upstream.ServiceName.Name, Upstream.Peer),
+      Config,
+    ]),
+  );
   return {
     ...proxy,
     Proxy: {
@@ -30,7 +33,8 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       Config: merge(Proxy.Config, config.ProxyConfig),
       MeshGateway,
       AccessLogs:
-        config.AccessLogs === null || Object.keys(Proxy.AccessLogs ?? {}).length > 0
+        isZeroValue(AccessLogsConfig, config.AccessLogs) ||
+        Object.keys(Proxy.AccessLogs ?? {}).length > 0
           ? Proxy.AccessLogs
           : { ...config.AccessLogs },
       ...(proxy.Kind === "connect-proxy" ? mergeMode(Proxy, config) : {}),
@@ -41,7 +45,13 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       Upstreams:
         Proxy.Upstreams?.map((upstream) =>
           isService(upstream)
-            ? mergeUpstream(upstream, ofUpstreams.get(upstream.DestinationName) ?? {}, MeshGateway)
+            ? mergeUpstream(
+                upstream,
+                ofUpstreams.get(
+                  keyOfUpstream(upstream.DestinationName, upstream.DestinationPeer),
+                ) ?? {},
+                MeshGateway,
+              )
             : upstream,
         ) ?? null,
     },
@@ -54,10 +64,9 @@ function mergeMode(
 ): Pick<ConnectProxyConfig, "Mode" | "TransparentProxy"> {
   return {
     Mode: proxy.Mode || Mode,
-    TransparentProxy:
-      central === null
-        ? proxy.TransparentProxy
-        : { ...mergeTransparent(transparentSettings(proxy), central) },
+    TransparentProxy: isZeroValue(TransparentProxyConfig, central)
+      ? proxy.TransparentProxy
+      : { ...mergeTransparent(transparentSettings(proxy), central) },
   };
 }
 

@@ -1,6 +1,8 @@
 /** Collects the settings of a service's proxies from config entries (Consul: agent/configentry/resolve.go). */
 import { refused } from "../../errors/index.ts";
 import {
+  AccessLogsConfig,
+  DestinationConfig,
   foldCase,
   formatDuration,
   type IngressLimits,
@@ -8,14 +10,17 @@ import {
   type ServiceConfig,
   type TransparentSettings,
   type UpstreamConfig,
+  type UpstreamName,
+  zeroValue,
 } from "../../model/index.ts";
-import { GLOBAL, type FindEntry } from "../discovery-chain/index.ts";
+import { GLOBAL, globalProtocolOf, type FindEntry } from "../discovery-chain/index.ts";
 
 interface ServiceConfigRequest {
-  readonly service: string;
-  readonly upstreams: readonly string[];
-  /** How the registration of the proxy reaches other datacenters; empty if it does not say so. */
-  readonly meshGatewayMode: string;
+  readonly Name: string;
+  readonly UpstreamServiceNames: readonly UpstreamName[];
+  /** The settings of the proxy's registration, which can be empty. */
+  readonly Mode: string;
+  readonly MeshGateway: { readonly Mode: string };
 }
 
 /** Returns the request for the settings of a sidecar or gateway. Those of a sidecar belong to the service behind it. */
@@ -24,10 +29,18 @@ export const serviceConfigRequest = ({
   Service,
   Proxy,
 }: NodeService): ServiceConfigRequest => ({
-  service: Kind === "connect-proxy" ? Proxy.DestinationServiceName : Service,
-  upstreams: (Proxy.Upstreams ?? []).filter(isService).map((upstream) => upstream.DestinationName),
-  meshGatewayMode: Proxy.MeshGateway.Mode,
+  Name: Kind === "connect-proxy" ? Proxy.DestinationServiceName : Service,
+  UpstreamServiceNames: (Proxy.Upstreams ?? [])
+    .filter(isService)
+    .map((one) => upstreamName(one.DestinationName, one.DestinationPeer)),
+  Mode: Proxy.Mode,
+  MeshGateway: Proxy.MeshGateway,
 });
+
+const upstreamName = (Name: string, Peer = ""): UpstreamName => ({ Peer, ServiceName: { Name } });
+
+/** The case of the name is ignored. */
+export const keyOfUpstream = (name: string, peer: string): string => `${peer}/${foldCase(name)}`;
 
 type Upstream = NonNullable<NodeService["Proxy"]["Upstreams"]>[number];
 /** Whether the upstream is a service, and not a prepared query. */
@@ -37,32 +50,15 @@ export const isService = ({ DestinationType }: Upstream): boolean =>
 /** `UpstreamConfigs` has the upstreams for which there are settings. */
 export function resolveServiceConfig(
   find: FindEntry,
-  { service, upstreams, meshGatewayMode }: ServiceConfigRequest,
+  request: ServiceConfigRequest,
 ): ServiceConfig {
   const global = find("proxy-defaults", GLOBAL);
-  const own = find("service-defaults", service);
-  const protocol: unknown = global?.Config?.["protocol"];
-  // Each upstream repeats the protocol, and the limit below counts only texts.
-  const globalProtocol = typeof protocol === "string" ? protocol : "";
-  const { Defaults = null, Overrides = null } = own?.UpstreamConfig ?? {};
-  const overrides = Overrides === null ? undefined : overridesByName(Overrides);
-  let length = 0;
-  const upstreamConfigs = upstreams.map((name) => {
-    const override = overrides?.get(foldCase(name));
-    const settings = {
-      ...withoutZeros({ protocol: find("service-defaults", name)?.Protocol || globalProtocol }),
-      ...(Defaults === null ? {} : upstreamSettings(Defaults)),
-      ...withoutZeros({ mesh_gateway: meshGatewayMode && { Mode: meshGatewayMode } }),
-      ...(override === undefined ? {} : upstreamSettings(override)),
-    };
-    length += textLength(settings);
-    if (length > SETTINGS_MAX_CHARS) {
-      throw refused(
-        `the settings of the upstreams have more than ${SETTINGS_MAX_CHARS} characters`,
-      );
-    }
-    return [name, settings] as const;
-  });
+  const own = find("service-defaults", request.Name);
+  const Mode = own?.Mode || (global?.Mode ?? "");
+  const MeshGateway = { Mode: own?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "") };
+  const hasUpstreams =
+    request.UpstreamServiceNames.length > 0 || [request.Mode, Mode].includes("transparent");
+  const extensions = [global, own].flatMap((entry) => entry?.EnvoyExtensions ?? []);
   const ofService = withoutZeros({
     protocol: own?.Protocol,
     max_inbound_connections: own?.MaxInboundConnections,
@@ -74,51 +70,81 @@ export function resolveServiceConfig(
   const ProxyConfig = { __proto__: null, ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
-    AccessLogs: global?.AccessLogs ?? null,
-    EnvoyExtensions: null,
-    Mode: own?.Mode || (global?.Mode ?? ""),
-    TransparentProxy: mergeTransparent(
-      own?.TransparentProxy ?? null,
-      global?.TransparentProxy ?? null,
-    ),
-    MeshGateway: { Mode: own?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "") },
+    AccessLogs: global?.AccessLogs ?? zeroValue(AccessLogsConfig),
+    Destination: own?.Destination ?? zeroValue(DestinationConfig),
+    EnvoyExtensions: extensions.length === 0 ? null : extensions,
+    Meta: own?.Meta ?? null,
+    Mode,
+    MutualTLSMode: own?.MutualTLSMode || (global?.MutualTLSMode ?? ""),
+    TransparentProxy: mergeTransparent(own?.TransparentProxy, global?.TransparentProxy),
+    MeshGateway,
     Expose: {
       Checks: (own?.Expose.Checks ?? false) || (global?.Expose.Checks ?? false),
       Paths: own?.Expose.Paths?.length ? own.Expose.Paths : (global?.Expose.Paths ?? null),
     },
-    UpstreamConfigs: Object.fromEntries(
-      upstreamConfigs.filter(([, settings]) => Object.keys(settings).length > 0),
-    ),
-    UpstreamIDConfigs: null,
+    UpstreamConfigs: hasUpstreams ? upstreamConfigs(find, request, MeshGateway.Mode) : null,
   };
 }
 
-/** Returns null if neither has a setting. */
-export function mergeTransparent(
-  own: TransparentSettings | null,
-  defaults: TransparentSettings | null,
-): TransparentSettings | null {
-  const OutboundListenerPort = own?.OutboundListenerPort || (defaults?.OutboundListenerPort ?? 0);
-  const DialedDirectly = own?.DialedDirectly === true || defaults?.DialedDirectly === true;
-  return OutboundListenerPort === 0 && !DialedDirectly
-    ? null
-    : { OutboundListenerPort, DialedDirectly };
+/** Returns the settings of the requested upstreams, of those with overrides, and of `*`. @param gatewayMode that of the config entries */
+function upstreamConfigs(
+  find: FindEntry,
+  request: ServiceConfigRequest,
+  gatewayMode: string,
+): ServiceConfig["UpstreamConfigs"] {
+  const global = find("proxy-defaults", GLOBAL);
+  const { Defaults = null, Overrides = null } =
+    find("service-defaults", request.Name)?.UpstreamConfig ?? {};
+  const gateway = (Mode: string): Settings => withoutZeros({ mesh_gateway: Mode && { Mode } });
+  const shared = {
+    ...withoutZeros({ mesh_gateway: global?.Config?.["mesh_gateway"] }),
+    ...gateway(gatewayMode),
+    ...(Defaults === null ? {} : upstreamSettings(Defaults)),
+    ...gateway(request.MeshGateway.Mode),
+  };
+  // Of several with the same name, the last one applies.
+  const overrides = new Map(
+    (Overrides ?? []).map((one) => [keyOfUpstream(one.Name, one.Peer), one]),
+  );
+  const requested = new Map(
+    request.UpstreamServiceNames.map((one) => [keyOfUpstream(one.ServiceName.Name, one.Peer), one]),
+  );
+  const others = [...overrides]
+    .filter(([key]) => !requested.has(key))
+    .map(([, { Name, Peer }]) => upstreamName(Name, Peer));
+  const globalProtocol = globalProtocolOf(global)?.toLowerCase();
+  let length = 0;
+  const configs = [...requested.values(), ...others].map((Upstream) => {
+    const { Name } = Upstream.ServiceName;
+    const override = overrides.get(keyOfUpstream(Name, Upstream.Peer));
+    const defaults = Upstream.Peer === "" ? find("service-defaults", Name) : undefined;
+    const Config = {
+      ...withoutZeros({ protocol: defaults?.Protocol || globalProtocol }),
+      ...shared,
+      ...(override === undefined ? {} : upstreamSettings(override)),
+    };
+    length += textLength(Config);
+    if (length > SETTINGS_MAX_CHARS) {
+      throw refused(
+        `the settings of the upstreams have more than ${SETTINGS_MAX_CHARS} characters`,
+      );
+    }
+    return { Config, Upstream };
+  });
+  return [{ Config: shared, Upstream: upstreamName("*") }, ...configs].filter(
+    ({ Config }) => Object.keys(Config).length > 0,
+  );
 }
+
+export const mergeTransparent = (
+  own: TransparentSettings | undefined,
+  defaults: TransparentSettings | undefined,
+): TransparentSettings => ({
+  OutboundListenerPort: own?.OutboundListenerPort || (defaults?.OutboundListenerPort ?? 0),
+  DialedDirectly: own?.DialedDirectly === true || defaults?.DialedDirectly === true,
+});
 
 type Settings = Readonly<Record<string, unknown>>;
-
-const knownOverrides = new WeakMap<object, unknown>();
-
-/** Of several with the same name, the first one applies. Cached, since thousands of proxies can share thousands of overrides. */
-function overridesByName<C extends { readonly Name: string }>(
-  overrides: readonly C[],
-): ReadonlyMap<string, C> {
-  const known = knownOverrides.get(overrides) as ReadonlyMap<string, C> | undefined;
-  if (known !== undefined) return known;
-  const byName = new Map(overrides.toReversed().map((config) => [foldCase(config.Name), config]));
-  knownOverrides.set(overrides, byName);
-  return byName;
-}
 
 /** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. Each proxy writes the result to the catalog. */
 const SETTINGS_MAX_CHARS = 2 * 1024 * 1024;
@@ -184,8 +210,7 @@ function limitSettings({
         max_failures: check.MaxFailures || null,
         enforcing_consecutive_5xx: check.EnforcingConsecutive5xx,
         max_ejection_percent: check.MaxEjectionPercent,
-        base_ejection_time:
-          check.BaseEjectionTime === 0 ? null : formatDuration(check.BaseEjectionTime),
+        base_ejection_time: check.BaseEjectionTime ? formatDuration(check.BaseEjectionTime) : null,
       }),
   });
 }

@@ -65,7 +65,7 @@ export class Mesh {
 
   upstream(upstream: Upstream): UpstreamSnapshot {
     const request = { service: upstream.DestinationName, trustDomain: TRUST_DOMAIN };
-    const dc = { datacenter: "dc1", proxyDatacenter: "dc1" };
+    const dc = { datacenter: "dc1" };
     const chain = compileDiscoveryChain({ ...request, ...dc }, this.entries.find);
     const instances = Object.values(chain.Targets ?? {}).map(
       ({ ID, Service }) => [ID, this.#instances.get(Service) ?? []] as const,

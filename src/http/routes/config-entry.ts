@@ -7,6 +7,7 @@ import {
   CONFIG_ENTRIES,
   DiscoveryChain,
   duration,
+  ENTRY_JSON,
   goQuote,
   isConfigEntryKind,
   list,
@@ -48,11 +49,8 @@ type Bodies = {
   readonly one: (entry: ConfigEntry) => Body;
   readonly list: (entries: readonly ConfigEntry[]) => Body;
 };
-const { Name: _name, ...MESH } = CONFIG_ENTRIES.mesh.properties;
-/** The only entry of the kind `mesh` has no name in responses. */
-const RESPONSES = { ...CONFIG_ENTRIES, mesh: struct("MeshConfigEntry", MESH) };
 const BODIES = Object.fromEntries(
-  Object.entries(RESPONSES).map(([kind, schema]) => [
+  Object.entries(ENTRY_JSON).map(([kind, schema]) => [
     kind,
     { one: jsonBody<TSchema>(schema), list: jsonBody(list<TSchema>(schema)) },
   ]),
@@ -110,7 +108,7 @@ async function getEntries(request: HttpRequest): Promise<HttpResponse> {
   throw new RollcallError("request/not-found", text);
 }
 
-/** Deleting an unknown entry succeeds, unless `?cas` has its index. */
+/** Deleting an unknown entry succeeds. */
 async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
   const [Kind = "", ...names] = request.pathParameter.split("/");
   if (names.length === 0) {
@@ -123,14 +121,14 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
     Name: names.join("/"),
     ModifyIndex: expectedIndex(request),
   };
-  const args = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Entry };
-  if (request.query.has("cas")) {
-    const conditional = { ...args, Op: "delete-cas" } as const;
-    const isDeleted = await request.context.delegate.call("ConfigEntry.Apply", conditional);
-    return respond(writtenBody(isDeleted));
-  }
-  await request.context.delegate.call("ConfigEntry.Delete", args);
-  return respond(EMPTY_OBJECT);
+  const isConditional = request.query.has("cas");
+  const { Deleted } = await request.context.delegate.call("ConfigEntry.Delete", {
+    Datacenter: request.query.get("dc"),
+    Token: tokenOf(request),
+    Op: isConditional ? "delete-cas" : "delete",
+    Entry,
+  });
+  return respond(isConditional ? writtenBody(Deleted) : EMPTY_OBJECT);
 }
 
 const Overrides = struct("discoveryChainReadRequest", {
@@ -159,6 +157,7 @@ async function getChain(
     Name,
     EvaluateInDatacenter: request.query.get("compile-dc"),
     EvaluateInNamespace: "",
+    EvaluateInPartition: request.follows("discovery chains") ? "" : null,
   });
   const Chain = reply.value.Chain ?? zeroValue(DiscoveryChain);
   return respond(chainBody({ Chain }), [...discoveryHeaders(reply.meta, options), ...cache]);

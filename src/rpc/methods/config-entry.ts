@@ -2,40 +2,43 @@
  * ConfigEntry and DiscoveryChain: config entries, and what follows from them.
  *
  * Consul encodes most of these structs as one msgpack raw that contains several values, since the kind of an entry decides
- * about its type. An entry of kind `proxy-defaults` in such a raw is a raw itself.
+ * about its type.
  */
-import { RollcallError } from "../../errors/index.ts";
 import {
   any,
   bool,
-  bytes,
-  CONFIG_ENTRIES,
+  CONFIG_ENTRY_REQUEST,
   DiscoveryChain,
   duration,
+  entryOfRecord,
+  entryRecordCodec,
   extension,
-  isConfigEntryKind,
   list,
+  listCodec,
   MeshGatewayConfig,
   msgpackCodec,
-  ProxyDefaults,
   pointer,
-  reportingUnknownFields,
-  ServiceConfig,
-  ServiceId,
+  rawCodec,
+  recordCodec,
+  recordOfEntry,
   struct,
   text,
   type Codec,
   type ConfigEntry,
-  type ConfigEntryKind,
+  type OpaqueRecord,
+  type ServiceConfig,
   type Static,
-  type TSchema,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
+import {
+  SERVICE_CONFIG_ARGS,
+  SERVICE_CONFIG_REPLY,
+  type ServiceConfigQuery,
+} from "./service-config.ts";
 import {
   answer,
   answerCodec,
   method,
-  NO_REPLY,
   query,
   queryArgs,
   unconvertedReply,
@@ -45,111 +48,52 @@ import {
 import {
   datacenterOr,
   fromMeta,
-  QUERY_META,
   toMeta,
   type Answer,
   type QueryOptions,
   type WireMeta,
 } from "./query.ts";
 
-/** Values in one raw. */
-function rawCodec<T>(
-  zero: T,
-  values: { read(from: MsgpackReader): T; write(into: MsgpackWriter, value: T): void },
-): Codec<T> {
-  const codec: Codec<T> = {
-    zero,
-    read: (from) => from.readEmbedded(from.raw(), values),
-    write: (into, value) => {
-      const inner = new MsgpackWriter();
-      values.write(inner, value);
-      into.raw(inner.finish());
-    },
-    decode: (encoded) => codec.read(new MsgpackReader(encoded)),
-    encode: (value) => {
-      const into = new MsgpackWriter();
-      codec.write(into, value);
-      return into.finish();
-    },
-  };
-  return codec;
-}
-
-const PROXY_DEFAULTS = msgpackCodec(ProxyDefaults);
-
-/** A struct with a field for an entry, or for a list of entries, of one kind. */
-function structCodec(
-  kind: string,
-  fieldsOf: (entry: TSchema) => Record<string, TSchema>,
-): Codec<Readonly<Record<string, unknown>>> {
-  const entry = isConfigEntryKind(kind) ? CONFIG_ENTRIES[kind] : struct("ConfigEntry", {});
-  const schema = kind === "proxy-defaults" ? bytes() : pointer(entry as TSchema);
-  return msgpackCodec(struct("ConfigEntryMessage", fieldsOf(schema))) as Codec<
-    Readonly<Record<string, unknown>>
-  >;
-}
-const toField = (entry: ConfigEntry): unknown =>
-  entry.Kind === "proxy-defaults" ? PROXY_DEFAULTS.encode(entry as ProxyDefaults) : entry;
-const fromField = (from: MsgpackReader, field: unknown): ConfigEntry =>
-  field instanceof Uint8Array ? from.readEmbedded(field, PROXY_DEFAULTS) : (field as ConfigEntry);
-
-export interface ConfigEntryArgs {
+/** With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with 0. */
+export interface ConfigEntryWrite<Op extends string> {
   readonly Datacenter: string;
   readonly Token?: string;
   readonly Entry: ConfigEntry;
+  readonly Op: Op;
 }
-export interface ConfigEntryWrite extends ConfigEntryArgs {
-  /** With `-cas`: only if the entry still has the `ModifyIndex` of `Entry`, or if there is none with 0. */
-  readonly Op: "upsert" | "upsert-cas" | "delete-cas";
-}
-interface WireWrite {
-  readonly Datacenter: string;
-  readonly Entry: ConfigEntry | null;
-  readonly Op: string;
-  readonly Token: string;
-}
+type WireWrite = Required<ConfigEntryWrite<string>>;
 
-const writeFields = (Entry: TSchema) => ({ Datacenter: text(), Entry, Op: text(), Token: text() });
-const WRITE = rawCodec<WireWrite>(
-  { Datacenter: "", Entry: null, Op: "", Token: "" },
-  {
-    read: (from) => {
-      const kind = from.text();
-      // Without this, the fields of an unknown kind would be dropped.
-      if (!isConfigEntryKind(kind)) throw invalidKind(kind);
-      const { Entry, ...request } = structCodec(kind, writeFields).read(from);
-      const entry = Entry === null ? null : fromField(from, Entry);
-      if (entry !== null && entry.Kind !== kind) {
-        throw new RollcallError("wire/malformed", `a config entry whose kind is not ${kind}`);
-      }
-      return { ...request, Entry: entry } as WireWrite;
-    },
-    write: (into, { Entry, ...request }) => {
-      const kind = Entry?.Kind ?? "";
-      into.text(kind);
-      structCodec(kind, writeFields).write(into, {
-        ...request,
-        Entry: Entry && toField(Entry),
-      });
-    },
+const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+
+const WRITE: Codec<WireWrite> = {
+  zero: { Datacenter: "", Entry: null as never, Op: "", Token: "" },
+  read: (from) => {
+    const { Datacenter, Entry, Op, Token } = CONFIG_ENTRY_REQUEST.read(from);
+    const entry = entryOfRecord(Entry as OpaqueRecord, from);
+    return { Datacenter: textOf(Datacenter), Entry: entry, Op: textOf(Op), Token: textOf(Token) };
   },
-);
-const invalidKind = (kind: string): RollcallError =>
-  new RollcallError("wire/malformed", `invalid config entry kind: ${kind}`);
+  write: (into, { Datacenter, Entry, Op, Token }) =>
+    CONFIG_ENTRY_REQUEST.write(into, { Datacenter, Entry: recordOfEntry(Entry), Op, Token }),
+  decode: (encoded) => WRITE.read(new MsgpackReader(encoded)),
+  encode: (args) => {
+    const into = new MsgpackWriter();
+    WRITE.write(into, args);
+    return into.finish();
+  },
+};
 
-const writeArgs = <A extends ConfigEntryArgs>(Op: string): ArgsCodec<A, WireWrite> => ({
+/** @param ops the first one replaces all that are not listed, as in Consul */
+const writeArgs = <Op extends string>(
+  ...ops: readonly [Op, ...Op[]]
+): ArgsCodec<ConfigEntryWrite<Op>, WireWrite> => ({
   codec: WRITE,
-  toWire: ({ Datacenter, Entry, Token = "", ...args }, own) => ({
+  toWire: ({ Datacenter, Entry, Op, Token = "" }, own) => ({
     Datacenter: datacenterOr(Datacenter, own),
     Entry,
     Op,
     Token,
-    ...args,
   }),
-  fromWire: ({ Entry, ...args }) => {
-    if (Entry === null) throw new RollcallError("wire/malformed", "no config entry");
-    return { ...args, Entry } as unknown as A;
-  },
+  fromWire: (wire) => ({ ...wire, Op: ops.find((op) => op === wire.Op) ?? ops[0] }),
 });
 
 const metaCodec = answerCodec({});
@@ -185,42 +129,33 @@ const ENTRY = rawCodec<OneEntry & WireMeta>(
   },
 );
 
-/** Outside of other structs, an entry of kind `proxy-defaults` is a raw too. */
-function readEntry(kind: string, from: MsgpackReader): ConfigEntry {
-  if (!isConfigEntryKind(kind)) throw invalidKind(kind);
-  if (kind === "proxy-defaults") return fromField(from, from.raw());
-  return entryCodec(kind).read(from);
-}
-function writeEntry(into: MsgpackWriter, entry: ConfigEntry): void {
-  if (entry.Kind === "proxy-defaults") into.raw(PROXY_DEFAULTS.encode(entry as ProxyDefaults));
-  else entryCodec(entry.Kind as ConfigEntryKind).write(into, entry);
-}
-const entryCodec = (kind: ConfigEntryKind): Codec<ConfigEntry> =>
-  msgpackCodec<TSchema>(reportingUnknownFields(CONFIG_ENTRIES[kind])) as Codec<ConfigEntry>;
+const readEntry = (kind: string, from: MsgpackReader): ConfigEntry =>
+  entryOfRecord(entryRecordCodec(kind).read(from), from);
+const writeEntry = (into: MsgpackWriter, entry: ConfigEntry): void =>
+  entryRecordCodec(entry.Kind).write(into, recordOfEntry(entry));
 
 type EntriesOfKind = { readonly Kind: string; readonly Entries: readonly ConfigEntry[] };
-const listFields = (entry: TSchema) => ({
-  ...QUERY_META,
-  Entries: list(entry),
-  Kind: text(),
-});
+const listOfKind = (kind: string) => recordCodec({ Entries: listCodec(entryRecordCodec(kind)) });
+const ANY = msgpackCodec(any());
 const ENTRIES = rawCodec<EntriesOfKind & WireMeta>(
   { ...metaCodec.zero, Kind: "", Entries: [] },
   {
     read: (from) => {
       from.integer(0, Number.MAX_SAFE_INTEGER);
-      const kind = from.text();
-      const { Entries, ...wire } = structCodec(kind, listFields).read(from);
-      const entries = ((Entries ?? []) as readonly unknown[]).map((field) =>
-        fromField(from, field),
-      );
-      return { ...wire, Entries: entries } as unknown as EntriesOfKind & WireMeta;
+      const Kind = from.text();
+      const { Entries, ...meta } = listOfKind(Kind).read(from) ?? {};
+      const records = (Array.isArray(Entries) ? Entries : []) as readonly OpaqueRecord[];
+      return {
+        ...metaCodec.decode(ANY.encode(meta)),
+        Kind,
+        Entries: records.map((record) => entryOfRecord(record, from)),
+      };
     },
-    write: (into, { Entries, ...wire }) => {
+    write: (into, { Entries, Kind, ...meta }) => {
       into.integer(Entries.length);
-      into.text(wire.Kind);
-      const fields = { ...wire, Entries: Entries.map(toField) };
-      structCodec(wire.Kind, listFields).write(into, fields);
+      into.text(Kind);
+      const fields = ANY.decode(metaCodec.encode(meta)) as OpaqueRecord;
+      listOfKind(Kind).write(into, { ...fields, Entries: Entries.map(recordOfEntry), Kind });
     },
   },
 );
@@ -246,40 +181,18 @@ const ALL_ENTRIES = rawCodec<AllEntries & WireMeta>(
   },
 );
 
-const serviceConfigCodec = answerCodec({ ...ServiceConfig.properties, UpstreamConfigs: any() });
-type WireServiceConfig = typeof serviceConfigCodec.zero;
-
-interface ListedUpstream {
-  readonly Upstream?: { readonly Peer?: string; readonly ServiceName?: { readonly Name?: string } };
-  readonly Config?: unknown;
-}
-
-/** Consul 1.16 sends a list, which also has the upstreams in peers. Consul 1.8 sends a map. */
-function upstreamConfigsOf(wire: unknown): ServiceConfig["UpstreamConfigs"] {
-  if (!Array.isArray(wire)) return wire as ServiceConfig["UpstreamConfigs"];
-  const local = (wire as readonly ListedUpstream[]).filter(({ Upstream }) => !Upstream?.Peer);
-  const entries = local.map(({ Upstream, Config }) => [Upstream?.ServiceName?.Name ?? "", Config]);
-  return Object.fromEntries(entries) as ServiceConfig["UpstreamConfigs"];
-}
-
 /** A query for one entry, or for all of a kind. */
 export interface EntryQuery extends QueryOptions {
   readonly Kind: string;
   readonly Name: string;
-}
-export interface ServiceConfigQuery extends QueryOptions {
-  readonly Name: string;
-  readonly UpstreamIDs: readonly Static<typeof ServiceId>[] | null;
-  /** Names of upstreams, from older agents. */
-  readonly Upstreams: readonly string[] | null;
-  /** How the registration of the proxy reaches other datacenters. In Consul since version 1.10. */
-  readonly MeshGateway: Static<typeof MeshGatewayConfig>;
 }
 export interface DiscoveryChainQuery extends QueryOptions {
   readonly Name: string;
   /** Empty: that of the request. */
   readonly EvaluateInDatacenter: string;
   readonly EvaluateInNamespace: string;
+  /** null: the caller needs a chain in the form of Consul 1.8, whose requests do not have this field. */
+  readonly EvaluateInPartition: unknown;
   readonly OverrideProtocol: string;
   /** Nanoseconds. */
   readonly OverrideConnectTimeout: number;
@@ -287,15 +200,21 @@ export interface DiscoveryChainQuery extends QueryOptions {
 }
 
 export const CONFIG_ENTRY = {
-  "ConfigEntry.Apply": method<ConfigEntryWrite, boolean>({
+  /** Older agents of Rollcall send `delete-cas` here. Consul would write the entry. */
+  "ConfigEntry.Apply": method<ConfigEntryWrite<"upsert" | "upsert-cas" | "delete-cas">, boolean>({
     routing: "leader",
-    args: writeArgs("upsert"),
+    args: writeArgs("upsert", "upsert-cas", "delete-cas"),
     reply: unconvertedReply(msgpackCodec(bool())),
   }),
-  "ConfigEntry.Delete": method<ConfigEntryArgs, void>({
+  "ConfigEntry.Delete": method<
+    ConfigEntryWrite<"delete" | "delete-cas">,
+    { readonly Deleted: boolean }
+  >({
     routing: "leader",
-    args: writeArgs("delete"),
-    reply: NO_REPLY,
+    args: writeArgs("delete", "delete-cas"),
+    reply: unconvertedReply(
+      msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(bool()) })),
+    ),
   }),
   "ConfigEntry.Get": query<EntryQuery, OneEntry>({
     args: queryArgs({ Kind: text(), Name: text() }),
@@ -328,22 +247,14 @@ export const CONFIG_ENTRY = {
     ),
   }),
   "ConfigEntry.ResolveServiceConfig": query<ServiceConfigQuery, ServiceConfig>({
-    args: queryArgs({
-      Name: text(),
-      UpstreamIDs: list(ServiceId),
-      Upstreams: list(text()),
-      MeshGateway: extension(MeshGatewayConfig),
-    }),
-    reply: rawAnswer<ServiceConfig, WireServiceConfig>(
-      rawCodec(serviceConfigCodec.zero, serviceConfigCodec),
-      (wire) => ({ ...wire, UpstreamConfigs: upstreamConfigsOf(wire.UpstreamConfigs) }),
-      (value) => value,
-    ),
+    args: SERVICE_CONFIG_ARGS,
+    reply: SERVICE_CONFIG_REPLY,
   }),
   "DiscoveryChain.Get": query<DiscoveryChainQuery, { readonly Chain: DiscoveryChain | null }>({
     args: queryArgs({
       EvaluateInDatacenter: text(),
       EvaluateInNamespace: text(),
+      EvaluateInPartition: extension(any()),
       Name: text(),
       OverrideConnectTimeout: duration(),
       OverrideMeshGateway: MeshGatewayConfig,

@@ -75,8 +75,6 @@ test.each(["KVS.Apply", "Txn.Read"])(
   },
 );
 
-const entryOf = (Kind: string, fields: Record<string, AnyValue>): Uint8Array =>
-  encode(Kind, { Entry: { Kind, ...fields } });
 const NODE = { Node: "n", Address: "10.0.0.1" };
 const intentions = (source: Record<string, AnyValue>): Uint8Array =>
   encode("service-intentions", {
@@ -104,13 +102,6 @@ test.each<[string, AnyValue, string]>([
   ["ConfigEntry.Apply", intentions({ Peer: "eu" }), "Peer"],
   ["ConfigEntry.Apply", intentions({ SamenessGroup: "g" }), "SamenessGroup"],
   ["ConfigEntry.Apply", intentions({ Permissions: [{ JWT: { Providers: [] } }] }), "JWT"],
-  ["ConfigEntry.Apply", entryOf("service-defaults", { EnvoyExtensions: [{}] }), "EnvoyExtensions"],
-  ["ConfigEntry.Apply", entryOf("ingress-gateway", { TLS: { SDS: {} } }), "SDS"],
-  [
-    "ConfigEntry.Apply",
-    entryOf("ingress-gateway", { Listeners: [{ Services: [{ TLS: {} }] }] }),
-    "TLS",
-  ],
 ])("%s refuses a request that is not for local records: %#", async (method, args, field) => {
   await expect(call(method, args)).rejects.toThrow(new RegExp(`^Invalid ${field}\\b`));
 });

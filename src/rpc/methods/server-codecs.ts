@@ -77,8 +77,6 @@ export type DecodedCall = (server: RpcHandlers, signal: AbortSignal) => Promise<
 const RESTRICTIONS: ReadonlyMap<string, string> = new Map([
   ["JWT", "requirements for JWTs"],
   ["EnvoyExtensions", "extensions of Envoy"],
-  ["SDS", "certificates from SDS"],
-  ["TLS", "certificates from SDS"],
 ]);
 
 /** Without such a field of a later Consul, a request would apply to other records, or allow more. Other fields are skipped. */

@@ -1,30 +1,37 @@
 /** Access to config entries: to the service that an entry is for, and to those where it sends requests. */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
-import { referencesOf } from "../../connect/config-entries/index.ts";
+import { referencesOf } from "../../connect/discovery-chain/index.ts";
 import type { ConfigEntry } from "../../model/index.ts";
 import { filterValue, type AccessRules } from "./access-rule.ts";
 
-/** Entries that concern several services need `mesh` permission, whose default is that for `operator`. */
-const GLOBAL_KINDS: ReadonlySet<string> = new Set([
-  "mesh",
-  "proxy-defaults",
-  "ingress-gateway",
-  "terminating-gateway",
-]);
-
-/** Kinds that concern all services, and that everyone may read. */
-const PUBLIC_KINDS: ReadonlySet<string> = new Set(["proxy-defaults", "mesh"]);
+/** The other kinds concern several services. They need `mesh` permission to be written, whose default is that for `operator`. */
+const isOfOneService = (kind: string): boolean => kind.startsWith("service-");
 const resourceOf = (kind: string): "intention" | "service" =>
   kind === "service-intentions" ? "intention" : "service";
 
-export const canReadEntry = ({ authorizer }: ResolvedToken, { Kind, Name }: ConfigEntry): boolean =>
-  PUBLIC_KINDS.has(Kind) || authorizer.allows(resourceOf(Kind), Name, "read");
+/** Returns the permission that reads an entry; undefined if the caller needs none. */
+function readPermissionOf(
+  { authorizer }: ResolvedToken,
+  { Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">,
+): readonly [resource: "intention" | "service" | "mesh", name: string] | undefined {
+  if (Kind === "proxy-defaults" || Kind === "mesh") return undefined;
+  // Each sidecar reads the providers.
+  if (Kind === "jwt-provider" && authorizer.allowsAny("service", "write")) return undefined;
+  return isOfOneService(Kind) || Kind.endsWith("-gateway")
+    ? [resourceOf(Kind), Name]
+    : ["mesh", ""];
+}
+
+export function canReadEntry(caller: ResolvedToken, entry: ConfigEntry): boolean {
+  const permission = readPermissionOf(caller, entry);
+  return permission === undefined || caller.authorizer.allows(...permission, "read");
+}
 
 function requireWrite(
   caller: ResolvedToken,
   { Entry }: { readonly Entry: ConfigEntry },
 ): undefined {
-  if (GLOBAL_KINDS.has(Entry.Kind)) {
+  if (!isOfOneService(Entry.Kind)) {
     requireAccess(caller, "mesh", "", "write");
     return;
   }
@@ -45,8 +52,9 @@ const readableEntries = <V extends { readonly Entries: readonly ConfigEntry[] }>
 export const configEntryAccess: AccessRules<"ConfigEntry"> & AccessRules<"DiscoveryChain"> = {
   "ConfigEntry.Apply": requireWrite,
   "ConfigEntry.Delete": requireWrite,
-  "ConfigEntry.Get": (caller, { Kind, Name }) => {
-    if (!PUBLIC_KINDS.has(Kind)) requireAccess(caller, resourceOf(Kind), Name, "read");
+  "ConfigEntry.Get": (caller, query) => {
+    const permission = readPermissionOf(caller, query);
+    if (permission !== undefined) requireAccess(caller, ...permission, "read");
     return undefined;
   },
   "ConfigEntry.List": readableEntries,

@@ -239,10 +239,13 @@ test("the settings of a readable service contain protocols and routes of hidden 
   await call("ConfigEntry.Apply", write(defaults));
   await call("ConfigEntry.Apply", write({ ...defaults, Name: "payroll" }));
   await call("ConfigEntry.Apply", write({ Kind: "service-splitter", Name: "payroll", Splits }));
-  const upstreams = { UpstreamIDs: [{ ID: "payroll" }], Upstreams: null };
+  const upstreams = {
+    UpstreamServiceNames: [{ Peer: "", ServiceName: { Name: "payroll" } }],
+    Mode: "",
+  };
   const request = query({ Name: "web", ...upstreams, MeshGateway: { Mode: "" }, Token });
   const { value } = await delegate.call("ConfigEntry.ResolveServiceConfig", request);
-  expect(value.UpstreamIDConfigs).toMatchObject([{ Config: { protocol: "http" } }]);
+  expect(value.UpstreamConfigs).toMatchObject([{ Config: { protocol: "http" } }]);
   const conflicting = { ...write({ ...defaults, Protocol: "tcp" }), Token };
   await expect(delegate.call("ConfigEntry.Apply", conflicting)).rejects.toThrow('"payroll"');
   const hidden = { Kind: "service-resolver", Name: "vault", ConnectTimeout: "77s" };
@@ -250,7 +253,7 @@ test("the settings of a readable service contain protocols and routes of hidden 
   const Routes = [{ Destination: { Service: "vault" } }];
   await call("ConfigEntry.Apply", write({ ...defaults, Name: "vault" }));
   await call("ConfigEntry.Apply", write({ Kind: "service-router", Name: "web", Routes }));
-  const place = { EvaluateInDatacenter: "", EvaluateInNamespace: "" };
+  const place = { EvaluateInDatacenter: "", EvaluateInNamespace: "", EvaluateInPartition: "" };
   const overrides = {
     OverrideProtocol: "",
     OverrideConnectTimeout: 0,

@@ -47,7 +47,7 @@ export function withCentralConfig(
     if (!isProxyKind(Service.Kind)) return record;
     const { Config, Upstreams } = Service.Proxy;
     const request = serviceConfigRequest(Service);
-    if (caller?.authorizer.allows("service", request.service, "read") === false) return record;
+    if (caller?.authorizer.allows("service", request.Name, "read") === false) return record;
     const settings = resolveServiceConfig(find, request);
     // The merge also copies the settings of the registration.
     totalChars += expandedSize(settings) + expandedSize(Config);

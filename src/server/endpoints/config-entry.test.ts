@@ -18,20 +18,41 @@ const CHAIN = {
   Name: "web",
   EvaluateInDatacenter: "",
   EvaluateInNamespace: "",
+  EvaluateInPartition: "",
   OverrideProtocol: "",
   OverrideConnectTimeout: 0,
   OverrideMeshGateway: { Mode: "" },
+};
+const resolve = async ({ delegate }: Server, upstreams: readonly string[]) => {
+  const UpstreamServiceNames = upstreams.map((Name) => ({ Peer: "", ServiceName: { Name } }));
+  const request = query({ Name: "web", UpstreamServiceNames, Mode: "", MeshGateway: { Mode: "" } });
+  return (await delegate.call("ConfigEntry.ResolveServiceConfig", request)).value;
 };
 const DEFAULTS = { Kind: "service-defaults", Name: "web", Protocol: "http" };
 
 test("writes an entry only if it is unchanged since the caller read it", async () => {
   const endpoints = server();
   expect(await put(endpoints, DEFAULTS, "upsert-cas")).toBe(true);
-  expect(await put(endpoints, DEFAULTS, "upsert-cas")).toBe(false);
+  expect(await put(endpoints, { ...DEFAULTS, Protocol: "tcp" }, "upsert-cas")).toBe(false);
   const read = query({ Kind: "service-defaults", Name: "WEB" });
   const { value } = await endpoints.delegate.call("ConfigEntry.Get", read);
   const ModifyIndex = value.Entry?.ModifyIndex;
-  expect(await put(endpoints, { ...DEFAULTS, ModifyIndex }, "upsert-cas")).toBe(true);
+  expect(await put(endpoints, { ...DEFAULTS, Protocol: "tcp", ModifyIndex }, "upsert-cas")).toBe(
+    true,
+  );
+});
+
+test("a write that changes nothing keeps the index", async () => {
+  const endpoints = server();
+  const find = () => endpoints.store.view().configEntries.find("service-defaults", "web");
+  const limit = (MaxConnections: number | null) =>
+    put(endpoints, { ...DEFAULTS, UpstreamConfig: { Defaults: { Limits: { MaxConnections } } } });
+  await limit(null);
+  const first = find();
+  await limit(null);
+  expect(find()).toBe(first);
+  await limit(0);
+  expect(find()).toMatchObject({ Hash: first?.Hash, ModifyIndex: (first?.ModifyIndex ?? 0) + 1 });
 });
 
 test("a query for a discovery chain blocks until a config entry changes", async () => {
@@ -39,7 +60,7 @@ test("a query for a discovery chain blocks until a config entry changes", async 
   const { delegate, platform } = endpoints;
   await put(endpoints, DEFAULTS);
   const first = await delegate.call("DiscoveryChain.Get", query(CHAIN));
-  expect(first.value.Chain?.StartNode).toBe("resolver:web.default.dc1");
+  expect(first.value.Chain?.StartNode).toBe("resolver:web.default.default.dc1");
   const next = delegate.call(
     "DiscoveryChain.Get",
     query({ ...CHAIN, MinQueryIndex: first.meta.Index }),
@@ -58,7 +79,7 @@ test("a query for a discovery chain blocks until a config entry changes", async 
   await platform.clock.settle();
   expect((await next).value.Chain?.Protocol).toBe("http");
   const last = await delegate.call("DiscoveryChain.Get", query(CHAIN));
-  expect(last.value.Chain?.StartNode).toBe("splitter:web.default");
+  expect(last.value.Chain?.StartNode).toBe("splitter:web.default.default");
 });
 
 test("refuses a change that breaks a chain", async () => {
@@ -75,30 +96,22 @@ test("combines the settings of a proxy from config entries", async () => {
   const MeshGateway = { Mode: "local" };
   await put(endpoints, { Kind: "proxy-defaults", Config: { a: 1, protocol: "grpc" }, MeshGateway });
   await put(endpoints, DEFAULTS);
-  const upstream = { UpstreamIDs: [{ ID: "db" }], Upstreams: null, MeshGateway: { Mode: "" } };
-  const { value } = await endpoints.delegate.call(
-    "ConfigEntry.ResolveServiceConfig",
-    query({ Name: "web", ...upstream }),
-  );
-  expect(value).toMatchObject({
+  expect(await resolve(endpoints, ["db"])).toMatchObject({
     ProxyConfig: { a: 1, protocol: "http" },
     MeshGateway,
-    UpstreamConfigs: null,
-    UpstreamIDConfigs: [{ Upstream: { ID: "db" }, Config: { protocol: "grpc" } }],
+    UpstreamConfigs: [
+      { Upstream: { ServiceName: { Name: "*" } }, Config: { mesh_gateway: MeshGateway } },
+      { Upstream: { ServiceName: { Name: "db" } }, Config: { protocol: "grpc" } },
+    ],
   });
 });
 
 test("does not repeat the settings of an upstream that a proxy names thousands of times", async () => {
   const endpoints = server();
   await put(endpoints, { ...DEFAULTS, Name: "db" });
-  const ask = (UpstreamIDs: readonly { readonly ID: string }[]) =>
-    endpoints.delegate.call(
-      "ConfigEntry.ResolveServiceConfig",
-      query({ Name: "web", UpstreamIDs, Upstreams: null, MeshGateway: { Mode: "" } }),
-    );
-  const ids = (count: number) => Array.from({ length: count }, () => ({ ID: "db" }));
-  expect((await ask(ids(5000))).value.UpstreamIDConfigs).toHaveLength(1);
-  await expect(ask(ids(100_000))).rejects.toThrow("more than 10000 upstreams");
+  const ask = (count: number) => resolve(endpoints, Array<string>(count).fill("db"));
+  expect((await ask(5000)).UpstreamConfigs).toHaveLength(1);
+  await expect(ask(100_000)).rejects.toThrow("more than 10000 upstreams");
 });
 
 test("bounds the settings that thousands of upstreams share", async () => {
@@ -109,17 +122,14 @@ test("bounds the settings that thousands of upstreams share", async () => {
   ];
   const Defaults = { EnvoyClusterJSON: "x".repeat(300) };
   await put(endpoints, { ...DEFAULTS, UpstreamConfig: { Defaults, Overrides } });
-  const ask = (count: number) => {
-    const UpstreamIDs = Array.from({ length: count }, (_, i) => ({ ID: `db${i}` }));
-    const upstreams = { UpstreamIDs, Upstreams: null, MeshGateway: { Mode: "" } };
-    return endpoints.delegate.call(
-      "ConfigEntry.ResolveServiceConfig",
-      query({ Name: "web", ...upstreams }),
+  const ask = (count: number) =>
+    resolve(
+      endpoints,
+      Array.from({ length: count }, (_, i) => `db${i}`),
     );
-  };
-  const { UpstreamIDConfigs } = (await ask(6000)).value;
-  expect(UpstreamIDConfigs).toHaveLength(6000);
-  expect(UpstreamIDConfigs?.[0]?.Config).toMatchObject({ protocol: "grpc" });
+  const { UpstreamConfigs } = await ask(6000);
+  expect(UpstreamConfigs).toHaveLength(6001);
+  expect(UpstreamConfigs?.[1]?.Config).toMatchObject({ protocol: "http" });
   await expect(ask(10_000)).rejects.toThrow("the settings of the upstreams have more than");
 });
 
@@ -207,14 +217,9 @@ test.each([
   await expect(read.then(() => "merged")).rejects.toThrow("the merged settings of the proxies");
 });
 
-test("upstreams do not repeat a global protocol that is not a text", async () => {
-  const endpoints = server();
+test("refuses a global protocol that is not a text, as Consul's state machine does", async () => {
   const Config = { protocol: EMPTY_SETTINGS };
-  await put(endpoints, { Kind: "proxy-defaults", Name: "global", Config });
-  const upstreams = { UpstreamIDs: [{ ID: "db" }], Upstreams: null, MeshGateway: { Mode: "" } };
-  const { value } = await endpoints.delegate.call(
-    "ConfigEntry.ResolveServiceConfig",
-    query({ Name: "web", ...upstreams }),
+  await expect(put(server(), { Kind: "proxy-defaults", Config })).rejects.toThrow(
+    "must be a string",
   );
-  expect(value.UpstreamIDConfigs ?? []).toHaveLength(0);
 });

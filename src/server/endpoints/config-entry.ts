@@ -1,10 +1,8 @@
 /** ConfigEntry and DiscoveryChain: config entries, and the settings of proxies that follow from them. */
 import {
-  isKindOfConsul18,
-  laterFieldOf,
+  KINDS_OF_CONSUL_1_8,
   normalizeConfigEntry,
   parseBootstrapEntries,
-  requireHttpForPermissions,
   validateConfigEntryChange,
   type ConfigEntryChange,
 } from "../../connect/config-entries/index.ts";
@@ -14,8 +12,12 @@ import { intentionsOf } from "../../connect/intentions/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   CONFIG_ENTRIES,
+  configEntryHash,
   expandedSize,
   isConfigEntryKind,
+  entryOfRecord,
+  recordOfEntry,
+  sameRecord,
   timeAt,
   type ConfigEntry,
   type ConfigEntryKind,
@@ -24,6 +26,7 @@ import {
 import { yieldToEvents, type Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { canReadEntry } from "../access/index.ts";
+import { faultBesideConsul } from "../entry-gates.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -66,21 +69,24 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     }
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
-    if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
     const isDeleted = op === "delete" || op === "delete-cas";
+    if (isDeleted && known === undefined) return true;
+    if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
     if (entry.Kind === INTENTIONS) {
       if (op === "upsert-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
       const intentions = entry as ServiceIntentions;
       return writeIntentions(context, isDeleted ? { ...intentions, Sources: null } : intentions);
     }
-    const next = isDeleted ? undefined : entry;
-    requireKnownToAll(context, next);
+    const next = isDeleted ? undefined : asStored(context, entry);
+    // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected index.
+    if (known !== undefined && next?.Hash && sameRecord(known, entryOfRecord(recordOfEntry(next))))
+      return true;
     await requireValidChange(context, {
       kind: entry.Kind as ConfigEntryKind,
       name: entry.Name,
       next,
     });
-    const command = configEntryCommand(op === "delete-cas" ? "delete" : op, entry);
+    const command = configEntryCommand(op === "delete-cas" ? "delete" : op, next ?? entry);
     return valueOf(await context.apply(command)) !== false;
   });
 
@@ -131,18 +137,23 @@ async function requireValidChange(
   }
 }
 
-/** @throws {RollcallError} `request/refused` if a server of Consul 1.8 would stop, or drop a part of the entry */
-function requireKnownToAll({ gates }: WriteContext, entry: ConfigEntry | undefined): void {
-  const field = entry && laterFieldOf(entry);
-  const server = field === undefined ? undefined : gates.blockerOf("config entries of Consul 1.16");
-  if (server === undefined) return;
-  throw refused(`The server ${server} runs Consul 1.8, which does not know ${field}`);
+/**
+ * Returns the entry with its hash, unless a server would drop that.
+ * @throws {RollcallError} `request/refused` if a server of Consul would stop, or drop a part of the entry
+ */
+function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
+  const fault = faultBesideConsul(gates, entry);
+  if (fault !== undefined) throw refused(fault);
+  return {
+    ...entry,
+    Hash: gates.isOpen("config entries of Consul 1.16") ? configEntryHash(entry) : 0n,
+  };
 }
 
 /** Servers store an intention for each source of the entry. */
 async function writeIntentions(context: WriteContext, entry: ServiceIntentions): Promise<boolean> {
-  const { configEntries, intentions } = context.store.view();
-  requireHttpForPermissions(configEntries.find, entry);
+  const { intentions } = context.store.view();
+  await requireValidChange(context, { kind: INTENTIONS, name: entry.Name, next: entry });
   const change = intentionsOf(entry, intentions.all(), {
     now: timeAt(context.platform.clock.wallMs()),
     newId: () => newId(context, (id) => intentions.find(id) !== undefined),
@@ -166,13 +177,20 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
     meshGatewayMode: OverrideMeshGateway.Mode,
   };
   const overrideKeys = Object.values(overrides).map(String);
+  const legacyDatacenter = args.EvaluateInPartition === null ? Datacenter : undefined;
   return {
-    cacheKey: cacheKeyOf("DiscoveryChain.Get", Name, EvaluateInDatacenter, ...overrideKeys),
+    cacheKey: cacheKeyOf(
+      "DiscoveryChain.Get",
+      Name,
+      EvaluateInDatacenter,
+      legacyDatacenter ?? "",
+      ...overrideKeys,
+    ),
     evaluate: (view) => {
       const request = {
         service: Name,
         datacenter: EvaluateInDatacenter,
-        proxyDatacenter: Datacenter,
+        legacyDatacenter,
         trustDomain: view.ca.publicRoots().TrustDomain,
         overrides,
       };
@@ -185,9 +203,9 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
 export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryChain"> = {
   "ConfigEntry.Apply": (context, { Op, Entry }) =>
     write(context, Op, Op === "delete-cas" ? Entry : normalizeConfigEntry(Entry)),
-  "ConfigEntry.Delete": async (context, { Entry }) => {
-    await write(context, "delete", Entry);
-  },
+  "ConfigEntry.Delete": async (context, { Op, Entry }) => ({
+    Deleted: await write(context, Op, Entry),
+  }),
   "ConfigEntry.Get": queryHandler(({ Kind, Name }) => {
     const kind = requireKind(Kind);
     return {
@@ -220,51 +238,30 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
   "ConfigEntry.ListAll": queryHandler(({ Kinds }) => ({
     cacheKey: cacheKeyOf("ConfigEntry.ListAll", ...(Kinds ?? [])),
     evaluate: ({ configEntries }) => {
-      const wanted = Kinds && new Set(Kinds);
-      return {
-        Entries: configEntries
-          .stored()
-          .filter(({ Kind }) => wanted?.has(Kind) ?? isKindOfConsul18(Kind)),
-      };
+      const wanted = new Set(Kinds?.length ? Kinds : KINDS_OF_CONSUL_1_8);
+      return { Entries: configEntries.stored().filter(({ Kind }) => wanted.has(Kind)) };
     },
     ...RESULT,
     weight: ({ Entries }) => 1 + Entries.length,
   })),
   "ConfigEntry.ResolveServiceConfig": queryHandler((args) => {
-    const { Name, UpstreamIDs, Upstreams, MeshGateway } = args;
-    const names = Upstreams ?? [];
-    const ids = (UpstreamIDs ?? []).map(({ ID }) => ID);
-    if (names.length + ids.length > UPSTREAMS_MAX) {
+    const { Name, UpstreamServiceNames, MeshGateway, Mode } = args;
+    if (UpstreamServiceNames.length > UPSTREAMS_MAX) {
       throw refused(`a proxy has more than ${UPSTREAMS_MAX} upstreams`);
     }
+    const upstreams = UpstreamServiceNames.flatMap(({ Peer, ServiceName }) => [
+      Peer,
+      ServiceName.Name,
+    ]);
     return {
       cacheKey: cacheKeyOf(
         "ConfigEntry.ResolveServiceConfig",
         Name,
+        Mode,
         MeshGateway.Mode,
-        ...names,
-        "",
-        ...ids,
+        ...upstreams,
       ),
-      evaluate: ({ configEntries }) => {
-        const request = {
-          service: Name,
-          upstreams: [...names, ...ids],
-          meshGatewayMode: MeshGateway.Mode,
-        };
-        const { UpstreamConfigs, ...config } = resolveServiceConfig(configEntries.find, request);
-        const upstreams = Object.entries(UpstreamConfigs ?? {});
-        // Older agents name the upstreams, and get the first form.
-        const [requestedNames, requestedIds] = [new Set(names), new Set(ids)];
-        const byName = upstreams.filter(([name]) => requestedNames.has(name));
-        const byId = upstreams.filter(([id]) => requestedIds.has(id));
-        return {
-          ...config,
-          UpstreamConfigs: names.length === 0 ? null : Object.fromEntries(byName),
-          UpstreamIDConfigs:
-            ids.length === 0 ? null : byId.map(([ID, Config]) => ({ Upstream: { ID }, Config })),
-        };
-      },
+      evaluate: ({ configEntries }) => resolveServiceConfig(configEntries.find, args),
       ...RESULT,
     };
   }),

@@ -1,5 +1,5 @@
 /** Intention: which services may connect to which. */
-import { requireHttpForPermissions } from "../../connect/config-entries/index.ts";
+import { validateLikeConsul } from "../../connect/config-entries/index.ts";
 import {
   byPrecedence,
   decidingIntention,
@@ -84,7 +84,14 @@ export const intentionHandlers: Handlers<"Intention"> = {
         return intention.ID;
       }
       const entry = entryOf([intention], intention.DestinationName);
-      if (entry !== undefined) requireHttpForPermissions(configEntries.find, entry);
+      if (entry !== undefined)
+        Array.from(
+          validateLikeConsul(configEntries, {
+            kind: "service-intentions",
+            name: entry.Name,
+            next: entry,
+          }),
+        );
       const command = intentionCommand(args.Op, intention);
       if (encodeCommand(command).length > INTENTION_MAX_BYTES)
         throw refused(`The intention is larger than ${INTENTION_MAX_BYTES} bytes`);

@@ -146,11 +146,14 @@ test("refuses a long gateway mode, which each upstream would repeat", async () =
       writeOf({ Kind: "service-defaults", Name: "web", MeshGateway }),
     ),
   ).rejects.toThrow("MeshGateway.Mode");
-  const UpstreamIDs = listOf(1000, (at) => ({ ID: `s${at}` }));
+  const UpstreamServiceNames = listOf(1000, (at) => ({
+    Peer: "",
+    ServiceName: { Name: `s${at}` },
+  }));
   await expect(
     delegate.call(
       "ConfigEntry.ResolveServiceConfig",
-      query({ Name: "web", UpstreamIDs, Upstreams: null, MeshGateway }),
+      query({ Name: "web", UpstreamServiceNames, Mode: "", MeshGateway }),
     ),
   ).rejects.toThrow("the settings of the upstreams have more than");
 });

@@ -1,18 +1,14 @@
 /** Builds the log commands that write config entries and intentions. */
 import {
-  CONFIG_ENTRIES,
   Intention,
-  msgpackCodec,
   pointer,
+  recordOfEntry,
   struct,
   text,
   type Command,
   type ConfigEntry,
-  type ConfigEntryKind,
-  type TSchema,
 } from "../../model/index.ts";
 import { commandBuilder } from "./acl-commands.ts";
-import { OPAQUE_RECORD } from "./opaque-record.ts";
 
 const intentionRequest = commandBuilder(
   "Intention",
@@ -59,7 +55,7 @@ export function configEntryCommand(
   op: "upsert" | "upsert-cas" | "delete",
   entry: ConfigEntry,
 ): Command {
-  const codec = msgpackCodec<TSchema>(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind]);
-  const Entry = OPAQUE_RECORD.decode(codec.encode(entry));
+  const { Kind, Name } = entry;
+  const Entry = op === "delete" ? { Kind, Name } : recordOfEntry(entry);
   return { type: "ConfigEntry", body: { Datacenter: "", Entry, Op: op, Token: "" } };
 }

@@ -1,6 +1,7 @@
 /** Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go, federation_state.go). */
-import { validateConfigEntryChange } from "../../connect/config-entries/index.ts";
-import { LimitError, refused } from "../../errors/index.ts";
+import { unsupportedFeatureOf, validateLikeConsul } from "../../connect/config-entries/index.ts";
+import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { isConfigEntryKind, type OpaqueRecord } from "../../model/index.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getText } from "./opaque-record.ts";
@@ -12,33 +13,53 @@ import type { WriteTx } from "./write-tx.ts";
 /** Kinds that configure which services a gateway exposes. */
 const GATEWAY_KINDS: ReadonlySet<string> = new Set(["ingress-gateway", "terminating-gateway"]);
 
-/** @returns whether an upsert was applied; null for a delete */
+/** Kinds whose `Status` only the controller of API gateways changes. */
+const CONTROLLED_KINDS: ReadonlySet<string> = new Set(["api-gateway", "http-route", "tcp-route"]);
+
+const OPS = ["upsert", "upsert-cas", "upsert-with-status-cas", "delete", "delete-cas"];
+
+/** @returns whether it was applied; null for `delete` */
 export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | null {
   const entry = getRecord(request, "Entry");
   const table = tx.tables.opaque.configEntries;
-  const key = table.keyOf(entry);
   const op = getText(request, "Op");
-  if (op !== "upsert" && op !== "upsert-cas" && op !== "delete") {
-    throw refused(`invalid config entry operation type: ${op}`);
+  if (!OPS.includes(op)) throw refused(`invalid config entry operation type: ${op}`);
+  const known = table.get(table.keyOf(entry));
+  if (
+    op.endsWith("-cas") &&
+    getIndex(known ?? {}, "ModifyIndex") !== getIndex(entry, "ModifyIndex")
+  )
+    return false;
+  if (op.startsWith("delete")) {
+    if (known !== undefined) {
+      requireValidChange(tx, request);
+      deleteConfigEntry(tx, known);
+    }
+    return op === "delete" ? null : known !== undefined;
   }
-  const known = table.get(key);
-  if (op === "delete") {
-    if (known === undefined) return null;
-    requireValidChange(tx, request);
-    deleteConfigEntry(tx, known);
-  } else {
-    const knownIndex = getIndex(known ?? {}, "ModifyIndex");
-    if (op === "upsert-cas" && knownIndex !== getIndex(entry, "ModifyIndex")) return false;
-    requireValidChange(tx, request);
-    putConfigEntry(tx, entry);
-  }
-  return op === "delete" ? null : true;
+  const kind = getText(entry, "Kind");
+  if (kind === "sameness-group") throw refused("sameness-groups are an enterprise-only feature");
+  if (getText(entry, "Name") === "")
+    throw refused("failed inserting config entry: object missing primary index");
+  requireValidChange(tx, request);
+  const keepsStatus = CONTROLLED_KINDS.has(kind) && op !== "upsert-with-status-cas";
+  putConfigEntry(
+    tx,
+    keepsStatus ? { ...entry, Status: known?.["Status"] ?? { Conditions: null } } : entry,
+  );
+  return true;
+}
+
+/** Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a cluster with Consul 1.8, which does not. */
+function withProtocol(entry: OpaqueRecord): OpaqueRecord {
+  if (getText(entry, "Kind") !== "proxy-defaults" || !entry["Hash"]) return entry;
+  return { ...entry, Protocol: globalProtocolOf({ Config: getRecord(entry, "Config") }) ?? "" };
 }
 
 /** Stores an entry, and updates what follows from it. Does not validate it. */
 export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
-  tx.putOpaque("configEntries", entry);
+  tx.putOpaque("configEntries", withProtocol(entry));
 }
 
 /** Deletes a stored entry, and updates what follows from it. */
@@ -49,18 +70,22 @@ export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
 
 /**
  * Refuses a change that contradicts the other entries, as Consul's state machine does: its leader proposes such commands. A Rollcall
- * leader validates before it proposes, with pauses, and shows this by a request without a datacenter.
+ * leader validates before it proposes, with pauses, and shows this by a request without a datacenter. The requests of Consul's
+ * controllers have none either.
  */
 function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
   const entry = getRecord(request, "Entry");
   const kind = getText(entry, "Kind");
-  if (getText(request, "Datacenter") === "" || !isConfigEntryKind(kind)) return;
-  const next = getText(request, "Op") === "delete" ? undefined : decodeStoredEntry(entry);
-  const change = { kind, name: getText(entry, "Name"), next };
+  const isValidated =
+    getText(request, "Datacenter") === "" && unsupportedFeatureOf(kind) === undefined;
+  if (isValidated || !isConfigEntryKind(kind)) return;
   try {
-    Array.from(validateConfigEntryChange(new ReadView(tx.tables).configEntries, change));
+    const next = getText(request, "Op").startsWith("delete") ? undefined : decodeStoredEntry(entry);
+    const change = { kind, name: getText(entry, "Name"), next };
+    Array.from(validateLikeConsul(new ReadView(tx.tables).configEntries, change));
   } catch (error) {
-    if (!(error instanceof LimitError)) throw error;
+    // Consul can read entries that this version cannot, such as those with integers above 2^53.
+    if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;
   }
 }
 

@@ -141,11 +141,3 @@ test("any bytes are either a command that can be applied, or malformed", async (
   const content = { tables: store.snapshot(), lastIndex: store.lastIndex, chunks: new Map() };
   expect((await decodeSnapshot(encodeSnapshot(content))).lastIndex).toBe(store.lastIndex);
 });
-
-test("rejects a config entry whose kind differs from the one of its request", () => {
-  const { bytes } = recordings.find(({ file }) => file.includes("splitter")) ?? {};
-  const changed = Uint8Array.from(bytes ?? []);
-  const at = Buffer.from(changed).indexOf("service-splitter");
-  changed[at] = "S".charCodeAt(0);
-  expect(() => decodeCommand(changed)).toThrow("a config entry whose kind is not Service-splitter");
-});

@@ -11,6 +11,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
+  CONFIG_ENTRY_REQUEST,
   AutopilotRequest,
   CoordinateBatch,
   DeregisterRequest,
@@ -27,7 +28,7 @@ import {
   type Command,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../msgpack/index.ts";
-import { CONFIG_ENTRY_REQUEST, OPAQUE_RECORD } from "./opaque-record.ts";
+import { OPAQUE_RECORD } from "./opaque-record.ts";
 
 interface Kind {
   readonly code: number;

@@ -1,6 +1,7 @@
 /** Decodes the opaque records of the state store for reads. */
 import {
-  CONFIG_ENTRIES,
+  entryOfRecord,
+  isConfigEntryKind,
   Intention,
   msgpackCodec,
   oncePer,
@@ -23,13 +24,10 @@ export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueReco
 
 export const decodeIntention = recordDecoder(Intention);
 
-const ENTRY_DECODERS = new Map<string, (record: OpaqueRecord) => unknown>(
-  Object.entries(CONFIG_ENTRIES).map(([kind, schema]) => [kind, recordDecoder<TSchema>(schema)]),
+/** Returns undefined for a kind of config entry that this version does not know. */
+export const decodeStoredEntry = oncePer((record: OpaqueRecord): ConfigEntry | undefined =>
+  isConfigEntryKind(getText(record, "Kind")) ? entryOfRecord(record) : undefined,
 );
-
-/** Returns undefined for a kind of config entry that this version does not support. */
-export const decodeStoredEntry = (record: OpaqueRecord): ConfigEntry | undefined =>
-  ENTRY_DECODERS.get(getText(record, "Kind"))?.(record) as ConfigEntry | undefined;
 
 /** Returns a function that decodes a record when it is stored. Otherwise the first list would decode all records without a pause. */
 export const decodeInAdvance =

@@ -5,14 +5,19 @@
  * Each slice is decoded synchronously: the caller chooses the size, and whether to yield to the event loop between slices.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { type Codec, type HealthCheck, type RegisterRequest } from "../../model/index.ts";
+import {
+  CONFIG_ENTRY_REQUEST,
+  type Codec,
+  type HealthCheck,
+  type RegisterRequest,
+} from "../../model/index.ts";
 import { TruncatedError, MsgpackReader, ByteArena } from "../../msgpack/index.ts";
 import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { compactEntry } from "./kv-write.ts";
-import { CONFIG_ENTRY_REQUEST, getIndex, getRecord, OPAQUE_RECORD } from "./opaque-record.ts";
+import { getIndex, getRecord, OPAQUE_RECORD } from "./opaque-record.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import {
   CODEC,

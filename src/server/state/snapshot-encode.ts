@@ -3,6 +3,7 @@
  * agent/consul/fsm/snapshot_oss.go). The stream is encoded in slices, so that the event loop is never blocked for long.
  */
 import {
+  CONFIG_ENTRY_REQUEST,
   AutopilotConfig,
   ZERO_KV_ENTRY,
   CoordinateBatch,
@@ -21,7 +22,7 @@ import {
 import { MsgpackWriter } from "../../msgpack/index.ts";
 import { writeChunkingState, type ChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { CONFIG_ENTRY_REQUEST, OPAQUE_RECORD } from "./opaque-record.ts";
+import { OPAQUE_RECORD } from "./opaque-record.ts";
 import type { OpaqueTableName } from "./opaque-tables.ts";
 import { indexRow, type Tables, type TombstoneRecord } from "./tables.ts";
 

@@ -1,5 +1,6 @@
 /** The records of a snapshot as JSON, without the state that they restore: for `snapshot inspect` and `snapshot decode`. */
 import {
+  CONFIG_ENTRY_REQUEST,
   AutopilotConfig,
   CoordinateBatch,
   DirEntry,
@@ -11,7 +12,6 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { any, codecOf, type MsgpackReader } from "../../msgpack/index.ts";
-import { CONFIG_ENTRY_REQUEST } from "./opaque-record.ts";
 import { RecordStream } from "./snapshot-decode.ts";
 import { CODEC, RECORD_TYPE } from "./snapshot-encode.ts";
 

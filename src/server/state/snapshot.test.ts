@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { randomCommand } from "../endpoints/random-commands.ts";
 import { registration } from "../endpoints/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { ZERO_CHECK, type Command } from "../../model/index.ts";
+import { CONFIG_ENTRY_REQUEST, ZERO_CHECK, type Command } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 import {
   ChunkCollector,
@@ -12,7 +12,6 @@ import {
   splitCommand,
   type ChunkingState,
 } from "./command-chunks.ts";
-import { CONFIG_ENTRY_REQUEST } from "./opaque-record.ts";
 import { foldCase } from "./keys.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { readAny, writeAny } from "../../msgpack/msgpack-codec.ts";

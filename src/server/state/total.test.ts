@@ -183,6 +183,7 @@ describe("a config entry from a Consul leader", () => {
     Service,
     ServiceSubset: "",
     Namespace: "",
+    Partition: "",
     RequestHeaders: null,
     ResponseHeaders: null,
   });

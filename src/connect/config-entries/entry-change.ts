@@ -1,0 +1,48 @@
+/** A change of one config entry, and the entries as they would be after it. */
+import type {
+  ConfigEntry,
+  ConfigEntryKind,
+  ConfigEntryOf,
+  DiscoveryChain,
+} from "../../model/index.ts";
+import { compileDiscoveryChain, type FindEntry } from "../discovery-chain/index.ts";
+
+/** The stored entries. */
+export interface ConfigEntries {
+  readonly find: FindEntry;
+  list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[];
+}
+
+/** An entry that is written, or removed if `next` is undefined. */
+export interface ConfigEntryChange {
+  readonly kind: ConfigEntryKind;
+  readonly name: string;
+  readonly next: ConfigEntry | undefined;
+}
+
+/** @param hasName by default as in Consul: a name with another case still finds the stored entry */
+export function withChange(
+  entries: ConfigEntries,
+  { kind: changedKind, name: changedName, next }: ConfigEntryChange,
+  hasName = (name: string): boolean => name === changedName,
+): ConfigEntries {
+  const isChanged = (kind: string, name: string): boolean => kind === changedKind && hasName(name);
+  return {
+    find: <K extends ConfigEntryKind>(kind: K, name: string) =>
+      isChanged(kind, name) ? (next as ConfigEntryOf<K> | undefined) : entries.find(kind, name),
+    list: <K extends ConfigEntryKind>(kind: K) => [
+      ...entries.list(kind).filter(({ Name }) => !isChanged(kind, Name)),
+      ...(next !== undefined && kind === changedKind ? [next as ConfigEntryOf<K>] : []),
+    ],
+  };
+}
+
+/** The kinds that give a service a discovery chain which differs from the default one. */
+export const CHAIN_KINDS = ["service-router", "service-splitter", "service-resolver"] as const;
+
+export const chainEntries = (entries: ConfigEntries): readonly ConfigEntry[] =>
+  CHAIN_KINDS.flatMap((kind): readonly ConfigEntry[] => entries.list(kind));
+
+/** The names of datacenters do not decide whether a chain is valid. */
+export const compileChain = (find: FindEntry, service: string): DiscoveryChain =>
+  compileDiscoveryChain({ service, datacenter: "dc1", trustDomain: "" }, find);

@@ -1,0 +1,99 @@
+/** The rules of Consul's state machine for the discovery chains of services that `exported-services` exports to a peer. */
+import { LimitError, messageOf, refused } from "../../errors/index.ts";
+import type { ConfigEntryOf, DiscoveryChain } from "../../model/index.ts";
+import { isHttpLike, relatedServices, type FindEntry } from "../discovery-chain/index.ts";
+import {
+  CHAIN_KINDS,
+  chainEntries,
+  compileChain,
+  type ConfigEntries,
+  type ConfigEntryChange,
+} from "./entry-change.ts";
+
+type Exports = ConfigEntryOf<"exported-services">;
+
+const exportedNames = (entry: Exports | undefined): readonly string[] =>
+  (entry?.Services ?? [])
+    .filter(({ Consumers }) => Consumers?.some(({ Peer }) => Peer !== ""))
+    .map(({ Name }) => Name);
+
+/** Returns a function that reports whether a service is exported after the change. `*` exports those that have a chain. */
+export function exportTest(
+  { find }: ConfigEntries,
+  { name, next }: ConfigEntryChange,
+): (service: string) => boolean {
+  const names = new Set(exportedNames(find("exported-services", "default")));
+  // Consul takes the changed entry for one of a chain, whatever its kind.
+  const hasChain = (service: string): boolean =>
+    service === name
+      ? next !== undefined
+      : CHAIN_KINDS.some((kind) => find(kind, service)?.Name === service);
+  return (service) =>
+    (service !== "*" && names.has(service)) || (names.has("*") && hasChain(service));
+}
+
+/** Validates a change of `exported-services`. */
+export function* validateExports(
+  entries: ConfigEntries,
+  { next }: ConfigEntryChange,
+): Generator<void> {
+  const names = new Set(exportedNames(next as Exports | undefined));
+  if (names.delete("*")) for (const { Name } of chainEntries(entries)) names.add(Name);
+  for (const service of [...names].toSorted()) {
+    requireExportable(entries.find, service);
+    yield;
+  }
+}
+
+/** The requests of a peer must stay in this datacenter. */
+export function requireExportable(find: FindEntry, service: string): void {
+  for (const name of relatedServices(find, service)) {
+    const { Redirect, Failover } = find("service-resolver", name) ?? {};
+    const hasRemoteFailover = Object.values(Failover ?? {}).some(
+      ({ Datacenters, Targets }) =>
+        Datacenters?.length || Targets?.some(({ Datacenter }) => Datacenter !== ""),
+    );
+    const fault =
+      (Redirect?.Datacenter && "cross-datacenter resolver redirect") ||
+      (Redirect?.Peer && "cross-peer resolver redirect") ||
+      (hasRemoteFailover && "cross-datacenter failover");
+    if (fault) throw refused(`peer exported service "${service}" contains ${fault}`);
+  }
+}
+
+/** A peer knows the identities behind a TCP service, so that its chain must not get new ones. @param find the entries before the change */
+export function requireSameTargets(find: FindEntry, chain: DiscoveryChain): void {
+  const { ServiceName: service, Protocol } = chain;
+  if (isHttpLike(Protocol)) return;
+  const known = identitiesOf(compileBefore(find, service));
+  for (const [identity, id] of identitiesOf(chain)) {
+    if (known.has(identity)) continue;
+    throw refused(
+      `peer exported service "${service}" uses protocol="${Protocol}" and cannot introduce new discovery chain targets like "${id}"`,
+    );
+  }
+}
+
+function compileBefore(find: FindEntry, service: string): DiscoveryChain {
+  try {
+    return compileChain(find, service);
+  } catch (error) {
+    if (error instanceof LimitError) throw error;
+    throw refused(`error compiling current discovery chain for "${service}": ${messageOf(error)}`);
+  }
+}
+
+/** Returns the IDs of the targets that are not for failover, by their identities. */
+function identitiesOf({ Nodes, Targets }: DiscoveryChain): ReadonlyMap<string, string> {
+  const failovers = new Set(
+    Object.values(Nodes ?? {}).flatMap(({ Resolver }) => Resolver?.Failover?.Targets ?? []),
+  );
+  return new Map(
+    Object.values(Targets ?? {})
+      .filter(({ ID }) => !failovers.has(ID))
+      .map(({ ID, Service, Datacenter, Peer }) => [
+        JSON.stringify([Service, Datacenter, Peer]),
+        ID,
+      ]),
+  );
+}

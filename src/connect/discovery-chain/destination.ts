@@ -1,0 +1,68 @@
+/** Destinations of requests in a discovery chain, their IDs, and how resolvers change them. */
+import type { DiscoveryTarget, ServiceResolver } from "../../model/index.ts";
+
+export const DEFAULT_SCOPE = "default";
+
+/** Names instances of a service, in a datacenter or in a peer. */
+export type Destination = Pick<
+  DiscoveryTarget,
+  "Service" | "ServiceSubset" | "Namespace" | "Partition" | "Datacenter" | "Peer"
+>;
+
+const joinParts = (...parts: readonly string[]): string =>
+  parts.filter((part) => part !== "").join(".");
+
+/** Without a partition, it is the ID of Consul 1.8. */
+export const targetId = ({
+  Service,
+  ServiceSubset,
+  Namespace,
+  Partition,
+  Datacenter,
+  Peer,
+}: Destination): string =>
+  Peer === ""
+    ? joinParts(ServiceSubset, Service, Namespace, Partition, Datacenter)
+    : joinParts(Service, Namespace, Partition, "external", Peer);
+
+/** Returns the name that TLS connections request; "" for a peer, which sends its own. */
+export function sniOf(destination: Destination, trustDomain: string): string {
+  if (destination.Peer !== "") return "";
+  return ["", DEFAULT_SCOPE].includes(destination.Partition)
+    ? `${targetId({ ...destination, Partition: "" })}.internal.${trustDomain}`
+    : `${targetId(destination)}.internal-v1.${trustDomain}`;
+}
+
+/**
+ * Returns a destination with the fields of a redirect or failover. Another service has other subsets, and the peer is not inherited.
+ * @param datacenter that of the chain
+ */
+export function redirect(
+  from: Destination,
+  to: Partial<Destination>,
+  datacenter: string,
+): Destination {
+  const Service = to.Service || from.Service;
+  const Peer = to.Peer ?? "";
+  return {
+    Service,
+    ServiceSubset: to.ServiceSubset || (Service === from.Service ? from.ServiceSubset : ""),
+    Namespace: to.Namespace || (Peer === "" ? from.Namespace : DEFAULT_SCOPE),
+    Partition: to.Partition || from.Partition,
+    Datacenter: Peer === "" ? to.Datacenter || from.Datacenter || datacenter : "",
+    Peer,
+  };
+}
+
+/** Returns the same destination if the entry neither redirects it nor has a default subset. */
+export function nextDestination(
+  from: Destination,
+  entry: ServiceResolver | undefined,
+  datacenter: string,
+): Destination {
+  if (entry === undefined) return from;
+  const redirected = entry.Redirect === null ? from : redirect(from, entry.Redirect, datacenter);
+  if (targetId(redirected) !== targetId(from)) return redirected;
+  if (from.ServiceSubset !== "" || entry.DefaultSubset === "") return from;
+  return redirect(from, { ServiceSubset: entry.DefaultSubset }, datacenter);
+}

@@ -1,0 +1,14 @@
+/** Which config entries the servers of a cluster can store. */
+import { laterFieldOf, newestFieldOf } from "../connect/config-entries/index.ts";
+import type { ConfigEntry } from "../model/index.ts";
+import type { Gates } from "./feature-gates.ts";
+
+/** Returns why a server that runs Consul would stop at the entry, or drop a part of it; undefined if none would. */
+export function faultBesideConsul(gates: Gates, entry: ConfigEntry): string | undefined {
+  const old = gates.blockerOf("config entries of Consul 1.16");
+  const later = old === undefined ? undefined : laterFieldOf(entry);
+  if (later !== undefined) return `The server ${old} runs Consul 1.8, which does not know ${later}`;
+  const consul = gates.blockerOf("config entries after Consul 1.16");
+  const newest = consul === undefined ? undefined : newestFieldOf(entry);
+  return newest && `The server ${consul} runs a version of Consul that may not know ${newest}`;
+}

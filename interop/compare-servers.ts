@@ -27,7 +27,7 @@ export async function downloadSnapshot(
 }
 
 function recordsOf({ tables, chunks }: SnapshotContent): Records {
-  const { opaque, indexes, ...others } = tables;
+  const { opaque, indexes, imported: _, ...others } = tables;
   const rows = Object.entries({ ...others, ...opaque }).map(([name, table]) => [
     name,
     Object.fromEntries(

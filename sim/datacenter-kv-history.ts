@@ -105,7 +105,7 @@ function succeeded(result: ApplyResult): boolean {
   if (result.kind === "refused") return false;
   const { value } = result;
   if (typeof value !== "object" || value === null) return value !== false;
-  return ((value satisfies TxnResponse).Errors ?? []).length === 0;
+  return ((value as TxnResponse).Errors ?? []).length === 0;
 }
 
 /** Returns the value that a command writes. */

@@ -59,8 +59,11 @@ test.each([
   expect(() => AutoConfigRequest.decode(Buffer.from(hex, "hex"))).toThrow(/^protobuf: /);
 });
 
-test("skips unknown fields of all types", () => {
+test("keeps unknown fields of all types", () => {
   const unknown = ["7801", "790102030405060708", "7a0161", "7d01020304"].join("");
   const bytes = Buffer.from(`${unknown}12026e31${unknown}`, "hex");
-  expect(AutoConfigRequest.decode(bytes)).toEqual({ ...AutoConfigRequest.zero, Node: "n1" });
+  const decoded = AutoConfigRequest.decode(bytes);
+  expect(decoded).toMatchObject({ ...AutoConfigRequest.zero, Node: "n1" });
+  const encoded = Buffer.from(AutoConfigRequest.encode(decoded)).toString("hex");
+  expect(encoded).toBe(`12026e31${unknown}${unknown}`);
 });

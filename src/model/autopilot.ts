@@ -1,19 +1,21 @@
 /** Autopilot configuration and server health (Consul HTTP API, "Operator: Autopilot"). */
-import { bool, duration, int, struct, text, uint64, type Static } from "./schema.ts";
+import { bool, duration, int, stored, struct, text, uint64, type Static } from "./schema.ts";
 import { MILLISECOND, SECOND } from "./duration.ts";
 
-export const AutopilotConfig = struct("AutopilotConfiguration", {
-  CleanupDeadServers: bool(),
-  LastContactThreshold: duration({ output: "string" }),
-  MaxTrailingLogs: uint64(),
-  MinQuorum: uint64(),
-  ServerStabilizationTime: duration({ output: "string" }),
-  RedundancyZoneTag: text(),
-  DisableUpgradeMigration: bool(),
-  UpgradeVersionTag: text(),
-  CreateIndex: int(),
-  ModifyIndex: int(),
-});
+export const AutopilotConfig = stored(
+  struct("AutopilotConfiguration", {
+    CleanupDeadServers: bool(),
+    LastContactThreshold: duration({ output: "string" }),
+    MaxTrailingLogs: uint64(),
+    MinQuorum: uint64(),
+    ServerStabilizationTime: duration({ output: "string" }),
+    RedundancyZoneTag: text(),
+    DisableUpgradeMigration: bool(),
+    UpgradeVersionTag: text(),
+    CreateIndex: int(),
+    ModifyIndex: int(),
+  }),
+);
 export type AutopilotConfig = Static<typeof AutopilotConfig>;
 
 /** Body of log command 9. `CAS` requires that the current configuration has the ModifyIndex of `Config`. */

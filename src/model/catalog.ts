@@ -12,6 +12,7 @@ import {
   omitEmpty,
   orWhenNil,
   pointer,
+  stored,
   struct,
   text,
   type Static,
@@ -26,16 +27,25 @@ export const Locality = struct("Locality", { Region: text(), Zone: text() });
 /** Role of a service among AI workloads, with its settings. In Consul since version 2.0. Stored and returned without change. */
 export const ServiceAi = map(any(), { description: "Role among AI workloads, and its settings" });
 
-export const Node = struct("Node", {
-  ID: text({ description: "UUID of the node, or empty" }),
-  Node: text(),
-  Address: text(),
-  Datacenter: text(),
-  TaggedAddresses: map(text()),
-  Meta: map(text()),
-  Locality: extension(omitEmpty(pointer(Locality))),
-  ...raftIndex,
-});
+/** Marks a record that was imported from another cluster. */
+const imported = { PeerName: extension(text()) };
+
+export const Node = stored(
+  struct(
+    "Node",
+    {
+      ID: text({ description: "UUID of the node, or empty" }),
+      Node: text(),
+      Address: text(),
+      Datacenter: text(),
+      TaggedAddresses: map(text()),
+      Meta: map(text()),
+      Locality: extension(omitEmpty(pointer(Locality))),
+      ...raftIndex,
+    },
+    imported,
+  ),
+);
 export type Node = Static<typeof Node>;
 
 export const ServiceAddress = struct("ServiceAddress", { Address: text(), Port: int() });
@@ -71,7 +81,7 @@ const Upstream = struct(
     LocalBindSocketPath: newText("local_bind_socket_path"),
     LocalBindSocketMode: newText("local_bind_socket_mode"),
   },
-  { IngressHosts: list(text()) },
+  { IngressHosts: list(text()), CentrallyConfigured: extension(bool()) },
 );
 
 export const ExposePath = struct(
@@ -110,39 +120,47 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
 export type ConnectProxyConfig = Static<typeof ConnectProxyConfig>;
 export const ZERO_PROXY = zeroValue(ConnectProxyConfig);
 
+const PeeringServiceMeta = struct("PeeringServiceMeta", {
+  SNI: list(text()),
+  SpiffeID: list(text()),
+  Protocol: text(),
+});
+
 /** `SidecarService` is only passed on: agents register sidecars as separate services. */
 export const ServiceConnect = struct(
   "ServiceConnect",
   { Native: omitEmpty(bool()) },
-  { SidecarService: any() },
+  { SidecarService: any(), PeerMeta: extension(pointer(PeeringServiceMeta)) },
 );
 export type ServiceConnect = Static<typeof ServiceConnect>;
 
-export const NodeService = struct(
-  "NodeService",
-  {
-    Kind: omitEmpty(text()),
-    ID: text(),
-    Service: text(),
-    Tags: list(text()),
-    Address: text(),
-    TaggedAddresses: omitEmpty(map(ServiceAddress)),
-    Meta: map(text()),
-    Port: int(),
-    Ports: extension(omitEmpty(list(ServicePort))),
-    SocketPath: extension(
-      omitEmpty(text({ description: "Unix socket, instead of an address and port" })),
-    ),
-    Weights: orWhenNil(Weights, { Passing: 1, Warning: 1 }),
-    EnableTagOverride: bool(),
-    Locality: extension(omitEmpty(pointer(Locality))),
-    AI: extension(omitEmpty(ServiceAi)),
-    Proxy: ConnectProxyConfig,
-    Connect: ServiceConnect,
-    PeerName: extension(omitEmpty(text({ description: "Peer that the service comes from" }))),
-    ...raftIndex,
-  },
-  { LocallyRegisteredAsSidecar: bool() },
+export const NodeService = stored(
+  struct(
+    "NodeService",
+    {
+      Kind: omitEmpty(text()),
+      ID: text(),
+      Service: text(),
+      Tags: list(text()),
+      Address: text(),
+      TaggedAddresses: omitEmpty(map(ServiceAddress)),
+      Meta: map(text()),
+      Port: int(),
+      Ports: extension(omitEmpty(list(ServicePort))),
+      SocketPath: extension(
+        omitEmpty(text({ description: "Unix socket, instead of an address and port" })),
+      ),
+      Weights: orWhenNil(Weights, { Passing: 1, Warning: 1 }),
+      EnableTagOverride: bool(),
+      Locality: extension(omitEmpty(pointer(Locality))),
+      AI: extension(omitEmpty(ServiceAi)),
+      Proxy: ConnectProxyConfig,
+      Connect: ServiceConnect,
+      PeerName: extension(omitEmpty(text({ description: "Peer that the service comes from" }))),
+      ...raftIndex,
+    },
+    { LocallyRegisteredAsSidecar: bool() },
+  ),
 );
 export type NodeService = Static<typeof NodeService>;
 export const DEFAULT_SERVICE: NodeService = {
@@ -227,25 +245,33 @@ export function catalogCheckType(of: HealthCheckDefinition): string {
 
 export type CheckStatus = "passing" | "warning" | "critical";
 
-export const HealthCheck = struct("HealthCheck", {
-  Node: text(),
-  CheckID: text(),
-  Name: text(),
-  Status: text({ description: "passing, warning or critical" }),
-  Notes: text(),
-  Output: text(),
-  ServiceID: text({
-    description: "Empty: a check of the node, which applies to all its services",
-  }),
-  ServiceName: text(),
-  ServiceTags: list(text()),
-  Type: text(),
-  Interval: extension(text({ description: "Duration; empty if an agent does not run the check" })),
-  Timeout: extension(text()),
-  ExposedPort: extension(int({ description: "Port of a proxy that exposes the check" })),
-  Definition: HealthCheckDefinition,
-  ...raftIndex,
-});
+export const HealthCheck = stored(
+  struct(
+    "HealthCheck",
+    {
+      Node: text(),
+      CheckID: text(),
+      Name: text(),
+      Status: text({ description: "passing, warning or critical" }),
+      Notes: text(),
+      Output: text(),
+      ServiceID: text({
+        description: "Empty: a check of the node, which applies to all its services",
+      }),
+      ServiceName: text(),
+      ServiceTags: list(text()),
+      Type: text(),
+      Interval: extension(
+        text({ description: "Duration; empty if an agent does not run the check" }),
+      ),
+      Timeout: extension(text()),
+      ExposedPort: extension(int({ description: "Port of a proxy that exposes the check" })),
+      Definition: HealthCheckDefinition,
+      ...raftIndex,
+    },
+    imported,
+  ),
+);
 export type HealthCheck = Static<typeof HealthCheck>;
 export const ZERO_CHECK = zeroValue(HealthCheck);
 
@@ -279,22 +305,24 @@ export const NodeInfo = struct("NodeInfo", {
 export type NodeInfo = Static<typeof NodeInfo>;
 
 /** Body of `/v1/catalog/register` and of log command 0. */
-export const RegisterRequest = struct(
-  "RegisterRequest",
-  {
-    Datacenter: text(),
-    ID: text(),
-    Node: text(),
-    Address: text(),
-    TaggedAddresses: map(text()),
-    NodeMeta: map(text()),
-    Service: pointer(NodeService),
-    Check: pointer(HealthCheck),
-    Checks: list(HealthCheck),
-    Locality: extension(omitEmpty(pointer(Locality))),
-    SkipNodeUpdate: bool(),
-  },
-  { Token: text(), ...raftIndex },
+export const RegisterRequest = stored(
+  struct(
+    "RegisterRequest",
+    {
+      Datacenter: text(),
+      ID: text(),
+      Node: text(),
+      Address: text(),
+      TaggedAddresses: map(text()),
+      NodeMeta: map(text()),
+      Service: pointer(NodeService),
+      Check: pointer(HealthCheck),
+      Checks: list(HealthCheck),
+      Locality: extension(omitEmpty(pointer(Locality))),
+      SkipNodeUpdate: bool(),
+    },
+    { Token: text(), ...raftIndex, ...imported },
+  ),
 );
 export type RegisterRequest = Static<typeof RegisterRequest>;
 
@@ -302,7 +330,7 @@ export type RegisterRequest = Static<typeof RegisterRequest>;
 export const DeregisterRequest = struct(
   "DeregisterRequest",
   { Datacenter: text(), Node: text(), ServiceID: text(), CheckID: text() },
-  { Token: text() },
+  { Token: text(), ...imported },
 );
 export type DeregisterRequest = Static<typeof DeregisterRequest>;
 

@@ -5,10 +5,18 @@ import type { DeregisterRequest, RegisterRequest } from "./catalog.ts";
 import type { CoordinateBatch } from "./coordinate.ts";
 import type { OpaqueCommandType, OpaqueRecord } from "./opaque-record.ts";
 import { DirEntry, Session, type KvsOp } from "./kv.ts";
+import type {
+  PeeringKey,
+  PeeringWriteRequest,
+  ResourceRequest,
+  SecretsWriteRequest,
+  TrustBundleWriteRequest,
+} from "./peering.ts";
 import type { PreparedQueryRequest } from "./prepared-query.ts";
 import { int, list, struct, text, type Static } from "./schema.ts";
 import type { SystemMetadataRequest } from "./system-metadata.ts";
 import type { TxnRequest } from "./txn.ts";
+import type { ServiceVirtualIp } from "./virtual-ip.ts";
 
 export type Command =
   | Readonly<{ type: "Register"; body: RegisterRequest }>
@@ -21,6 +29,12 @@ export type Command =
   | Readonly<{ type: "PreparedQuery"; body: PreparedQueryRequest }>
   | Readonly<{ type: "Txn"; body: TxnRequest }>
   | Readonly<{ type: "SystemMetadata"; body: SystemMetadataRequest }>
+  | Readonly<{ type: "PeeringWrite"; body: PeeringWriteRequest }>
+  | Readonly<{ type: "PeeringDelete" | "PeeringTerminate" | "TrustBundleDelete"; body: PeeringKey }>
+  | Readonly<{ type: "TrustBundleWrite"; body: TrustBundleWriteRequest }>
+  | Readonly<{ type: "PeeringSecretsWrite"; body: SecretsWriteRequest }>
+  | Readonly<{ type: "Resource"; body: ResourceRequest }>
+  | Readonly<{ type: "UpdateVirtualIP"; body: ServiceVirtualIp }>
   | Readonly<{ type: "ExpireKeys"; body: ExpireKeysRequest }>
   | Readonly<{ type: OpaqueCommandType; body: OpaqueRecord }>;
 

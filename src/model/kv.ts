@@ -10,6 +10,7 @@ import {
   list,
   nullableTime,
   omitEmpty,
+  stored,
   struct,
   text,
   uint64,
@@ -18,19 +19,21 @@ import {
 import { zeroValue } from "./zero-value.ts";
 
 /** An entry of the KV store. `Key` represents arbitrary bytes (see key-text.ts). */
-export const DirEntry = struct(
-  "DirEntry",
-  {
-    LockIndex: int({ description: "Number of times the key was locked" }),
-    Key: text(),
-    Flags: uint64({ description: "64 bits for the client's own use" }),
-    Value: bytes(),
-    Session: omitEmpty(text({ description: "The session that holds the lock" })),
-    CreateIndex: int(),
-    ModifyIndex: int(),
-  },
-  // When the leader deletes the key, in milliseconds since 1970. Only keys with a TTL have it.
-  { ExpiresAt: extension(int()) },
+export const DirEntry = stored(
+  struct(
+    "DirEntry",
+    {
+      LockIndex: int({ description: "Number of times the key was locked" }),
+      Key: text(),
+      Flags: uint64({ description: "64 bits for the client's own use" }),
+      Value: bytes(),
+      Session: omitEmpty(text({ description: "The session that holds the lock" })),
+      CreateIndex: int(),
+      ModifyIndex: int(),
+    },
+    // When the leader deletes the key, in milliseconds since 1970. Only keys with a TTL have it.
+    { ExpiresAt: extension(int()) },
+  ),
 );
 export type DirEntry = Static<typeof DirEntry>;
 export const ZERO_KV_ENTRY = zeroValue(DirEntry);
@@ -109,21 +112,23 @@ export function searchKeys(keys: readonly string[], search: string): readonly st
 export const ServiceCheck = struct("ServiceCheck", { ID: text(), Namespace: text() });
 export type ServiceCheck = Static<typeof ServiceCheck>;
 
-export const Session = struct("Session", {
-  ID: text(),
-  Name: text(),
-  Node: text(),
-  LockDelay: duration(),
-  Behavior: text({
-    description: "release or delete: what happens to locked keys when the session ends",
+export const Session = stored(
+  struct("Session", {
+    ID: text(),
+    Name: text(),
+    Node: text(),
+    LockDelay: duration(),
+    Behavior: text({
+      description: "release or delete: what happens to locked keys when the session ends",
+    }),
+    TTL: text({ description: "Go duration, or empty for none" }),
+    NodeChecks: list(text()),
+    ServiceChecks: list(ServiceCheck),
+    Checks: omitEmpty(list(text())),
+    CreateIndex: int(),
+    ModifyIndex: int(),
   }),
-  TTL: text({ description: "Go duration, or empty for none" }),
-  NodeChecks: list(text()),
-  ServiceChecks: list(ServiceCheck),
-  Checks: omitEmpty(list(text())),
-  CreateIndex: int(),
-  ModifyIndex: int(),
-});
+);
 export type Session = Static<typeof Session>;
 export const ZERO_SESSION = zeroValue(Session);
 

@@ -50,3 +50,10 @@ export function requireLocalScope(fields: { readonly [F in ScopeField]?: string 
     throw new RollcallError("request/bad", `${text}: ${SCOPE_REASONS[SCOPES[field]]}`);
   }
 }
+
+/** Only the leader of a cluster with peerings imports records. @throws {RollcallError} `request/bad` for a record of a peer */
+export function requireLocalRecords(
+  records: readonly ({ readonly PeerName?: string } | null | undefined)[],
+): void {
+  for (const record of records) requireLocalScope({ PeerName: record?.PeerName ?? "" });
+}

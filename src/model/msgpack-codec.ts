@@ -45,9 +45,10 @@ export function msgpackCodec<T extends TSchema>(schema: T): Codec<Static<T>> {
   return lazyCodec(() => wireSchema(schema)) as Codec<Static<T>>;
 }
 
-function wireSchema(schema: FieldSchema): Schema {
+/** @param isStored the value is part of a record that keeps its unknown fields */
+function wireSchema(schema: FieldSchema, isStored = false): Schema {
   const kind = fieldKind(schema);
-  const plain = WIRE_SCHEMAS[kind](schema);
+  const plain = WIRE_SCHEMAS[kind](schema, isStored || schema["x-stored"] === true);
   const wire = schema["x-unknown"] === true ? collectingUnknownFields(plain) : plain;
   if (schema["x-nil"] !== undefined) return withNilValue(wire, schema["x-nil"]);
   const value = schema["x-nullable"] === true || kind === "bytes" ? nullable(wire) : wire;
@@ -57,27 +58,31 @@ function wireSchema(schema: FieldSchema): Schema {
 /** A compare-and-set can expect any 64-bit index. No record has one beyond the safe range, so all of these are equivalent. */
 const MODIFY_INDEX: Schema = { ...int64, saturates: true };
 
-const WIRE_SCHEMAS: Readonly<Record<FieldKind, (schema: FieldSchema) => Schema>> = {
+const WIRE_SCHEMAS: Readonly<
+  Record<FieldKind, (schema: FieldSchema, isStored: boolean) => Schema>
+> = {
   any: () => any,
   bool: () => bool,
   bytes: () => bytes,
   duration: () => wireDuration,
   float: (schema) => (schema["x-bits"] === 32 ? float32 : float64),
   int: () => int64,
-  list: ({ items = {} }) => list(wireSchema(items)),
-  map: (schema) => map(wireSchema(valuesOf(schema))),
-  struct: ({ properties = {}, "x-wire-only": wireOnly = {} }) =>
-    struct(
+  list: ({ items = {} }, isStored) => list(wireSchema(items, isStored)),
+  map: (schema, isStored) => map(wireSchema(valuesOf(schema), isStored)),
+  struct: ({ properties = {}, "x-wire-only": wireOnly = {} }, isStored) => ({
+    keepsUnknown: isStored,
+    ...struct(
       Object.fromEntries([
         ...Object.entries(properties).map(
           ([name, field]) =>
-            [name, name === "ModifyIndex" ? MODIFY_INDEX : wireSchema(field)] as const,
+            [name, name === "ModifyIndex" ? MODIFY_INDEX : wireSchema(field, isStored)] as const,
         ),
         ...Object.entries(wireOnly).map(
-          ([name, field]) => [name, sparse(wireSchema(field))] as const,
+          ([name, field]) => [name, sparse(wireSchema(field, isStored))] as const,
         ),
       ]),
     ),
+  }),
   text: () => wireText,
   time: () => wireTime,
   uint64: () => wideUint64,

@@ -1,5 +1,16 @@
 /** Prepared queries (Consul HTTP API, "Prepared Queries"). */
-import { bool, extension, int, list, map, omitEmpty, struct, text, type Static } from "./schema.ts";
+import {
+  bool,
+  extension,
+  int,
+  list,
+  map,
+  omitEmpty,
+  stored,
+  struct,
+  text,
+  type Static,
+} from "./schema.ts";
 import { zeroValue } from "./zero-value.ts";
 
 const QueryTemplateOptions = struct("QueryTemplateOptions", {
@@ -42,17 +53,19 @@ export const QueryDnsOptions = struct("QueryDNSOptions", {
   TTL: text({ description: "Go duration; empty: the TTL of the service" }),
 });
 
-export const PreparedQuery = struct("PreparedQuery", {
-  ID: text(),
-  Name: text(),
-  Session: text({ description: "The query is deleted when this session ends" }),
-  Token: text(),
-  Template: QueryTemplateOptions,
-  Service: ServiceQuery,
-  DNS: QueryDnsOptions,
-  CreateIndex: int(),
-  ModifyIndex: int(),
-});
+export const PreparedQuery = stored(
+  struct("PreparedQuery", {
+    ID: text(),
+    Name: text(),
+    Session: text({ description: "The query is deleted when this session ends" }),
+    Token: text(),
+    Template: QueryTemplateOptions,
+    Service: ServiceQuery,
+    DNS: QueryDnsOptions,
+    CreateIndex: int(),
+    ModifyIndex: int(),
+  }),
+);
 export type PreparedQuery = Static<typeof PreparedQuery>;
 
 /** Body of log command 7. "delete" has only the ID. */

@@ -4,7 +4,7 @@
  *     | tag: varint = field number << 3 | wire type | value                                              |
  *     | wire type 0: varint | 1: 8 bytes | 2: length as a varint, and as many bytes | 5: 4 bytes          |
  *
- * Fields with a zero value are omitted, and unknown fields are skipped.
+ * Fields with a zero value are omitted, and unknown fields are kept and written back.
  */
 import { malformed } from "../msgpack/index.ts";
 import { formatTime, parseTime } from "./time.ts";
@@ -44,6 +44,12 @@ export interface MessageType<T> {
   fromJson(json: unknown): T;
 }
 
+/** A symbol, so that copies of a message keep its unknown fields, and comparisons skip them. */
+const UNKNOWN = Symbol("unknown fields");
+interface Kept {
+  readonly [UNKNOWN]?: readonly Uint8Array[];
+}
+
 export function messageType<F extends Fields>(fields: F): MessageType<MessageOf<F>> {
   const entries = Object.entries(fields);
   const byNumber = new Map(entries.map(([name, field]) => [field.number, { name, field }]));
@@ -58,16 +64,18 @@ export function messageType<F extends Fields>(fields: F): MessageType<MessageOf<
       for (const [name, field] of entries) {
         for (const value of field.encode(message[name])) writeField(bytes, field.number, value);
       }
-      return Uint8Array.from(bytes);
+      return Buffer.concat([Uint8Array.from(bytes), ...((message as Kept)[UNKNOWN] ?? [])]);
     },
     decode: (bytes) => {
       const message: Values = { ...zero };
-      for (const { number, value } of fieldsIn(bytes)) {
+      const unknown: Uint8Array[] = [];
+      for (const { number, value, encoded } of fieldsIn(bytes)) {
         const found = byNumber.get(number);
-        if (found === undefined) continue;
-        message[found.name] = found.field.decode(value, message[found.name]);
+        if (found === undefined) unknown.push(encoded);
+        else message[found.name] = found.field.decode(value, message[found.name]);
       }
-      return message as MessageOf<F>;
+      if (unknown.length === 0) return message as MessageOf<F>;
+      return { ...(message as MessageOf<F>), [UNKNOWN]: [Buffer.concat(unknown)] };
     },
     toJson: (message) => convert((name, field) => field.toJson(message[name])),
     fromJson: (json) => {
@@ -177,14 +185,15 @@ function writeField(into: number[], number: number, value: WireValue): void {
   for (const byte of value) into.push(byte);
 }
 
-/** @param value not negative */
 function writeVarint(into: number[], value: number): void {
-  let rest = value;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into.push((rest % 0x80) + 0x80);
-  into.push(rest);
+  let rest = BigInt.asUintN(64, BigInt(value));
+  for (; rest >= 0x80; rest >>= 7n) into.push(Number(rest & 0x7fn) + 0x80);
+  into.push(Number(rest));
 }
 
-function* fieldsIn(bytes: Uint8Array): Iterable<{ readonly number: number; value: WireValue }> {
+function* fieldsIn(
+  bytes: Uint8Array,
+): Iterable<Readonly<{ number: number; value: WireValue; encoded: Uint8Array }>> {
   let at = 0;
   const readVarint = (): number => {
     let value = 0n;
@@ -202,6 +211,7 @@ function* fieldsIn(bytes: Uint8Array): Iterable<{ readonly number: number; value
     return bytes.subarray(at - length, at);
   };
   while (at < bytes.length) {
+    const start = at;
     const tag = readVarint();
     const wireType = tag % 8;
     const length = wireType === BYTES ? readVarint() : FIXED_BYTES[wireType];
@@ -209,6 +219,6 @@ function* fieldsIn(bytes: Uint8Array): Iterable<{ readonly number: number; value
       throw malformed(`protobuf: unknown wire type ${wireType}`);
     }
     const value = length === undefined ? readVarint() : readBytes(length);
-    yield { number: Math.floor(tag / 8), value };
+    yield { number: Math.floor(tag / 8), value, encoded: bytes.subarray(start, at) };
   }
 }

@@ -1,4 +1,6 @@
 /** Compares records of the catalog with those that other servers have stored. */
+import type { HealthCheck, Node, NodeService } from "./catalog.ts";
+import { foldCase } from "./fold-case.ts";
 import { zeroFactory } from "./zero-value.ts";
 import { fieldKind, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 
@@ -7,6 +9,21 @@ const INDEX_FIELDS = new Set(["CreateIndex", "ModifyIndex"]);
 /** Ignores the Raft indexes. Values must not have cycles. */
 export function sameRecord(a: object, b: object): boolean {
   return sameFields(a, b, INDEX_FIELDS);
+}
+
+/** Returns whether the catalog takes a write of the node for no change. Like Consul, it ignores the locality and the case of the name. */
+export const isSameNode = (known: Node, node: Node): boolean =>
+  foldCase(known.Node) === foldCase(node.Node) &&
+  sameRecord(known, { ...node, Node: known.Node, Locality: known.Locality });
+
+/** Like `isSameNode`. Consul stores a new socket path or locality only with another change. */
+export const isSameService = (known: NodeService, service: NodeService): boolean =>
+  sameRecord(known, { ...service, SocketPath: known.SocketPath, Locality: known.Locality });
+
+/** Like `isSameNode`, for two checks of one node. Consul stores a new type, interval, timeout or exposed port only with another change. */
+export function isSameCheck(known: HealthCheck, check: HealthCheck): boolean {
+  const { Node, Type, Interval, Timeout, ExposedPort } = known;
+  return sameRecord(known, { ...check, Node, Type, Interval, Timeout, ExposedPort });
 }
 
 /**

@@ -43,6 +43,8 @@ export interface FieldSchema extends TSchema {
   "x-extra"?: boolean;
   /** See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
+  /** See `stored`. */
+  "x-stored"?: boolean;
   /** The value of the struct if a message has nil. */
   "x-nil"?: object;
   /** The field exists only in versions of Consul after 1.16. */
@@ -193,6 +195,10 @@ export const omitEmpty = <T extends TSchema>(field: T): T =>
 export function extension<T extends TSchema>(field: T): T {
   return { ...(field as object), "x-extra": true } as unknown as T;
 }
+
+/** Marks a record of the state store. It keeps the fields of later Consul versions, also in the structs in it, and encodes them again. */
+export const stored = <T extends TSchema>(record: T): T =>
+  ({ ...(record as object), "x-stored": true }) as unknown as T;
 
 /** Accepts other names of a field in JSON input, such as snake_case. */
 export const alias = <T extends TSchema>(field: T, ...names: readonly string[]): T =>

@@ -1,16 +1,14 @@
 /** Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent Proxy"). */
 import type { ConnectProxyConfig, NodeService } from "./catalog.ts";
-import { foldCase } from "./fold-case.ts";
 
-/** The tagged address of a service's virtual IP. The leader adds it to each instance in the mesh. */
+/** The tagged address of a service's virtual IP. The state store adds it to each instance in the mesh. */
 export const VIRTUAL_IP_TAG = "consul-virtual";
 
 export const virtualIpOf = ({ TaggedAddresses }: NodeService): string | undefined =>
   TaggedAddresses?.[VIRTUAL_IP_TAG]?.Address;
 
 /** Returns the tagged address in which a terminating gateway has the virtual IP of a service. */
-export const gatewayVirtualIpTag = (service: string): string =>
-  `${VIRTUAL_IP_TAG}:${foldCase(service)}`;
+export const gatewayVirtualIpTag = (service: string): string => `${VIRTUAL_IP_TAG}:${service}`;
 
 export const isGatewayVirtualIpTag = (tag: string): boolean => tag.startsWith(`${VIRTUAL_IP_TAG}:`);
 

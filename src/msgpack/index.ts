@@ -20,3 +20,4 @@ export {
   mapFromEntries,
   setEntry,
 } from "./colliding-keys.ts";
+export { KEPT_FIELDS, keptFieldsOf } from "./kept-fields.ts";

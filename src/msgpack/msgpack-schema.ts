@@ -35,6 +35,8 @@ type Read = (from: MsgpackReader) => unknown;
 export interface Struct<F extends Fields = Fields> {
   readonly kind: "struct";
   readonly fields: F;
+  /** Decoded values keep the unknown fields that are not zero, and they are encoded again. */
+  readonly keepsUnknown?: boolean;
 }
 export type Fields = Readonly<Record<string, Schema>>;
 

@@ -1,4 +1,5 @@
 /** The codec of a struct: a map from the names of its fields to their values, sorted by name. */
+import { isZeroAt, joinKeptFields, KEPT_FIELDS, type KeptFields } from "./kept-fields.ts";
 import type { MsgpackReader } from "./msgpack-reader.ts";
 import type { Schema, Struct } from "./msgpack-schema.ts";
 import { MsgpackWriter, WORDS_MAX_BYTES } from "./msgpack-writer.ts";
@@ -25,7 +26,7 @@ type Values = Record<string, unknown>;
 
 /** The codec does not decode nil. */
 export function structCodec(
-  { fields }: Struct,
+  { fields, keepsUnknown = false }: Struct,
   compile: (schema: Schema) => ValueCodec<unknown>,
 ): ValueCodec<Readonly<Values>> {
   const declared = Object.entries(fields).map(([name, schema]): Field => {
@@ -76,16 +77,23 @@ export function structCodec(
   };
   const readFields = (from: MsgpackReader, count: number, values: Values): Values => {
     let expected = 0;
+    let kept: Uint8Array[] | undefined;
     for (let left = count; left > 0; left -= 1) {
+      const keyAt = from.offset;
       const at = readKey(from, expected);
       const field = sorted[at];
       if (field === undefined) {
+        const valueAt = from.offset;
         from.skip();
+        if (keepsUnknown && !isZeroAt(from.bytes, valueAt)) {
+          (kept ??= []).push(from.bytes.subarray(keyAt, from.offset));
+        }
         continue;
       }
       readField(field, from, values);
       expected = at + 1;
     }
+    if (kept !== undefined) values[KEPT_FIELDS] = joinKeptFields(kept);
     return values;
   };
   const readList = (from: MsgpackReader): Values => {
@@ -102,13 +110,15 @@ export function structCodec(
     const hasOptional = optional.some(({ name }) => values[name] !== undefined);
     const present = hasOptional ? sorted : required;
     const written = mayOmit ? present.filter((field) => !isOmitted(field, values)) : present;
-    into.mapHeader(written.length);
+    const kept = values[KEPT_FIELDS] as KeptFields | undefined;
+    into.mapHeader(written.length + (kept?.count ?? 0));
     for (const { name, key, codec, isSparse } of written) {
       into.bytes(key);
       const value = values[name];
       // Only sparse fields may be missing.
       codec.write(into, isSparse && value === undefined ? codec.zero : value);
     }
+    if (kept !== undefined) into.bytes(kept.encoded);
   };
   const read = (from: MsgpackReader): Values =>
     from.isList()
@@ -120,7 +130,7 @@ export function structCodec(
     read: specialize<MsgpackReader, void, Values>(read, () =>
       generateRead(declared, sorted, readParts),
     ),
-    write: specialize(write, () => generateWrite(sorted)),
+    write: specialize(write, () => generateWrite(sorted, keepsUnknown ? write : undefined)),
   };
 }
 
@@ -188,7 +198,8 @@ function generateRead(
   return { source, bindings: { ...bindingsOf(sorted), ...parts } };
 }
 
-function generateWrite(sorted: readonly Field[]): GeneratedCode {
+/** @param writeKept writes a value with unknown fields */
+function generateWrite(sorted: readonly Field[], writeKept: unknown): GeneratedCode {
   const valueOf = ({ name }: Field): string => `values[${JSON.stringify(name)}]`;
   const optional = sorted.filter(({ isOptional }) => isOptional);
   const conditions = sorted.map(({ isOptional, isOmittedIfZero }, at) => {
@@ -206,12 +217,13 @@ function generateWrite(sorted: readonly Field[]): GeneratedCode {
     return `if (has${at}) { const value = ${given}; ${shortcut} ${write} }`;
   });
   const source = `(into, values) => {
+    ${writeKept === undefined ? "" : `if (values.${KEPT_FIELDS} !== undefined) return writeKept(into, values);`}
     const hasOptional = false ${optional.map((field) => `|| ${valueOf(field)} !== undefined`).join(" ")};
     ${conditions.map((condition, at) => `const has${at} = ${condition};`).join("\n")}
     into.mapHeader(0 ${sorted.map((_, at) => `+ (has${at} ? 1 : 0)`).join(" ")});
     ${writes.join("\n")}
   }`;
-  return { source, bindings: { ...bindingsOf(sorted), isOmitted } };
+  return { source, bindings: { ...bindingsOf(sorted), isOmitted, writeKept } };
 }
 
 function generateConstantWrite(bytes: ArrayLike<number>): string {

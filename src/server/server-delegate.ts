@@ -131,7 +131,6 @@ export function createDelegate(
     coordinates,
     lockDelayMs,
     gates: base.gates,
-    hasVirtualIps: config.http.apiCompatibility === "current",
     defaultIntentionPolicy: config.defaultIntentionPolicy,
     lockFences: base.lockFences,
     lockQueues,

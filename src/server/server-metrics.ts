@@ -137,6 +137,14 @@ const FSM_METRICS: {
   ConnectCALeaf: ["fsm.ca.leaf"],
   ConfigEntry: ["fsm.config_entry"],
   SystemMetadata: ["fsm.system_metadata"],
+  PeeringWrite: ["fsm.peering", "write"],
+  PeeringDelete: ["fsm.peering", "delete"],
+  PeeringTerminate: ["fsm.peering", "terminate"],
+  PeeringSecretsWrite: ["fsm.peering_secrets", "write"],
+  TrustBundleWrite: ["fsm.peering_trust_bundle", "write"],
+  TrustBundleDelete: ["fsm.peering_trust_bundle", "delete"],
+  Resource: ["fsm.resource"],
+  UpdateVirtualIP: ["fsm.virtual_ip"],
   FederationState: ["fsm.federation_state"],
 };
 const NO_LABELS: Labels = [];

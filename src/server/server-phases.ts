@@ -14,6 +14,7 @@ import type { CaContext } from "./endpoints/index.ts";
 import { createInitialAcls } from "./leader/initial-acls.ts";
 import { LeaderLoop } from "./leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines } from "./leader/leader-routines.ts";
+import { enableVirtualIps } from "./leader/virtual-ips.ts";
 import { startRaftConsensus, type RaftConsensus } from "./raft-consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 import { listenRpc, type RpcPort } from "./rpc-port.ts";
@@ -237,7 +238,10 @@ export function createLeaderLoop(
         if (!acl.enabled || datacenter !== primaryDatacenter) return;
         await createInitialAcls({ platform, logger, store, config: acl, apply });
       },
-      bootstrapConfigEntries: () => bootstrapConfigEntries(base, writes),
+      bootstrapMesh: async () => {
+        if (ca !== undefined) await enableVirtualIps({ ...base, apply });
+        await bootstrapConfigEntries(base, writes);
+      },
       apply,
       onElected: () => pool.announceLeader(),
       startRoutines: async (termScope) => {

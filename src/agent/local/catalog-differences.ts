@@ -11,7 +11,9 @@ import {
   HealthCheck,
   Node,
   NodeService,
-  sameRecord,
+  isSameCheck,
+  isSameNode,
+  isSameService,
   isGatewayVirtualIpTag,
   VIRTUAL_IP_TAG,
   withStoredExtensions,
@@ -161,12 +163,12 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
     Meta: info.meta,
     Locality: info.locality,
   };
-  return sameRecord(withStoredExtensions(Node, expected, remote), remote);
+  return isSameNode(remote, withStoredExtensions(Node, expected, remote));
 }
 
 /** Missing tags can be null or [], in a definition and, with servers of Consul 1.8, also in the catalog. */
 export function sameService(remote: NodeService, service: NodeService): boolean {
-  // The leader adds the virtual IPs.
+  // The state store adds the virtual IPs.
   const virtual = Object.entries(remote.TaggedAddresses ?? {}).filter(
     ([tag]) => tag === VIRTUAL_IP_TAG || isGatewayVirtualIpTag(tag),
   );
@@ -176,7 +178,7 @@ export function sameService(remote: NodeService, service: NodeService): boolean 
       : { ...service.TaggedAddresses, ...Object.fromEntries(virtual) };
   const expected = { ...service, TaggedAddresses, Tags: service.Tags ?? [] };
   const stored = { ...remote, Tags: remote.Tags ?? [] };
-  return sameRecord(withStoredExtensions(NodeService, expected, remote), stored);
+  return isSameService(stored, withStoredExtensions(NodeService, expected, remote));
 }
 
 /** Ignores the output if its write is deferred. */
@@ -184,5 +186,5 @@ function sameCheck(remote: HealthCheck, { check, isOutputDeferred }: CheckEntry)
   const Output = isOutputDeferred ? remote.Output : check.Output;
   const expected = { ...ZERO_CHECK, ...check, ServiceTags: check.ServiceTags ?? [], Output };
   const stored = { ...remote, ServiceTags: remote.ServiceTags ?? [] };
-  return sameRecord(withStoredExtensions(HealthCheck, expected, remote), stored);
+  return isSameCheck(stored, withStoredExtensions(HealthCheck, expected, remote));
 }

@@ -13,7 +13,7 @@ import {
   NodeServices,
   pointer,
   RegisterRequest,
-  requireLocalScope,
+  requireLocalRecords,
   ServiceNode,
   struct,
   text,
@@ -131,7 +131,7 @@ export const CATALOG = {
     args: {
       ...requestArgs(RegisterRequest),
       fromWire: (wire: RegisterRequest) => {
-        requireLocalScope({ PeerName: wire.Service?.PeerName ?? "" });
+        requireLocalRecords([wire, wire.Service, wire.Check, ...(wire.Checks ?? [])]);
         return wire;
       },
     },
@@ -139,7 +139,13 @@ export const CATALOG = {
   }),
   "Catalog.Deregister": method<DeregisterRequest, void>({
     routing: "leader",
-    args: requestArgs(DeregisterRequest),
+    args: {
+      ...requestArgs(DeregisterRequest),
+      fromWire: (wire: DeregisterRequest) => {
+        requireLocalRecords([wire]);
+        return wire;
+      },
+    },
     reply: NO_REPLY,
   }),
   "Catalog.ListDatacenters": method<{ readonly Datacenter?: string }, readonly string[]>({

@@ -2,7 +2,7 @@
 import {
   list,
   msgpackCodec,
-  requireLocalScope,
+  requireLocalRecords,
   TxnError,
   TxnOp,
   TxnRequest,
@@ -25,10 +25,10 @@ export interface Transaction {
   readonly Ops: readonly TxnOp[];
 }
 
-/** @throws {RollcallError} `request/bad` for a service of a peer */
+/** @throws {RollcallError} `request/bad` for a record of a peer */
 function localOps(ops: TxnRequest["Ops"]): readonly TxnOp[] {
-  for (const { Service } of ops ?? []) {
-    if (Service !== null) requireLocalScope({ PeerName: Service.Service.PeerName });
+  for (const { Node, Service, Check } of ops ?? []) {
+    requireLocalRecords([Node?.Node, Service?.Service, Check?.Check]);
   }
   return ops ?? [];
 }

@@ -20,7 +20,6 @@ import { aclUnderTest } from "../access/testkit.ts";
 import { pemOf } from "../login/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
-import { withVirtualIp } from "./virtual-ip.ts";
 
 const LONG = "x".repeat(1025);
 const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
@@ -199,21 +198,6 @@ test("refuses a session with thousands of checks", async () => {
   await expect(
     delegate.call("Session.Apply", { Datacenter: "dc1", Op: "create", Session }),
   ).rejects.toThrow("at most 32 checks");
-});
-
-test("computes the addresses of a gateway's services once for all instances in a transaction", async () => {
-  const { delegate, store } = endpointsUnderTest(1);
-  const Services = Array.from({ length: 16_000 }, (_, at) => ({ Name: `s${at}` }));
-  const Entry = decodeConfigEntry(
-    JSON.stringify({ Kind: "terminating-gateway", Name: "g", Services }),
-  );
-  await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
-  const gateway = { ...DEFAULT_SERVICE, Kind: "terminating-gateway", Service: "g" } as const;
-  const [first, second] = ["a", "b"].map(
-    (ID) => withVirtualIp(store, { ...gateway, ID }).TaggedAddresses?.["consul-virtual:s0"],
-  );
-  expect(first?.Address).toMatch(/^2[45]\d\./);
-  expect(second).toBe(first);
 });
 
 // Comparing each segment with each other one took a minute.

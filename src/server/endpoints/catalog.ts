@@ -45,7 +45,6 @@ import {
   type NodeSet,
 } from "./list-options.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler, type Query } from "./blocking-query.ts";
-import { withVirtualIp } from "./virtual-ip.ts";
 
 const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
@@ -83,10 +82,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         Address: request.Address,
         TaggedAddresses: request.TaggedAddresses,
         NodeMeta: request.NodeMeta,
-        Service:
-          service !== null && context.hasVirtualIps
-            ? withVirtualIp(context.store, service)
-            : service,
+        Service: service,
         Check: null,
         Checks,
         Locality: request.Locality,

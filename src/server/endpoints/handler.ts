@@ -68,8 +68,6 @@ export interface EndpointContext {
   /** The last versions of a key, latest first; undefined if none are kept. */
   readonly keyVersions: (key: string) => readonly KeyVersion[] | undefined;
   readonly gates: Gates;
-  /** Whether services of the mesh get virtual IPs. Consul 1.8 has none. */
-  readonly hasVirtualIps: boolean;
   /** "": the default policy of ACLs applies. */
   readonly defaultIntentionPolicy: "" | "allow" | "deny";
   readonly lockFences: Pick<LockFences, "isCurrent">;

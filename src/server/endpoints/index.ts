@@ -15,4 +15,3 @@ export { valueOf } from "./handler.ts";
 export { localDelegate } from "./local-delegate.ts";
 export { LockFences, type AcceptsFence } from "./lock-fences.ts";
 export { LockQueues } from "./lock-queues.ts";
-export { missingVirtualIps, outdatedGatewayIps } from "./virtual-ip.ts";

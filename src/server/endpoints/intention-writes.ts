@@ -22,6 +22,9 @@ export async function applyIntentions(
   if (change.removed.length > REMOVED_MAX)
     throw refused(`The write removes more than ${REMOVED_MAX} intentions. Delete them one by one`);
   const result = valueOf(await context.apply(intentionsCommand(change)));
-  const [error] = typeof result === "object" && result !== null ? (result.Errors ?? []) : [];
+  const [error] =
+    typeof result === "object" && result !== null && "Errors" in result
+      ? (result.Errors ?? [])
+      : [];
   if (error !== undefined) throw refused(error.What);
 }

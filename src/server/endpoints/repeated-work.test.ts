@@ -13,7 +13,6 @@ import { zeroValue } from "../../model/zero-value.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
-import { withVirtualIp } from "./virtual-ip.ts";
 
 const CPU_MAX_SECONDS = 2;
 const listOf = <T>(length: number, create: (at: number) => T): T[] =>
@@ -67,22 +66,6 @@ test("indexes thousands of addresses of an instance with long names", () => {
   }
   expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
   expect(store.view().instancesAt("a7")).toHaveLength(2);
-});
-
-test("assigns virtual IPs beside a gateway with thousands of addresses", () => {
-  const { apply, store } = endpointsUnderTest();
-  const Connect = { ...DEFAULT_SERVICE.Connect, Native: true };
-  const assign = (at: number) =>
-    withVirtualIp(store, { ...DEFAULT_SERVICE, Service: `s${at}`, Connect }).TaggedAddresses?.[
-      "consul-virtual"
-    ];
-  const assigned = listOf(500, assign);
-  const TaggedAddresses = mapOf(60_000, (at) => assigned[at] ?? { Address: "a", Port: 1 });
-  const service = { Kind: "terminating-gateway", ID: "g", Service: "g", TaggedAddresses } as const;
-  apply({ type: "Register", body: registration("n", { service }) });
-  const cpuSeconds = startCpuTimer();
-  expect(listOf(500, assign)).toEqual(assigned);
-  expect(cpuSeconds()).toBeLessThan(CPU_MAX_SECONDS);
 });
 
 test("compares the metadata of a node once for all its checks", async () => {

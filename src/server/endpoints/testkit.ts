@@ -111,7 +111,6 @@ export function endpointsUnderTest(
       isOpen: () => others.consulServer === undefined,
       blockerOf: () => others.consulServer,
     },
-    hasVirtualIps: true,
     defaultIntentionPolicy: "",
     lockFences,
     lockQueues: new LockQueues({ clock: platform.clock, store, lockDelayMs }),

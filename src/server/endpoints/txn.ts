@@ -28,7 +28,6 @@ import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
-import { withVirtualIp } from "./virtual-ip.ts";
 
 /** More than agents accept from their clients. Each takes the leader several microseconds. */
 const OPS_MAX = 1000;
@@ -71,12 +70,11 @@ export const txnHandlers: Handlers<"Txn"> = {
       applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op.Service] : [])),
       applied.flatMap(({ Check: op }) => (isUpsert(op) ? [op.Check] : [])),
     );
-    const assigned = applied.map((op) => withAssignedAddress(context, op));
     const exists = expectedKeys(context.store.view(), applied);
     for (let attempt = 1; ; attempt += 1) {
-      const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(assigned, exists) };
+      const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
       const value = valueOf(await context.apply({ type: "Txn", body }));
-      if (typeof value !== "object" || value === null) {
+      if (typeof value !== "object" || value === null || !("Errors" in value)) {
         throw new Error("the result of a transaction is not a response");
       }
       const isUnexpected = ({ OpIndex }: TxnError): boolean =>
@@ -370,11 +368,6 @@ function withDefaults(op: TxnOp): TxnOp {
 
 const isUpsert = <Op extends { readonly Verb: string }>(op: Op | null): op is Op =>
   op?.Verb === "set" || op?.Verb === "cas";
-
-function withAssignedAddress({ hasVirtualIps, store }: EndpointContext, op: TxnOp): TxnOp {
-  if (!hasVirtualIps || !isUpsert(op.Service)) return op;
-  return { ...op, Service: { ...op.Service, Service: withVirtualIp(store, op.Service.Service) } };
-}
 
 /** Each change of the case in a node's name rewrites all its services and checks. */
 const RESPELLINGS_MAX = 2;

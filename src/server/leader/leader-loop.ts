@@ -35,7 +35,8 @@ export interface LeaderLoopOptions {
   readonly initialAutopilot: AutopilotConfig;
   /** Writes the ACL records that are missing, if access control is enabled. */
   readonly createInitialAcls: () => Promise<void>;
-  readonly bootstrapConfigEntries: () => Promise<void>;
+  /** Enables virtual IPs, and creates the missing entries of `config_entries.bootstrap`. */
+  readonly bootstrapMesh: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
   readonly onElected: () => void;
   /** Starts the leader routines; they end with the scope. */
@@ -203,7 +204,7 @@ export class LeaderLoop implements AsyncDisposable {
         body: { Datacenter, Config: initialAutopilot, CAS: false },
       });
     }
-    await this.#options.bootstrapConfigEntries();
+    await this.#options.bootstrapMesh();
     if (this.#leadership !== leadership) return;
     leadership.isReady = true;
     this.#tombstones.setLeader(true);

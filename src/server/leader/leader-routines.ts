@@ -3,7 +3,6 @@
  * replication, replicates ACLs from the primary datacenter, maintains ACL tokens and the mesh's certificate authority.
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
-import { messageOf } from "../../errors/index.ts";
 import {
   DEFAULT_AUTOPILOT,
   MILLISECOND,
@@ -19,14 +18,14 @@ import type { DisposableScope, Logger, Meter, Platform } from "../../platform/in
 import type { Delegate, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import { AclReplicator, replicationStatus } from "./acl-replicator.ts";
-import { missingVirtualIps, type CaContext } from "../endpoints/index.ts";
+import type { CaContext } from "../endpoints/index.ts";
 import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { toReplicationCommand, KvReplicator } from "./kv-replicator.ts";
-import { maintainGatewayIps } from "./maintain-gateway-ips.ts";
+import { maintainVirtualIps } from "./virtual-ips.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
@@ -94,24 +93,9 @@ export class LeaderRoutines {
     if (ca !== undefined) {
       scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));
     }
-    if (config.http.apiCompatibility === "current") {
-      void this.#addVirtualIps();
-      scope.use(maintainGatewayIps({ clock, logger, store, datacenter, apply }));
-    }
+    if (ca !== undefined) scope.use(maintainVirtualIps({ ...this.#options, clock }));
     this.#replicators = this.#newReplicators().map((replicator) => scope.use(replicator));
     scope.defer(() => (this.#replicators = []));
-  }
-
-  /** Agents do not register an unchanged instance again, so it would never get its address. Ends when the leadership does. */
-  async #addVirtualIps(): Promise<void> {
-    const { store, config, apply, logger } = this.#options;
-    try {
-      for (const command of missingVirtualIps(store, config.datacenter)) await apply(command);
-    } catch (error) {
-      logger.warn("Cannot add virtual IPs to services; the next leader continues", {
-        error: messageOf(error),
-      });
-    }
   }
 
   #startAclRoutines(scope: DisposableScope): void {

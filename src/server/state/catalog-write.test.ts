@@ -55,12 +55,14 @@ test("names of nodes and IDs of services ignore case", () => {
   expect(store.view().instances("WEB")).toHaveLength(1);
 });
 
-test("a changed spelling of a node's name applies to all of its records", () => {
+test("a changed spelling of a node's name applies to all of its records, with another change", () => {
   const checks = [{ CheckID: "alive", Status: "passing" as const }];
   const store = storeWith(
     registration("Web1", { service: { ID: "w", Service: "web" }, checks }),
-    registration("web1"),
+    registration("WEB1"),
   );
+  expect(store.view().node("web1")).toMatchObject({ Node: "Web1", ModifyIndex: 1 });
+  store.apply(3, { type: "Register", body: registration("web1", { address: "10.0.0.2" }) });
   const view = store.view();
   expect(view.instances("web").map(({ Node }) => Node)).toEqual(["web1"]);
   expect(view.checksOfNode("web1")).toMatchObject([{ Node: "web1", ModifyIndex: 1 }]);

@@ -6,6 +6,10 @@
 import { RollcallError, refused } from "../../errors/index.ts";
 import {
   DEFAULT_SERVICE,
+  isGatewayVirtualIpTag,
+  isSameCheck,
+  isSameNode,
+  isSameService,
   SERF_HEALTH,
   sameRecord,
   validateMetadata,
@@ -15,29 +19,54 @@ import {
   type Node,
   type NodeService,
   type RegisterRequest,
+  type ServiceAddress,
 } from "../../model/index.ts";
+import { keptFieldsOf } from "../../msgpack/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "./tables.ts";
+import { releaseVirtualIp, withVirtualIps } from "./virtual-ip-write.ts";
 import { dependency } from "./watch-registry.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-export function register(tx: WriteTx, request: RegisterRequest): void {
-  const { Service, Check, Checks } = request;
+export function register(local: WriteTx, request: RegisterRequest): void {
+  const { Service, Check, Checks, PeerName = "" } = request;
   const name = request.Node;
+  const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
+  if ([Service, ...checks].some((record) => (record?.PeerName || PeerName) !== PeerName)) {
+    throw refused(
+      "Cannot register services and checks for multiple peer names in one registration request",
+    );
+  }
+  const tx = local.ofPeer(PeerName);
   const known = tx.tables.nodes.get(foldCase(name));
   const node = nodeOf(request);
-  const checks = Check === null ? (Checks ?? []) : [Check, ...(Checks ?? [])];
-  if (known === undefined || (!request.SkipNodeUpdate && !sameRecord(known, node))) {
+  if (known === undefined || !(request.SkipNodeUpdate || isSameNode(known, node))) {
     insert("node", () => putNode(tx, node));
   }
-  if (Service !== null) insert("service", () => putService(tx, name, Service));
+  if (Service !== null && !isRegistered(tx, name, Service)) {
+    insert("service", () => putService(tx, name, PeerName ? { ...Service, PeerName } : Service));
+  }
   for (const check of checks) {
     if (foldCase(check.Node) !== foldCase(name)) {
       throw refused(`check node "${check.Node}" does not match node "${name}"`);
     }
-    insert("check", () => putCheck(tx, check), ` on node "${check.Node}"`);
+    const record = PeerName ? { ...check, PeerName } : check;
+    insert("check", () => putCheck(tx, record), ` on node "${check.Node}"`);
   }
+}
+
+/** Returns whether the stored instance equals the given one. It then gets no virtual IP, even if its service has none. */
+function isRegistered(tx: WriteTx, node: string, given: NodeService): boolean {
+  const known = tx.tables.services.get(joinKey(foldCase(node), foldCase(given.ID)))?.Service;
+  return known !== undefined && tx.peer === "" && sameRecord(known, withoutAgentState(given));
+}
+
+/** Omits the field that only the agent of an instance needs. */
+function withoutAgentState(service: NodeService): NodeService {
+  if (service.LocallyRegisteredAsSidecar === undefined) return service;
+  const { LocallyRegisteredAsSidecar: _, ...stored } = service;
+  return stored;
 }
 
 /** A mesh gateway that connects the servers of datacenters has this reserved key. */
@@ -63,8 +92,10 @@ function insert(noun: string, write: () => void, suffix = ""): void {
 /** Returns the node of a registration. Only registrations in snapshots have indexes. */
 export function nodeOf(request: RegisterRequest): Node {
   const { ID, Node, Address, Datacenter, TaggedAddresses, NodeMeta, Locality } = request;
-  const { CreateIndex = 0, ModifyIndex = 0 } = request;
+  const { CreateIndex = 0, ModifyIndex = 0, PeerName } = request;
   return {
+    ...(PeerName ? { PeerName } : {}),
+    ...keptFieldsOf(request),
     ID,
     Node,
     Address,
@@ -79,7 +110,7 @@ export function nodeOf(request: RegisterRequest): Node {
 
 export function putNode(tx: WriteTx, node: Node): void {
   const known = replaceRenamedNode(tx, node) ?? tx.tables.nodes.get(foldCase(node.Node));
-  if (known !== undefined && sameRecord(known, node)) return;
+  if (known !== undefined && isSameNode(known, node)) return;
   tx.put(tx.tables.nodes, {
     ...node,
     CreateIndex: known?.CreateIndex ?? tx.index,
@@ -154,30 +185,44 @@ function withValidWeights(service: NodeService): NodeService {
 }
 
 export function putService(tx: WriteTx, node: string, given: NodeService): void {
-  const service = withValidWeights(given);
   const owner = tx.tables.nodes.get(foldCase(node));
   if (owner === undefined) throw refused("Missing node registration");
-  const error = validateServiceMeta(service);
+  const error = validateServiceMeta(given);
   if (error !== undefined) {
-    throw refused(`Invalid Service Meta for node ${node} and serviceID ${service.ID}: ${error}`);
+    throw refused(`Invalid Service Meta for node ${node} and serviceID ${given.ID}: ${error}`);
   }
+  const service = withVirtualIps(tx, withValidWeights(withoutAgentState(given)));
   const key = joinKey(foldCase(node), foldCase(service.ID));
   const known = tx.tables.services.get(key);
-  if (known !== undefined && sameRecord(known.Service, service)) return;
+  if (known !== undefined && isSameService(known.Service, service)) return;
   if (known !== undefined && foldCase(known.Service.Service) !== foldCase(service.Service)) {
     removeInstance(tx, known);
   }
-  const record: ServiceRecord = {
-    Node: owner.Node,
-    Service: {
-      ...service,
-      CreateIndex: known?.Service.CreateIndex ?? tx.index,
-      ModifyIndex: tx.index,
-    },
-  };
+  putInstance(tx, owner.Node, { ...service, CreateIndex: known?.Service.CreateIndex ?? tx.index });
+}
+
+function putInstance(tx: WriteTx, Node: string, service: NodeService): void {
+  const record: ServiceRecord = { Node, Service: { ...service, ModifyIndex: tx.index } };
   invalidateNames(tx, () => tx.put(tx.tables.services, record));
   tx.bump(indexRow.services, indexRow.service(service.Service), indexRow.serviceKind(service.Kind));
-  tx.invalidate(dependency.nodeServices(foldCase(node)));
+  tx.invalidate(dependency.nodeServices(foldCase(Node)));
+}
+
+/** Replaces the virtual IPs of linked services in all instances of a terminating gateway. */
+export function setGatewayAddresses(
+  tx: WriteTx,
+  gateway: string,
+  addresses: Readonly<Record<string, ServiceAddress>>,
+): void {
+  const instances = tx.tables.services.index("byName").values(joinKey(foldCase(gateway), ""));
+  for (const { Node, Service } of instances) {
+    const given = Object.entries(Service.TaggedAddresses ?? {});
+    const others = Object.fromEntries(given.filter(([tag]) => !isGatewayVirtualIpTag(tag)));
+    const updated = { ...Service, TaggedAddresses: { ...others, ...addresses } };
+    if (sameRecord(Service, updated)) continue;
+    // Consul's copy has no nil list or map, so the next registration without one is a change.
+    putInstance(tx, Node, { ...updated, Tags: Service.Tags ?? [], Meta: Service.Meta ?? {} });
+  }
 }
 
 export function putCheck(tx: WriteTx, check: HealthCheck): void {
@@ -199,7 +244,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
     ServiceTags: instance?.Service.Tags ?? check.ServiceTags,
   };
   const known = tables.checks.get(tables.checks.keyOf(record));
-  const isUnchanged = known !== undefined && sameRecord(known, record);
+  const isUnchanged = known !== undefined && isSameCheck(known, record);
   if (record.Status === "critical") destroySessionsOfCheck(tx, record.Node, record.CheckID);
   if (isUnchanged) {
     tx.bumpSilently(indexRow.checks);
@@ -218,7 +263,8 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
   if (known !== undefined && known.ServiceID !== record.ServiceID) bumpServicesOfCheck(tx, known);
 }
 
-export function deregister(tx: WriteTx, request: DeregisterRequest): void {
+export function deregister(local: WriteTx, request: DeregisterRequest): void {
+  const tx = local.ofPeer(request.PeerName);
   if (request.ServiceID !== "") deleteService(tx, request.Node, request.ServiceID);
   else if (request.CheckID !== "") deleteCheck(tx, request.Node, request.CheckID);
   else deleteNode(tx, request.Node);
@@ -250,6 +296,7 @@ export function deleteService(tx: WriteTx, node: string, id: string): void {
   }
   tx.bumpSilently(indexRow.checks);
   removeInstance(tx, record);
+  releaseVirtualIp(tx, record.Service.Service, { deleted: record.Service });
 }
 
 /** Invalidates the list of services if a write adds or removes a name, a kind or a tag. */

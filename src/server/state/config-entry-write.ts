@@ -3,11 +3,13 @@ import { unsupportedFeatureOf, validateLikeConsul } from "../../connect/config-e
 import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { isConfigEntryKind, type OpaqueRecord } from "../../model/index.ts";
+import { setGatewayAddresses } from "./catalog-write.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getText } from "./opaque-record.ts";
 import { ReadView } from "./read-view.ts";
 import { decodeStoredEntry } from "./record-decoder.ts";
 import { indexRow } from "./tables.ts";
+import { assignVirtualIpsOfEntry, releaseVirtualIp, serviceOfEntry } from "./virtual-ip-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 /** Kinds that configure which services a gateway exposes. */
@@ -59,6 +61,8 @@ function withProtocol(entry: OpaqueRecord): OpaqueRecord {
 /** Stores an entry, and updates what follows from it. Does not validate it. */
 export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
+  const addresses = assignVirtualIpsOfEntry(tx, entry);
+  if (addresses !== undefined) setGatewayAddresses(tx, getText(entry, "Name"), addresses);
   tx.putOpaque("configEntries", withProtocol(entry));
 }
 
@@ -66,6 +70,8 @@ export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
 export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
   tx.deleteOpaque("configEntries", tx.tables.opaque.configEntries.keyOf(entry));
+  const service = serviceOfEntry(entry);
+  if (service !== undefined) releaseVirtualIp(tx, service);
 }
 
 /**

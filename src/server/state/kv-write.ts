@@ -8,6 +8,7 @@ import {
   type KvsRequest,
   type TombstoneRequest,
 } from "../../model/index.ts";
+import { KEPT_FIELDS } from "../../msgpack/index.ts";
 import { commonLengthOf } from "./keys.ts";
 import { indexRow, type TombstoneRecord } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
@@ -93,9 +94,11 @@ function put(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined, Session
 
 /** Returns an entry for the table. V8 stores the fields of a literal in one object, and those of a copy in two larger ones. */
 export function compactEntry(
-  { LockIndex, Key, Flags, ExpiresAt }: DirEntry,
+  given: DirEntry,
   { Value, Session, CreateIndex, ModifyIndex }: Omit<DirEntry, "LockIndex" | "Key" | "Flags">,
 ): DirEntry {
+  const { LockIndex, Key, Flags, ExpiresAt } = given;
+  if (KEPT_FIELDS in given) return { ...given, Value, Session, CreateIndex, ModifyIndex };
   return ExpiresAt === undefined
     ? { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex }
     : { LockIndex, Key, Flags, Value, Session, CreateIndex, ModifyIndex, ExpiresAt };

@@ -53,12 +53,12 @@ describe("recorded commands of Consul's log", () => {
     expect(hex(encodeCommand(command))).toBe(hex(recorded.bytes));
   });
 
-  test("every known type has a recording, except for the one that Consul does not have", () => {
+  test("every type of Consul 1.8 has a recording", () => {
     const seen = new Set(recordings.map(({ bytes }) => (bytes[0] ?? 0) & 0x7f));
     const known = Array.from({ length: 128 }, (_, code) => code).filter((code) =>
       knows(Uint8Array.of(code)),
     );
-    expect(known.filter((code) => !seen.has(code))).toEqual([120]);
+    expect(known.filter((code) => code <= 30 && !seen.has(code))).toEqual([]);
   });
 });
 
@@ -86,8 +86,8 @@ function knows(encoded: Uint8Array): boolean {
 }
 
 test("an unknown type is an error, unless its flag allows to ignore it", () => {
-  expect(() => decodeCommand(Uint8Array.of(31, 0x80))).toThrow("unknown log command type 31");
-  expect(decodeCommand(Uint8Array.of(31 | 0x80, 0x80))).toBeUndefined();
+  expect(() => decodeCommand(Uint8Array.of(44, 0x80))).toThrow("unknown log command type 44");
+  expect(decodeCommand(Uint8Array.of(44 | 0x80, 0x80))).toBeUndefined();
   expect(() => decodeCommand(new Uint8Array())).toThrow("empty");
 });
 

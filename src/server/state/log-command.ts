@@ -1,5 +1,5 @@
 /**
- * The encoding of log commands: a type byte and a msgpack body (Consul: `MessageType` in agent/structs/structs.go).
+ * The encoding of log commands: a type byte and a msgpack or protobuf body (Consul: `MessageType` in agent/structs/structs.go).
  *
  *     0           1
  *     +-+---------+----------------------
@@ -18,7 +18,14 @@ import {
   ExpireKeysRequest,
   KvsRequest,
   msgpackCodec,
+  PeeringKey,
+  PeeringWriteRequest,
   PreparedQueryRequest,
+  ResourceRequest,
+  SecretsWriteRequest,
+  ServiceVirtualIp,
+  TrustBundleWriteRequest,
+  type MessageType,
   RegisterRequest,
   SessionRequest,
   SystemMetadataRequest,
@@ -30,20 +37,28 @@ import {
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../msgpack/index.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
 
+type BodyCodec<T> = Pick<Codec<T>, "read" | "write">;
+
 interface Kind {
   readonly code: number;
-  readonly codec: Codec<unknown>;
+  readonly codec: BodyCodec<unknown>;
   readonly isIgnorable: boolean;
 }
 
 function kind(
   code: number,
-  codec: Codec<unknown>,
+  codec: BodyCodec<unknown>,
   unknownTo: "refuse" | "ignore" = "refuse",
 ): Kind {
   return { code, codec, isIgnorable: unknownTo === "ignore" };
 }
 
+const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
+  read: ({ bytes, offset }) => type.decode(bytes.subarray(offset)),
+  write: (into, body) => into.bytes(type.encode(body)),
+});
+
+/** Type 41, the checkpoint of Consul's log verifier, has the ignore flag and no effect. */
 const KINDS: { readonly [T in Command["type"]]: Kind } = {
   Register: kind(0, msgpackCodec(RegisterRequest)),
   Deregister: kind(1, msgpackCodec(DeregisterRequest)),
@@ -72,6 +87,14 @@ const KINDS: { readonly [T in Command["type"]]: Kind } = {
   ACLAuthMethodDelete: kind(28, OPAQUE_RECORD),
   FederationState: kind(30, OPAQUE_RECORD),
   SystemMetadata: kind(31, msgpackCodec(SystemMetadataRequest)),
+  PeeringWrite: kind(35, protobufBody(PeeringWriteRequest)),
+  PeeringDelete: kind(36, protobufBody(PeeringKey)),
+  PeeringTerminate: kind(37, protobufBody(PeeringKey)),
+  TrustBundleWrite: kind(38, protobufBody(TrustBundleWriteRequest)),
+  TrustBundleDelete: kind(39, protobufBody(PeeringKey)),
+  PeeringSecretsWrite: kind(40, protobufBody(SecretsWriteRequest)),
+  Resource: kind(42, protobufBody(ResourceRequest)),
+  UpdateVirtualIP: kind(43, msgpackCodec(ServiceVirtualIp)),
   ExpireKeys: kind(120, msgpackCodec(ExpireKeysRequest)),
 };
 

@@ -4,6 +4,7 @@
  */
 import { refused } from "../../errors/index.ts";
 import {
+  addressOfVirtualIp,
   clipIntervals,
   compareKeys,
   DistinctTags,
@@ -27,7 +28,14 @@ import { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
-import { AUTOPILOT_KEY, counted, indexRow, type ServiceRecord, type Tables } from "./tables.ts";
+import {
+  AUTOPILOT_KEY,
+  counted,
+  indexRow,
+  virtualIpKeyOf,
+  type ServiceRecord,
+  type Tables,
+} from "./tables.ts";
 import { dependency, isOfNode } from "./watch-registry.ts";
 
 /** Characters of a requested name, which regular expressions of templates examine. */
@@ -373,6 +381,12 @@ export class ReadView extends IndexView {
   systemMetadata(key: string): string | undefined {
     this.#dependencies.add(dependency.row(indexRow.systemMetadata));
     return this.#tables.systemMetadata.get(key)?.Value || undefined;
+  }
+  /** Returns the virtual IP of a local service, and those that an operator has assigned; undefined if it has none. */
+  virtualIp(service: string): Readonly<{ address: string; manual: readonly string[] }> | undefined {
+    this.#dependencies.add(dependency.row(indexRow.virtualIps));
+    const record = this.#tables.virtualIps.get(virtualIpKeyOf("", service));
+    return record && { address: addressOfVirtualIp(record), manual: record.ManualIPs ?? [] };
   }
   hasSystemMetadata(): boolean {
     this.#dependencies.add(dependency.row(indexRow.systemMetadata));

@@ -7,9 +7,9 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   CONFIG_ENTRY_REQUEST,
-  type Codec,
   type HealthCheck,
   type RegisterRequest,
+  type ServiceVirtualIp,
 } from "../../model/index.ts";
 import { TruncatedError, MsgpackReader, ByteArena } from "../../msgpack/index.ts";
 import { tokenOfLegacy } from "./acl-write.ts";
@@ -17,16 +17,19 @@ import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { compactEntry } from "./kv-write.ts";
-import { getIndex, getRecord, OPAQUE_RECORD } from "./opaque-record.ts";
+import { getIndex, getRecord, getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import {
   CODEC,
   OPAQUE_AFTER_AUTOPILOT,
   OPAQUE_BEFORE_KEYS,
   RECORD_TYPE,
+  type RecordCodec,
   type SnapshotContent,
 } from "./snapshot-encode.ts";
-import { emptyTables, indexRow, type Tables } from "./tables.ts";
+import { restoreIndexRow } from "./snapshot-index-rows.ts";
+import { withSortedMeta } from "./peering-write.ts";
+import { emptyTables, indexRow, tablesOfPeer, type Tables } from "./tables.ts";
 import { VALUE_CHUNK_BYTES } from "./value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -101,30 +104,33 @@ export class RecordStream {
   }
 }
 
+const FIRST_ENTERPRISE_TYPE = 64;
+
 type ReadRecord = (from: MsgpackReader, content: Mutable<SnapshotContent>) => void;
 
 function readRecord(from: MsgpackReader, content: Mutable<SnapshotContent>): void {
   const type = from.peek();
   const read = READERS.get(type);
   if (read === undefined) {
-    throw new RollcallError("wire/malformed", `Unrecognized msg type ${type}`);
+    const writer = type >= FIRST_ENTERPRISE_TYPE ? "Consul Enterprise" : "a later version";
+    throw new RollcallError("wire/malformed", `Unrecognized msg type ${type}: ${writer} wrote it`);
   }
   from.offset += 1;
   read(from, content);
 }
 
 /** Returns the reader of a record that a table stores as it is. */
-function tableReader<R extends { readonly ModifyIndex: number }>(
-  codec: Codec<R>,
+function tableReader<R extends object>(
+  codec: Pick<RecordCodec<R>, "read">,
   table: {
     [K in keyof Tables]: Tables[K] extends { put(record: R): unknown } ? K : never;
   }[keyof Tables],
-  indexRow: string,
+  ...rows: readonly string[]
 ): ReadRecord {
   return (from, { tables }) => {
     const record = codec.read(from);
     (tables[table] as { put(record: R): unknown }).put(record);
-    raiseIndex(tables, record.ModifyIndex, indexRow);
+    if ("ModifyIndex" in record) raiseIndex(tables, record.ModifyIndex as number, ...rows);
   };
 }
 
@@ -172,6 +178,19 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
     RECORD_TYPE.systemMetadata,
     tableReader(CODEC.systemMetadata, "systemMetadata", indexRow.systemMetadata),
   ],
+  [RECORD_TYPE.virtualIp, tableReader({ read: readVirtualIp }, "virtualIps", indexRow.virtualIps)],
+  [RECORD_TYPE.freeVirtualIp, tableReader(CODEC.freeVirtualIp, "freeVirtualIps")],
+  [
+    RECORD_TYPE.peering,
+    tableReader(
+      { read: (from) => withSortedMeta(CODEC.peering.read(from)) },
+      "peerings",
+      indexRow.peerings,
+    ),
+  ],
+  [RECORD_TYPE.trustBundle, tableReader(CODEC.trustBundle, "trustBundles", indexRow.trustBundles)],
+  [RECORD_TYPE.peeringSecrets, tableReader(CODEC.peeringSecrets, "peeringSecrets")],
+  [RECORD_TYPE.resource, tableReader(CODEC.resource, "resources")],
   [
     RECORD_TYPE.legacyAcl,
     (from, { tables }) => {
@@ -205,7 +224,7 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
     RECORD_TYPE.index,
     (from, { tables }) => {
       const { Key, Value } = CODEC.indexRow.read(from);
-      tables.indexes.set(Key, Value);
+      restoreIndexRow(tables, Key, Value);
     },
   ],
   [
@@ -224,7 +243,18 @@ function raiseIndex({ indexes }: Tables, index: number, ...rows: readonly string
   for (const name of rows) if (index > (indexes.get(name) ?? 0)) indexes.set(name, index);
 }
 
-function putRegistration(tables: Tables, request: RegisterRequest): void {
+/** Snapshots of Consul 1.11 and 1.12 have the name without a peer. */
+function readVirtualIp(from: MsgpackReader): ServiceVirtualIp {
+  const start = from.offset;
+  const record = CODEC.virtualIp.read(from);
+  if (record.Service.ServiceName.Name !== "") return record;
+  from.offset = start;
+  const Name = getText(getRecord(OPAQUE_RECORD.read(from), "Service"), "Name");
+  return { ...record, Service: { Peer: "", ServiceName: { Name } } };
+}
+
+function putRegistration(local: Tables, request: RegisterRequest): void {
+  const tables = tablesOfPeer(local, request.PeerName ?? "");
   const node = nodeOf(request);
   if (tables.nodes.get(foldCase(node.Node)) === undefined) tables.nodes.put(node);
   raiseIndex(tables, node.ModifyIndex, indexRow.nodes);

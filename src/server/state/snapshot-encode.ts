@@ -8,7 +8,15 @@ import {
   ZERO_KV_ENTRY,
   CoordinateBatch,
   DirEntry,
+  FreeVirtualIp,
   int,
+  Peering,
+  PeeringSecrets,
+  Resource,
+  ServiceVirtualIp,
+  TrustBundle,
+  type Codec,
+  type MessageType,
   msgpackCodec,
   PreparedQuery,
   RegisterRequest,
@@ -19,12 +27,14 @@ import {
   type Node,
   type OpaqueRecord,
 } from "../../model/index.ts";
-import { MsgpackWriter } from "../../msgpack/index.ts";
+import { keptFieldsOf, MsgpackWriter } from "../../msgpack/index.ts";
 import { writeChunkingState, type ChunkingState } from "./command-chunks.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { OPAQUE_RECORD } from "./opaque-record.ts";
 import type { OpaqueTableName } from "./opaque-tables.ts";
-import { indexRow, type Tables, type TombstoneRecord } from "./tables.ts";
+import { indexRowsOf } from "./snapshot-index-rows.ts";
+import type { Table } from "./table.ts";
+import { type Tables, type TombstoneRecord } from "./tables.ts";
 
 /** Type bytes of the records, except those of most opaque tables. */
 export const RECORD_TYPE = {
@@ -42,6 +52,12 @@ export const RECORD_TYPE = {
   chunks: 29,
   federationState: 30,
   systemMetadata: 31,
+  virtualIp: 32,
+  freeVirtualIp: 33,
+  peering: 35,
+  trustBundle: 38,
+  peeringSecrets: 40,
+  resource: 42,
 } as const;
 
 /** Type bytes of the opaque tables. Consul writes the first group before the KV entries, the second after Autopilot. */
@@ -59,6 +75,13 @@ export const OPAQUE_AFTER_AUTOPILOT: readonly (readonly [OpaqueTableName, number
   ["caConfig", 15],
 ];
 
+/** A protobuf message in a msgpack raw. */
+const embedded = <T>(type: MessageType<T>): RecordCodec<T> => ({
+  read: (from) => type.decode(from.raw()),
+  write: (into, message) => into.raw(type.encode(message)),
+});
+export type RecordCodec<T> = Pick<Codec<T>, "read" | "write">;
+
 export const CODEC = {
   header: msgpackCodec(struct("snapshotHeader", { LastIndex: int() })),
   indexRow: msgpackCodec(struct("IndexEntry", { Key: text(), Value: int() })),
@@ -69,6 +92,12 @@ export const CODEC = {
   query: msgpackCodec(PreparedQuery),
   autopilot: msgpackCodec(AutopilotConfig),
   systemMetadata: msgpackCodec(SystemMetadataEntry),
+  virtualIp: msgpackCodec(ServiceVirtualIp),
+  freeVirtualIp: msgpackCodec(FreeVirtualIp),
+  peering: embedded(Peering),
+  trustBundle: embedded(TrustBundle),
+  peeringSecrets: embedded(PeeringSecrets),
+  resource: embedded(Resource),
 };
 
 /** A slice ends with the record that reaches one of these limits. */
@@ -110,33 +139,33 @@ function record<T>(type: number, codec: Encoder<T>, value: T): WriteRecord {
   };
 }
 
+function* rowsOf<R, I extends string>(
+  type: number,
+  codec: Encoder<R>,
+  table: Table<R, I>,
+): Generator<WriteRecord> {
+  for (const [, value] of table.rows.entries()) yield record(type, codec, value);
+}
+
 function* recordsOf({ tables, chunks }: SnapshotContent): Generator<WriteRecord> {
-  yield* registrationsOf(tables);
+  yield* rowsOf(RECORD_TYPE.virtualIp, CODEC.virtualIp, tables.virtualIps);
+  yield* rowsOf(RECORD_TYPE.freeVirtualIp, CODEC.freeVirtualIp, tables.freeVirtualIps);
+  for (const catalog of [tables, ...tables.imported.values()]) yield* registrationsOf(catalog);
   for (const [, coordinate] of tables.coordinates.rows.entries()) {
     yield record(RECORD_TYPE.coordinates, CODEC.coordinates, [coordinate]);
   }
-  for (const [, session] of tables.sessions.rows.entries()) {
-    yield record(RECORD_TYPE.session, CODEC.session, session);
-  }
+  yield* rowsOf(RECORD_TYPE.session, CODEC.session, tables.sessions);
   for (const [name, type] of OPAQUE_BEFORE_KEYS) {
-    for (const [, value] of tables.opaque[name].rows.entries())
-      yield record(type, OPAQUE_RECORD, value);
+    yield* rowsOf(type, OPAQUE_RECORD, tables.opaque[name]);
   }
-  for (const [, entry] of tables.kv.rows.entries()) {
-    yield record(RECORD_TYPE.entry, CODEC.entry, entry);
-  }
+  yield* rowsOf(RECORD_TYPE.entry, CODEC.entry, tables.kv);
   for (const [, tombstone] of tables.tombstones.rows.entries()) {
     yield record(RECORD_TYPE.tombstone, CODEC.entry, entryOf(tombstone));
   }
-  for (const [, query] of tables.preparedQueries.rows.entries()) {
-    yield record(RECORD_TYPE.query, CODEC.query, query);
-  }
-  for (const [, config] of tables.autopilot.rows.entries()) {
-    yield record(RECORD_TYPE.autopilot, CODEC.autopilot, config);
-  }
+  yield* rowsOf(RECORD_TYPE.query, CODEC.query, tables.preparedQueries);
+  yield* rowsOf(RECORD_TYPE.autopilot, CODEC.autopilot, tables.autopilot);
   for (const [name, type] of OPAQUE_AFTER_AUTOPILOT) {
-    for (const [, value] of tables.opaque[name].rows.entries())
-      yield record(type, OPAQUE_RECORD, value);
+    yield* rowsOf(type, OPAQUE_RECORD, tables.opaque[name]);
   }
   for (const [, Entry] of tables.opaque.configEntries.rows.entries()) {
     const request: OpaqueRecord = { Datacenter: "", Entry, Op: "", Token: "" };
@@ -146,13 +175,14 @@ function* recordsOf({ tables, chunks }: SnapshotContent): Generator<WriteRecord>
     const request: OpaqueRecord = { Datacenter: "", Op: "upsert", State, Token: "" };
     yield record(RECORD_TYPE.federationState, OPAQUE_RECORD, request);
   }
-  for (const [, entry] of tables.systemMetadata.rows.entries()) {
-    yield record(RECORD_TYPE.systemMetadata, CODEC.systemMetadata, entry);
+  yield* rowsOf(RECORD_TYPE.systemMetadata, CODEC.systemMetadata, tables.systemMetadata);
+  for (const [Key, Value] of indexRowsOf(tables)) {
+    yield record(RECORD_TYPE.index, CODEC.indexRow, { Key, Value });
   }
-  for (const [Key, Value] of tables.indexes.entries()) {
-    // Consul's snapshots omit this row: a restore derives it from the Autopilot configuration.
-    if (Key !== indexRow.autopilot) yield record(RECORD_TYPE.index, CODEC.indexRow, { Key, Value });
-  }
+  yield* rowsOf(RECORD_TYPE.peering, CODEC.peering, tables.peerings);
+  yield* rowsOf(RECORD_TYPE.trustBundle, CODEC.trustBundle, tables.trustBundles);
+  yield* rowsOf(RECORD_TYPE.peeringSecrets, CODEC.peeringSecrets, tables.peeringSecrets);
+  yield* rowsOf(RECORD_TYPE.resource, CODEC.resource, tables.resources);
   yield record(RECORD_TYPE.chunks, { write: writeChunkingState }, chunks);
 }
 
@@ -183,8 +213,10 @@ function repeatedRegistrationOf(node: Node): RegisterRequest {
 
 function registrationOf(node: Node): RegisterRequest {
   const { ID, Node, Address, Datacenter, TaggedAddresses, Meta, Locality } = node;
-  const { CreateIndex, ModifyIndex } = node;
+  const { CreateIndex, ModifyIndex, PeerName } = node;
   return {
+    ...(PeerName === undefined ? {} : { PeerName }),
+    ...keptFieldsOf(node),
     Datacenter,
     ID,
     Node,

@@ -24,7 +24,7 @@ export interface SnapshotRecord {
   toJson(): string;
 }
 
-/** Consul's names, by type byte (`requestTypeStrings`). Also has the types of later versions, which cannot be restored. */
+/** Consul's names, by type byte (`requestTypeStrings`). `Census` is from Consul 1.22, and cannot be restored. */
 const TYPE_NAMES = [
   "Register",
   "Deregister",

@@ -69,8 +69,9 @@ function recordsIn(bytes: Uint8Array): Backup {
 
 /** Returns the rows of all tables in order. */
 function contentOf(tables: Tables): unknown {
-  const { indexes, opaque, services, ...others } = tables;
+  const { indexes, opaque, services, imported, ...others } = tables;
   return {
+    imported: [...imported.values()].map(contentOf),
     indexes: [...indexes.entries()],
     // A restore takes the spelling of a service's node from the node, in Consul too.
     services: services.rows
@@ -106,8 +107,8 @@ describe("a snapshot from Consul", () => {
   test("is rejected if a record has an unknown type, and the state does not change", async () => {
     const store = await restored(stateBin);
     const before = contentOf(store.snapshot());
-    const bad = Buffer.concat([stateBin, Buffer.from([31, 0x80])]);
-    await expect(decodeSnapshot([bad])).rejects.toThrow("Unrecognized msg type 31");
+    const bad = Buffer.concat([stateBin, Buffer.from([44, 0x80])]);
+    await expect(decodeSnapshot([bad])).rejects.toThrow("Unrecognized msg type 44");
     expect(contentOf(store.snapshot())).toEqual(before);
   });
 

@@ -15,6 +15,7 @@ import { RollcallError, unreachable } from "../../errors/index.ts";
 import type {
   AutopilotRequest,
   Command,
+  ManualVirtualIpsResult,
   OpaqueCommandType,
   OpaqueRecord,
   TxnOp,
@@ -26,6 +27,7 @@ import { applyCoordinates, deregister, register } from "./catalog-write.ts";
 import { applyConfigEntry, applyFederationState } from "./config-entry-write.ts";
 import { applyIntention } from "./intention-write.ts";
 import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
+import * as peering from "./peering-write.ts";
 import { applyPreparedQuery } from "./prepared-query-write.ts";
 import { IndexView, ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache } from "./result-cache.ts";
@@ -35,11 +37,12 @@ import { applySystemMetadata } from "./system-metadata-write.ts";
 import { AUTOPILOT_KEY, cloneTables, emptyTables, indexRow, type Tables } from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./value-arena.ts";
+import { setManualVirtualIps } from "./virtual-ip-write.ts";
 import { dependency, WatchRegistry } from "./watch-registry.ts";
 import { WriteTx, type ApplyEffects, type RecordChange } from "./write-tx.ts";
 
 /** The value that Consul's FSM returns for the command. */
-type ApplyValue = null | boolean | number | string | TxnResponse;
+type ApplyValue = null | boolean | number | string | TxnResponse | ManualVirtualIpsResult;
 export type ApplyResult =
   | Readonly<{ kind: "done"; value: ApplyValue; effects: ApplyEffects }>
   | Readonly<{ kind: "refused"; error: RollcallError }>;
@@ -252,9 +255,39 @@ function run(tx: WriteTx, command: Command): ApplyValue {
       return applyTxn(tx, command.body.Ops ?? []);
     case "SystemMetadata":
       return applySystemMetadata(tx, command.body);
+    case "UpdateVirtualIP":
+      return setManualVirtualIps(tx, command.body);
     case "ExpireKeys":
       expireKeys(tx, command.body);
       return null;
+    default:
+      applyLaterCommand(tx, command);
+      return null;
+  }
+}
+
+type LaterCommand = Extract<
+  Command,
+  { type: `${"Peering" | "TrustBundle" | "Resource"}${string}` }
+>;
+
+/** Applies the commands of features that only Consul servers run. */
+function applyLaterCommand(tx: WriteTx, command: LaterCommand): void {
+  switch (command.type) {
+    case "PeeringWrite":
+      return peering.writePeering(tx, command.body);
+    case "PeeringDelete":
+      return peering.deletePeering(tx, command.body);
+    case "PeeringTerminate":
+      return peering.terminatePeering(tx, command.body);
+    case "PeeringSecretsWrite":
+      return peering.writePeeringSecrets(tx, command.body);
+    case "TrustBundleWrite":
+      return peering.writeTrustBundle(tx, command.body);
+    case "TrustBundleDelete":
+      return peering.deleteTrustBundle(tx, command.body);
+    case "Resource":
+      return peering.applyResource(tx, command.body);
     default:
       return unreachable(command);
   }

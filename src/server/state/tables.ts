@@ -7,7 +7,13 @@ import {
   KeyComparator,
   type AutopilotConfig,
   type DirEntry,
+  type FreeVirtualIp,
   type HealthCheck,
+  type Peering,
+  type PeeringSecrets,
+  type Resource,
+  type ServiceVirtualIp,
+  type TrustBundle,
   type Node,
   type NodeCoordinate,
   type NodeService,
@@ -142,6 +148,31 @@ const autopilotTable = (): Table<AutopilotConfig> =>
   new Table({ key: () => AUTOPILOT_KEY, indexes: {} });
 const systemMetadataTable = (): Table<SystemMetadataEntry> =>
   new Table({ key: ({ Key }) => foldCase(Key), indexes: {} });
+/** @param peer "" for a local service */
+export const virtualIpKeyOf = (peer: string, service: string): string =>
+  joinKey(foldCase(peer), foldCase(service));
+const virtualIpTable = (): Table<ServiceVirtualIp> =>
+  new Table({
+    key: ({ Service }) => virtualIpKeyOf(Service.Peer, Service.ServiceName.Name),
+    indexes: {},
+  });
+const freeVirtualIpTable = (): Table<FreeVirtualIp> =>
+  new Table({ key: ({ IsCounter }) => (IsCounter ? "counter" : "freed"), indexes: {} });
+const peeringTable = (): Table<Peering, "byName"> =>
+  new Table({ key: ({ ID }) => foldCase(ID), indexes: { byName: ({ Name }) => [foldCase(Name)] } });
+const peeringSecretsTable = (): Table<PeeringSecrets> =>
+  new Table({ key: ({ PeerID }) => foldCase(PeerID), indexes: {} });
+const trustBundleTable = (): Table<TrustBundle> =>
+  new Table({ key: ({ PeerName }) => foldCase(PeerName), indexes: {} });
+const resourceTable = (): Table<Resource> =>
+  new Table({
+    key: ({ id }) => {
+      const { name, type, tenancy } = id ?? {};
+      const scope = [tenancy?.partition, tenancy?.peer, tenancy?.namespace];
+      return [type?.group, type?.kind, ...scope, name].join("\0");
+    },
+    indexes: {},
+  });
 /** `byPrefix` has only the templates. */
 const queryTable = (): Table<PreparedQuery, "byName" | "byPrefix" | "bySession"> =>
   new Table({
@@ -188,58 +219,70 @@ export const indexRow = {
   aclAuthMethods: "acl-auth-methods",
   preparedQueries: "prepared-queries",
   systemMetadata: "system-metadata",
+  virtualIps: "service-virtual-ips",
+  peerings: "peering",
+  trustBundles: "peering-trust-bundles",
   extinction: "service_last_extinction",
   service: (name: string): string => `service.${foldCase(name)}`,
   serviceKind: (kind: string): string => `service_kind.${kind === "" ? "typical" : kind}`,
 };
 
-export interface Tables {
-  readonly nodes: ReturnType<typeof nodeTable>;
-  readonly services: ReturnType<typeof serviceTable>;
-  readonly checks: ReturnType<typeof checkTable>;
-  readonly kv: ReturnType<typeof kvTable>;
-  readonly tombstones: ReturnType<typeof tombstoneTable>;
-  readonly sessions: ReturnType<typeof sessionTable>;
-  readonly preparedQueries: ReturnType<typeof queryTable>;
-  readonly coordinates: ReturnType<typeof coordinateTable>;
-  readonly autopilot: ReturnType<typeof autopilotTable>;
-  readonly systemMetadata: ReturnType<typeof systemMetadataTable>;
+const TYPED_TABLES = {
+  nodes: nodeTable,
+  services: serviceTable,
+  checks: checkTable,
+  kv: kvTable,
+  tombstones: tombstoneTable,
+  sessions: sessionTable,
+  preparedQueries: queryTable,
+  coordinates: coordinateTable,
+  autopilot: autopilotTable,
+  systemMetadata: systemMetadataTable,
+  virtualIps: virtualIpTable,
+  freeVirtualIps: freeVirtualIpTable,
+  peerings: peeringTable,
+  peeringSecrets: peeringSecretsTable,
+  trustBundles: trustBundleTable,
+  resources: resourceTable,
+} as const;
+type TypedName = keyof typeof TYPED_TABLES;
+type TypedTables = { readonly [N in TypedName]: ReturnType<(typeof TYPED_TABLES)[N]> };
+
+export interface Tables extends TypedTables {
   readonly opaque: OpaqueTables;
   /** Consul's index table: the index of the last change by the name of the row (`indexRow`). */
   readonly indexes: OrderedMap<number>;
+  /**
+   * The catalogs that were imported from other clusters, by the peer's folded name. Each has only nodes, services, checks and their
+   * indexes. No read of the tables above can return an imported record.
+   */
+  readonly imported: Map<string, Tables>;
 }
 
-export function emptyTables(): Tables {
-  return {
-    nodes: nodeTable(),
-    services: serviceTable(),
-    checks: checkTable(),
-    kv: kvTable(),
-    tombstones: tombstoneTable(),
-    sessions: sessionTable(),
-    preparedQueries: queryTable(),
-    coordinates: coordinateTable(),
-    autopilot: autopilotTable(),
-    systemMetadata: systemMetadataTable(),
-    opaque: emptyOpaqueTables(),
-    indexes: new OrderedMap(),
-  };
-}
+const typedTablesBy = (create: (name: TypedName) => unknown): TypedTables =>
+  Object.fromEntries(
+    (Object.keys(TYPED_TABLES) as TypedName[]).map((name) => [name, create(name)]),
+  ) as TypedTables;
 
-/** Returns a copy that later writes do not change, in constant time. */
-export function cloneTables(tables: Tables): Tables {
-  return {
-    nodes: tables.nodes.clone(),
-    services: tables.services.clone(),
-    checks: tables.checks.clone(),
-    kv: tables.kv.clone(),
-    tombstones: tables.tombstones.clone(),
-    sessions: tables.sessions.clone(),
-    preparedQueries: tables.preparedQueries.clone(),
-    coordinates: tables.coordinates.clone(),
-    autopilot: tables.autopilot.clone(),
-    systemMetadata: tables.systemMetadata.clone(),
-    opaque: cloneOpaqueTables(tables.opaque),
-    indexes: tables.indexes.clone(),
-  };
+export const emptyTables = (): Tables => ({
+  ...typedTablesBy((name) => TYPED_TABLES[name]()),
+  opaque: emptyOpaqueTables(),
+  indexes: new OrderedMap(),
+  imported: new Map(),
+});
+
+/** Returns a copy that later writes do not change, in constant time for each peer. */
+export const cloneTables = (tables: Tables): Tables => ({
+  ...typedTablesBy((name) => tables[name].clone()),
+  opaque: cloneOpaqueTables(tables.opaque),
+  indexes: tables.indexes.clone(),
+  imported: new Map([...tables.imported].map(([peer, catalog]) => [peer, cloneTables(catalog)])),
+});
+
+/** Returns the tables with the catalog of a peer, and creates them at their first use. @param peer "" for the local catalog */
+export function tablesOfPeer(tables: Tables, peer: string): Tables {
+  if (peer === "") return tables;
+  const imported = tables.imported.get(foldCase(peer)) ?? emptyTables();
+  tables.imported.set(foldCase(peer), imported);
+  return imported;
 }

@@ -7,6 +7,7 @@ import {
   ZERO_CHECK,
   ZERO_KV_ENTRY,
   type Command,
+  type TxnResponse,
   type ConfigEntry,
   type ConfigEntryKind,
   type OpaqueRecord,
@@ -26,7 +27,7 @@ const listOf = <T>(length: number, create: (at: number) => T): T[] =>
 function apply(store: Store, command: Command): string {
   const result = store.apply(store.lastIndex + 1, command);
   if (result.kind === "refused") return result.error.message;
-  return (typeof result.value === "object" && result.value?.Errors?.[0]?.What) || "";
+  return (result.value as Partial<TxnResponse> | null)?.Errors?.[0]?.What ?? "";
 }
 const register = (store: Store, ...args: Parameters<typeof registration>): string =>
   apply(store, { type: "Register", body: registration(...args) });
@@ -38,9 +39,9 @@ const keyOp = (Verb: string, Key: string): TxnOp => ({
   ...NO_OP,
   KV: { Verb, DirEnt: { ...ZERO_KV_ENTRY, Key }, HasEmptyResult: false },
 });
-const nodeOp = (Verb: string, name: string): TxnOp => ({
+const nodeOp = (Verb: string, name: string, address = "10.0.0.1"): TxnOp => ({
   ...NO_OP,
-  Node: { Verb, Node: nodeOf(registration(name)) },
+  Node: { Verb, Node: nodeOf(registration(name, { address })) },
 });
 
 test("deletes 100,032 keys before an operation that can fail", () => {
@@ -60,7 +61,7 @@ test("deletes 100,032 keys before an operation that can fail", () => {
 test("changes the case of a node with 60,000 checks, and deletes it before an operation that can fail", () => {
   const store = new Store();
   register(store, "n", { checks: listOf(60_000, (at) => ({ CheckID: `c${at}` })) });
-  expect(register(store, "N")).toBe("");
+  expect(register(store, "N", { address: "10.0.0.2" })).toBe("");
   expect(store.view().check("n", "c59999")?.Node).toBe("N");
   expect(transact(store, [nodeOp("delete", "n"), keyOp("cas", "done")])).toBe("");
   expect(store.view().nodes()).toEqual([]);
@@ -69,7 +70,7 @@ test("changes the case of a node with 60,000 checks, and deletes it before an op
 test("rewrites the same records with each operation of a transaction", () => {
   const store = new Store();
   register(store, "n", { checks: listOf(1000, (at) => ({ CheckID: `c${at}` })) });
-  const ops = listOf(63, (at) => nodeOp("set", at % 2 === 0 ? "N" : "n"));
+  const ops = listOf(63, (at) => nodeOp("set", at % 2 === 0 ? "N" : "n", `10.0.1.${at}`));
   expect(transact(store, ops)).toBe("");
   expect(store.view().check("n", "c0")?.Node).toBe("N");
 });

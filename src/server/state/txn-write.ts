@@ -59,12 +59,22 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
 function applyOtherOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
-  if (op.Node !== null) return applyNodeOp(tx, op.Node).map((Node) => ({ ...NO_RESULT, Node }));
+  if (op.Node !== null)
+    return applyNodeOp(tx.ofPeer(op.Node.Node.PeerName), op.Node).map((Node) => ({
+      ...NO_RESULT,
+      Node,
+    }));
   if (op.Service !== null) {
-    return applyServiceOp(tx, op.Service).map((Service) => ({ ...NO_RESULT, Service }));
+    return applyServiceOp(tx.ofPeer(op.Service.Service.PeerName), op.Service).map((Service) => ({
+      ...NO_RESULT,
+      Service,
+    }));
   }
   if (op.Check !== null) {
-    return applyCheckOp(tx, op.Check).map((Check) => ({ ...NO_RESULT, Check }));
+    return applyCheckOp(tx.ofPeer(op.Check.Check.PeerName), op.Check).map((Check) => ({
+      ...NO_RESULT,
+      Check,
+    }));
   }
   applyInternalOp(tx, op);
   return [];

@@ -5,7 +5,7 @@
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
-import type { Tables } from "./tables.ts";
+import { tablesOfPeer, type Tables } from "./tables.ts";
 import type { ValueArena } from "./value-arena.ts";
 import { dependency, type WatchRegistry } from "./watch-registry.ts";
 
@@ -38,6 +38,10 @@ export class WriteTx {
   readonly values: ValueArena;
   /** The log index of the command. */
   readonly index: number;
+  /** The peer whose catalog `tables` has; "" for the local one. */
+  readonly peer: string;
+  /** The same transaction on the local tables. */
+  readonly local: WriteTx;
   readonly lockDelays: LockDelay[] = [];
   readonly createdSessions: string[] = [];
   readonly destroyedSessions: string[] = [];
@@ -49,13 +53,30 @@ export class WriteTx {
   /** Nodes whose services have this command's index already. */
   readonly nodesWithBumpedServices = new Set<string>();
   /** In the order of the changes. */
-  readonly #undo: RecordChange[] = [];
+  readonly #undo: RecordChange[];
 
-  constructor(tables: Tables, values: ValueArena, watches: WatchRegistry, index: number) {
+  constructor(
+    tables: Tables,
+    values: ValueArena,
+    watches: WatchRegistry,
+    index: number,
+    imported?: { readonly peer: string; readonly local: WriteTx },
+  ) {
     this.tables = tables;
     this.values = values;
     this.#watches = watches;
     this.index = index;
+    this.peer = imported?.peer ?? "";
+    this.local = imported?.local ?? this;
+    this.#undo = imported === undefined ? [] : imported.local.#undo;
+  }
+
+  /** Returns the same transaction on the catalog of a peer. Its changes wake no local query. @param peer "" for the local catalog */
+  ofPeer(peer = ""): WriteTx {
+    const { local, values, index } = this;
+    if (peer === "") return local;
+    const tables = tablesOfPeer(local.tables, peer);
+    return new WriteTx(tables, values, this.#watches, index, { peer, local });
   }
 
   get changes(): readonly RecordChange[] {

@@ -42,15 +42,24 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
   aclTokens: { nameOf: ([, token]) => (token as { AccessorID?: string }).AccessorID ?? "" },
 };
 
-function comparedTablesOf({ opaque, indexes, ...typed }: Tables): Map<string, ComparedTable> {
+function comparedTablesOf(tables: Tables): Map<string, ComparedTable> {
+  const { opaque, indexes, imported, ...typed } = tables;
   const maps = Object.entries({ ...typed, ...opaque, indexes: { rows: indexes } });
-  return new Map(
+  const compared = new Map<string, ComparedTable>(
     maps.map(([name, { rows }]) => [
       name,
       { rowsFrom: (key) => rows.entriesFrom(key), ...SPECIAL_TABLES[name] },
     ]),
   );
+  for (const [peer, catalog] of imported) {
+    if (catalog.nodes.size === 0) continue;
+    for (const [name, table] of comparedTablesOf(catalog)) {
+      if (CATALOG_TABLES.includes(name)) compared.set(`${name} of peer ${peer}`, table);
+    }
+  }
+  return compared;
 }
+const CATALOG_TABLES = ["nodes", "services", "checks"];
 
 /** A page ends with the record that reaches one of these sizes. Hashing it takes about a millisecond. */
 const PAGE_RECORDS = 256;

@@ -5,7 +5,7 @@
 import { refused } from "../../errors/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import { nonBlocking } from "../../raft/index.ts";
-import type { RecordChange, Store, Tables } from "../state/index.ts";
+import { tablesOfPeer, type RecordChange, type Store, type Tables } from "../state/index.ts";
 
 export interface RecordingOptions {
   readonly clock: Clock;
@@ -18,8 +18,15 @@ const APPLY_POLL_MS = 20;
 const CHANGES_PER_STEP = 256;
 
 type AnyTable = RecordChange["table"];
-const listTables = ({ opaque, ...others }: Tables): readonly AnyTable[] =>
+const listTables = ({ opaque, imported: _, ...others }: Tables): readonly AnyTable[] =>
   Object.values({ ...others, ...opaque });
+
+/** Yields each table of a state with the same table of a copy. */
+function* pairTables(live: Tables, copy: Tables): Generator<[AnyTable, AnyTable | undefined]> {
+  const copies = listTables(copy);
+  for (const [at, table] of listTables(live).entries()) yield [table, copies[at]];
+  for (const [peer, catalog] of live.imported) yield* pairTables(catalog, tablesOfPeer(copy, peer));
+}
 
 export class StateRecording implements Disposable {
   /** The lowest index that `stateAt` accepts. */
@@ -70,10 +77,7 @@ export class StateRecording implements Disposable {
   }
 
   *#replay(lastIndex: number): Generator<void> {
-    const copies = listTables(this.#copy);
-    const copyOf = new Map(
-      listTables(this.#liveTables ?? this.#copy).map((table, at) => [table, copies[at]]),
-    );
+    const copyOf = new Map(pairTables(this.#liveTables ?? this.#copy, this.#copy));
     let count = 0;
     for (const { index, changes } of this.#commands.splice(0)) {
       if (index > lastIndex) return;

@@ -1,0 +1,44 @@
+/** The records with which servers assign virtual IPs (Consul: agent/consul/state/catalog_schema.go). */
+import { bool, bytes, int, list, stored, struct, text, type Static } from "./schema.ts";
+
+export const PeeredServiceName = struct("PeeredServiceName", {
+  Peer: text({ description: "Empty for a local service" }),
+  ServiceName: struct("ServiceName", { Name: text() }),
+});
+export type PeeredServiceName = Static<typeof PeeredServiceName>;
+
+/** Snapshot record 32, and the body of log command 43. */
+export const ServiceVirtualIp = stored(
+  struct("ServiceVirtualIP", {
+    Service: PeeredServiceName,
+    IP: bytes({ description: "An IPv4-mapped address: the offset from 240.0.0.0" }),
+    ManualIPs: list(text()),
+    CreateIndex: int(),
+    ModifyIndex: int(),
+  }),
+);
+export type ServiceVirtualIp = Static<typeof ServiceVirtualIp>;
+
+/** Snapshot record 33: the highest assigned offset, or one that was freed. */
+export const FreeVirtualIp = struct("FreeVirtualIP", { IP: bytes(), IsCounter: bool() });
+export type FreeVirtualIp = Static<typeof FreeVirtualIp>;
+
+/** The result of log command 43. */
+export const ManualVirtualIpsResult = struct("AssignServiceManualVIPsResponse", {
+  Found: bool(),
+  UnassignedFrom: list(PeeredServiceName),
+});
+export type ManualVirtualIpsResult = Static<typeof ManualVirtualIpsResult>;
+
+/** Returns the offset in an `IP` field. */
+export const offsetOf = (ip: Uint8Array | null): number =>
+  [...(ip ?? []).slice(-4)].reduce((sum, byte) => sum * 256 + byte, 0);
+
+const bytesOf = (value: number): number[] => [24, 16, 8, 0].map((bits) => (value >>> bits) & 255);
+
+/** Returns the `IP` field with an offset. */
+export const ipOfOffset = (offset: number): Uint8Array =>
+  Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, ...bytesOf(offset));
+
+export const addressOfVirtualIp = ({ IP }: ServiceVirtualIp): string =>
+  bytesOf(0xf000_0000 + offsetOf(IP)).join(".");

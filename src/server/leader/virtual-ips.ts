@@ -1,0 +1,85 @@
+/** Enables virtual IPs once all servers know them, and gives them to the instances that were registered before. */
+import { messageOf } from "../../errors/index.ts";
+import {
+  SYSTEM_METADATA,
+  virtualIpFor,
+  type Command,
+  type NodeService,
+} from "../../model/index.ts";
+import { every, type Clock, type Logger } from "../../platform/index.ts";
+import type { Gates } from "../feature-gates.ts";
+import { systemMetadataCommand, type ReadView, type Store } from "../state/index.ts";
+
+const INTERVAL_MS = 5000;
+
+interface VirtualIpOptions {
+  readonly store: Store;
+  readonly gates: Gates;
+  /** @throws {RollcallError} the store's error */
+  readonly apply: (command: Command) => Promise<void>;
+}
+
+/** @returns whether they are enabled */
+export async function enableVirtualIps({
+  store,
+  gates,
+  apply,
+}: VirtualIpOptions): Promise<boolean> {
+  for (const [gate, key] of [
+    ["virtual IPs", SYSTEM_METADATA.virtualIps],
+    ["virtual IPs of terminating gateways", SYSTEM_METADATA.gatewayVirtualIps],
+  ] as const) {
+    if (!gates.isOpen(gate)) return false;
+    if (store.view().systemMetadata(key) === undefined) {
+      await apply(systemMetadataCommand(key, "true"));
+    }
+  }
+  return true;
+}
+
+/** Runs until it is disposed, or all instances have their addresses. Agents do not register an unchanged instance again. */
+export function maintainVirtualIps(
+  options: VirtualIpOptions & { readonly clock: Clock; readonly logger: Logger },
+): Disposable {
+  const { clock, logger, store, apply } = options;
+  let isRunning = false;
+  const run = async (): Promise<void> => {
+    if (isRunning) return;
+    isRunning = true;
+    try {
+      if (await enableVirtualIps(options)) {
+        for (const command of missingAddresses(store.view())) await apply(command);
+        timer[Symbol.dispose]();
+      }
+    } catch (error) {
+      logger.warn("Cannot give virtual IPs to services", { error: messageOf(error) });
+    }
+    isRunning = false;
+  };
+  const timer = every(clock, INTERVAL_MS, () => void run());
+  void run();
+  return timer;
+}
+
+/** Yields commands that register an instance again, unless it has changed meanwhile. The state store then assigns its addresses. */
+function* missingAddresses(view: ReadView): Generator<Command> {
+  const gateways = view.configEntries.list("terminating-gateway");
+  const servedBy = ({ Kind, Service, Proxy }: NodeService): readonly string[] => {
+    if (Kind === "connect-proxy") return [Proxy.DestinationServiceName];
+    if (Kind !== "terminating-gateway") return [Service];
+    const linked = view.configEntries.find("terminating-gateway", Service)?.Services ?? [];
+    return linked.map(({ Name }) => Name);
+  };
+  const instances = [
+    ...view.allMeshInstances(),
+    ...gateways.flatMap(({ Name }) => view.instances(Name)),
+  ];
+  for (const { Node, Service } of instances) {
+    const isOutdated = (name: string): boolean =>
+      virtualIpFor(name, Service) !== (view.virtualIp(name)?.address ?? "");
+    if (!servedBy(Service).some(isOutdated)) continue;
+    const op = { Verb: "cas", Node, Service };
+    const Ops = [{ KV: null, Node: null, Service: op, Check: null }];
+    yield { type: "Txn", body: { Datacenter: "", Ops } };
+  }
+}

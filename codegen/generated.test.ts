@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { endpointTypes } from "./endpoint-types.ts";
+import { grpcMethods, protoFiles } from "./grpc-methods.ts";
 import { regeneratePage } from "./reference-pages.ts";
 import { settingsTypes } from "./settings-types.ts";
 import { sourceIndex } from "./source-index.ts";
@@ -12,6 +13,10 @@ test("the client's types match the HTTP routes", async () => {
 
 test("the settings of an embedded agent match the configuration keys", async () => {
   await expect(settingsTypes()).toMatchFileSnapshot("../src/embed/settings.ts");
+});
+
+test.each(protoFiles())("the gRPC methods match src/%s.proto", async (file) => {
+  await expect(grpcMethods(file)).toMatchFileSnapshot(`../src/${file}-proto.ts`);
 });
 
 test.each(["commands", "compatibility", "configuration", "http-api", "metrics"])(

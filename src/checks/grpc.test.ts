@@ -2,7 +2,6 @@ import { createServer, type ServerHttp2Stream } from "node:http2";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
-import { decodeFrame } from "./grpc-call.ts";
 import { encodeHealthRequest, isServing } from "./grpc.ts";
 import { start } from "./testkit.ts";
 
@@ -137,9 +136,9 @@ describe("a gRPC check", () => {
       "a response that is too large",
       (stream) => {
         stream.respond(GRPC_HEADERS);
-        stream.end(Buffer.alloc(200_000));
+        stream.end(Buffer.from([0, 0, 3, 0x0d, 0x40]));
       },
-      failed("ResourceExhausted", "grpc: received message larger than max"),
+      failed("ResourceExhausted", "grpc: received message larger than max (200000 vs. 65536)"),
     ],
   ])("reports %s", async (_name, respond, expected) => {
     const { report, open, timers } = await reportOf(respond);
@@ -223,20 +222,6 @@ describe("gRPC health messages", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         expect([true, false, undefined]).toContain(isServing(bytes));
-      }),
-    );
-  });
-
-  test("decoding a frame returns its message or throws a known error", () => {
-    fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
-        const received = Buffer.from(bytes);
-        try {
-          const message = decodeFrame(received);
-          expect(message.length).toBe(received.readUInt32BE(1));
-        } catch (error) {
-          expect(String(error)).toMatch(/^Error: (EOF|rpc error: code = Internal desc = .+)$/);
-        }
       }),
     );
   });

@@ -6,22 +6,24 @@
  *     HealthCheckResponse { ServingStatus status = 1; }    0 unknown, 1 serving, 2 not serving
  */
 import { messageOf } from "../errors/index.ts";
+import { deadlineExceeded, GrpcClient, GrpcError } from "../grpc/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
-import { callUnary, rpcError } from "./grpc-call.ts";
 import { limitResponse } from "./http2-session.ts";
 
 export const GRPC_HEALTH_PATH = "/grpc.health.v1.Health/Check";
 const SERVICE_FIELD = (1 << 3) | 2;
 const STATUS_FIELD = BigInt((1 << 3) | 0);
 const SERVING = 1n;
+/** A response has two bytes. */
+const responseMaxBytes = 64 * 1024;
 
 export function startGrpc(context: CheckContext): RunningCheck {
   const { definition } = context;
   const target = definition.GRPC;
   const timeoutMs = timeoutMsOf(definition);
-  const timeoutOutput = messageOf(rpcError("DeadlineExceeded", "context deadline exceeded"));
+  const timeoutOutput = deadlineExceeded().message;
 
   async function run(signal: AbortSignal): Promise<CheckResult> {
     try {
@@ -54,11 +56,15 @@ async function checkHealth(
     });
   const authority = address.startsWith(":") ? `localhost${address}` : address;
   const message = encodeHealthRequest(service);
-  const call = { authority, path: GRPC_HEALTH_PATH, message, timeoutMs };
+  const call = { authority, path: GRPC_HEALTH_PATH, message, responseMaxBytes, timeoutMs, signal };
   const limited = limitResponse(stream, context.timetable.reading);
-  const isHealthy = isServing(await callUnary(limited, call, signal));
+  using client = await GrpcClient.open(limited, platform.clock);
+  const isHealthy = isServing(await client.unary(call));
   if (isHealthy === undefined) {
-    throw rpcError("Internal", "grpc: failed to unmarshal the received message unexpected EOF");
+    throw new GrpcError(
+      "internal",
+      "grpc: failed to unmarshal the received message unexpected EOF",
+    );
   }
   return isHealthy;
 }
@@ -69,7 +75,7 @@ function connectionError(problem: string): Error {
     ? "Error while dialing"
     : "authentication handshake failed:";
   const description = JSON.stringify(`transport: ${stage} ${problem}`);
-  return rpcError("Unavailable", `connection error: desc = ${description}`);
+  return new GrpcError("unavailable", `connection error: desc = ${description}`);
 }
 
 /** An empty `service` stands for the whole server; protobuf omits the field. */

@@ -1,10 +1,11 @@
 /** H2 ping check: passing if the server acknowledges an HTTP/2 PING. Uses TLS unless `h2ping_use_tls` is false. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
+import { openSession } from "../grpc/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
-import { limitResponse, openSession } from "./http2-session.ts";
+import { limitResponse } from "./http2-session.ts";
 
 const TIMEOUT = "context deadline exceeded";
 
@@ -42,7 +43,6 @@ export function startH2ping(context: CheckContext): RunningCheck {
 
 /** Always destroys `stream`. */
 async function ping(stream: Duplex, signal: AbortSignal): Promise<void> {
-  stream.on("error", () => {}); // The session reports it too.
   const session = await openSession(stream);
   let onAbort = (): void => {};
   try {

@@ -237,6 +237,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
   Servers: {
     "performance.raft_multiplier":
       "Multiplies Raft's timeouts. 1 detects a failed leader fastest, 5 suits small machines, 10 is the maximum.",
+    "rpc.enable_streaming":
+      "Whether a server accepts subscriptions to services. Consul agents since 1.10 need them, unless they have `use_streaming_backend = false`.",
     "performance.rpc_hold_timeout": "Time that an RPC waits for a leader before it fails.",
     "performance.leave_drain_time": "Time that a server continues to respond after it left.",
     server_rejoin_age_max:

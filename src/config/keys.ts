@@ -28,7 +28,6 @@ const NO_KEEPALIVE = "the gRPC ports send no pings";
 const ENTERPRISE = "it needs Consul Enterprise";
 const INTERNAL = "Consul does not let users change it either";
 const NO_UPDATE_CHECK = "the agent never checks for updates";
-const NO_STREAMING = "blocking queries return the same results";
 const NO_ACL_PROBE = "agents do not ask servers whether ACLs are enabled";
 
 export const KEYS: readonly KeyRow[] = [
@@ -122,6 +121,7 @@ export const KEYS: readonly KeyRow[] = [
   copied("gossip_wan.suspicion_mult", "int", 6, "gossip.wan.suspicionMult"),
   copied("performance.raft_multiplier", "int", 5, "raft.multiplier"),
   copied("performance.leave_drain_time", "duration", "5s", "leaveDrainTimeMs"),
+  copied("rpc.enable_streaming", "flag", true, "enableStreaming"),
   copied("performance.rpc_hold_timeout", "duration", "7s", "rpcHoldTimeoutMs"),
   unsupported(
     "protocol",
@@ -467,8 +467,7 @@ export const KEYS: readonly KeyRow[] = [
     250,
     "the agent paces updates of proxies by the time that they take",
   ),
-  ignored("use_streaming_backend", "flag", NO_STREAMING),
-  ignored("rpc.enable_streaming", "flag", NO_STREAMING),
+  ignored("use_streaming_backend", "flag", "blocking queries return the same results"),
 
   // Consul Enterprise
   ...group("", "non_voting_server read_replica", (key) =>

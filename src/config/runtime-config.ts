@@ -311,6 +311,7 @@ export interface RuntimeConfig {
   readonly skipLeaveOnInterrupt: boolean;
   /** Maximum time that an RPC waits for a leader. */
   readonly rpcHoldTimeoutMs: number;
+  readonly enableStreaming: boolean;
   readonly leaveDrainTimeMs: number;
   /** Longest stop after which a server starts with its data. */
   readonly serverRejoinAgeMaxMs: number;

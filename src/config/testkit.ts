@@ -182,6 +182,7 @@ export const testConfig: RuntimeConfig = {
   leaveOnTerminate: false,
   skipLeaveOnInterrupt: true,
   rpcHoldTimeoutMs: 7000,
+  enableStreaming: true,
   leaveDrainTimeMs: 5000,
   serverRejoinAgeMaxMs: 604_800_000,
   logLevel: "DEBUG",

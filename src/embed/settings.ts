@@ -174,6 +174,10 @@ export interface Settings {
     /** Time that an RPC waits for a leader before it fails. Default: "7s". */
     readonly rpc_hold_timeout?: string;
   };
+  readonly rpc?: {
+    /** Whether a server accepts subscriptions to services. Consul agents since 1.10 need them, unless they have `use_streaming_backend = false`. Default: true. */
+    readonly enable_streaming?: boolean;
+  };
   /** Number of new log entries that trigger a snapshot. Default: 16384. */
   readonly raft_snapshot_threshold?: number;
   /** Time between checks of `raft_snapshot_threshold`. Default: "30s". */

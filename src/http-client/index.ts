@@ -3,7 +3,7 @@ export { fetchBytes, fetchText } from "./fetch-text.ts";
 export type { BytesResponse, FetchLimits, TextRequest, TextResponse } from "./fetch-text.ts";
 export { isRedirect, roundTrip } from "./http-round-trip.ts";
 export type { HttpResponse } from "./http-round-trip.ts";
-export { decodePercent, endpointOf, parseUrl, refererOf, resolveUrl, showUrl } from "./http-url.ts";
+export { endpointOf, parseUrl, refererOf, resolveUrl, showUrl } from "./http-url.ts";
 export type { HttpUrl } from "./http-url.ts";
 export { isLoopbackHost } from "./loopback.ts";
 export { clientError, isToken, sendRequest } from "./send-request.ts";

@@ -9,4 +9,3 @@ export type {
   Member,
 } from "./local-agent.ts";
 export { removeStaleSocket } from "./connection/listeners.ts";
-export { limitFrames } from "./connection/frame-limit.ts";

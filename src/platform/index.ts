@@ -37,6 +37,7 @@ export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
 export { LinkedQueue } from "./linked-queue.ts";
 export { FairReading } from "./fair-reading.ts";
+export { limitFrames } from "./frame-limit.ts";
 export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
 export { hashableKeyOf } from "./hashable-key.ts";

@@ -31,6 +31,7 @@ interface ClientConnectionOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly datacenter: string;
+  readonly serverDatacenter: string;
   readonly incomplete: IncompleteReplies;
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
   /** Called when the server asks to reconnect. */
@@ -119,8 +120,8 @@ export class ClientConnection implements Disposable {
     this.#options.onClosed();
   }
 
-  async #open(): Promise<YamuxSession> {
-    const { clock, dial, logger } = this.#options;
+  async #dial(): Promise<Duplex> {
+    const { clock, dial } = this.#options;
     const { signal } = this.#closing;
     const dialing = new AbortController();
     const abort = (): void => dialing.abort(signal.reason);
@@ -128,9 +129,13 @@ export class ClientConnection implements Disposable {
     using _timeout = clock.after(DIAL_TIMEOUT_MS, () =>
       dialing.abort(new RollcallError("net/dial", "i/o timeout")),
     );
-    const connection = await dial(dialing.signal).finally(() =>
-      signal.removeEventListener("abort", abort),
-    );
+    return await dial(dialing.signal).finally(() => signal.removeEventListener("abort", abort));
+  }
+
+  async #open(): Promise<YamuxSession> {
+    const { clock, logger } = this.#options;
+    const { signal } = this.#closing;
+    const connection = await this.#dial();
     if (signal.aborted) {
       connection.destroy();
       throw signal.reason;
@@ -164,9 +169,17 @@ export class ClientConnection implements Disposable {
     if (fallback === undefined) return reply;
     return reply.catch((error: unknown) => {
       if (!isUnknownMethod(error)) throw error;
+      const { clock, serverDatacenter } = this.#options;
       return fallback(
         (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, signal),
         args,
+        {
+          datacenter: serverDatacenter,
+          callGrpc: async (...call) => {
+            const { callGrpc } = await import("./grpc-call.ts");
+            await callGrpc({ clock, dial: () => this.#dial(), signal }, ...call);
+          },
+        },
       );
     });
   }

@@ -32,6 +32,7 @@ async function startDispatcher({
     rpc: (stream, kind, _from, onRequest) => handler("rpc")(stream, kind, onRequest),
     raft: handler("raft"),
     snapshot: handler("snapshot"),
+    grpc: handler("grpc"),
     sendGoAway: () => seen.push("go away"),
     tls: tls ?? plaintextRpc(network),
   });
@@ -52,6 +53,7 @@ test.each([
   [4, "rpc multiplexed"],
   [1, "raft 10.0.0.1"],
   [5, "snapshot 10.0.0.1"],
+  [8, "grpc 10.0.0.1"],
 ])("dispatches %i to %s, with all data after it", async (first, what) => {
   const { clock, dial, seen } = await startDispatcher();
   const stream = await dial();
@@ -67,7 +69,7 @@ test.each([
 test.each([
   [2, "unrecognized RPC byte"],
   [6, "unrecognized RPC byte"],
-  [8, "unrecognized RPC byte"],
+  [9, "unrecognized RPC byte"],
   [0x16, "unrecognized RPC byte"],
 ])("disconnects a client that sends %i: %s", async (first, why) => {
   const { clock, dial, isOpen, logged } = await startDispatcher();

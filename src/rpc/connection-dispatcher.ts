@@ -16,7 +16,11 @@ export const CONNECTION_TYPE = {
   multiplexed: 4,
   snapshot: 5,
   newClient: 7,
+  grpc: 8,
 } as const;
+
+/** The header of a gRPC call that has the secret of its token. */
+export const TOKEN_METADATA = "x-consul-token";
 
 /** Of all clients together. */
 const CONNECTIONS_MAX = 16_384;
@@ -42,7 +46,8 @@ export interface ConnectionDispatcherOptions {
   /** @param from the IP address of the client */
   readonly raft: (stream: Duplex, from: string, onRequest: () => void) => void;
   readonly snapshot: (stream: Duplex, from: string) => void;
-  /** Asks the client of an `rpc` connection to reconnect for further calls. */
+  readonly grpc: (stream: Duplex, from: string, onRequest: () => void) => void;
+  /** Asks the client of an `rpc` or `grpc` connection to reconnect for further calls. */
   readonly sendGoAway: (stream: Duplex) => void;
   readonly tls: Pick<RpcTls, "logPlaintext" | "isRequired" | "accept" | "acceptNewClient">;
 }
@@ -168,7 +173,7 @@ export class ConnectionDispatcher implements Disposable {
 
   #dispatch(first: number, accepted: Accepted): void {
     const { stream, peer, onRequest, isSecured } = accepted;
-    const { rpc, raft, snapshot, logger, tls } = this.#options;
+    const { rpc, raft, snapshot, grpc, logger, tls } = this.#options;
     if (first === CONNECTION_TYPE.tls && !isSecured) {
       void this.#secure(accepted);
       return;
@@ -197,6 +202,8 @@ export class ConnectionDispatcher implements Disposable {
         break;
       case CONNECTION_TYPE.snapshot:
         return snapshot(stream, peer.host);
+      case CONNECTION_TYPE.grpc:
+        return grpc(stream, peer.host, onRequest);
       default:
         logger.error("unrecognized RPC byte", { byte: first, from: peer.host });
     }

@@ -64,6 +64,7 @@ async function startPool(
     },
     raft: (stream) => stream.destroy(),
     snapshot: (stream) => stream.destroy(),
+    grpc: (stream) => stream.destroy(),
     sendGoAway: (stream) => server.sendGoAway(stream),
     tls: plaintextRpc(network),
   });

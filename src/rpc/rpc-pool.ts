@@ -150,12 +150,14 @@ export class RpcPool implements AsyncDisposable {
 
   #newConnection(key: string, server: RemoteServer): ClientConnection {
     const { clock, logger, dial, datacenter, onGoAway, onRefused } = this.#options;
+    const serverDatacenter = server.datacenter ?? datacenter;
     const connection: ClientConnection = new ClientConnection({
       clock,
       logger,
       datacenter,
+      serverDatacenter,
       incomplete: this.#incomplete,
-      dial: (signal) => dial(server.address, server.datacenter ?? datacenter, signal),
+      dial: (signal) => dial(server.address, serverDatacenter, signal),
       onGoAway: () => onGoAway?.(server),
       onRefused: (error) => onRefused?.(server.address, error),
       onClosed: () => {

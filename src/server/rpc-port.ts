@@ -1,6 +1,8 @@
-/** The server's RPC port (8300). The first byte of a connection selects RPC, Raft or snapshots. */
+/** The server's RPC port (8300). The first byte of a connection selects RPC, gRPC, Raft or snapshots. */
 import type { Duplex } from "node:stream";
 import type { RuntimeConfig } from "../config/index.ts";
+import { messageOf } from "../errors/index.ts";
+import type { GrpcServer } from "../grpc/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import type { IncomingConnection } from "../raft/index.ts";
 import {
@@ -22,6 +24,8 @@ interface RpcPortOptions {
   readonly tls: RpcTls;
   readonly handlers: RpcHandlers;
   readonly snapshots: Snapshots;
+  /** Called at the first gRPC connection. */
+  readonly loadGrpc: () => Promise<GrpcServer>;
   readonly acceptRaft: (stream: Duplex, connection: IncomingConnection) => void;
   readonly isServerAddress: (host: string) => boolean;
   /** Until it returns true, new connections are closed, and clients try another server. */
@@ -39,6 +43,20 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
   const { clock, network } = platform;
   const logger = options.logger.named("rpc");
   const server = new RpcServer({ clock, logger, handlers });
+  let loadingGrpc: Promise<GrpcServer> | undefined;
+  let grpc: GrpcServer | undefined;
+  const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {
+    const memory = server.limitMemory(stream, from);
+    try {
+      grpc = await (loadingGrpc ??= options.loadGrpc());
+      await grpc.accept(stream, memory);
+    } catch (error) {
+      // An update can have replaced the files.
+      logger.error("Cannot start the gRPC server", { error: messageOf(error) });
+      loadingGrpc = undefined;
+      stream.destroy();
+    }
+  };
   const connections = new ConnectionDispatcher({
     clock,
     logger,
@@ -54,7 +72,15 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       server.limitMemory(stream, from).add(SNAPSHOT_CONNECTION_BYTES);
       void serveSnapshot(stream, { clock, logger, snapshots });
     },
-    sendGoAway: (stream) => server.sendGoAway(stream),
+    grpc: (stream, from, onRequest) => {
+      // The server closes the connection if the client does not respond to pings.
+      onRequest();
+      void serveGrpc(stream, from);
+    },
+    sendGoAway: (stream) => {
+      server.sendGoAway(stream);
+      grpc?.sendGoAway(stream);
+    },
   });
   const subscription = tls.onChange("acceptor", () => connections.replaceConnections());
   const local = { host: config.bindAddr, port: config.ports.server };
@@ -69,6 +95,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       await listener[Symbol.asyncDispose]();
       connections[Symbol.dispose]();
       server[Symbol.dispose]();
+      grpc?.[Symbol.dispose]();
     },
   };
 }

@@ -75,6 +75,10 @@ export function openRpcPort(base: Base, transport: StreamTransport): Promise<Rpc
       save: (options) => later.snapshots.save(options),
       restore: (archive, options) => later.snapshots.restore(archive, options),
     },
+    loadGrpc: async () => {
+      const { createGrpcServer } = await import("./grpc/index.ts");
+      return createGrpcServer({ ...base, logger: logger.named("grpc"), tokens: base.acl?.tokens });
+    },
     acceptRaft: (stream, connection) => transport.accept(stream, connection),
     isServerAddress: (host) => base.lookup.hasAddress(undefined, host),
     isOpen: () => status.isOpen,

@@ -46,7 +46,11 @@ async function requestClusters(
     "x-consul-token": token,
   });
   const results: string[] = [];
-  call.on("trailers", (trailers) => results.push(String(trailers["grpc-message"])));
+  for (const event of ["response", "trailers"]) {
+    call.on(event, ({ "grpc-message": text }: Record<string, string>) => {
+      if (text !== undefined) results.push(text);
+    });
+  }
   let received = Buffer.alloc(0);
   call.on("data", (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);

@@ -4,9 +4,8 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
-import { limitFrames, removeStaleSocket } from "../../http/index.ts";
+import { removeStaleSocket } from "../../http/index.ts";
 import {
-  FairReading,
   type DisposableScope,
   type IpAddress,
   type Platform,
@@ -15,7 +14,7 @@ import {
 } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { GrpcServer } from "../../connect/xds/index.ts";
+import type { GrpcServer } from "../../grpc/index.ts";
 import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 
 const UNIX_PREFIX = "unix://";
@@ -33,14 +32,12 @@ export async function startGrpcListeners(
 ): Promise<void> {
   const { platform, logger, tls, config } = options;
   const { ports, grpcAddrs, grpcTlsAddrs } = config();
-  const reading = new FairReading(platform.clock);
   let server: Promise<GrpcServer> | undefined;
   const serve = async (stream: Duplex): Promise<void> => {
     server ??= loadServer(options, scope);
-    reading.add(stream);
-    const limited = limitFrames(stream);
+    stream.on("error", () => {});
     try {
-      await (await server).accept(limited);
+      await (await server).accept(stream);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });

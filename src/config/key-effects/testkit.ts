@@ -84,6 +84,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
        server_stabilization_time`,
     ),
   ],
+  "src/server/grpc/services.test.ts": ["rpc.enable_streaming"],
   "src/dns/settings.test.ts": [
     ...words("domain alt_domain recursors"),
     ...below(

@@ -3,6 +3,13 @@
  * call, which lasts as long as the Envoy runs.
  */
 import { messageOf, refused } from "../../errors/index.ts";
+import {
+  GrpcServer,
+  toFrames,
+  type Call,
+  type CallHandler,
+  type Status,
+} from "../../grpc/index.ts";
 import { HASHED_CHARS_MAX } from "../../model/index.ts";
 import {
   clientOfToken,
@@ -12,12 +19,14 @@ import {
   type Logger,
 } from "../../platform/index.ts";
 import { DeltaStream, type DeltaRequest, type ResourceSet } from "./delta-stream.ts";
-import { GrpcServer, type Call, type CallHandler, type Status } from "./grpc-server.ts";
 import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
 
 const SERVICE = "envoy.service.discovery.v3";
 const METHOD = `/${SERVICE}.AggregatedDiscoveryService/DeltaAggregatedResources`;
 const TOKEN_HEADER = "x-consul-token";
+/** The first message of an Envoy lists its extensions and resources. This is the default limit of gRPC. */
+const MESSAGE_MAX_BYTES = 4 * 1024 * 1024;
+const CALLS_PER_CONNECTION = 4;
 /** Limit of the requests of one call that wait, for the check of its token or in the queue. */
 const WAITING_MAX_BYTES = 12 * 1024 * 1024;
 /** The memory of a waiting request, besides its bytes. */
@@ -52,7 +61,12 @@ export function createAdsServer(options: AdsServerOptions): GrpcServer {
   const { clock } = options;
   const queue = new EventLoopQueue(clock, "pause after slow jobs");
   const context = { ...options, sizes: new StreamSizes(), waitingSizes: new StreamSizes(), queue };
-  return new GrpcServer({ clock, start: (call) => startCall(context, call) });
+  return new GrpcServer({
+    clock,
+    start: (call) => startCall(context, call),
+    messageMaxBytes: MESSAGE_MAX_BYTES,
+    callsMax: CALLS_PER_CONNECTION,
+  });
 }
 
 interface CallContext extends AdsServerOptions {
@@ -83,7 +97,7 @@ export class StreamSizes {
 export function startCall(context: CallContext, call: Call): CallHandler {
   if (call.method === METHOD) return new AdsCall(context, call);
   call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
-  return { receive: () => {}, closed: () => {} };
+  return { receive: () => {}, ended: () => {}, closed: () => {} };
 }
 
 /** The call of one Envoy. Until its token is accepted, only the ID of the proxy is decoded. */
@@ -137,6 +151,10 @@ class AdsCall implements CallHandler, ProxySubscriber {
   end(status: Status, message: string): void {
     this.#release();
     this.#call.end(status, message);
+  }
+
+  ended(): void {
+    this.end("ok", "");
   }
 
   closed(): void {
@@ -196,7 +214,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
       });
     }
     for (const response of stream.takeResponses()) {
-      this.#call.send(encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response));
+      this.#call.send(toFrames([encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response)]));
     }
     if (stream.isSettled) logger.debug("Envoy uses its latest configuration", { proxy });
     sizes.set(this, stream.sizeChars);

@@ -206,6 +206,8 @@ function callsUnderTest() {
       method: "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources",
       header: () => "",
       accept: () => {},
+      retain: () => {},
+      sendMetadata: () => {},
       send: () => void sent.push(id),
       end: () => void ended.push(id),
     }).receive(encodeDecoded(DELTA_REQUEST, request));

@@ -1,7 +1,6 @@
 /** Configures Envoys: translates the state of the service mesh into Envoy's resources, and serves them (xDS). */
 export type { ResourceSet } from "./delta-stream.ts";
 export { createAdsServer, type ProxySource, type ProxySubscriber } from "./ads-server.ts";
-export type { GrpcServer } from "./grpc-server.ts";
 export { loadMessageTypes } from "./messages.ts";
 export { nextGeneration, type Access, type Generation } from "./authorization.ts";
 export { ingressResources } from "./ingress-gateway.ts";

@@ -4,6 +4,7 @@
  * Each resource has a file with its methods; `table.ts` collects them and derives the types of `Delegate.call`. The
  * handlers are in `server/endpoints/`, under the same names.
  */
+import type { Encodable, GrpcMethod } from "../../grpc/index.ts";
 import {
   bool,
   list,
@@ -63,7 +64,16 @@ export interface Method<A, R> extends Encoding<A, R> {
   /** Calls older methods instead, on a server that does not have this one. */
   readonly fallback?: Fallback<A, R>;
 }
-export type Fallback<A, R> = (call: CallSameServer, args: A) => Promise<R>;
+export type Fallback<A, R> = (call: CallSameServer, args: A, server: SameServer) => Promise<R>;
+export interface SameServer {
+  readonly datacenter: string;
+  /** Calls a gRPC method. @throws {RollcallError} like a call of RPC */
+  callGrpc<Request>(
+    method: GrpcMethod<Request, unknown>,
+    request: Encodable<Request>,
+    token: string,
+  ): Promise<void>;
+}
 export type CallSameServer = <A, R>(name: string, encoding: Encoding<A, R>, args: A) => Promise<R>;
 
 /** A method that servers call on each other, and that is handled outside of the state store. */

@@ -43,6 +43,7 @@ import {
   type GoTime,
   type ValueOf,
 } from "../../msgpack/index.ts";
+import { TRANSFER_LEADER } from "../operator-proto.ts";
 import { CATALOG } from "./catalog.ts";
 import { INTERNAL } from "./internal.ts";
 import {
@@ -233,7 +234,7 @@ export const OPERATOR = {
     args: PLAIN_QUERY_ARGS,
     reply: RAFT_CONFIGURATION,
   }),
-  /** If `ID` is empty, the server with the most complete log becomes leader. Consul does not have this method. */
+  /** If `ID` is empty, the server with the most complete log becomes leader. Consul has a gRPC method instead, since version 1.15. */
   "Operator.RaftTransferLeader": method<DatacenterArgs & { readonly ID: string }, void>({
     routing: "leader",
     args: requestArgs(
@@ -244,6 +245,13 @@ export const OPERATOR = {
       ),
     ),
     reply: NO_REPLY,
+    fallback: async (_, { Datacenter, ID, Token = "" }, server) => {
+      // That method has no datacenter: the leader of the wrong one would step down.
+      if (Datacenter !== "" && Datacenter !== server.datacenter) {
+        throw refused(`The request reached a Consul server. Send it to an agent in ${Datacenter}`);
+      }
+      await server.callGrpc(TRANSFER_LEADER, { ID }, Token);
+    },
   }),
   /** One of `ID` and `Address` is empty. */
   "Operator.RaftRemovePeer": method<RaftPeer, void>({

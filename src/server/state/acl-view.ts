@@ -42,6 +42,15 @@ export class AclView {
     const record = this.#table("aclTokens").get(secretId);
     return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
   }
+  /** Returns the keys of a token's roles and of all its policies, also of those that were deleted. */
+  linksOfToken(secretId: string): string[] {
+    const token = mapped(this.#table("aclTokens").get(secretId), decodeToken);
+    const roles = token?.Roles ?? [];
+    const ofRoles = roles.flatMap(
+      ({ ID }) => mapped(this.#table("aclRoles").get(foldCase(ID)), decodeRole)?.Policies ?? [],
+    );
+    return [...roles, ...ofRoles, ...(token?.Policies ?? [])].map(({ ID }) => foldCase(ID));
+  }
   /** Sorted by secret. */
   tokens(): AclToken[] {
     return this.#table("aclTokens")

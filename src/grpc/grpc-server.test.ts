@@ -6,8 +6,8 @@ import type { Duplex } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readThrough } from "../../platform/index.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
+import { toFrames } from "./frames.ts";
 import { GrpcServer } from "./grpc-server.ts";
 
 const { clock } = simPlatform({ seed: 1 });
@@ -15,7 +15,7 @@ let grpc: GrpcServer;
 let listener: Server;
 const clients: ClientHttp2Session[] = [];
 let closedCount = 0;
-const LARGE_MESSAGE = Buffer.alloc(30 * 1024 * 1024);
+const LARGE_MESSAGE = toFrames([Buffer.alloc(30 * 1024 * 1024)]);
 
 beforeEach(async () => {
   // Repeats each message, and accepts a caller with its first one.
@@ -25,14 +25,15 @@ beforeEach(async () => {
       if (text === "refuse me") return call.end("permissionDenied", "permission denied");
       call.accept();
       if (text === "large") return call.send(LARGE_MESSAGE);
-      call.send(Buffer.from(text));
+      call.send(toFrames([message]));
     },
+    ended: () => call.end("ok", ""),
     closed: () => {
       closedCount += 1;
     },
   });
   closedCount = 0;
-  grpc = new GrpcServer({ clock, start });
+  grpc = new GrpcServer({ clock, start, messageMaxBytes: 4 * 1024 * 1024, callsMax: 4 });
   listener = createServer({ allowHalfOpen: false }, (stream) => void grpc.accept(stream));
   listener.listen(0, "127.0.0.1");
   await once(listener, "listening");
@@ -63,7 +64,10 @@ function frame(text: string, length = text.length): Buffer {
 }
 const trailersOf = async (stream: ClientHttp2Stream): Promise<unknown> => {
   stream.resume();
-  const [trailers] = (await once(stream, "trailers")) as [Record<string, string>];
+  const trailers = await new Promise<Record<string, string>>((resolve) => {
+    stream.on("trailers", resolve);
+    stream.on("response", (headers) => "grpc-status" in headers && resolve(headers as never));
+  });
   return [trailers["grpc-status"], trailers["grpc-message"]];
 };
 
@@ -151,7 +155,11 @@ test("yields to the event loop between portions of many messages", async () => {
 
 test.each([
   ["an error of the handler", frame("refuse me"), ["7", "permission denied"]],
-  ["a message that is too long", frame("", 2 ** 31), ["8", "message larger than 4194304 bytes"]],
+  [
+    "a message that is too long",
+    frame("", 2 ** 31),
+    ["8", "grpc: received message larger than max (2147483648 vs. 4194304)"],
+  ],
   ["compression", Buffer.of(1, 0, 0, 0, 0), ["12", "compression is not supported"]],
 ])("ends the call after %s", async (_, bytes, trailers) => {
   const stream = call();
@@ -178,9 +186,8 @@ test("keeps no connection in memory that sent another protocol", async () => {
   const collectGarbage = runInNewContext("gc") as () => void;
   const references: WeakRef<Duplex>[] = [];
   listener.removeAllListeners("connection").on("connection", (socket) => {
-    const stream = readThrough(socket, () => true);
-    references.push(new WeakRef(stream));
-    void grpc.accept(stream);
+    references.push(new WeakRef(socket));
+    void grpc.accept(socket);
   });
   for (let i = 0; i < 20; i += 1) {
     const socket = connectTcp((listener.address() as AddressInfo).port, "127.0.0.1");

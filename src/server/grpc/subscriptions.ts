@@ -1,0 +1,107 @@
+/**
+ * Subscribe: Consul's agents use it instead of blocking queries for the instances of a service. It is a view of `Health.ServiceNodes`,
+ * whose rules decide about access, stale reads and other datacenters. Those are called by RPC, so they can run any version.
+ */
+import { GrpcError, type Call } from "../../grpc/index.ts";
+import { ANONYMOUS_SECRET, requireLocalScope } from "../../model/index.ts";
+import { clientOfToken, EventLoopQueue, type Clock } from "../../platform/index.ts";
+import { DEFAULT_QUERY, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
+import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
+import { newSnapshotToFollow, type ServiceState } from "./health-events.ts";
+import { HealthFeed, RESET } from "./health-feed.ts";
+import type { Subscription } from "./subscribe-proto.ts";
+
+/** By topic. Agents subscribe to the other topics only within a server. */
+const METHODS = new Map([
+  [1, "Health.ServiceNodes"],
+  [2, "Health.ConnectNodes"],
+] as const);
+
+export interface SubscriptionsOptions {
+  readonly clock: Clock;
+  readonly store: Store;
+  readonly delegate: Delegate;
+}
+
+export class Subscriptions implements StoreObserver {
+  readonly #options: SubscriptionsOptions;
+  readonly #queue: EventLoopQueue;
+  /** By the secret of their token, then by their query. */
+  readonly #feeds = new Map<string, Map<string, HealthFeed>>();
+
+  constructor(options: SubscriptionsOptions) {
+    this.#options = options;
+    this.#queue = new EventLoopQueue(options.clock);
+  }
+
+  /** Sends events until the signal aborts, or an error ends the subscription. */
+  async subscribe(request: Subscription, call: Call, signal: AbortSignal): Promise<never> {
+    const { clock, delegate } = this.#options;
+    const method = METHODS.get(request.Topic as 1 | 2);
+    if (method === undefined) {
+      throw new GrpcError("unimplemented", `topic ${request.Topic} is not supported`);
+    }
+    const args = queryOf(request);
+    const query = async (MinQueryIndex: number, signal: AbortSignal): Promise<ServiceState> => {
+      const { value, meta } = await delegate.call(method, { ...args, MinQueryIndex }, { signal });
+      return { instances: value.Nodes, index: meta.Index };
+    };
+    // Each subscriber is authorized, and counts in the rate limit.
+    const state = await query(0, signal);
+    signal.throwIfAborted();
+    if (request.Index !== 0) call.send(newSnapshotToFollow());
+    const secret = args.Token || ANONYMOUS_SECRET;
+    const key = JSON.stringify([method, args.Datacenter, args.PeerName, args.ServiceName]);
+    const feeds = this.#feeds.get(secret) ?? new Map<string, HealthFeed>();
+    const onEnd = (): void => {
+      feeds.delete(key);
+      if (feeds.size === 0) this.#feeds.delete(secret);
+    };
+    const client = clientOfToken(args.Token);
+    const feed =
+      feeds.get(key) ?? new HealthFeed({ clock, queue: this.#queue, client, query, onEnd }, state);
+    this.#feeds.set(secret, feeds.set(key, feed));
+    return feed.serve(call, state, signal);
+  }
+
+  /** Resets the subscriptions whose permissions a command has changed. */
+  applied(tables: Tables, _index: number, changes: readonly RecordChange[]): boolean {
+    let ids: Set<string> | undefined;
+    for (const { table, key, previous } of changes) {
+      if (table === tables.opaque.aclTokens) this.#reset(key);
+      const isLinkable = table === tables.opaque.aclPolicies || table === tables.opaque.aclRoles;
+      if (isLinkable && previous !== undefined) (ids ??= new Set()).add(key);
+    }
+    if (ids === undefined) return false;
+    const { acl } = this.#options.store.view();
+    for (const secret of this.#feeds.keys()) {
+      if (acl.linksOfToken(secret).some((id) => ids.has(id))) this.#reset(secret);
+    }
+    return false;
+  }
+
+  restored(): void {
+    for (const secret of this.#feeds.keys()) this.#reset(secret);
+  }
+
+  #reset(secret: string): void {
+    for (const feed of this.#feeds.get(secret)?.values() ?? []) feed.end(RESET);
+  }
+}
+
+function queryOf(request: Subscription): HealthServiceQuery {
+  const { Key, Namespace, Partition, PeerName } = request.NamedSubject ?? request;
+  if (Key === "") throw new GrpcError("invalidArgument", "the name of a service is required");
+  requireLocalScope({ Namespace, Partition });
+  return {
+    ...DEFAULT_QUERY,
+    Datacenter: request.Datacenter,
+    Token: request.Token,
+    Consistency: "stale",
+    ServiceName: Key,
+    ServiceTags: [],
+    NodeMetaFilters: {},
+    Status: "any",
+    ...(PeerName === "" ? {} : { PeerName }),
+  };
+}

@@ -1,0 +1,62 @@
+/** A gRPC client on the RPC port of a simulated agent. */
+import type { Duplex } from "node:stream";
+import { expect } from "vitest";
+import { messageOf } from "../../errors/index.ts";
+import { decode, encode, GrpcClient, type Encodable, type GrpcMethod } from "../../grpc/index.ts";
+import type { SimPlatform } from "../../platform/sim/index.ts";
+import { SUBSCRIBE, type Event, type Subscription } from "./subscribe-proto.ts";
+// Before the simulated clock starts: loading takes real time.
+import "node:http2";
+import "./index.ts";
+
+/** Advances the clock in small steps, because Node's HTTP/2 needs real iterations of the event loop. */
+export const soon = (
+  { clock }: SimPlatform,
+  read: () => unknown,
+): ReturnType<typeof expect.poll<unknown>> =>
+  expect.poll(() => clock.run(10).then(read), { interval: 1, timeout: 20_000 });
+
+export function connectTo({ clock, network }: SimPlatform, host = "127.0.0.1"): Promise<Duplex> {
+  const { signal } = new AbortController();
+  return clock.until(network.connect({ host, port: 8300 }, { signal }));
+}
+
+/** The responses of a call until now, and how it has ended: "" while it runs. */
+export interface Outcome<Response> {
+  readonly responses: Response[];
+  end: string;
+}
+
+export async function connectGrpc(platform: SimPlatform, host?: string) {
+  const stream = await connectTo(platform, host);
+  stream.write(Uint8Array.of(8));
+  const client = await GrpcClient.open(stream, platform.clock);
+  function call<Request, Response>(
+    { path, request: type, response }: GrpcMethod<Request, Response>,
+    request: Encodable<Request>,
+    metadata: Record<string, string> = {},
+  ): Outcome<Response> {
+    const outcome: Outcome<Response> = { responses: [], end: "" };
+    const message = encode(type, request);
+    const options = { authority: "consul", path, metadata, message, responseMaxBytes: 2 ** 23 };
+    client
+      .call(options, (bytes) => outcome.responses.push(decode(response, bytes)))
+      .then(
+        () => (outcome.end = "ok"),
+        (error: unknown) => (outcome.end = messageOf(error).replace("rpc error: code = ", "")),
+      );
+    return outcome;
+  }
+  const subscribe = (Key: string, request: Encodable<Subscription> = {}) =>
+    call(SUBSCRIBE, { Topic: 1, NamedSubject: { Key }, ...request });
+  return { call, subscribe, [Symbol.dispose]: () => client[Symbol.dispose]() };
+}
+
+/** `+node`, `-node`, `[…]` for a batch, `.` for the end of a snapshot, and `new` for the start of another one. */
+export const summaryOf = (events: readonly Event[]): string => events.map(describe).join(" ");
+
+function describe({ EndOfSnapshot, EventBatch, ServiceHealth }: Event): string {
+  if (EventBatch) return `[${summaryOf(EventBatch.Events)}]`;
+  if (ServiceHealth) return `${"+-"[ServiceHealth.Op]}${ServiceHealth.Instance?.Node?.Node}`;
+  return EndOfSnapshot ? "." : "new";
+}

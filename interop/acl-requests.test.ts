@@ -239,6 +239,7 @@ const EXCLUDED = [
   "GET /v1/acl/explain",
   "GET /v1/acl/explain/tokens",
   "PUT /v1/acl/record/:accessor",
+  "PUT /v1/internal/service-virtual-ip",
   "PUT /v1/internal/ui/agent/:node",
   "GET /v1/connect/intentions/exact",
   "PUT /v1/connect/intentions/exact",

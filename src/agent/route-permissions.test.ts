@@ -123,6 +123,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/agent/token/:slot": ["default", { Token: "" }],
   "PUT /v1/catalog/register": ["", { Node: "x", Address: "10.0.0.1" }],
   "PUT /v1/catalog/deregister": ["", { Node: "x" }],
+  "PUT /v1/internal/service-virtual-ip": ["", { Service: "x" }],
   "PUT /v1/internal/ui/agent/:node": ["x", {}],
   "GET /v1/health/state/:state": ["any"],
   "PUT /v1/kv/:key": ["x", "value"],

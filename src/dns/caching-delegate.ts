@@ -7,6 +7,7 @@ const CACHED: ReadonlySet<MethodName> = new Set<MethodName>([
   "Health.ConnectNodes",
   "Health.IngressNodes",
   "Catalog.NodeServices",
+  "Catalog.VirtualIPForService",
   "PreparedQuery.Execute",
 ]);
 
@@ -26,6 +27,7 @@ export function cachingDelegate(
 
 function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
   if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
-  // Nothing else refreshes a prepared query. Consul returns its first result for as long as clients ask for it.
-  return { maxAgeMs: method === "PreparedQuery.Execute" ? 0 : Infinity, staleIfErrorMs: Infinity };
+  // No blocking query refreshes these. Consul returns the first result of a prepared query for as long as clients ask for it.
+  const isRefreshed = method !== "PreparedQuery.Execute" && method !== "Catalog.VirtualIPForService";
+  return { maxAgeMs: isRefreshed ? Infinity : 0, staleIfErrorMs: Infinity };
 }

@@ -61,6 +61,22 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
   return { ...allNodesQuery(dns), ServiceName: "", ServiceTags: [], ServiceAddress: address };
 }
 
+export type VirtualIpQuery = Methods["Catalog.VirtualIPForService"]["args"];
+
+/** Each datacenter assigns its own virtual IPs, so only those of the agent's datacenter are valid here. */
+export const virtualIpQuery = (dns: DnsConfig, ServiceName: string): VirtualIpQuery =>
+  Object.freeze({ ...queryOptions(dns, ""), ServiceName });
+
+/** Returns "" for a service that has none, or that the token may not read. */
+export async function readVirtualIp(delegate: Delegate, query: VirtualIpQuery): Promise<string> {
+  try {
+    return await delegate.call("Catalog.VirtualIPForService", query);
+  } catch (error) {
+    if (error instanceof RollcallError && error.code === "acl/denied") return "";
+    throw error;
+  }
+}
+
 type CatalogMethod =
   | "Health.ServiceNodes"
   | "Health.ConnectNodes"

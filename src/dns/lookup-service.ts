@@ -9,8 +9,6 @@ import {
   parseIp,
   portNamed,
   SECOND,
-  isVirtualIp,
-  virtualIpFor,
   type CheckServiceNode,
 } from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
@@ -118,13 +116,11 @@ function noData({ zone }: ServiceQuestion): BuiltReply {
 
 /** `<service>.virtual`: the address at which transparent proxies reach a service. */
 export function virtualIpReply(
-  nodes: readonly CheckServiceNode[],
+  address: string,
   question: Pick<ServiceQuestion, "config" | "name" | "service" | "type" | "zone">,
 ): BuiltReply {
-  const { name, service, type, zone } = question;
-  const ip = parseIp(
-    nodes.map(({ Service }) => virtualIpFor(service, Service) ?? "").find(isVirtualIp) ?? "",
-  );
+  const { name, type, zone } = question;
+  const ip = parseIp(address);
   if (ip === undefined || !matchesType(ip, type)) {
     return {
       reply: negativeReply(ip === undefined ? "NXDOMAIN" : "NOERROR", zone),

@@ -20,6 +20,9 @@ import {
   nodeQuery,
   preparedQuery,
   readCatalog,
+  readVirtualIp,
+  virtualIpQuery,
+  type VirtualIpQuery,
   serviceQuery,
   type NodeValue,
   type ServiceValue,
@@ -79,11 +82,13 @@ type CatalogRead =
   | Readonly<{ kind: "service" | "mesh" | "ingress"; query: HealthServiceQuery }>
   | Readonly<{ kind: "node"; query: NodeQuery }>
   | Readonly<{ kind: "query"; query: PreparedQueryExecution }>
+  | Readonly<{ kind: "virtual"; query: VirtualIpQuery }>
   | Readonly<{ kind: "none" }>;
 type CatalogResult =
   | Readonly<{ kind: "service"; value: ServiceValue | undefined }>
   | Readonly<{ kind: "node"; value: NodeValue | undefined }>
   | Readonly<{ kind: "query"; value: PreparedQueryResult | undefined }>
+  | Readonly<{ kind: "virtual"; value: undefined; address: string }>
   | Readonly<{ kind: "none"; value: undefined }>;
 
 export interface ResolverOptions {
@@ -150,11 +155,9 @@ function readOf(lookup: Lookup, config: RuntimeConfig): CatalogRead {
   }
   if (kind === "ingress")
     return { kind, query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
-  if (kind === "connect" || kind === "virtual") {
-    const query = serviceQuery(dns, lookup.service, undefined, lookup.datacenter);
-    // A service keeps its virtual IP while no instance is healthy.
-    return { kind: "mesh", query: kind === "virtual" ? { ...query, Status: "any" } : query };
-  }
+  if (kind === "connect")
+    return { kind: "mesh", query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
+  if (kind === "virtual") return { kind, query: virtualIpQuery(dns, lookup.service) };
   if (kind === "node") return { kind, query: nodeQuery(dns, lookup.node, lookup.datacenter) };
   if (kind === "query") {
     return { kind, query: preparedQuery(config, lookup.query, lookup.datacenter) };
@@ -315,6 +318,8 @@ export class Resolver {
         const query = { ...read.query, Source: { Node: "", Ip: client } };
         return { kind, value: await readCatalog(delegate, "PreparedQuery.Execute", query) };
       }
+      case "virtual":
+        return { kind, value: undefined, address: await readVirtualIp(delegate, read.query) };
       case "none":
         return NO_RESULT;
       default:
@@ -367,8 +372,8 @@ export class Resolver {
         return serviceReply(nodes, question, resolveName, this.#randomInt);
       }
       case "virtual": {
-        const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
-        return virtualIpReply(nodes, { name, type, service: lookup.service, zone, config });
+        const address = result.kind === "virtual" ? result.address : "";
+        return virtualIpReply(address, { name, type, service: lookup.service, zone, config });
       }
       case "node": {
         const node = result.kind === "node" ? result.value?.NodeServices?.Node : undefined;

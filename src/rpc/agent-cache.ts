@@ -35,6 +35,7 @@ const FALLBACK_MS = 500;
 const CANNOT_BLOCK: ReadonlySet<MethodName> = new Set<MethodName>([
   "PreparedQuery.Execute",
   "Catalog.ListDatacenters",
+  "Catalog.VirtualIPForService",
 ]);
 
 export interface CacheControl {

@@ -48,7 +48,7 @@ const UNSUPPORTED =
   "federation-state|metrics-proxy|ui/(exported-services|gateway-[a-z-]+|service-topology)";
 
 const REFUSED: readonly RegExp[] = [
-  rule("peering|service-virtual-ip", ".*"),
+  rule("peering", ".*"),
   rule(UNSUPPORTED, ".*"),
   rule("", SCOPE),
   rule("/ui/", "peer"),

@@ -34,6 +34,7 @@ import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
 import { uiRoutes } from "./ui.ts";
+import { virtualIpRoutes } from "./virtual-ip.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
 import { watchRoutes } from "./watch.ts";
 
@@ -58,6 +59,7 @@ const API_ROUTES: readonly Route[] = [
   ...usageRoutes,
   ...keyringRoutes,
   ...uiRoutes,
+  ...virtualIpRoutes,
   ...catalogOverviewRoutes,
   ...snapshotRoutes,
   ...watchRoutes,

@@ -28,6 +28,7 @@ import {
   query,
   queryArgs,
   requestArgs,
+  TEXT_REPLY,
 } from "./method.ts";
 import {
   DEFAULT_QUERY,
@@ -199,6 +200,12 @@ export const CATALOG = {
       { Services: list(GatewayService) },
       { toWire: (value) => value, fromWire: ({ Services }) => ({ Services }) },
     ),
+  }),
+  /** Returns "" for a service without one. */
+  "Catalog.VirtualIPForService": method<QueryOptions & { readonly ServiceName: string }, string>({
+    routing: "by-consistency",
+    args: queryArgs({ ServiceName: text() }),
+    reply: TEXT_REPLY,
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
     args: queryArgs({ Node: text() }),

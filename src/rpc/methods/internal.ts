@@ -8,6 +8,9 @@ import {
   int,
   list,
   map,
+  ManualVirtualIps,
+  ManualVirtualIpsResult,
+  msgpackCodec,
   NodeInfo,
   StateChange,
   struct,
@@ -23,6 +26,9 @@ import {
   answerCodec,
   convertedQueryArgs,
   listAnswer,
+  method,
+  requestArgs,
+  unconvertedReply,
   PLAIN_QUERY_ARGS,
   query,
   queryArgs,
@@ -88,6 +94,11 @@ const KEYRING_REPLY: ReplyCodec<
 const nodeDump = query<QueryOptions, NodeDump>({ args: PLAIN_QUERY_ARGS, reply: NODE_DUMP });
 
 export const INTERNAL = {
+  "Internal.AssignManualServiceVIPs": method<ManualVirtualIps, ManualVirtualIpsResult>({
+    routing: "leader",
+    args: requestArgs(ManualVirtualIps),
+    reply: unconvertedReply(msgpackCodec(ManualVirtualIpsResult)),
+  }),
   "Internal.NodeDump": nodeDump,
   /** Consul does not have this method. Without it, the client reads all records, and has no times. */
   "Internal.CatalogSummary": query<QueryOptions, CatalogSummary>({

@@ -139,6 +139,8 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Catalog.ListServices": NODE,
   "Catalog.ServiceNodes": SERVICE,
   "Catalog.ConnectNodes": SERVICE,
+  "Catalog.VirtualIPForService": SERVICE,
+  "Internal.AssignManualServiceVIPs": { Service: "web", ManualVIPs: ["10.0.0.1"] },
   "Catalog.NodeServices": NODE,
   "Catalog.NodeServiceList": NODE,
   "Health.ServiceNodes": SERVICE,

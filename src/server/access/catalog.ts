@@ -125,6 +125,10 @@ export const catalogAccess: AccessRules<"Catalog"> = {
     canReadService(caller, ServiceName)
       ? filterServiceNodes(caller, ServiceName)
       : filterValue<ServiceNodes>(caller, () => ({ ServiceNodes: [] })),
+  "Catalog.VirtualIPForService": (caller, { ServiceName }) => {
+    requireAccess(caller, "service", ServiceName, "read");
+    return undefined;
+  },
   "Catalog.GatewayServices": (caller, { ServiceName }) => {
     requireAccess(caller, "service", ServiceName, "read");
     return filterValue(caller, ({ Services }) => ({
@@ -242,6 +246,10 @@ export const internalAccess: AccessRules<"Internal"> = {
           ...value,
           Changes: value.Changes?.filter((change) => canSeeChange(caller, change)) ?? null,
         })),
+  "Internal.AssignManualServiceVIPs": (caller) => {
+    requireAccess(caller, "mesh", "", "write");
+    return undefined;
+  },
   "Internal.NodeDump": (caller) => filterNodeDump(caller, canReadCatalog(caller.authorizer)),
   "Internal.NodeInfo": (caller, { Node }) =>
     filterNodeDump(caller, canReadAllServicesOnNode(caller.authorizer, Node)),

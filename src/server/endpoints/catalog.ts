@@ -97,6 +97,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     valueOf(await context.apply({ type: "Deregister", body }));
   },
   "Catalog.ListDatacenters": ({ datacenters }) => datacenters.names(),
+  "Catalog.VirtualIPForService": ({ store }, { ServiceName }) =>
+    store.view().virtualIp(ServiceName)?.address ?? "",
   "Catalog.ListNodes": queryHandler((args, caller) => {
     const { matches, filterKey } = readableFilter<Node>(
       nodeFilters,

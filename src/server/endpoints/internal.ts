@@ -1,7 +1,11 @@
 /** Internal: dumps of the catalog for the web UI. */
+import { refused } from "../../errors/index.ts";
 import {
   CheckServiceNode,
+  goQuote,
   NodeInfo,
+  parseIp,
+  type ManualVirtualIpsResult,
   oncePer,
   statusTimes,
   type CatalogSummary,
@@ -10,10 +14,13 @@ import { KeyedQueue } from "../../platform/index.ts";
 import type { Answer, Methods, QueryOptions } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
-import type { HandlerContext, Handlers } from "./handler.ts";
+import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
+
+/** As in Consul. */
+const MANUAL_IPS_PER_SERVICE = 8;
 
 const nodeFilters = new FilterCache(NodeInfo);
 const instanceFilters = new FilterCache(CheckServiceNode);
@@ -28,6 +35,18 @@ const weightOfDump = ({ Dump }: { readonly Dump: readonly NodeInfo[] }): number 
   );
 
 export const internalHandlers: Handlers<"Internal"> = {
+  "Internal.AssignManualServiceVIPs": async ({ store, apply }, { Service: Name, ManualVIPs }) => {
+    if ((ManualVIPs?.length ?? 0) > MANUAL_IPS_PER_SERVICE) {
+      throw refused(`cannot associate more than ${MANUAL_IPS_PER_SERVICE} manual virtual IPs with the same service`);
+    }
+    const invalid = ManualVIPs?.find((ip) => parseIp(ip)?.length !== 4);
+    if (invalid !== undefined) throw refused(`${goQuote(invalid)} is not a valid IPv4 address`);
+    // No service has one while a server of Consul 1.8, which does not know the command, is a member.
+    if (store.view().virtualIp(Name) === undefined) return { Found: false, UnassignedFrom: null };
+    const Service = { Peer: "", ServiceName: { Name } };
+    const body = { Service, IP: null, ManualIPs: ManualVIPs, CreateIndex: 0, ModifyIndex: 0 };
+    return valueOf(await apply({ type: "UpdateVirtualIP", body })) as ManualVirtualIpsResult;
+  },
   "Internal.NodeDump": queryHandler(({ Filter }, caller) => {
     const matches = nodeFilters.get(Filter, caller);
     const reader = Filter === "" ? undefined : partialReader(caller);

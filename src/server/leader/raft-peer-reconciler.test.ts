@@ -69,3 +69,19 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
     { kind: "addNonvoter", id: "new", address: "b" },
   ]);
 });
+
+test("does not add a server that would stop at the records of the state", async () => {
+  const changes: Change[] = [];
+  const change = async (one: Change): Promise<void> => void changes.push(one);
+  const consensus: Partial<Consensus> = { isLeader: true, members: [], change };
+  using reconciler = new RaftPeerReconciler({
+    clock: simPlatform({ seed: 1 }).clock,
+    logger: noLogger,
+    consensus: consensus as Consensus,
+    ownId: "own",
+    featureMissingOn: ({ id }) => (id === "old" ? "system metadata" : undefined),
+    servers: () => [],
+  });
+  for (const id of ["old", "new"]) await reconciler.reconcile(server(id, id));
+  expect(changes).toEqual([{ kind: "addNonvoter", id: "new", address: "new" }]);
+});

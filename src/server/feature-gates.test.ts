@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { SYSTEM_METADATA } from "../model/index.ts";
+import type { KnownServer } from "../rpc/index.ts";
+import { FeatureGates } from "./feature-gates.ts";
+import { Store, systemMetadataCommand } from "./state/index.ts";
+
+const server = (id: string, Version: string, Features = {}) =>
+  ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
+const ROLLCALL = server("own", "1.16.4", { pv: 1 });
+
+function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []) {
+  const store = new Store();
+  const servers = () => [ROLLCALL, ...others];
+  const options = { store, ownId: "own", servers, peerIds: () => peerIds };
+  return { store, gates: new FeatureGates({ ...options, primaryServers: () => undefined }) };
+}
+
+test.each([
+  ["1.8.7", false, false, false],
+  ["1.9.0", true, false, false],
+  ["1.11.1", true, true, false],
+  ["1.11.10", true, true, true],
+  ["2.0.0", true, true, true],
+])("compares the version %s by its numbers", (version, ...expected) => {
+  const { gates } = gatesOf([server("a", version)]);
+  const names = ["system metadata", "virtual IPs", "virtual IPs of terminating gateways"] as const;
+  expect(names.map((name) => gates.isOpen(name))).toEqual(expected);
+});
+
+test("any Consul server keeps the gate of key TTLs closed", () => {
+  expect(gatesOf([server("a", "1.22.0")]).gates.blockerOf("key TTL")).toBe("a-name");
+  expect(gatesOf([server("a", "1.8.7", { pv: 1 })]).gates.isOpen("key TTL")).toBe(true);
+});
+
+test("a Raft peer that gossip does not know keeps the gates closed", () => {
+  expect(gatesOf([], ["own", "gone"]).gates.blockerOf("virtual IPs")).toBe("gone");
+});
+
+test("a gate stays open once the state uses it, and then names what an old Consul server lacks", () => {
+  const old = server("a", "1.8.7");
+  const { gates, store } = gatesOf([old]);
+  expect(gates.featureMissingOn(old)).toBeUndefined();
+  store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
+  expect(gates.isOpen("virtual IPs")).toBe(true);
+  expect(gates.featureMissingOn(old)).toBe("system metadata");
+  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }))).toBeUndefined();
+});

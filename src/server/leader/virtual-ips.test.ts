@@ -1,0 +1,38 @@
+import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { ZERO_PROXY, type Command } from "../../model/index.ts";
+import { noLogger } from "../../platform/index.ts";
+import { endpointsUnderTest, query, registration } from "../endpoints/testkit.ts";
+import { maintainVirtualIps } from "./virtual-ips.ts";
+
+test("gives addresses to the registered instances once the last old server is gone", async () => {
+  const { store, platform, delegate, apply: applyNow } = endpointsUnderTest();
+  const Entry = decodeConfigEntry('{"Kind":"terminating-gateway","Name":"g","Services":[{"Name":"db"}]}');
+  await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
+  // Earlier versions of Rollcall derived the address from the name.
+  const TaggedAddresses = { "consul-virtual": { Address: "251.2.3.4", Port: 0 } };
+  const Proxy = { ...ZERO_PROXY, DestinationServiceName: "web" };
+  for (const service of [
+    { ID: "p", Service: "p", Kind: "connect-proxy", Proxy, TaggedAddresses },
+    { ID: "g", Service: "g", Kind: "terminating-gateway" },
+  ]) {
+    applyNow({ type: "Register", body: registration("n", { service }) });
+  }
+  let blocker: string | undefined = "old";
+  const gates = { isOpen: () => blocker === undefined, blockerOf: () => blocker };
+  const apply = async (command: Command): Promise<void> => void applyNow(command);
+  const { clock } = platform;
+  using _ = maintainVirtualIps({ clock, logger: noLogger, store, gates, apply });
+  await clock.run(60_000);
+  expect(store.view().hasSystemMetadata()).toBe(false);
+
+  blocker = undefined;
+  await clock.run(6000);
+  expect(store.view().services().map(({ Service }) => Service.TaggedAddresses)).toEqual([
+    { "consul-virtual:db": { Address: "240.0.0.2", Port: 0 } },
+    { "consul-virtual": { Address: "240.0.0.1", Port: 0 } },
+  ]);
+  const addressOf = (ServiceName: string) =>
+    delegate.call("Catalog.VirtualIPForService", query({ ServiceName }));
+  expect([await addressOf("WEB"), await addressOf("other")]).toEqual(["240.0.0.1", ""]);
+});

@@ -27,7 +27,7 @@ const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { m
 
 const scope = new DisposableScope();
 const store = new Store();
-const writes = new RandomWrites(new SimRandom(SEED), LEADER, ROOT);
+const writes = new RandomWrites(new SimRandom(SEED), LEADER, ROOT, "1.8");
 
 const verify = async (): Promise<Verification> =>
   (await http(FOLLOWER, "/v1/operator/verify", { method: "PUT", headers })).json() as Verification;

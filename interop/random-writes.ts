@@ -7,8 +7,8 @@ import { http } from "./testkit.ts";
 type Kind = "session" | "query" | "intention" | "policy" | "role" | "token";
 
 const KEYS = ["a", "a/", "a/b", "a/c", "ab", "b/é", "b/😀"];
-/** Consul 1.8 deletes a node whose name changes only in case. Later versions and Rollcall keep it. */
 const NODES = ["n1", "n2", "n3"];
+const MESH_SERVICES = [...SERVICES, "e", "f", "A"];
 const NODE_IDS = ["", "", ...[1, 2, 3].map((at) => `00000000-0000-4000-8000-00000000000${at}`)];
 const CHECKS = ["c1", "c2", "serfHealth"];
 const KV_VERBS = "set set cas lock unlock delete delete-tree delete-cas get check-not-exists";
@@ -25,9 +25,12 @@ export class RandomWrites {
   readonly #address: string;
   readonly #token: string;
   readonly #entries: RandomConfigEntries;
+  readonly #isCurrent: boolean;
   readonly #ids = new Map<Kind, string[]>();
 
-  constructor(random: SimRandom, address: string, token: string) {
+  /** @param version of the oldest server, which must know all fields */
+  constructor(random: SimRandom, address: string, token: string, version: "1.8" | "1.16") {
+    this.#isCurrent = version === "1.16";
     this.#random = random;
     this.#address = address;
     this.#token = token;
@@ -59,6 +62,7 @@ export class RandomWrites {
       () => this.#writeAcl(),
       () => this.#writeAcl(),
       () => this.#writeOther(),
+      ...this.#list(0, this.#isCurrent ? 6 : 0, () => () => this.#writeMesh()),
     )();
   }
 
@@ -94,14 +98,17 @@ export class RandomWrites {
   #node() {
     return {
       ID: this.#oneOf(...NODE_IDS),
-      Node: this.#oneOf(...NODES),
+      // Consul 1.8 deletes a node whose name changes only in case.
+      Node: this.#oneOf(...NODES, ...(this.#isCurrent ? ["N1"] : [])),
+      ...this.#current({ Locality: this.#locality() }),
       Address: this.#oneOf("10.0.0.1", "10.0.0.2"),
       TaggedAddresses: this.#oneOf(null, {}, { wan: "10.1.0.1" }),
     };
   }
 
   #service() {
-    const [Service, Port] = [this.#oneOf(...SERVICES), this.#random.between(1, 2)];
+    const names = this.#isCurrent ? MESH_SERVICES : SERVICES;
+    const [Service, Port] = [this.#oneOf<string>(...names), this.#random.between(1, 2)];
     const manyTags = this.#list(200, 200, (at) => `traefik.http.routers.shop-${at}.tls=true`);
     return {
       ID: this.#oneOf("s1", "s2", "S1"),
@@ -110,14 +117,66 @@ export class RandomWrites {
       Tags: this.#oneOf(null, [], ["v1"], ["v1", "v2"], manyTags),
       Meta: this.#oneOf(null, {}, { a: "" }, { a: "1" }, { "consul-wan-federation": "1" }),
       Weights: this.#oneOf(undefined, undefined, { Passing: 3, Warning: 0 }, { Passing: 0 }),
+      ...this.#current({
+        Locality: this.#locality(),
+        SocketPath: this.#oneOf("", "", "/run/a.sock"),
+        TaggedAddresses: this.#oneOf(null, { "consul-virtual": { Address: "240.0.0.1", Port } }),
+      }),
       ...this.#oneOf<object>(
         {},
         {},
         { Connect: { Native: true } },
         { Kind: this.#oneOf("mesh-gateway", "terminating-gateway", "ingress-gateway") },
         { Kind: "connect-proxy", Proxy: { DestinationServiceName: "a", Config: { n: Port } } },
+        this.#current({ Kind: "connect-proxy", Proxy: this.#proxy() }),
+        this.#current({ Kind: "terminating-gateway", Service: this.#oneOf("exit", "edge") }),
       ),
     };
+  }
+
+  #proxy() {
+    return {
+      DestinationServiceName: this.#oneOf(...MESH_SERVICES),
+      Mode: this.#oneOf("", "transparent"),
+      TransparentProxy: this.#oneOf(undefined, {}, { OutboundListenerPort: 15_002 }),
+      AccessLogs: this.#oneOf(undefined, {}, { Enabled: true }),
+      Upstreams: this.#list(0, 1, () => ({ DestinationName: "b", LocalBindPort: 9000 })),
+    };
+  }
+
+  #locality = () => this.#oneOf(undefined, undefined, { Region: "r" }, { Region: "r", Zone: "z" });
+  #current = (fields: object): object => (this.#isCurrent ? fields : {});
+
+  /** Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8 lacks. */
+  #writeMesh(): Promise<unknown> {
+    const Name = this.#oneOf(...MESH_SERVICES);
+    const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b")}&destination=${Name}`;
+    const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/" } }];
+    const rule = this.#oneOf<object>({ Action: "allow" }, { Action: "deny" }, { Permissions });
+    const Sources = this.#list(1, 2, () => ({ Name: this.#oneOf("*", ...SERVICES), ...rule }));
+    const Services = this.#list(0, 2, () => ({ Name: this.#oneOf(...MESH_SERVICES) }));
+    const entry = this.#oneOf<{ Kind: string; Name: string; [field: string]: unknown }>(
+      { Kind: "service-intentions", Name, Sources },
+      { Kind: "service-defaults", Name, Protocol: "http", Mode: this.#oneOf("", "transparent") },
+      { Kind: "terminating-gateway", Name: "exit", Services },
+      { Kind: "mesh", Name: "mesh", TransparentProxy: { MeshDestinationsOnly: true } },
+      {
+        Kind: "exported-services",
+        Name: "default",
+        Services: [{ Name, Consumers: [{ Peer: "p" }] }],
+      },
+    );
+    const ManualVIPs = this.#list(0, 2, () => this.#oneOf("10.2.0.1", "10.2.0.2"));
+    const body = entry.Kind === "mesh" ? { ...entry, Name: undefined } : entry;
+    return this.#oneOf<() => Promise<unknown>>(
+      () => this.send("PUT", "config", body),
+      () =>
+        this.send("DELETE", `config/${entry.Kind}/${entry.Name}${this.#oneOf("", "", "?cas=7")}`),
+      () => this.send("DELETE", `config/${entry.Kind}/${entry.Name}`),
+      () => this.send("PUT", exact, rule),
+      () => this.send("DELETE", exact),
+      () => this.send("PUT", "internal/service-virtual-ip", { Service: Name, ManualVIPs }),
+    )();
   }
 
   #check(Node: string) {
@@ -127,6 +186,7 @@ export class RandomWrites {
       Status: this.#oneOf("passing", "passing", "passing", "warning", "critical", ""),
       ServiceID: this.#oneOf("", "", "s1", "s2"),
       Output: this.#oneOf("", "ok"),
+      ...this.#current({ Type: this.#oneOf("", "ttl"), Interval: this.#oneOf("", "1s") }),
     };
   }
 
@@ -217,7 +277,7 @@ export class RandomWrites {
 
   #writeOther(): Promise<unknown> {
     // The snapshots of Consul 1.8.7 contain only the first auth method.
-    const Name = "m";
+    const Name = this.#oneOf("m", this.#isCurrent ? "n" : "m");
     const method = { Name, Type: "jwt", Config: { JWTValidationPubKeys: [PUBLIC_KEY] } };
     const rule = { AuthMethod: Name, BindType: "service", BindName: "a" };
     const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
@@ -230,8 +290,12 @@ export class RandomWrites {
       () => this.send("DELETE", `acl/auth-method/${Name}`),
       () => this.send("PUT", "acl/binding-rule", rule),
       () => this.send("PUT", "acl/binding-rule", rule),
-      () => this.send("PUT", "acl/update", legacy),
-      () => this.send("PUT", `acl/destroy/${Name}`),
+      ...(this.#isCurrent
+        ? []
+        : [
+            () => this.send("PUT", "acl/update", legacy),
+            () => this.send("PUT", `acl/destroy/${Name}`),
+          ]),
       () => this.send("PUT", "coordinate/update", coordinate),
       () => this.send("PUT", "connect/ca/configuration", ca),
     )();

@@ -854,6 +854,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
   };
+  /** Set further addresses at which transparent proxies reach a service. */
+  "PUT /v1/internal/service-virtual-ip": {
+    readonly query: {};
+    readonly body: AssignServiceManualVIPsRequest;
+    readonly answer: AssignServiceManualVIPsResponse;
+  };
   /** Count the healthy and unhealthy nodes, service instances and checks. */
   "GET /v1/internal/ui/catalog-overview": {
     readonly query: ReadQuery;
@@ -1990,6 +1996,18 @@ export interface ApiTxnOp {
   readonly Node?: NodeTxnOp;
   readonly Service?: ServiceTxnOp;
   readonly Check?: CheckTxnOp;
+}
+
+export interface AssignServiceManualVIPsRequest {
+  readonly Datacenter?: string;
+  readonly Service?: string;
+  /** At most 8 IPv4 addresses */
+  readonly ManualVIPs?: readonly string[];
+}
+
+export interface AssignServiceManualVIPsResponse {
+  readonly Found: boolean;
+  readonly UnassignedFrom: readonly PeeredServiceName[] | null;
 }
 
 export interface AutopilotConfiguration {
@@ -3369,6 +3387,12 @@ export interface PassiveHealthCheck {
   readonly EnforcingConsecutive5xx?: number | null;
   readonly MaxEjectionPercent?: number | null;
   readonly BaseEjectionTime?: number;
+}
+
+export interface PeeredServiceName {
+  /** Empty for a local service */
+  readonly Peer: string;
+  readonly ServiceName: ServiceName;
 }
 
 export interface PeeringMeshConfig {

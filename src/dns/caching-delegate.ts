@@ -28,6 +28,7 @@ export function cachingDelegate(
 function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
   if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
   // No blocking query refreshes these. Consul returns the first result of a prepared query for as long as clients ask for it.
-  const isRefreshed = method !== "PreparedQuery.Execute" && method !== "Catalog.VirtualIPForService";
+  const isRefreshed =
+    method !== "PreparedQuery.Execute" && method !== "Catalog.VirtualIPForService";
   return { maxAgeMs: isRefreshed ? Infinity : 0, staleIfErrorMs: Infinity };
 }

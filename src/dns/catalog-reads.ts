@@ -72,7 +72,7 @@ export async function readVirtualIp(delegate: Delegate, query: VirtualIpQuery): 
   try {
     return await delegate.call("Catalog.VirtualIPForService", query);
   } catch (error) {
-    if (error instanceof RollcallError && error.code === "acl/denied") return "";
+    if (error instanceof RollcallError && error.code === "request/forbidden") return "";
     throw error;
   }
 }

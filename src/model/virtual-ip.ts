@@ -23,11 +23,15 @@ export type ServiceVirtualIp = Static<typeof ServiceVirtualIp>;
 export const FreeVirtualIp = struct("FreeVirtualIP", { IP: bytes(), IsCounter: bool() });
 export type FreeVirtualIp = Static<typeof FreeVirtualIp>;
 
-export const ManualVirtualIps = struct("AssignServiceManualVIPsRequest", {
-  Datacenter: text(),
-  Service: text(),
-  ManualVIPs: list(text(), { description: "At most 8 IPv4 addresses" }),
-}, { Token: text() });
+export const ManualVirtualIps = struct(
+  "AssignServiceManualVIPsRequest",
+  {
+    Datacenter: text(),
+    Service: text(),
+    ManualVIPs: list(text(), { description: "At most 8 IPv4 addresses" }),
+  },
+  { Token: text() },
+);
 export type ManualVirtualIps = Static<typeof ManualVirtualIps>;
 
 /** The result of log command 43. */

@@ -45,3 +45,11 @@ test("a gate stays open once the state uses it, and then names what an old Consu
   expect(gates.featureMissingOn(old)).toBe("system metadata");
   expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }))).toBeUndefined();
 });
+
+test("refuses a snapshot at which an old Consul server would stop", () => {
+  const snapshot = new Store();
+  const { gates } = gatesOf([server("a", "1.8.7")]);
+  gates.requireRestorable(snapshot.view());
+  snapshot.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
+  expect(() => gates.requireRestorable(snapshot.view())).toThrow("a-name with Consul 1.8.7");
+});

@@ -4,6 +4,7 @@
  *
  * To add a gate, add a row. A gate with `openedBy` stays open once the state has that mark, as in Consul.
  */
+import { refused } from "../errors/index.ts";
 import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import type { ReadView, Store } from "./state/index.ts";
@@ -94,13 +95,23 @@ export class FeatureGates implements Gates {
   }
 
   /** Returns a feature of the state at which this server would stop, or diverge. Rollcall refuses such records by itself. */
-  featureMissingOn({ tags }: KnownServer): GateName | undefined {
+  featureMissingOn({ tags }: KnownServer, view = this.#options.store.view()): GateName | undefined {
     if (isRollcall(tags)) return undefined;
-    const view = this.#options.store.view();
     return (Object.keys(GATES) as GateName[]).find((name) => {
       const gate: Gate = GATES[name];
       return gate.openedBy?.(view) === true && !gate.isMetBy(tags);
     });
+  }
+
+  /** @throws {RollcallError} `request/refused` if a server of this datacenter could not restore the state */
+  requireRestorable(state: ReadView): void {
+    for (const server of this.#options.servers()) {
+      const feature = this.featureMissingOn(server, state);
+      if (feature === undefined) continue;
+      throw refused(
+        `The snapshot uses ${feature}, which the server ${server.name} with Consul ${server.tags.Version} does not know. Replace that server first.`,
+      );
+    }
   }
 }
 

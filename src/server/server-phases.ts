@@ -23,6 +23,7 @@ import { bootstrapConfigEntries, type Apply } from "./server-delegate.ts";
 import { runsConsul, supportsPreVote } from "./feature-gates.ts";
 import { timeCommands, timeTransport } from "./server-metrics.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "./snapshots.ts";
+import { ReadView } from "./state/index.ts";
 import { Verifier } from "./verify/index.ts";
 
 export function createRaftTransport(base: Base): StreamTransport {
@@ -141,6 +142,7 @@ export function createSnapshots(
     datacenter,
     consensus: later.consensus,
     content,
+    requireRestorable: ({ tables }) => base.gates.requireRestorable(new ReadView(tables)),
     install,
     openSpool: async () =>
       config.devMode

@@ -33,6 +33,8 @@ export interface ServerSnapshotsOptions {
   readonly consensus: Consensus;
   /** Returns the current state; later commands do not change it. */
   readonly content: () => SnapshotContent;
+  /** @throws {RollcallError} `request/refused` if another server could not restore the state */
+  readonly requireRestorable: (content: SnapshotContent) => void;
   /** Replaces the current state. */
   readonly install: (content: SnapshotContent) => void;
   readonly openSpool: () => Promise<StateSpool>;
@@ -125,6 +127,7 @@ export class ServerSnapshots implements Snapshots {
     const decode = (slices: AsyncIterable<Uint8Array>) =>
       decodeSnapshot(forDecoding(slices, clock));
     const { meta, content } = await decodeArchive(archive, decode, spool);
+    this.#options.requireRestorable(content);
     const { Index: index } = meta;
     await consensus.restore(spool.slices(), index, () => install(content));
     logger.info("restored user snapshot", { index });

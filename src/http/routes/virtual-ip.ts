@@ -18,12 +18,16 @@ export const virtualIpRoutes = [
   defineRoute("/v1/internal/service-virtual-ip", "Catalog", {
     PUT: {
       summary: "Set further addresses at which transparent proxies reach a service",
-      description: "Replaces the previous ones, and takes them from other services. Needs `mesh:write`.",
+      description:
+        "Replaces the previous ones, and takes them from other services. Needs `mesh:write`.",
       permission: "by-server",
       query: TOKEN_PARAMETERS,
       requestBody: { description: "The service and its addresses", schema: ManualVirtualIps },
       responses: {
-        200: { description: "`Found` is false for a service without a virtual IP", schema: ManualVirtualIpsResult },
+        200: {
+          description: "`Found` is false for a service without a virtual IP",
+          schema: ManualVirtualIpsResult,
+        },
       },
       handle: assignVirtualIps,
     },

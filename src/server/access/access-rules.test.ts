@@ -382,6 +382,8 @@ test("a recording contains the smallest policy for each method", async () => {
     Catalog.ListServices: service_prefix "" read
     Catalog.ServiceNodes: node_prefix "" read; service "web" read
     Catalog.ConnectNodes: node_prefix "" read; service "p" read; service "web" read
+    Catalog.VirtualIPForService: service "web" read
+    Internal.AssignManualServiceVIPs: mesh = "write"
     Catalog.NodeServices: node "n1" read; service_prefix "" read
     Catalog.NodeServiceList: node "n1" read; service_prefix "" read
     Health.ServiceNodes: node_prefix "" read; service "web" read

@@ -37,7 +37,9 @@ const weightOfDump = ({ Dump }: { readonly Dump: readonly NodeInfo[] }): number 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.AssignManualServiceVIPs": async ({ store, apply }, { Service: Name, ManualVIPs }) => {
     if ((ManualVIPs?.length ?? 0) > MANUAL_IPS_PER_SERVICE) {
-      throw refused(`cannot associate more than ${MANUAL_IPS_PER_SERVICE} manual virtual IPs with the same service`);
+      throw refused(
+        `cannot associate more than ${MANUAL_IPS_PER_SERVICE} manual virtual IPs with the same service`,
+      );
     }
     const invalid = ManualVIPs?.find((ip) => parseIp(ip)?.length !== 4);
     if (invalid !== undefined) throw refused(`${goQuote(invalid)} is not a valid IPv4 address`);

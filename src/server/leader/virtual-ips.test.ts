@@ -7,7 +7,9 @@ import { maintainVirtualIps } from "./virtual-ips.ts";
 
 test("gives addresses to the registered instances once the last old server is gone", async () => {
   const { store, platform, delegate, apply: applyNow } = endpointsUnderTest();
-  const Entry = decodeConfigEntry('{"Kind":"terminating-gateway","Name":"g","Services":[{"Name":"db"}]}');
+  const Entry = decodeConfigEntry(
+    '{"Kind":"terminating-gateway","Name":"g","Services":[{"Name":"db"}]}',
+  );
   await delegate.call("ConfigEntry.Apply", { Datacenter: "dc1", Op: "upsert", Entry });
   // Earlier versions of Rollcall derived the address from the name.
   const TaggedAddresses = { "consul-virtual": { Address: "251.2.3.4", Port: 0 } };
@@ -28,7 +30,12 @@ test("gives addresses to the registered instances once the last old server is go
 
   blocker = undefined;
   await clock.run(6000);
-  expect(store.view().services().map(({ Service }) => Service.TaggedAddresses)).toEqual([
+  expect(
+    store
+      .view()
+      .services()
+      .map(({ Service }) => Service.TaggedAddresses),
+  ).toEqual([
     { "consul-virtual:db": { Address: "240.0.0.2", Port: 0 } },
     { "consul-virtual": { Address: "240.0.0.1", Port: 0 } },
   ]);

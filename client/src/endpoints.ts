@@ -726,7 +726,7 @@ export interface Endpoints {
     readonly body: AutopilotConfigurationInput;
     readonly answer: boolean;
   };
-  /** Get the status of KV replication from other datacenters. */
+  /** Get the status of the replication of keys, config entries and intentions. */
   "GET /v1/operator/replication": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -1302,7 +1302,7 @@ export interface Endpoints {
   /** Get the intention for a source and a destination. */
   "GET /v1/connect/intentions/exact": {
     readonly query: ReadQuery & {
-      /** Name of the service that connects; * for all */
+      /** Name of the service that connects; * for all. Reads also accept `peer:PEER/NAME` */
       readonly source?: string;
       /** Name of the service that receives connections */
       readonly destination?: string;
@@ -1313,7 +1313,7 @@ export interface Endpoints {
   /** Write the intention for a source and a destination. */
   "PUT /v1/connect/intentions/exact": {
     readonly query: DcQuery & {
-      /** Name of the service that connects; * for all */
+      /** Name of the service that connects; * for all. Reads also accept `peer:PEER/NAME` */
       readonly source?: string;
       /** Name of the service that receives connections */
       readonly destination?: string;
@@ -1324,13 +1324,13 @@ export interface Endpoints {
   /** Delete the intention for a source and a destination. */
   "DELETE /v1/connect/intentions/exact": {
     readonly query: DcQuery & {
-      /** Name of the service that connects; * for all */
+      /** Name of the service that connects; * for all. Reads also accept `peer:PEER/NAME` */
       readonly source?: string;
       /** Name of the service that receives connections */
       readonly destination?: string;
     };
     readonly body: undefined;
-    readonly answer: unknown;
+    readonly answer: boolean;
   };
   /** List the root certificates that services trust. */
   "GET /v1/connect/ca/roots": {
@@ -2887,27 +2887,37 @@ export interface InstancesInDns {
 }
 
 export interface Intention {
-  readonly ID: string;
-  readonly Description: string;
+  readonly CreatedAt?: string;
+  readonly UpdatedAt?: string;
+  /** Only of intentions that were created with an ID */
+  readonly ID?: string;
+  readonly Description?: string;
   readonly SourceNS: string;
   /** Name of a service; * for all */
   readonly SourceName: string;
   readonly DestinationNS: string;
   /** Name of a service; * for all */
   readonly DestinationName: string;
+  /** Only default */
+  readonly SourcePartition?: string;
+  /** Only default */
+  readonly DestinationPartition?: string;
+  /** The source is a service of this peer */
+  readonly SourcePeer?: string;
+  /** Not supported */
+  readonly SourceSamenessGroup?: string;
   /** Always "consul" */
   readonly SourceType: string;
   /** Absent with Permissions */
   readonly Action?: string;
   /** For HTTP requests: the first that matches decides, else the default policy */
   readonly Permissions?: readonly IntentionPermission[] | null;
-  readonly DefaultAddr: string;
-  readonly DefaultPort: number;
-  readonly Meta: Readonly<Record<string, string>> | null;
+  readonly JWT?: IntentionJWTRequirement | null;
+  readonly DefaultAddr?: string;
+  readonly DefaultPort?: number;
+  readonly Meta?: Readonly<Record<string, string>> | null;
   /** Of several intentions that apply, the highest decides */
   readonly Precedence: number;
-  readonly CreatedAt: string;
-  readonly UpdatedAt: string;
   readonly Hash?: string | null;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
@@ -2923,8 +2933,11 @@ export interface IntentionHTTPHeaderPermission {
   readonly Exact?: string;
   readonly Prefix?: string;
   readonly Suffix?: string;
+  readonly Contains?: string;
   readonly Regex?: string;
   readonly Invert?: boolean;
+  /** Not with Present or Regex */
+  readonly IgnoreCase?: boolean;
 }
 
 export interface IntentionHTTPHeaderPermissionInput {
@@ -2933,8 +2946,11 @@ export interface IntentionHTTPHeaderPermissionInput {
   readonly Exact?: string;
   readonly Prefix?: string;
   readonly Suffix?: string;
+  readonly Contains?: string;
   readonly Regex?: string;
   readonly Invert?: boolean;
+  /** Not with Present or Regex */
+  readonly IgnoreCase?: boolean;
 }
 
 export interface IntentionHTTPPermission {
@@ -2954,6 +2970,9 @@ export interface IntentionHTTPPermissionInput {
 }
 
 export interface IntentionInput {
+  readonly CreatedAt?: string;
+  readonly UpdatedAt?: string;
+  /** Only of intentions that were created with an ID */
   readonly ID?: string;
   readonly Description?: string;
   readonly SourceNS?: string;
@@ -2962,32 +2981,71 @@ export interface IntentionInput {
   readonly DestinationNS?: string;
   /** Name of a service; * for all */
   readonly DestinationName?: string;
+  /** Only default */
+  readonly SourcePartition?: string;
+  /** Only default */
+  readonly DestinationPartition?: string;
+  /** The source is a service of this peer */
+  readonly SourcePeer?: string;
+  /** Not supported */
+  readonly SourceSamenessGroup?: string;
   /** Always "consul" */
   readonly SourceType?: string;
   /** Absent with Permissions */
   readonly Action?: string;
   /** For HTTP requests: the first that matches decides, else the default policy */
   readonly Permissions?: readonly IntentionPermissionInput[];
+  readonly JWT?: IntentionJWTRequirementInput;
   readonly DefaultAddr?: string;
   readonly DefaultPort?: number;
   readonly Meta?: Readonly<Record<string, string>>;
   /** Of several intentions that apply, the highest decides */
   readonly Precedence?: number;
-  readonly CreatedAt?: string;
-  readonly UpdatedAt?: string;
   readonly Hash?: string;
   readonly CreateIndex?: number;
   readonly ModifyIndex?: number;
 }
 
+export interface IntentionJWTClaimVerification {
+  readonly Path?: readonly string[] | null;
+  readonly Value?: string;
+}
+
+export interface IntentionJWTClaimVerificationInput {
+  readonly Path?: readonly string[];
+  readonly Value?: string;
+}
+
+export interface IntentionJWTProvider {
+  readonly Name?: string;
+  readonly VerifyClaims?: readonly IntentionJWTClaimVerification[] | null;
+}
+
+export interface IntentionJWTProviderInput {
+  readonly Name?: string;
+  readonly VerifyClaims?: readonly IntentionJWTClaimVerificationInput[];
+}
+
+export interface IntentionJWTRequirement {
+  /** Stored, but not verified: the source is denied */
+  readonly Providers?: readonly IntentionJWTProvider[] | null;
+}
+
+export interface IntentionJWTRequirementInput {
+  /** Stored, but not verified: the source is denied */
+  readonly Providers?: readonly IntentionJWTProviderInput[];
+}
+
 export interface IntentionPermission {
   readonly Action: string;
   readonly HTTP?: IntentionHTTPPermission | null;
+  readonly JWT?: IntentionJWTRequirement | null;
 }
 
 export interface IntentionPermissionInput {
   readonly Action?: string;
   readonly HTTP?: IntentionHTTPPermissionInput;
+  readonly JWT?: IntentionJWTRequirementInput;
 }
 
 export interface IntentionQueryCheckResponse {
@@ -3129,13 +3187,16 @@ export interface KeyringResponse {
 }
 
 export interface KvReplicationState {
+  /** keys, config entries or intentions */
+  readonly Type: string;
+  /** Only for keys */
   readonly Prefix: string;
   /** Source datacenter */
   readonly From: string;
   readonly Writable: boolean;
   /** Raft index of the source datacenter up to which all changes are copied */
   readonly Index: number;
-  /** Number of keys set or deleted since this server became leader */
+  /** Number of records set or deleted since this server became leader */
   readonly Written: number;
   /** Time since the copy was last known to be complete; 0s while it is */
   readonly Lag: string;
@@ -3770,6 +3831,7 @@ export interface ServiceIntentionsConfigEntry {
   readonly Kind: string;
   readonly Name: string;
   readonly Sources: readonly SourceIntention[] | null;
+  readonly JWT?: IntentionJWTRequirement | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
   /** Computed from the content */
   readonly Hash?: number;
@@ -4125,21 +4187,23 @@ export interface SidecarService {
 export interface SourceIntention {
   /** Name of a service; * for all */
   readonly Name: string;
+  /** Absent with Permissions */
   readonly Action?: string;
+  /** For HTTP requests: the first that matches decides, else the default policy */
   readonly Permissions?: readonly IntentionPermission[] | null;
-  /** Computed */
+  /** Of several intentions that apply, the highest decides */
   readonly Precedence: number;
+  readonly LegacyID?: string;
   /** Always "consul" */
   readonly Type: string;
   readonly Description?: string;
-  /** Ignored */
-  readonly LegacyID?: string;
-  /** Of intentions that were created one by one */
   readonly LegacyMeta?: Readonly<Record<string, string>> | null;
-  /** Ignored */
-  readonly LegacyCreateTime?: unknown;
-  /** Ignored */
-  readonly LegacyUpdateTime?: unknown;
+  readonly LegacyCreateTime?: string | null;
+  readonly LegacyUpdateTime?: string | null;
+  /** The source is a service of this peer */
+  readonly Peer?: string;
+  /** Not supported */
+  readonly SamenessGroup?: string;
 }
 
 export interface StateChange {

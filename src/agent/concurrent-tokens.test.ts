@@ -39,7 +39,8 @@ async function send(...request: Request): Promise<unknown> {
 
 beforeAll(async () => {
   const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" } }`;
-  agent = await startTestAgent(acl, {
+  // Only the table of Consul 1.8 lets an intention get another destination.
+  agent = await startTestAgent(`${acl} api_compatibility = "1.8"`, {
     platform: simPlatform({ seed: "concurrent writes", hostname: "n1" }),
     argv: ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"],
   });

@@ -31,7 +31,7 @@ async function send(...requests: readonly Request[]) {
 }
 async function call(...request: Request) {
   const [response] = await send(request);
-  return JSON.parse(response?.body ?? "") as { readonly ID: string; readonly ModifyIndex: number };
+  return JSON.parse(response?.body ?? "") as { readonly ID: string };
 }
 
 test("an update does not restore a prepared query that is being deleted", async () => {
@@ -65,14 +65,4 @@ test("two requests can write the same new intention", async () => {
     { Action: "deny" },
   ];
   expect(await send(put, put)).toMatchObject([{ status: 200 }, { status: 200 }]);
-});
-
-test("the index of a config entry rises when one of its intentions gets another destination", async () => {
-  const intention = { SourceName: "a", DestinationName: "db", Action: "allow" };
-  const { ID } = await call("POST", "connect/intentions", intention);
-  await call("POST", "connect/intentions", { ...intention, SourceName: "b" });
-  const before = await call("GET", "config/service-intentions/db");
-  await send(["PUT", `connect/intentions/${ID}`, { ...intention, DestinationName: "other" }]);
-  const after = await call("GET", "config/service-intentions/db");
-  expect(after.ModifyIndex).toBeGreaterThan(before.ModifyIndex);
 });

@@ -186,10 +186,12 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
     NonVoter: false,
     // Consul before 1.8 calls only servers with this tag with TLS.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
-    // fs: federation states, as in Consul. en: monitors external nodes. pv: Raft pre-vote.
-    Features: config.devMode
-      ? { fs: 1 }
-      : { fs: 1, ...(!config.disableExternalChecks && { en: 1 }), pv: 1 },
+    // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv: Raft pre-vote.
+    Features: {
+      fs: 1,
+      ...(config.http.apiCompatibility === "current" && { si: 1 }),
+      ...(!config.devMode && { ...(!config.disableExternalChecks && { en: 1 }), pv: 1 }),
+    },
   };
   return { ...serverTags(server, pool), ...own };
 }

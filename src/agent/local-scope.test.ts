@@ -54,7 +54,6 @@ test.each(["default/", "default/default/", "Default/"])(
 test.each([
   ["team/a", "Namespaces are a Consul Enterprise feature"],
   ["eu/default/a", "Partitions are a Consul Enterprise feature"],
-  ["peer:eu/a", "cluster peering is not supported"],
   ["default/default/default/a", "at most two '/'"],
 ])("refuses %s in intentions", async (name, reason) => {
   const pair = `source=${name}&destination=b`;
@@ -70,11 +69,24 @@ test.each([
   }
 });
 
+test("refuses the source of a peer, except in the read of one intention", async () => {
+  const pair = "source=peer:eu/a&destination=b";
+  expect(await send(`GET ${INTENTIONS}/exact?${pair}`)).toBe("404 Intention not found");
+  expect(await send(`GET ${INTENTIONS}/check?${pair}`)).toContain("peering is not supported");
+  for (const method of ["PUT", "DELETE"]) {
+    expect(await send(`${method} ${INTENTIONS}/exact?${pair}`, {})).toContain(
+      "cannot specify a peer here",
+    );
+  }
+});
+
 test.each(["SourceNS", "SourcePartition", "DestinationPartition", "SourcePeer"])(
   "refuses an intention with another %s",
   async (field) => {
     const body = { SourceName: "a", DestinationName: "b", Action: "allow", [field]: "eu" };
-    expect(await send(`POST ${INTENTIONS}`, body)).toMatch(/^[45]00 .*(Enterprise|peering)/s);
+    expect(await send(`POST ${INTENTIONS}`, body)).toMatch(
+      /^[45]00 .*(Enterprise|SourcePeer field is not supported)/s,
+    );
   },
 );
 
@@ -89,10 +101,9 @@ const OTHER = { Service: "db", Namespace: "team" };
 test.each<[object, string]>([
   [sources({ Name: "default/a" }), "Sources[0].Name must be the name of a service"],
   [{ ...sources({}), Name: "default/b" }, "Name must be the name of a service"],
-  [sources({ Peer: "eu" }), 'invalid config key "Sources[0].Peer"'],
   [sources({ Partition: "eu" }), 'invalid config key "Sources[0].Partition"'],
-  [sources({ SamenessGroup: "eu" }), 'invalid config key "Sources[0].SamenessGroup"'],
-  [resolver({ Redirect: { Peer: "eu" } }), 'invalid config key "Redirect.Peer"'],
+  [sources({ SamenessGroup: "eu" }), "Sameness groups are"],
+  [resolver({ Redirect: { Peer: "eu" } }), "Peer (cluster peering)"],
   [resolver({ Redirect: OTHER }), "Namespaces are"],
   [resolver({ Failover: { "*": OTHER } }), "Namespaces are"],
   [{ Kind: "service-router", Name: "b", Routes: [{ Destination: OTHER }] }, "Namespaces are"],

@@ -1,7 +1,6 @@
 /** `rollcall intention`: manages intentions, which define the services that may connect to each other. */
 import {
   decidingIntention,
-  IntentionBody,
   parseServiceName,
   toLocalIntention,
 } from "../connect/intentions/index.ts";
@@ -13,6 +12,7 @@ import {
   Intention,
   jsonDecoder,
   jsonEncoder,
+  LegacyIntention,
   list,
   map,
   struct,
@@ -37,10 +37,10 @@ const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ..
 
 /** Clients always send the hash. */
 const encodeIntention = jsonEncoder(
-  struct("Intention", { ...Intention.properties, Action: text(), Hash: bytes() }),
+  struct("Intention", { ...LegacyIntention.properties, Action: text(), Hash: bytes() }),
 );
 const decodeIntention = jsonDecoder(Intention, { unknown: "ignore" });
-const decodeFile = jsonDecoder(IntentionBody, { unknown: "ignore" });
+const decodeFile = jsonDecoder(Intention, { unknown: "ignore" });
 const decodeIntentions = jsonDecoder(list(Intention), { unknown: "ignore" });
 const decodeMatches = jsonDecoder(map(list(Intention)), { unknown: "ignore" });
 const decodeCheck = jsonDecoder(struct("Check", { Allowed: bool() }), { unknown: "ignore" });
@@ -49,8 +49,10 @@ const decisionOf = ({ Action, Permissions }: Intention): string => {
   const count = Permissions?.length ?? 0;
   return count === 0 ? Action : `${count} permission${count === 1 ? "" : "s"}`;
 };
+const sourceText = ({ SourcePeer, SourceName }: Intention): string =>
+  SourcePeer === "" ? SourceName : `peer:${SourcePeer}/${SourceName}`;
 const describe = (intention: Intention): string =>
-  `${intention.SourceName} => ${intention.DestinationName} (${decisionOf(intention)})`;
+  `${sourceText(intention)} => ${intention.DestinationName} (${decisionOf(intention)})`;
 
 const listIntentions = async (api: ApiClient): Promise<readonly Intention[]> =>
   decodeIntentions(await api.fetch("GET", PATH)) ?? [];
@@ -69,19 +71,31 @@ async function findIntention(
 ): Promise<Intention | undefined> {
   const all = await listIntentions(api);
   return all.find(
-    (other) => other.SourceName === SourceName && other.DestinationName === DestinationName,
+    (other) => sourceText(other) === SourceName && other.DestinationName === DestinationName,
   );
 }
 
-/** Returns the ID that the arguments denote: an ID, or source and destination. @throws {Failure} */
-async function idFrom(args: readonly string[], api: ApiClient): Promise<string> {
+/** The path and the query of one intention. Agents of Consul 1.8 know only IDs. */
+const addressOf = ({ ID, SourceName, DestinationName }: Intention) =>
+  ID === ""
+    ? ({
+        path: `${PATH}/exact`,
+        query: [
+          ["source", SourceName],
+          ["destination", DestinationName],
+        ],
+      } as const)
+    : { path: `${PATH}/${ID}`, query: [] };
+
+/** Returns the intention that the arguments denote: an ID, or source and destination. @throws {Failure} */
+async function addressFrom(args: readonly string[], api: ApiClient) {
   if (args.length === 0 || args.length > 2) {
     throw new Failure("Error: command requires exactly 1 or 2 arguments");
   }
-  if (args.length === 1) return args[0] ?? "";
+  if (args.length === 1) return { path: `${PATH}/${args[0] ?? ""}`, query: [] };
   const { SourceName, DestinationName } = parseServices(args);
   const found = await prefixErrors("Error", findIntention(api, { SourceName, DestinationName }));
-  if (found !== undefined) return found.ID;
+  if (found !== undefined) return addressOf(found);
   const services = `source "${SourceName}" and destination "${DestinationName}"`;
   throw new Failure(`Error: Intention with ${services} not found.`);
 }
@@ -147,7 +161,8 @@ Usage: rollcall intention create [options] -file FILE...
         stdout(`Created: ${describe(intention)}\n`);
       } else {
         const body = `${encodeIntention({ ...intention, ID: old.ID })}\n`;
-        const request = api.fetch("PUT", `${PATH}/${old.ID}`, { body });
+        const { path, query } = addressOf(old);
+        const request = api.fetch("PUT", path, { body, query });
         await prefixErrors(`Error replacing intention with ${services}`, request);
       }
     }
@@ -167,9 +182,9 @@ Usage: rollcall intention get [options] ID
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const id = await idFrom(context.args, api);
+    const address = await addressFrom(context.args, api);
     const read = async (): Promise<Intention> => {
-      const { status, body } = await api.send({ method: "GET", path: `${PATH}/${id}` });
+      const { status, body } = await api.send({ method: "GET", ...address });
       if (status !== 200) throw refused(`Unexpected response ${status}: ${body}`);
       return decodeIntention(body);
     };
@@ -180,7 +195,7 @@ Usage: rollcall intention get [options] ID
       ["Source:", intention.SourceName],
       ["Destination:", intention.DestinationName],
       ["Action:", decisionOf(intention)],
-      ["ID:", intention.ID],
+      ...(intention.ID === "" ? [] : [["ID:", intention.ID]]),
       ...(Description === "" ? [] : [["Description:", Description]]),
       ...meta.map(([key, value]) => [`Meta[${key}]:`, value]),
       ["Created At:", formatDate(intention.CreatedAt)],
@@ -201,7 +216,7 @@ function formatDate({ unixSeconds }: Intention["CreatedAt"]): string {
     .slice(0, -1)
     .split("T");
   const [year = "", month, day] = date.split("-");
-  const weekday = WEEKDAYS[Math.floor(unixSeconds / DAY_SECONDS) % WEEKDAYS.length];
+  const weekday = WEEKDAYS.at(Math.floor(unixSeconds / DAY_SECONDS) % WEEKDAYS.length);
   return `${weekday}, ${day}-${MONTHS[Number(month) - 1]}-${year.slice(-2)} ${time} UTC`;
 }
 
@@ -217,8 +232,8 @@ Usage: rollcall intention delete [options] ID
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const id = await idFrom(context.args, api);
-    await prefixErrors("Error reading the intention", api.fetch("DELETE", `${PATH}/${id}`));
+    const { path, query } = await addressFrom(context.args, api);
+    await prefixErrors("Error reading the intention", api.fetch("DELETE", path, { query }));
     context.stdout("Intention deleted.\n");
     return 0;
   },
@@ -243,8 +258,14 @@ Usage: rollcall intention list [options]
       return 0;
     }
     const rows = intentions.map((intention) => {
-      const { ID, SourceName, DestinationName, Precedence } = intention;
-      return [ID, SourceName, decisionOf(intention), DestinationName, String(Precedence)];
+      const { ID, DestinationName, Precedence } = intention;
+      return [
+        ID,
+        sourceText(intention),
+        decisionOf(intention),
+        DestinationName,
+        String(Precedence),
+      ];
     });
     const head = ["ID", "Source", "Action", "Destination", "Precedence"];
     context.stdout(`${formatTable([head, ...rows])}\n`);

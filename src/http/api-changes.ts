@@ -32,6 +32,11 @@ interface ErrorChange {
 }
 
 export const API_CHANGES = {
+  "fields of intentions": {
+    since: "1.9",
+    meaning:
+      "Intentions omit empty fields. The reason of `/v1/agent/connect/authorize` starts with `Matched L4 intention` or `Matched L7 intention`.",
+  },
   "default ACL policy": {
     since: "1.10",
     meaning: "All responses have the header `X-Consul-Default-Acl-Policy`: `allow` or `deny`.",

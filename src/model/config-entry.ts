@@ -18,7 +18,7 @@ import {
 import { ENTRY_HEAD, ENTRY_TAIL, later, newest, PassiveHealthCheck } from "./entry-fields.ts";
 import { stringifyFreeForm } from "./expanded-size.ts";
 import { IngressGateway, TerminatingGateway } from "./gateway-entries.ts";
-import { IntentionPermission } from "./intention.ts";
+import { ServiceIntentions } from "./intention.ts";
 import { JwtProvider } from "./jwt-provider.ts";
 import {
   any,
@@ -155,32 +155,6 @@ export const ProxyDefaults = struct(
   { Protocol: extension(text()) },
 );
 export type ProxyDefaults = Static<typeof ProxyDefaults>;
-
-/**
- * The intentions for one destination. In Consul since version 1.9. Servers store an intention for each source, so that servers
- * of Consul 1.8 in the same cluster know them too.
- */
-export const ServiceIntentions = struct("ServiceIntentionsConfigEntry", {
-  ...ENTRY_HEAD,
-  Sources: list(
-    struct("SourceIntention", {
-      Name: text({ description: "Name of a service; * for all" }),
-      Action: omitEmpty(text<"allow" | "deny" | "">()),
-      Permissions: omitEmpty(list(IntentionPermission)),
-      Precedence: int({ description: "Computed" }),
-      Type: text({ description: 'Always "consul"' }),
-      Description: omitEmpty(text()),
-      LegacyID: omitEmpty(text({ description: "Ignored" })),
-      LegacyMeta: omitEmpty(
-        map(text(), { description: "Of intentions that were created one by one" }),
-      ),
-      LegacyCreateTime: omitEmpty(any({ description: "Ignored" })),
-      LegacyUpdateTime: omitEmpty(any({ description: "Ignored" })),
-    }),
-  ),
-  ...ENTRY_TAIL,
-});
-export type ServiceIntentions = Static<typeof ServiceIntentions>;
 
 const MeshTlsConfig = struct("MeshDirectionalTLSConfig", {
   TLSMinVersion: omitEmpty(text({ description: "TLSv1_0 to TLSv1_3, or TLS_AUTO" })),

@@ -25,6 +25,8 @@ export * from "./duration.ts";
 export * from "./go-strconv.ts";
 export * from "./host-port.ts";
 export * from "./intention.ts";
+export * from "./enforceable-intentions.ts";
+export * from "./legacy-intention.ts";
 export * from "./local-scope.ts";
 export * from "./fold-case.ts";
 export * from "./gateway-service.ts";
@@ -76,6 +78,6 @@ export {
   INTEGER_KEYS_MAX,
   mapFromEntries,
 } from "../msgpack/index.ts";
-export { reportingUnknownFields, unknownFieldsOf } from "./unknown-fields.ts";
+export { reportingUnknownFields, unknownFieldsOf, withUnknownFieldsOf } from "./unknown-fields.ts";
 export * from "./verification.ts";
 export { legacyProviderIdOf, providerIdOf } from "./ca-provider-id.ts";

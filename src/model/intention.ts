@@ -1,6 +1,13 @@
-/** Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). */
+/**
+ * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). Servers store one config entry
+ * `service-intentions` for each destination. An `Intention` is the view of one of its sources.
+ */
+import { blake2b256 } from "./blake2b.ts";
+import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
 import { expandedSize } from "./expanded-size.ts";
-import { isLocalScope } from "./local-scope.ts";
+import { foldCase } from "./fold-case.ts";
+import { compareKeys, encodeKeyText } from "./key-text.ts";
+import { oncePer } from "./repeated-inputs.ts";
 import {
   bool,
   bytes,
@@ -8,6 +15,7 @@ import {
   int,
   list,
   map,
+  nullableTime,
   omitEmpty,
   pointer,
   struct,
@@ -15,7 +23,6 @@ import {
   time,
   type Static,
 } from "./schema.ts";
-import { unknownFieldsOf } from "./unknown-fields.ts";
 import { zeroValue } from "./zero-value.ts";
 
 /** A condition for a header of an HTTP request. Exactly one of `Present` and the texts is set. */
@@ -25,11 +32,37 @@ const HeaderMatch = struct("IntentionHTTPHeaderPermission", {
   Exact: omitEmpty(text()),
   Prefix: omitEmpty(text()),
   Suffix: omitEmpty(text()),
+  Contains: newest(text()),
   Regex: omitEmpty(text()),
   Invert: omitEmpty(bool()),
+  IgnoreCase: newest(bool({ description: "Not with Present or Regex" })),
 });
 
-/** Allows or denies some HTTP requests. In Consul since version 1.9. */
+const JWT = omitEmpty(
+  pointer(
+    struct("IntentionJWTRequirement", {
+      Providers: omitEmpty(
+        list(
+          struct("IntentionJWTProvider", {
+            Name: omitEmpty(text()),
+            VerifyClaims: omitEmpty(
+              list(
+                struct("IntentionJWTClaimVerification", {
+                  Path: omitEmpty(list(text())),
+                  Value: omitEmpty(text()),
+                }),
+              ),
+            ),
+          }),
+          { description: "Stored, but not verified: the source is denied" },
+        ),
+      ),
+    }),
+  ),
+);
+export type JwtRequirement = Static<typeof JWT>;
+
+/** Allows or denies some HTTP requests. */
 export const IntentionPermission = struct("IntentionPermission", {
   Action: text<"allow" | "deny">(),
   HTTP: omitEmpty(
@@ -43,31 +76,84 @@ export const IntentionPermission = struct("IntentionPermission", {
       }),
     ),
   ),
+  JWT,
 });
 export type IntentionPermission = Static<typeof IntentionPermission>;
 
-export const Intention = struct("Intention", {
+const NAME = text({ description: "Name of a service; * for all" });
+const TYPE = text({ description: 'Always "consul"' });
+const PEER = omitEmpty(text({ description: "The source is a service of this peer" }));
+const ACTION = omitEmpty(text<"allow" | "deny" | "">({ description: "Absent with Permissions" }));
+const PERMISSIONS = omitEmpty(
+  list(IntentionPermission, {
+    description: "For HTTP requests: the first that matches decides, else the default policy",
+  }),
+);
+const PRECEDENCE = int({ description: "Of several intentions that apply, the highest decides" });
+
+/** The legacy fields belong to intentions that were created with an ID. Any other write of the entry removes them. */
+export const SourceIntention = struct("SourceIntention", {
+  Name: NAME,
+  Action: ACTION,
+  Permissions: PERMISSIONS,
+  Precedence: PRECEDENCE,
+  LegacyID: omitEmpty(text()),
+  Type: TYPE,
+  Description: omitEmpty(text()),
+  LegacyMeta: omitEmpty(map(text())),
+  LegacyCreateTime: omitEmpty(nullableTime()),
+  LegacyUpdateTime: omitEmpty(nullableTime()),
+  Peer: PEER,
+  SamenessGroup: omitEmpty(text({ description: "Not supported" })),
+});
+export type SourceIntention = Static<typeof SourceIntention>;
+export const ZERO_SOURCE_INTENTION = zeroValue(SourceIntention);
+
+/** The intentions for one destination. */
+export const ServiceIntentions = struct("ServiceIntentionsConfigEntry", {
+  ...ENTRY_HEAD,
+  Sources: list(SourceIntention),
+  JWT,
+  ...ENTRY_TAIL,
+});
+export type ServiceIntentions = Static<typeof ServiceIntentions>;
+export const ZERO_SERVICE_INTENTIONS: ServiceIntentions = {
+  ...zeroValue(ServiceIntentions),
+  Kind: "service-intentions",
+};
+
+const ServiceName = struct("ServiceName", { Name: text() });
+
+/** The change of one source in log command 12. It selects the source by its ID, or by both names. */
+export const IntentionMutation = struct("IntentionMutation", {
   ID: text(),
-  Description: text(),
+  Destination: ServiceName,
+  Source: ServiceName,
+  Value: pointer(SourceIntention),
+});
+export type IntentionMutation = Static<typeof IntentionMutation>;
+
+export const Intention = struct("Intention", {
+  CreatedAt: omitEmpty(time()),
+  UpdatedAt: omitEmpty(time()),
+  ID: omitEmpty(text({ description: "Only of intentions that were created with an ID" })),
+  Description: omitEmpty(text()),
   SourceNS: text(),
-  SourceName: text({ description: "Name of a service; * for all" }),
+  SourceName: NAME,
   DestinationNS: text(),
-  DestinationName: text({ description: "Name of a service; * for all" }),
-  SourceType: text({ description: 'Always "consul"' }),
-  Action: omitEmpty(text<"allow" | "deny">({ description: "Absent with Permissions" })),
-  Permissions: extension(
-    omitEmpty(
-      list(IntentionPermission, {
-        description: "For HTTP requests: the first that matches decides, else the default policy",
-      }),
-    ),
-  ),
-  DefaultAddr: text(),
-  DefaultPort: int(),
-  Meta: map(text()),
-  Precedence: int({ description: "Of several intentions that apply, the highest decides" }),
-  CreatedAt: time(),
-  UpdatedAt: time(),
+  DestinationName: NAME,
+  SourcePartition: extension(omitEmpty(text({ description: "Only default" }))),
+  DestinationPartition: extension(omitEmpty(text({ description: "Only default" }))),
+  SourcePeer: extension(PEER),
+  SourceSamenessGroup: extension(omitEmpty(text({ description: "Not supported" }))),
+  SourceType: TYPE,
+  Action: ACTION,
+  Permissions: extension(PERMISSIONS),
+  JWT: extension(JWT),
+  DefaultAddr: omitEmpty(text()),
+  DefaultPort: omitEmpty(int()),
+  Meta: omitEmpty(map(text())),
+  Precedence: PRECEDENCE,
   Hash: omitEmpty(bytes()),
   CreateIndex: int(),
   ModifyIndex: int(),
@@ -75,31 +161,48 @@ export const Intention = struct("Intention", {
 export type Intention = Static<typeof Intention>;
 export const ZERO_INTENTION = zeroValue(Intention);
 
-/** The action of intentions with permissions is for clients that do not know these. Consul omits it. */
-export const withoutFallback = (intention: Intention): Intention =>
-  intention.Permissions?.length ? { ...intention, Action: "" as "deny" } : intention;
+/** Where servers store intentions: in the table of Consul 1.8, or in config entries. */
+export type IntentionOrigin = "legacy" | "config";
 
-const FOREIGN_FIELDS: ReadonlySet<string> = new Set(["SourcePeer", "SourcePartition"]);
+/** The end of a connection by which intentions are selected. */
+export type IntentionSide = "source" | "destination";
 
-const hasLocalSource = (intention: Intention): boolean =>
-  (intention.SourceNS === "*" || isLocalScope("namespace", intention.SourceNS)) &&
-  !unknownFieldsOf(intention).some((name) => FOREIGN_FIELDS.has(name));
+/** Returns the names of an intention with folded case. Each match reads all intentions, and folding a long name can take a millisecond. */
+export const foldedNamesOf = oncePer(
+  ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
+    source: foldCase(SourceName),
+    destination: foldCase(DestinationName),
+  }),
+);
 
-/**
- * Returns the intentions of a later Consul as Rollcall can enforce them. Those for sources in peers, partitions and namespaces do not
- * concern local services. One with any other unknown field, such as `JWT`, denies all connections of its source.
- */
-export const enforceableIntentions = (intentions: readonly Intention[]): readonly Intention[] =>
-  intentions
-    .filter(hasLocalSource)
-    .map((one) =>
-      unknownFieldsOf(one).length === 0 ? one : { ...one, Action: "deny", Permissions: null },
-    );
+/** Returns the intention with Consul's `Hash`, by which a secondary datacenter finds the changed intentions with an ID. */
+export function withIntentionHash(one: Intention): Intention {
+  const { ID, Description, SourceNS, SourceName, DestinationNS, DestinationName } = one;
+  const names = [SourceNS, SourceName, DestinationNS, DestinationName];
+  const precedence = String.fromCharCode(one.Precedence).padEnd(8, "\0");
+  const meta = Object.entries(one.Meta ?? {}).toSorted(([a], [b]) => compareKeys(a, b));
+  const fields = [
+    ID,
+    Description,
+    ...names,
+    one.SourceType,
+    one.Action,
+    precedence,
+    ...meta.flat(),
+  ];
+  return { ...one, Hash: blake2b256(encodeKeyText(fields.join(""))) };
+}
 
-/** Names an intention in a reason or an error, as Consul does. */
-export const intentionText = (one: Intention): string =>
-  `${one.Action.toUpperCase()} ${one.SourceNS}/${one.SourceName} => ` +
-  `${one.DestinationNS}/${one.DestinationName} (ID: ${one.ID}, Precedence: ${one.Precedence})`;
+/** Names an intention in a reason, as Consul does. */
+export function intentionText(one: Intention): string {
+  const id = one.ID === "" ? "" : `ID: ${one.ID}, `;
+  const count = one.Permissions?.length ?? 0;
+  const decision = count > 0 ? `Permissions: ${count}` : `Action: ${one.Action.toUpperCase()}`;
+  return (
+    `${one.SourceNS}/${one.SourceName} => ${one.DestinationNS}/${one.DestinationName} ` +
+    `(${id}Precedence: ${one.Precedence}, ${decision})`
+  );
+}
 
 /** For all intentions of a proxy together, in the unit of `expandedSize`. About 400 permissions of one source reach it. */
 export const PERMISSIONS_SIZE_MAX = 16 * 1024 * 1024;

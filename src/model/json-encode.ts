@@ -4,7 +4,13 @@
  *
  * A schema is compiled once, to a tree of closures. Frequent structs get generated code (`specialize`).
  */
-import { numbered, specialize, type GeneratedCode, type GoTime } from "../msgpack/index.ts";
+import {
+  numbered,
+  specialize,
+  ZERO_TIME,
+  type GeneratedCode,
+  type GoTime,
+} from "../msgpack/index.ts";
 import { formatDuration } from "./duration.ts";
 import { newLine } from "./json-pretty.ts";
 import { encodeString } from "./json-string.ts";
@@ -239,8 +245,12 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
     case "map":
       return (value) => value === null || Object.keys(value as object).length === 0;
     case "struct":
-    case "time":
       return schema["x-nullable"] === true ? (value) => value === null : undefined;
+    case "time":
+      // Consul's own encoders omit a zero time.
+      return schema["x-nullable"] === true
+        ? (value) => value === null
+        : (value) => (value as GoTime).unixSeconds === ZERO_TIME.unixSeconds;
     case "any":
       return (value) => value === null;
   }

@@ -142,15 +142,16 @@ export interface KvReplication {
   readonly writable: boolean;
 }
 
-/** Status of a replicated prefix, reported by the leader. */
+/** Status of a replication from another datacenter, reported by the leader. */
 export const KvReplicationState = struct("KvReplicationState", {
-  Prefix: text(),
+  Type: text({ description: "keys, config entries or intentions" }),
+  Prefix: text({ description: "Only for keys" }),
   From: text({ description: "Source datacenter" }),
   Writable: bool(),
   Index: int({
     description: "Raft index of the source datacenter up to which all changes are copied",
   }),
-  Written: int({ description: "Number of keys set or deleted since this server became leader" }),
+  Written: int({ description: "Number of records set or deleted since this server became leader" }),
   Lag: duration({
     output: "string",
     description: "Time since the copy was last known to be complete; 0s while it is",

@@ -15,6 +15,10 @@ export const reportingUnknownFields = <T extends TSchema>(struct: T): T =>
 export const unknownFieldsOf = (record: object): readonly string[] =>
   (record as { readonly [UNKNOWN]?: readonly string[] })[UNKNOWN] ?? NONE;
 
+/** Returns the record with the unknown fields of another one. */
+export const withUnknownFieldsOf = <T extends object>(record: T, other: object): T =>
+  unknownFieldsOf(other).length === 0 ? record : { ...record, [UNKNOWN]: unknownFieldsOf(other) };
+
 /** Returns the wire schema for `reportingUnknownFields`. */
 export const collectingUnknownFields = (of: Schema): Schema => ({
   kind: "withReader",

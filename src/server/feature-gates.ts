@@ -37,6 +37,11 @@ const GATES = {
     isMetBy: since("1.11.2"),
     openedBy: hasKey(SYSTEM_METADATA.gatewayVirtualIps),
   },
+  /** A secondary datacenter also waits until the primary one has migrated its intentions. */
+  "service-intentions": {
+    isMetBy: ({ Features }) => Features["si"] === 1,
+    openedBy: hasKey(SYSTEM_METADATA.intentionFormat),
+  },
   /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
   "config entries of Consul 1.16": { isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags) },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */
@@ -44,6 +49,8 @@ const GATES = {
   "config entries after Consul 1.16": {
     isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
   },
+  /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
+  "unvalidated config entries": { isMetBy: isRollcall },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall },
 } as const satisfies Readonly<Record<string, Gate>>;

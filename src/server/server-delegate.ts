@@ -21,6 +21,7 @@ import {
   AgentTasks,
   localDelegate,
   LockQueues,
+  migrateIntentions,
 } from "./endpoints/index.ts";
 import { forwardingDelegate } from "./forwarding.ts";
 import { createCaContext } from "./ca-context.ts";
@@ -179,6 +180,13 @@ export function createDelegate(
     here,
   );
   return later.delegate;
+}
+
+/** Migrates the intentions of a primary datacenter, if the mesh is enabled. */
+export async function migrateIntentionsOf(base: Base, { apply }: Apply): Promise<void> {
+  const { connect, datacenter, primaryDatacenter } = base.config;
+  if (connect.isEnabled && datacenter === primaryDatacenter)
+    await migrateIntentions({ ...base, apply });
 }
 
 /** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */

@@ -19,7 +19,7 @@ import { startRaftConsensus, type RaftConsensus } from "./raft-consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 import { listenRpc, type RpcPort } from "./rpc-port.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
-import { bootstrapConfigEntries, type Apply } from "./server-delegate.ts";
+import { bootstrapConfigEntries, migrateIntentionsOf, type Apply } from "./server-delegate.ts";
 import { runsConsul, supportsPreVote } from "./feature-gates.ts";
 import { timeCommands, timeTransport } from "./server-metrics.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "./snapshots.ts";
@@ -220,6 +220,7 @@ export function createLeaderLoop(
     consensus,
     lookup,
     gates: base.gates,
+    migrateIntentions: () => migrateIntentionsOf(base, writes),
     pool,
     rpc,
     delegate,
@@ -245,6 +246,9 @@ export function createLeaderLoop(
         await createInitialAcls({ platform, logger, store, config: acl, apply });
       },
       bootstrapMesh: async () => {
+        // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the leader.
+        if (store.view().intentions.legacyRecords().length === 0)
+          await migrateIntentionsOf(base, writes);
         if (ca !== undefined) await enableVirtualIps({ ...base, apply });
         await bootstrapConfigEntries(base, writes);
       },

@@ -19,8 +19,8 @@ export const decidingIntention = (
   { source, destination }: Connection,
 ): Intention | undefined =>
   intentions.find(
-    ({ SourceName, DestinationName }) =>
-      isMatch(SourceName, source) && isMatch(DestinationName, destination),
+    ({ SourcePeer, SourceName, DestinationName }) =>
+      !SourcePeer && isMatch(SourceName, source) && isMatch(DestinationName, destination),
   );
 
 /** Returns the intention for exactly these two services, which a new one would replace. */
@@ -28,7 +28,9 @@ export const sameConnection = (
   intentions: readonly Intention[],
   { source, destination }: Connection,
 ): Intention | undefined =>
-  intentions.find((one) => one.SourceName === source && one.DestinationName === destination);
+  intentions.find(
+    (one) => !one.SourcePeer && one.SourceName === source && one.DestinationName === destination,
+  );
 
 /** Returns the intentions that can apply to connections from or to a service; "": all. */
 export const intentionsOf = (

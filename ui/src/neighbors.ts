@@ -46,7 +46,7 @@ export function downstreamsOf(
   intentions: readonly Intention[],
 ): readonly Neighbor[] {
   const allowed = intentions
-    .filter((one) => one.DestinationName !== ANY && isAllowing(one))
+    .filter((one) => !one.SourcePeer && one.DestinationName !== ANY && isAllowing(one))
     .map(({ SourceName }) => local(SourceName, false));
   return withIntentions([...allowed, ...registered.map((name) => local(name, true))], (source) =>
     decidingIntention(intentions, { source, destination: service }),

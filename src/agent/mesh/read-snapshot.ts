@@ -1,7 +1,7 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
 import type { Access, ProxySnapshot } from "../../connect/xds/index.ts";
-import type { Mesh } from "../../model/index.ts";
+import { enforceableIntentions, type Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "../leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
@@ -121,7 +121,7 @@ function readIdentity(
       ...(IntermediateCerts ?? []),
     ]),
     leaf,
-    intentions: intentions.Matches[0] ?? [],
+    intentions: enforceableIntentions(intentions.Matches[0] ?? []),
     isAllowedByDefault: allowsConnectionsByDefault(context.config()),
     mesh: mesh.Entry as Mesh | null,
   };

@@ -157,7 +157,7 @@ describe("/v1/agent/connect/authorize", () => {
 
   test.each<[Readonly<Record<string, AnyValue>>, boolean, string]>([
     [{ Future: { Limit: 1n } }, false, "Future is not"],
-    [{ Permissions: [{ HTTP: { Header: [{ IgnoreCase: true }] } }] }, false, "IgnoreCase is not"],
+    [{ Permissions: [{ HTTP: { Header: [{ Future: true }] } }] }, false, "Future is not"],
     [{ SourceSamenessGroup: "g" }, false, "SourceSamenessGroup is not"],
     [{ Future: { Limit: 0n, List: [] }, SourcePartition: "default" }, true, "Matched"],
     [{ SourcePartition: "other" }, true, "allowed by default"],

@@ -3,7 +3,9 @@
  * they concern. `enforceableIntentions` does the same for intentions.
  */
 import {
+  hasLocalSource,
   isLocalScope,
+  unenforceableFieldsOf,
   unknownFieldsOf,
   type IngressGateway,
   type DiscoveryTarget,
@@ -41,10 +43,10 @@ type Describe<M extends MethodName> = (
 const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
   "Intention.Match": ({ value }) =>
     value.Matches.flat()
-      .filter((one) => unknownFieldsOf(one).length > 0)
+      .filter((one) => hasLocalSource(one) && unenforceableFieldsOf(one).length > 0)
       .map((one) => [
         `intention ${one.SourceName} => ${one.DestinationName}`,
-        unknownFieldsOf(one).join(),
+        unenforceableFieldsOf(one).join(),
       ]),
   "ConfigEntry.ResolveServiceConfig": ({ value }, { Name }) =>
     requiredExtensionsOf(value).map((name) => [`Envoys of ${Name}`, `EnvoyExtensions ${name}`]),

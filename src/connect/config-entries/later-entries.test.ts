@@ -179,7 +179,6 @@ test.each([
   [routed({ Partition: "a" }), "Partitions are a Consul Enterprise feature"],
   [{ Kind: "mesh", Peering: { PeerThroughMeshGateways: true } }, "does not support Peering"],
   [{ Kind: "http-route", Name: "a" }, "http-route (API gateways)"],
-  [intentions({ Name: "a", Action: "allow", Peer: "eu" }), "Peer"],
   [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "JWT"],
 ])("refuses what proxies would not apply: %j", (entry, text) => {
   expect(new EntryList().put(entry).body).toContain(text);

@@ -1,6 +1,7 @@
 /** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
 import {
+  unknownFieldsOf,
   validateGatewayMode,
   type ConfigEntry,
   type ConfigEntryKind,
@@ -11,7 +12,7 @@ import { unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
 import { validateAccessLogs } from "./validate-access-logs.ts";
 import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
-import { normalizeIntentions, validateIntentions } from "./validate-intentions.ts";
+import { normalizeIntentions, validateIntentions } from "../intentions/index.ts";
 import { validateMesh } from "./validate-mesh.ts";
 import { validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
@@ -65,14 +66,16 @@ const META_VALUE_MAX = 512;
 export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const rules = (RULES[entry.Kind as ConfigEntryKind] ?? {}) as Rules<E>;
   const normalized = rules.normalize?.(entry) ?? entry;
-  const unsupported = unsupportedPartOf(normalized);
+  // Intentions that were read can be written back: sources of peers, and requirements for JWTs, allow no connection here.
+  const isKept = entry.Kind === "service-intentions" && unknownFieldsOf(entry).length === 0;
+  const unsupported = isKept ? undefined : unsupportedPartOf(normalized);
   if (unsupported !== undefined)
     throw refused(`Rollcall does not support ${unsupported}: remove it from the config entry`);
   const metaErrors = validateMeta(entry.Meta ?? {});
   if (metaErrors.length > 0) throw refused(formatErrorList(metaErrors));
   const error =
     rules.validate?.(normalized) ??
-    validateScopesAndRanges(normalized) ??
+    (isKept ? undefined : validateScopesAndRanges(normalized)) ??
     (normalized.Name === "" ? "Name is required" : undefined);
   if (error !== undefined) throw refused(error);
   return normalized;

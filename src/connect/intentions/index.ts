@@ -1,24 +1,35 @@
-/** Intentions: validation, and the decision about a connection. */
+/** Intentions: their config entries, validation, and the decision about a connection. */
+export { intentionsOf, sourceOf } from "./intention-entries.ts";
 export {
-  byPrecedence,
-  decidingIntention,
-  foldedNamesOf,
-  intentionMatcher,
-  precedenceOf,
-  WILDCARD,
-  type IntentionSide,
-} from "./match-intentions.ts";
-export { entriesOf, entryOf, intentionsOf } from "./intention-entries.ts";
-export {
-  IntentionBody,
   parseServiceName,
+  parseSourceName,
   toLocalIntention,
   validateServiceName,
 } from "./intention-names.ts";
+export {
+  derivedEntriesOf,
+  derivedEntryOf,
+  migratedEntriesOf,
+  tableChangeOf,
+} from "./legacy-entries.ts";
+export {
+  byPrecedence,
+  decidingIntention,
+  intentionMatcher,
+  precedenceOf,
+  WILDCARD,
+} from "./match-intentions.ts";
+export {
+  conflictingSourceOf,
+  mutateIntentions,
+  withCreateTimes,
+  type IntentionEntries,
+} from "./mutate-intentions.ts";
 export { normalizeIntention } from "./validate-intention.ts";
 export {
-  isAction,
-  normalizePermissions,
-  validateHttpMatch,
-  validatePermissions,
-} from "./validate-permissions.ts";
+  normalizeIntentions,
+  validateEntry,
+  validateIntentions,
+  validateSourceLimits,
+} from "./validate-intentions.ts";
+export { validateHttpMatch } from "./validate-permissions.ts";

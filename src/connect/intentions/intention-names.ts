@@ -1,14 +1,6 @@
 /** The names of services in intentions, which clients can write as `[[partition/]namespace/]name` or `peer:peer/name`. */
-import { RollcallError } from "../../errors/index.ts";
-import {
-  goQuote,
-  Intention,
-  omitEmpty,
-  requireLocalScope,
-  struct,
-  text,
-  type Static,
-} from "../../model/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
+import { goQuote, requireLocalScope, type Intention } from "../../model/index.ts";
 
 const PEER_PREFIX = "peer:";
 
@@ -33,21 +25,24 @@ export const validateServiceName = (name: string): string | undefined =>
     ? `Name must be the name of a service, without a namespace or partition: ${goQuote(name)}`
     : undefined;
 
-/** An intention as clients send it. */
-export const IntentionBody = struct("Intention", {
-  ...Intention.properties,
-  SourcePartition: omitEmpty(text({ description: "Only default" })),
-  DestinationPartition: omitEmpty(text({ description: "Only default" })),
-  SourcePeer: omitEmpty(text({ description: "Not supported" })),
-  SourceSamenessGroup: omitEmpty(text({ description: "Not supported" })),
-});
+/** Like `parseServiceName`, but the service can belong to a peer. */
+export function parseSourceName(given: string): Pick<Intention, "SourcePeer" | "SourceName"> {
+  const [, SourcePeer = "", name = given] = /^peer:([^/]+)\/(.+)$/s.exec(given) ?? [];
+  return { SourcePeer, SourceName: parseServiceName(name) };
+}
 
-/** @throws {RollcallError} `request/bad` if a service is not local */
-export function toLocalIntention(body: Static<typeof IntentionBody>): Intention {
-  const { SourcePartition, DestinationPartition, SourcePeer, SourceSamenessGroup, ...rest } = body;
-  requireLocalScope({ SourcePartition, DestinationPartition, SourcePeer, SourceSamenessGroup });
+/**
+ * Returns a single intention as a client wrote it. Older servers would drop the fields that this refuses.
+ * @throws {RollcallError} if a service is not local
+ */
+export function toLocalIntention(body: Intention): Intention {
+  const { SourcePartition, DestinationPartition, SourcePeer, SourceSamenessGroup } = body;
+  if (SourcePeer !== "") {
+    throw refused("SourcePeer field is not supported on this endpoint. Use config entries instead");
+  }
+  requireLocalScope({ SourcePartition, DestinationPartition, SourceSamenessGroup });
   return {
-    ...rest,
+    ...body,
     SourceName: parseServiceName(body.SourceName),
     DestinationName: parseServiceName(body.DestinationName),
   };

@@ -1,5 +1,13 @@
 /** Selects the intentions that apply to connections. */
-import { foldCase, compareKeys, oncePer, type Intention } from "../../model/index.ts";
+import {
+  compareKeys,
+  enforceableIntentions,
+  foldCase,
+  foldedNamesOf,
+  hasLocalSource,
+  type Intention,
+  type IntentionSide,
+} from "../../model/index.ts";
 
 /** Matches every service. */
 export const WILDCARD = "*";
@@ -7,17 +15,6 @@ export const WILDCARD = "*";
 /** Exact names take precedence over wildcards: first that of the destination, then that of the source. */
 export const precedenceOf = (source: string, destination: string): number =>
   (destination === WILDCARD ? 6 : 9) - (source === WILDCARD ? 1 : 0);
-
-/** The end of a connection by which intentions are selected. */
-export type IntentionSide = "source" | "destination";
-
-/** Returns the names of an intention with folded case. Each match reads all intentions, and folding a long name can take a millisecond. */
-export const foldedNamesOf = oncePer(
-  ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
-    source: foldCase(SourceName),
-    destination: foldCase(DestinationName),
-  }),
-);
 
 /**
  * Reads the intentions once, for any number of services.
@@ -29,7 +26,10 @@ export function intentionMatcher(
   names: readonly string[],
 ): (name: string) => readonly Intention[] {
   const byName = new Map([WILDCARD, ...names].map((name) => [foldCase(name), [] as Intention[]]));
-  for (const one of intentions) byName.get(foldedNamesOf(one)[side])?.push(one);
+  for (const one of intentions) {
+    if (side === "destination" || hasLocalSource(one))
+      byName.get(foldedNamesOf(one)[side])?.push(one);
+  }
   return (name) =>
     [...new Set([foldCase(name), WILDCARD])]
       .flatMap((key) => byName.get(key) ?? [])
@@ -40,17 +40,20 @@ export function intentionMatcher(
 export function byPrecedence(a: Intention, b: Intention): number {
   return (
     b.Precedence - a.Precedence ||
+    compareKeys(a.SourceSamenessGroup, b.SourceSamenessGroup) ||
+    compareKeys(a.SourcePeer, b.SourcePeer) ||
     compareKeys(a.SourceName, b.SourceName) ||
     compareKeys(a.DestinationName, b.DestinationName)
   );
 }
 
-/** Returns the intention that decides about a connection; undefined: the default applies. */
+/** Returns the intention that decides about a connection of a local service, as proxies enforce it; undefined: the default applies. */
 export function decidingIntention(
   intentions: readonly Intention[],
   source: string,
   destination: string,
 ): Intention | undefined {
   const ofDestination = intentionMatcher(intentions, "destination", [destination])(destination);
-  return intentionMatcher(ofDestination, "source", [source])(source)[0];
+  const ofBoth = intentionMatcher(ofDestination, "source", [source])(source);
+  return enforceableIntentions(ofBoth)[0];
 }

@@ -1,67 +1,47 @@
-/** Normalizes and validates intentions (Consul: agent/structs/intention.go). */
+/** Normalizes and validates an intention that is written by its ID (Consul: agent/structs/intention.go). */
 import { formatErrorList, refused } from "../../errors/index.ts";
-import type { Intention, IntentionPermission } from "../../model/index.ts";
+import type { Intention } from "../../model/index.ts";
 import { validateServiceName } from "./intention-names.ts";
 import { WILDCARD } from "./match-intentions.ts";
-import { isAction, normalizePermissions, validatePermissions } from "./validate-permissions.ts";
-
-const META_PAIRS_MAX = 64;
-const DESCRIPTION_MAX = 512;
+import { descriptionErrorOf, metaErrorsOf } from "./validate-intentions.ts";
+import { isAction } from "./validate-permissions.ts";
 
 /**
  * Returns the intention with the default namespaces and type.
  * @throws {RollcallError} `request/refused` with all errors
  */
 export function normalizeIntention(given: Intention): Intention {
-  const permissions = normalizePermissions(given.Permissions) ?? [];
   const intention = {
     ...given,
     SourceNS: given.SourceNS || "default",
     DestinationNS: given.DestinationNS || "default",
+    SourcePartition: "",
+    DestinationPartition: "",
     SourceType: given.SourceType || "consul",
     Meta: given.Meta ?? {},
-    // For servers of Consul 1.8, which do not know permissions, and for connections without HTTP.
-    Action: permissions.length > 0 ? ("deny" as const) : given.Action,
-    Permissions: permissions.length > 0 ? permissions : null,
   };
   const errors = [
-    ...validateName("Source", intention.SourceNS, intention.SourceName),
-    ...validateName("Destination", intention.DestinationNS, intention.DestinationName),
-    ...(intention.Description.length > DESCRIPTION_MAX
-      ? [`Description exceeds maximum length ${DESCRIPTION_MAX}`]
-      : []),
-    ...(Object.keys(intention.Meta).length > META_PAIRS_MAX
-      ? [`Meta exceeds maximum element count ${META_PAIRS_MAX}`]
-      : []),
-    ...(isAction(intention.Action) ? [] : ["Action must be set to 'allow' or 'deny'"]),
-    ...(permissions.length > 0 ? permissionErrors(given, permissions) : []),
-    ...(intention.SourceType === "consul" ? [] : ["SourceType must be set to 'consul'"]),
-  ];
+    validateName("Source", intention.SourceNS, intention.SourceName),
+    validateName("Destination", intention.DestinationNS, intention.DestinationName),
+    descriptionErrorOf(intention.Description),
+    ...metaErrorsOf(intention.Meta),
+    !isAction(intention.Action) && "Action must be set to 'allow' or 'deny'",
+    Boolean(given.Permissions?.length) && "Permissions must not be set when using the legacy APIs",
+    intention.SourceType !== "consul" && "SourceType must be set to 'consul'",
+  ].filter((error) => typeof error === "string");
   if (errors.length > 0) throw refused(formatErrorList(errors));
   return intention;
 }
 
-function permissionErrors(
-  { Action, DestinationName }: Intention,
-  permissions: readonly IntentionPermission[],
-): readonly string[] {
-  if (Action.length > 0) return ["Action must be omitted if Permissions are specified"];
-  if (DestinationName === WILDCARD) {
-    return ["Permissions cannot be specified on intentions with wildcarded destinations"];
-  }
-  const error = validatePermissions(permissions);
-  return error === undefined ? [] : [error];
-}
-
 /** Namespaces belong to Consul Enterprise: an intention in another one would never apply. */
-function validateName(side: "Source" | "Destination", namespace: string, name: string): string[] {
-  if (name === "") return [`${side}Name must be set`];
+function validateName(side: string, namespace: string, name: string): string | undefined {
+  if (name === "") return `${side}Name must be set`;
   if (name !== WILDCARD && name.includes(WILDCARD)) {
-    return [`${side}Name: wildcard character '*' cannot be used with partial values`];
+    return `${side}Name: wildcard character '*' cannot be used with partial values`;
   }
   const error = validateServiceName(name);
-  if (error !== undefined) return [`${side}${error}`];
+  if (error !== undefined) return `${side}${error}`;
   return namespace === "default" || namespace === WILDCARD
-    ? []
-    : [`${side}NS: Namespaces are a Consul Enterprise feature`];
+    ? undefined
+    : `${side}NS: Namespaces are a Consul Enterprise feature`;
 }

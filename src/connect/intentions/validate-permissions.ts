@@ -1,13 +1,9 @@
 /** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
-import {
-  PERMISSIONS_SIZE_MAX,
-  permissionsSize,
-  type Intention,
-  type IntentionPermission,
-  type ServiceRoute,
-} from "../../model/index.ts";
+import { type Intention, type IntentionPermission, type ServiceRoute } from "../../model/index.ts";
 
-type HttpMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
+type RouteMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
+type Header = NonNullable<RouteMatch["Header"]>[number] & { readonly Contains?: string };
+type HttpMatch = Omit<RouteMatch, "Header"> & { readonly Header: readonly Header[] | null };
 
 export const isAction = (action: string): boolean => action === "allow" || action === "deny";
 
@@ -26,20 +22,17 @@ const METHODS = new Set("GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".s
 export function validatePermissions(
   permissions: readonly IntentionPermission[],
 ): string | undefined {
-  if (permissionsSize(permissions) > PERMISSIONS_SIZE_MAX)
-    return "Permissions are too many or too long";
   for (const [i, { Action, HTTP }] of permissions.entries()) {
     const name = `Permissions[${i}]`;
     if (!isAction(Action)) return `${name}.Action must be set to 'allow' or 'deny'`;
     if (HTTP === null) return `${name}.HTTP is required`;
     const { PathExact, PathPrefix, PathRegex, Header, Methods } = HTTP;
-    const invalid = Methods?.find((method) => !METHODS.has(method));
-    if (invalid !== undefined)
-      return `${name}.HTTP.Methods contains an invalid method "${invalid}"`;
-    const error = validateHttpMatch({ ...HTTP, QueryParam: null, CaseInsensitive: false });
+    const error = validateHttpMatch({ ...HTTP, QueryParam: null, CaseInsensitive: false }, METHODS);
     if (error !== undefined) {
       return `${name}.HTTP${error.startsWith("should") ? " " : "."}${error}`;
     }
+    const at = Header?.findIndex((one) => one.IgnoreCase && (one.Present || one.Regex)) ?? -1;
+    if (at >= 0) return `${name}.HTTP.Header[${at}] cannot have IgnoreCase with Present or Regex`;
     const isEmpty = `${PathExact}${PathPrefix}${PathRegex}` === "" && !Header?.length;
     if (isEmpty && !Methods?.length) return `${name}.HTTP should not be empty`;
   }
@@ -47,7 +40,10 @@ export function validatePermissions(
 }
 
 /** Also used for the routes of services. Returns Consul's text for the first error. */
-export function validateHttpMatch(match: HttpMatch): string | undefined {
+export function validateHttpMatch(
+  match: HttpMatch,
+  validMethods?: ReadonlySet<string>,
+): string | undefined {
   const { PathExact, PathPrefix, PathRegex, Header, QueryParam, Methods } = match;
   if (countSet(PathExact, PathPrefix, PathRegex) > 1) {
     return "should only contain at most one of PathExact, PathPrefix, or PathRegex";
@@ -55,9 +51,11 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
   for (const [name, path] of Object.entries({ PathExact, PathPrefix })) {
     if (path !== "" && !path.startsWith("/")) return `${name} doesn't start with '/': "${path}"`;
   }
-  for (const [i, { Name, Present, Exact, Prefix, Suffix, Regex }] of (Header ?? []).entries()) {
+  for (const [i, { Name, Present, Exact, Prefix, Suffix, Contains = "", Regex }] of (
+    Header ?? []
+  ).entries()) {
     if (Name === "") return `Header[${i}] missing required Name field`;
-    if (countSet(Present, Exact, Prefix, Suffix, Regex) !== 1) {
+    if (countSet(Present, Exact, Prefix, Suffix, Contains, Regex) !== 1) {
       return `Header[${i}] should only contain one of Present, Exact, Prefix, Suffix, or Regex`;
     }
   }
@@ -69,6 +67,8 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
   }
   const methods = new Set<string>();
   for (const method of Methods ?? []) {
+    if (validMethods?.has(method) === false)
+      return `Methods contains an invalid method "${method}"`;
     if (methods.has(method)) return `Methods contains "${method}" more than once`;
     methods.add(method);
   }

@@ -6,11 +6,13 @@ export const regexMatcher = (regex: string): Message => ({ regex });
 
 /** The first setting that is present applies. */
 export function headerMatcher(header: HeaderMatch): Message {
-  const { Name: name, Exact, Prefix, Suffix, Regex, Invert = false } = header;
+  const { Name: name, Exact, Prefix, Suffix, Contains, Regex, Invert = false } = header;
   const invert = Invert ? { invert_match: true } : {};
-  if (Exact) return { name, string_match: { exact: Exact }, ...invert };
-  if (Prefix) return { name, string_match: { prefix: Prefix }, ...invert };
-  if (Suffix) return { name, string_match: { suffix: Suffix }, ...invert };
+  const inCase = header.IgnoreCase === true ? { ignore_case: true } : {};
+  if (Exact) return { name, string_match: { exact: Exact, ...inCase }, ...invert };
+  if (Prefix) return { name, string_match: { prefix: Prefix, ...inCase }, ...invert };
+  if (Suffix) return { name, string_match: { suffix: Suffix, ...inCase }, ...invert };
+  if (Contains) return { name, string_match: { contains: Contains, ...inCase }, ...invert };
   if (Regex) return { name, string_match: { safe_regex: regexMatcher(Regex) }, ...invert };
   return { name, present_match: true, ...invert };
 }

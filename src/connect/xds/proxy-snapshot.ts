@@ -127,6 +127,8 @@ export interface HeaderMatch {
   readonly Exact?: string;
   readonly Prefix?: string;
   readonly Suffix?: string;
+  readonly Contains?: string;
+  readonly IgnoreCase?: boolean;
   readonly Regex?: string;
   readonly Invert?: boolean;
 }

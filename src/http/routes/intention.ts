@@ -2,7 +2,6 @@
 import { requireAccess } from "../../acl/index.ts";
 import {
   decidingIntention,
-  IntentionBody,
   parseServiceName,
   toLocalIntention,
 } from "../../connect/intentions/index.ts";
@@ -13,16 +12,18 @@ import {
   goQuote,
   Intention,
   intentionText,
+  LegacyIntention,
+  legacyIntentionText,
+  requiresJwt,
   list,
   map,
   struct,
   text,
-  unknownFieldsOf,
+  unenforceableFieldsOf,
   validateUuidPrefix,
-  withoutFallback,
   ZERO_INTENTION,
 } from "../../model/index.ts";
-import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, type Answer } from "../../rpc/index.ts";
 import { cacheHeaders, parseCacheControl } from "../cache-control.ts";
 import {
   CACHED_PARAMETERS,
@@ -36,7 +37,7 @@ import {
 import { callerOf } from "../permission.ts";
 import { indexHeaders, read, readCacheable } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
-import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
+import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
 
 const CreatedIntention = struct("intentionCreateResponse", { ID: text() });
@@ -49,32 +50,41 @@ const AuthorizeRequest = struct("ConnectAuthorizeRequest", {
 const AuthorizeResult = struct("connectAuthorizeResp", { Authorized: bool(), Reason: text() });
 const Matches = map(list(Intention));
 
-const encodeIntention = jsonBody(Intention);
-export const intentionBody = (intention: Intention): Body =>
-  encodeIntention(withoutFallback(intention));
-const encodeList = jsonBody(list(Intention));
-const listBody = (found: readonly Intention[]): Body => encodeList(found.map(withoutFallback));
-const matchesBody = jsonBody(Matches);
+const bodiesWith = (schema: typeof Intention | typeof LegacyIntention) => ({
+  one: jsonBody(schema),
+  list: jsonBody(list(schema)),
+  matches: jsonBody(map(list(schema))),
+});
+const [BODIES, LEGACY_BODIES] = [bodiesWith(Intention), bodiesWith(LegacyIntention)];
+const intentionBodies = (request: HttpRequest): typeof BODIES =>
+  request.follows("fields of intentions") ? BODIES : LEGACY_BODIES;
 const createdBody = jsonBody(CreatedIntention);
 const checkBody = jsonBody(CheckResult);
 const trueBody = jsonBody(bool())(true);
 const authorizeBody = jsonBody(AuthorizeResult);
-const readBody = jsonBodyReader(IntentionBody, {
+const readBody = jsonBodyReader(Intention, {
   unknown: "refuse",
   errorPrefix: "Failed to decode request body: ",
 });
 export const readIntention = async (request: HttpRequest): Promise<Intention> =>
   toLocalIntention(await readBody(request));
+
+/** Consul's servers would drop the requirement. */
+async function readIntentionWithId(request: HttpRequest): Promise<Intention> {
+  const intention = await readIntention(request);
+  if (![intention, ...(intention.Permissions ?? [])].some(requiresJwt)) return intention;
+  throw refused("JWT field is not supported on this endpoint. Use config entries instead");
+}
 const readAuthorizeRequest = jsonBodyReader(AuthorizeRequest, { unknown: "refuse" });
 
 async function listIntentions(request: HttpRequest): Promise<HttpResponse> {
   const { value, meta } = await read(request, "Intention.List", queryOptions(request));
-  return respond(listBody(value.Intentions), indexHeaders(meta));
+  return respond(intentionBodies(request).list(value.Intentions), indexHeaders(meta));
 }
 
 export async function applyIntention(
   request: HttpRequest,
-  Op: "create" | "update" | "delete",
+  Op: "create" | "update" | "upsert" | "delete",
   intention: Intention,
 ): Promise<string> {
   const args = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Op };
@@ -82,41 +92,53 @@ export async function applyIntention(
 }
 
 async function createIntention(request: HttpRequest): Promise<HttpResponse> {
-  const ID = await applyIntention(request, "create", await readIntention(request));
+  const ID = await applyIntention(request, "create", await readIntentionWithId(request));
   return respond(createdBody({ ID }));
 }
 
 /** @throws {RollcallError} `request/bad` if the path has no UUID */
-function idOf({ pathParameter }: HttpRequest): string {
-  const error = validateUuidPrefix(pathParameter);
-  if (error === undefined) return pathParameter;
-  throw badRequest(`Bad request: failed intention lookup: ${error}`);
+function idOf(request: HttpRequest): string {
+  const error = validateUuidPrefix(request.pathParameter);
+  if (error === undefined) return request.pathParameter;
+  const table = request.follows("fields of intentions") ? "config entry" : "intention";
+  throw badRequest(`Bad request: failed ${table} lookup: ${error}`);
 }
 
 async function getIntention(request: HttpRequest): Promise<HttpResponse> {
-  const IntentionID = idOf(request);
-  const query = { ...queryOptions(request), IntentionID };
+  const query = { ...queryOptions(request), IntentionID: idOf(request) };
+  return respondWithIntention(request, request.context.delegate.call("Intention.Get", query));
+}
+
+/** @throws {RollcallError} `request/not-found` */
+export async function respondWithIntention(
+  request: HttpRequest,
+  reading: Promise<Answer<{ readonly Intentions: readonly Intention[] }>>,
+): Promise<HttpResponse> {
   try {
-    const { value, meta } = await request.context.delegate.call("Intention.Get", query);
-    return respond(intentionBody(value.Intentions[0] ?? ZERO_INTENTION), indexHeaders(meta));
+    const { value, meta } = await reading;
+    const [found] = value.Intentions;
+    if (found !== undefined)
+      return respond(intentionBodies(request).one(found), indexHeaders(meta));
   } catch (error) {
     if (!messageOf(error).includes("Intention not found")) throw error;
-    throw new RollcallError("request/not-found", "Intention not found");
   }
+  throw new RollcallError("request/not-found", "Intention not found");
 }
 
 async function updateIntention(request: HttpRequest): Promise<HttpResponse> {
-  const intention = await readIntention(request);
+  const intention = await readIntentionWithId(request);
   const ID = await applyIntention(request, "update", { ...intention, ID: request.pathParameter });
   return respond(createdBody({ ID }));
 }
 
 async function deleteIntention(request: HttpRequest): Promise<HttpResponse> {
+  // Without an ID, the servers would select the intention by its names.
+  if (request.pathParameter === "") idOf(request);
   await applyIntention(request, "delete", { ...ZERO_INTENTION, ID: request.pathParameter });
   return respond(trueBody);
 }
 
-function requireQueryParameter({ query }: HttpRequest, name: string): string {
+export function requireQueryParameter({ query }: HttpRequest, name: string): string {
   const value = query.get(name);
   if (value === "") throw refused(`required query parameter '${name}' not set`);
   return value;
@@ -142,9 +164,12 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   }
   const found = names.map((name, i) => {
     const matches = value.Matches[i] ?? [];
-    return [name, matches.length === 0 ? null : matches.map(withoutFallback)] as const;
+    return [name, matches.length === 0 ? null : matches] as const;
   });
-  return respond(matchesBody(Object.fromEntries(found)), [...indexHeaders(meta), ...cache]);
+  return respond(intentionBodies(request).matches(Object.fromEntries(found)), [
+    ...indexHeaders(meta),
+    ...cache,
+  ]);
 }
 
 async function checkIntentions(request: HttpRequest): Promise<HttpResponse> {
@@ -194,9 +219,11 @@ function decide(
   }
   const deciding = decidingIntention(known.intentions, caller.service, Target);
   if (deciding !== undefined) {
-    const unknown = unknownFieldsOf(deciding).join(", ");
+    const unknown = unenforceableFieldsOf(deciding).join(", ");
     const note = unknown === "" ? "" : `, because ${unknown} is not supported`;
-    const Reason = `Matched intention: ${intentionText(deciding)}${note}`;
+    const Reason = request.follows("fields of intentions")
+      ? `Matched ${deciding.Permissions?.length ? "L7" : "L4"} intention: ${intentionText(deciding)}${note}`
+      : `Matched intention: ${legacyIntentionText(deciding)}${note}`;
     return { Authorized: deciding.Action === "allow", Reason };
   }
   const { acl, defaultIntentionPolicy } = request.config;

@@ -315,11 +315,14 @@ export const operatorRoutes = [
   }),
   defineRoute("/v1/operator/replication", TAG, {
     GET: {
-      summary: "Get the status of KV replication from other datacenters",
+      summary: "Get the status of the replication of keys, config entries and intentions",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: {
-        200: { description: "One for each replicate block", schema: list(KvReplicationState) },
+        200: {
+          description: "One for each replicate block, and two more in a secondary datacenter",
+          schema: list(KvReplicationState),
+        },
       },
       handle: getReplicationStatus,
     },

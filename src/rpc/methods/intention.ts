@@ -1,75 +1,119 @@
-/** Intention: which services may connect to which. */
-import { RollcallError } from "../../errors/index.ts";
+/**
+ * Intention: which services may connect to which.
+ *
+ * Agents of Consul 1.8 need IDs, and would take the source of a peer for a local service. The server that receives a request
+ * recognizes them by a missing field, and converts the reply.
+ */
+import { refused } from "../../errors/index.ts";
 import {
+  any,
   bool,
-  enforceableIntentions,
+  extension,
+  fromLegacyIntention,
+  goQuote,
   Intention,
   list,
   msgpackCodec,
+  nullableBool,
   pointer,
   reportingUnknownFields,
   requireLocalScope,
   struct,
   text,
+  toLegacyIntentions,
+  ZERO_INTENTION,
+  type IntentionOrigin,
   type Static,
 } from "../../model/index.ts";
 import {
   answer,
   convertedQueryArgs,
-  listAnswer,
   method,
-  PLAIN_QUERY_ARGS,
   query,
-  requestArgs,
   TEXT_REPLY,
   unconvertedReply,
   type ArgsCodec,
   type DatacenterArgs,
 } from "./method.ts";
-import { toQuery, type QueryOptions } from "./query.ts";
+import { datacenterOr, toQuery, type QueryOptions } from "./query.ts";
 
+type Op = "create" | "update" | "upsert" | "delete";
 const ApplyRequest = struct("IntentionRequest", {
   Datacenter: text(),
-  Intention: pointer(Intention),
-  Op: text<"create" | "update" | "delete">(),
+  // `SourcePeer` is null if the caller does not know it.
+  Intention: pointer(struct("Intention", { ...Intention.properties, SourcePeer: any() })),
+  IsLegacyCaller: extension(bool()),
+  Mutation: any(),
+  Op: text<Op>(),
   Token: text(),
 });
-const APPLY_ARGS = requestArgs(ApplyRequest);
 type ApplyArgs = DatacenterArgs & {
-  readonly Op: "create" | "update" | "delete";
+  /** `upsert`, and `delete` without an ID, select the intention by its names. */
+  readonly Op: Op;
   readonly Intention: Intention;
+  /** The caller can write intentions only by ID. */
+  readonly IsLegacyCaller?: boolean;
 };
 
 const applyArgs: ArgsCodec<ApplyArgs, Static<typeof ApplyRequest>> = {
-  codec: APPLY_ARGS.codec,
-  toWire: ({ Token = "", ...args }, own) => APPLY_ARGS.toWire({ ...args, Token }, own),
-  fromWire: ({ Intention: intention, ...args }) => {
-    if (intention === null) throw new RollcallError("wire/malformed", "no intention");
-    return { ...args, Intention: intention };
+  codec: msgpackCodec(ApplyRequest),
+  toWire: ({ Datacenter, Token = "", IsLegacyCaller = false, ...args }, own) => ({
+    ...args,
+    Datacenter: datacenterOr(Datacenter, own),
+    IsLegacyCaller,
+    Mutation: null,
+    Token,
+  }),
+  fromWire: ({ Intention: given, IsLegacyCaller, Mutation, ...args }) => {
+    if (Mutation !== null) {
+      throw refused("Mutation field is internal only and must not be set via RPC");
+    }
+    const { SourcePeer } = given ?? ZERO_INTENTION;
+    if (SourcePeer !== null && SourcePeer !== "") {
+      throw refused(
+        "SourcePeer field is not supported on this endpoint. Use config entries instead",
+      );
+    }
+    return {
+      ...args,
+      Intention: { ...(given ?? ZERO_INTENTION), SourcePeer: "" },
+      IsLegacyCaller: IsLegacyCaller || SourcePeer === null,
+    };
   },
 };
 
-const Names = struct("IntentionMatchEntry", { Name: text(), Namespace: text() });
-const Check = struct("IntentionQueryCheck", {
+const Names = struct("IntentionMatchEntry", { Name: text(), Namespace: text(), Partition: text() });
+const ENDS = {
   DestinationNS: text(),
   DestinationName: text(),
+  DestinationPartition: text(),
   SourceNS: text(),
   SourceName: text(),
-  SourceType: text(),
-});
+  SourcePartition: text(),
+};
+const LOCAL_ENDS = {
+  DestinationNS: "default",
+  DestinationPartition: "",
+  SourceNS: "default",
+  SourcePartition: "",
+};
 /** All queries for intentions have the same arguments in Consul. */
 const QUERY_FIELDS = {
-  Check: pointer(Check),
+  Check: pointer(struct("IntentionQueryCheck", { ...ENDS, SourceType: text() })),
+  Exact: pointer(
+    struct("IntentionQueryExact", { ...ENDS, SourcePeer: text(), SourceSamenessGroup: text() }),
+  ),
   IntentionID: text(),
   Match: pointer(
     struct("IntentionQueryMatch", {
       Entries: list(Names),
       Type: text<"source" | "destination">(),
+      WithSamenessGroups: nullableBool(),
     }),
   ),
 };
 type WireFields = { readonly [K in keyof typeof QUERY_FIELDS]: Static<(typeof QUERY_FIELDS)[K]> };
-const NO_FIELDS: WireFields = { Check: null, IntentionID: "", Match: null };
+const NO_FIELDS: WireFields = { Check: null, Exact: null, IntentionID: "", Match: null };
 
 export interface IntentionMatch extends QueryOptions {
   readonly By: "source" | "destination";
@@ -83,7 +127,11 @@ export interface IntentionCheck extends QueryOptions {
 const matchArgs: ArgsCodec<IntentionMatch> = convertedQueryArgs(QUERY_FIELDS, {
   toWire: ({ By, Names: names }: IntentionMatch) => ({
     ...NO_FIELDS,
-    Match: { Type: By, Entries: names.map((Name) => ({ Name, Namespace: "default" })) },
+    Match: {
+      Type: By,
+      Entries: names.map((Name) => ({ Name, Namespace: "default", Partition: "" })),
+      WithSamenessGroups: false,
+    },
   }),
   fromWire: (wire) => {
     const entries = wire.Match?.Entries ?? [];
@@ -97,19 +145,84 @@ const checkArgs: ArgsCodec<IntentionCheck> = convertedQueryArgs(QUERY_FIELDS, {
   toWire: ({ Source, Destination }: IntentionCheck) => ({
     ...NO_FIELDS,
     Check: {
-      SourceNS: "default",
+      ...LOCAL_ENDS,
       SourceName: Source,
-      DestinationNS: "default",
       DestinationName: Destination,
       SourceType: "consul",
     },
   }),
   fromWire: (wire) => {
-    requireLocalScope(wire.Check ?? {});
-    const { SourceName: Source = "", DestinationName: Destination = "" } = wire.Check ?? {};
+    if (wire.Check === null) throw refused("Check must be specified on args");
+    const { SourceName: Source, DestinationName: Destination, SourceType } = wire.Check;
+    requireLocalScope(wire.Check);
+    if (SourceType !== "consul") throw refused(`unsupported SourceType: ${goQuote(SourceType)}`);
     return { ...toQuery(wire), Source, Destination };
   },
 });
+
+type ExactNames = Pick<Intention, "SourcePeer" | "SourceName" | "DestinationName">;
+export interface IntentionGet extends QueryOptions {
+  readonly IntentionID: string;
+  /** Used with an empty ID. */
+  readonly Exact?: ExactNames;
+}
+
+const getArgs: ArgsCodec<IntentionGet> = convertedQueryArgs(QUERY_FIELDS, {
+  toWire: ({ IntentionID, Exact }: IntentionGet) => ({
+    ...NO_FIELDS,
+    IntentionID,
+    Exact: Exact === undefined ? null : { ...LOCAL_ENDS, SourceSamenessGroup: "", ...Exact },
+  }),
+  fromWire: ({ IntentionID, Exact, ...wire }) => {
+    if (Exact === null) return { ...toQuery(wire), IntentionID };
+    const { SourcePeer, SourceName, DestinationName, ...scope } = Exact;
+    requireLocalScope(scope);
+    return { ...toQuery(wire), IntentionID, Exact: { SourcePeer, SourceName, DestinationName } };
+  },
+});
+
+export interface IntentionList extends QueryOptions {
+  /** Lists the table of Consul 1.8, also after the migration. */
+  readonly Legacy?: boolean;
+}
+/** Both are null in the requests of Consul 1.8. A later version sends only `PeerName` while it replicates the table. */
+const LIST_FIELDS = { Legacy: nullableBool(), PeerName: extension(any()) };
+type WireList = { readonly Legacy: boolean | null; readonly PeerName: unknown };
+
+const listArgs: ArgsCodec<IntentionList> = convertedQueryArgs(LIST_FIELDS, {
+  toWire: ({ Legacy = false }: IntentionList) => ({ Legacy, PeerName: null }),
+  fromWire: (wire) => ({ ...toQuery(wire), Legacy: wire.Legacy === true }),
+});
+
+export interface Intentions {
+  readonly Intentions: readonly Intention[];
+  readonly DataOrigin: IntentionOrigin;
+}
+const RECEIVED = list(reportingUnknownFields(Intention));
+const received = (found: readonly Intention[] | null): readonly Intention[] =>
+  (found ?? []).map(fromLegacyIntention);
+
+const intentionsAnswer = (toWire: (value: Intentions, wireArgs: never) => Intentions) =>
+  answer(
+    { Intentions: RECEIVED, DataOrigin: text() },
+    {
+      toWire,
+      fromWire: (wire): Intentions => ({
+        Intentions: received(wire.Intentions),
+        DataOrigin: wire.DataOrigin === "config" ? "config" : "legacy",
+      }),
+    },
+  );
+
+function listFor(value: Intentions, { Legacy, PeerName }: WireList): Intentions {
+  if (Legacy !== null) return value;
+  const all = toLegacyIntentions(value.Intentions);
+  // Consul 1.16 stops its replication of the table, without a message, at permissions or at the origin `config`.
+  const Intentions = PeerName === null ? all : all.map((one) => ({ ...one, Permissions: null }));
+  return { Intentions, DataOrigin: "legacy" };
+}
+
+type Matches = { readonly Matches: readonly (readonly Intention[])[] };
 
 export const INTENTION = {
   "Intention.Apply": method<ApplyArgs, string>({
@@ -117,41 +230,31 @@ export const INTENTION = {
     args: applyArgs,
     reply: TEXT_REPLY,
   }),
-  "Intention.Get": query<
-    QueryOptions & { readonly IntentionID: string },
-    { readonly Intentions: readonly Intention[] }
-  >({
-    args: convertedQueryArgs(QUERY_FIELDS, {
-      toWire: ({ IntentionID }: QueryOptions & { readonly IntentionID: string }) => ({
-        ...NO_FIELDS,
-        IntentionID,
-      }),
-      fromWire: (wire) => ({ ...toQuery(wire), IntentionID: wire.IntentionID }),
-    }),
-    reply: listAnswer("Intentions", Intention),
+  "Intention.Get": query<IntentionGet, Intentions>({
+    args: getArgs,
+    reply: intentionsAnswer((value) => value),
   }),
-  "Intention.List": query<QueryOptions, { readonly Intentions: readonly Intention[] }>({
-    args: PLAIN_QUERY_ARGS,
-    reply: listAnswer("Intentions", reportingUnknownFields(Intention)),
+  "Intention.List": query<IntentionList, Intentions>({
+    args: listArgs,
+    reply: intentionsAnswer(listFor),
   }),
-  /** For each name the intentions that can apply, highest precedence first. */
-  "Intention.Match": query<IntentionMatch, { readonly Matches: readonly (readonly Intention[])[] }>(
-    {
-      args: matchArgs,
-      reply: answer(
-        { Matches: list(list(reportingUnknownFields(Intention))) },
-        {
-          // Consul's servers reply with nil where nothing matches.
-          toWire: ({ Matches }: { readonly Matches: readonly (readonly Intention[])[] }) => ({
-            Matches: Matches.map((found) => (found.length === 0 ? null : found)),
-          }),
-          fromWire: ({ Matches }) => ({
-            Matches: (Matches ?? []).map((found) => enforceableIntentions(found ?? [])),
-          }),
-        },
-      ),
-    },
-  ),
+  /** For each name the intentions that can apply, highest precedence first. Those of a destination include the sources of peers. */
+  "Intention.Match": query<IntentionMatch, Matches>({
+    args: matchArgs,
+    reply: answer(
+      { Matches: list(RECEIVED) },
+      {
+        toWire: ({ Matches }: Matches, { Match }: WireFields) => ({
+          Matches: Matches.map((found) =>
+            Match?.WithSamenessGroups === null ? toLegacyIntentions(found) : found,
+          )
+            // Consul's servers reply with nil where nothing matches.
+            .map((found) => (found.length === 0 ? null : found)),
+        }),
+        fromWire: ({ Matches }) => ({ Matches: (Matches ?? []).map(received) }),
+      },
+    ),
+  }),
   "Intention.Check": method<IntentionCheck, { readonly Allowed: boolean }>({
     routing: "by-consistency",
     args: checkArgs,

@@ -76,10 +76,6 @@ test.each(["KVS.Apply", "Txn.Read"])(
 );
 
 const NODE = { Node: "n", Address: "10.0.0.1" };
-const intentions = (source: Record<string, AnyValue>): Uint8Array =>
-  encode("service-intentions", {
-    Entry: { Kind: "service-intentions", Name: "b", Sources: [{ Name: "a", ...source }] },
-  });
 
 test.each<[string, AnyValue, string]>([
   ["Catalog.Register", { ...NODE, PeerName: "eu" }, "PeerName"],
@@ -95,15 +91,19 @@ test.each<[string, AnyValue, string]>([
   ["Txn.Read", { Ops: [{ Service: { Service: { PeerName: "eu" } } }] }, "PeerName"],
   ["PreparedQuery.Apply", { Query: { Service: { Peer: "eu" } } }, "Peer"],
   ["PreparedQuery.ExecuteRemote", { Query: { Service: { SamenessGroup: "g" } } }, "SamenessGroup"],
-  ["Intention.Apply", { Intention: { SourcePeer: "eu" } }, "SourcePeer"],
   ["Intention.Check", { Check: { SourcePartition: "eu" } }, "SourcePartition"],
   ["Intention.Check", { Check: { SourceNS: "team" } }, "SourceNS"],
   ["Intention.Match", { Match: { Entries: [{ Name: "a", Namespace: "team" }] } }, "Namespace"],
-  ["ConfigEntry.Apply", intentions({ Peer: "eu" }), "Peer"],
-  ["ConfigEntry.Apply", intentions({ SamenessGroup: "g" }), "SamenessGroup"],
-  ["ConfigEntry.Apply", intentions({ Permissions: [{ JWT: { Providers: [] } }] }), "JWT"],
+  ["Intention.Get", { Exact: { SourceSamenessGroup: "g" } }, "SourceSamenessGroup"],
 ])("%s refuses a request that is not for local records: %#", async (method, args, field) => {
   await expect(call(method, args)).rejects.toThrow(new RegExp(`^Invalid ${field}\\b`));
+});
+
+test.each<[AnyValue, string]>([
+  [{ Intention: { SourcePeer: "eu" } }, "SourcePeer field is not supported on this endpoint"],
+  [{ Mutation: { ID: "a" } }, "Mutation field is internal only"],
+])("Intention.Apply refuses %o", async (args, error) => {
+  await expect(call("Intention.Apply", args)).rejects.toThrow(error);
 });
 
 test("accepts empty and default scopes, and metadata with the names of such fields", async () => {

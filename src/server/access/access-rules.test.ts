@@ -31,7 +31,7 @@ import { zeroValue } from "../../model/zero-value.ts";
 import { DEFAULT_QUERY, type MethodName, type Methods } from "../../rpc/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
-import { aclCommand, configEntryCommand, intentionCommand } from "../state/index.ts";
+import { aclCommand, configEntryCommand, legacyIntentionCommand } from "../state/index.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { ACCESS_RULES } from "./index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
@@ -103,7 +103,7 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   await call("ACL.TokenSet", { ACLToken: token, Create: true });
   const { SecretID } = await call("ACL.TokenSet", { ACLToken: ZERO_TOKEN, Create: true });
   await call("ConnectCA.Roots", DEFAULT_QUERY);
-  apply(intentionCommand("create", intention));
+  apply(legacyIntentionCommand("create", intention));
   apply(configEntryCommand("upsert", resolver));
   const defaults = { ...zeroValue(ServiceDefaults), Kind: "service-defaults", Name: "web" };
   apply(configEntryCommand("upsert", { ...defaults, Protocol: MARK }));

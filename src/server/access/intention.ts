@@ -7,11 +7,14 @@ import { filterValue, type AccessRules } from "./access-rule.ts";
 
 export const canReadIntention = ({ authorizer }: ResolvedToken, intention: Intention): boolean =>
   authorizer.allows("intention", intention.DestinationName, "read") ||
-  authorizer.allows("intention", intention.SourceName, "read");
+  (intention.SourcePeer === "" && authorizer.allows("intention", intention.SourceName, "read"));
 
-const readableIntentions = (caller: ResolvedToken) =>
-  filterValue<{ readonly Intentions: readonly Intention[] }>(caller, ({ Intentions }) => ({
-    Intentions: Intentions.filter((intention) => canReadIntention(caller, intention)),
+const readableIntentions = <V extends { readonly Intentions: readonly Intention[] }>(
+  caller: ResolvedToken,
+) =>
+  filterValue<V>(caller, (value) => ({
+    ...value,
+    Intentions: value.Intentions.filter((intention) => canReadIntention(caller, intention)),
   }));
 
 /** @throws {RollcallError} `request/forbidden` */
@@ -20,7 +23,11 @@ export function requireIntentionWrite(
   { Op, Intention: given }: Methods["Intention.Apply"]["args"],
   view: ReadView,
 ): void {
-  const known = Op === "create" ? undefined : view.intentions.find(given.ID);
+  if (Op === "create" || given.ID === "") {
+    requireAccess(caller, "intention", given.DestinationName, "write");
+    return;
+  }
+  const known = view.intentions.find(given.ID);
   if (known !== undefined)
     requireAccessToStored(caller, "intention", known.DestinationName, "write");
   // An update can give the intention another destination.

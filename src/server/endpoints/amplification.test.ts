@@ -234,7 +234,7 @@ test.each([
 
 test("refuses an intention that would be too large to delete", async () => {
   const names = { SourceName: "a", DestinationName: "b", Action: "allow" } as const;
-  const Intention = { ...ZERO_INTENTION, ...names, Meta: { a: "x".repeat(4_500_000) } };
+  const Intention = { ...ZERO_INTENTION, ...names, DefaultAddr: "x".repeat(4_500_000) };
   await expect(
     endpointsUnderTest().delegate.call("Intention.Apply", {
       Datacenter: "",

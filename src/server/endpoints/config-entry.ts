@@ -8,7 +8,6 @@ import {
 } from "../../connect/config-entries/index.ts";
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
 import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
-import { intentionsOf } from "../../connect/intentions/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   CONFIG_ENTRIES,
@@ -18,7 +17,6 @@ import {
   entryOfRecord,
   recordOfEntry,
   sameRecord,
-  timeAt,
   type ConfigEntry,
   type ConfigEntryKind,
   type ServiceIntentions,
@@ -28,11 +26,10 @@ import type { Methods } from "../../rpc/index.ts";
 import { canReadEntry } from "../access/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
-import { newId } from "./acl-id.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { caOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
-import { applyIntentions } from "./intention-writes.ts";
+import { writeLegacyEntry } from "./legacy-intention-writes.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 
 const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
@@ -72,10 +69,11 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     const isDeleted = op === "delete" || op === "delete-cas";
     if (isDeleted && known === undefined) return true;
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
-    if (entry.Kind === INTENTIONS) {
+    if (entry.Kind === INTENTIONS && context.store.view().intentions.origin === "legacy") {
       if (op === "upsert-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
       const intentions = entry as ServiceIntentions;
-      return writeIntentions(context, isDeleted ? { ...intentions, Sources: null } : intentions);
+      await writeLegacyEntry(context, isDeleted ? { ...intentions, Sources: null } : intentions);
+      return true;
     }
     const next = isDeleted ? undefined : asStored(context, entry);
     // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected index.
@@ -150,18 +148,6 @@ function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   };
 }
 
-/** Servers store an intention for each source of the entry. */
-async function writeIntentions(context: WriteContext, entry: ServiceIntentions): Promise<boolean> {
-  const { intentions } = context.store.view();
-  await requireValidChange(context, { kind: INTENTIONS, name: entry.Name, next: entry });
-  const change = intentionsOf(entry, intentions.all(), {
-    now: timeAt(context.platform.clock.wallMs()),
-    newId: () => newId(context, (id) => intentions.find(id) !== undefined),
-  });
-  await applyIntentions(context, change);
-  return true;
-}
-
 /** @throws {RollcallError} `request/refused` */
 function requireKind(kind: string): ConfigEntryKind {
   if (!isConfigEntryKind(kind)) throw refused(`invalid config entry kind: ${kind}`);
@@ -212,7 +198,7 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       cacheKey: cacheKeyOf("ConfigEntry.Get", kind, Name),
       evaluate: ({ configEntries }) => ({ Entry: configEntries.find(kind, Name) ?? null }),
       index: indexOf(kind),
-      // Entries of other kinds are shared with the store.
+      // Other entries are shared with the store.
       weight: ({ Entry }) =>
         2 + (kind === INTENTIONS ? ((Entry as ServiceIntentions | null)?.Sources?.length ?? 0) : 0),
     };
@@ -234,7 +220,7 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       weight: ({ Entries }) => 1 + Entries.length,
     };
   }),
-  /** Without the entries that follow from intentions. */
+  /** Without the entries that follow from the intentions table of Consul 1.8. */
   "ConfigEntry.ListAll": queryHandler(({ Kinds }) => ({
     cacheKey: cacheKeyOf("ConfigEntry.ListAll", ...(Kinds ?? [])),
     evaluate: ({ configEntries }) => {

@@ -12,6 +12,8 @@ export type {
   SessionTimers,
 } from "./handler.ts";
 export { valueOf } from "./handler.ts";
+export { migrateIntentions } from "./legacy-intention-migration.ts";
+export { deleteMigratedEntries } from "./legacy-intention-writes.ts";
 export { localDelegate } from "./local-delegate.ts";
 export { LockFences, type AcceptsFence } from "./lock-fences.ts";
 export { LockQueues } from "./lock-queues.ts";

@@ -1,30 +1,196 @@
-/**
- * Writes intentions, several in one log command. One write runs after the other, since each replaces what the leader has read
- * before.
- */
-import type { Intention } from "../../model/index.ts";
-import { intentionsCommand } from "../state/index.ts";
+/** Intention.Apply: turns the write of one intention into a change of its `service-intentions` entry. */
+import {
+  mutateIntentions,
+  normalizeIntention,
+  normalizeIntentions,
+  sourceOf,
+  validateEntry,
+  validateServiceName,
+  validateSourceLimits,
+} from "../../connect/intentions/index.ts";
+import {
+  configEntryHash,
+  foldCase,
+  goQuote,
+  hasKeys,
+  legacyIdOf,
+  requireLocalScope,
+  requiresJwt,
+  sameRecord,
+  timeAt,
+  unknownFieldsOf,
+  validateUuidPrefix,
+  type Intention,
+  type IntentionMutation,
+  type ServiceIntentions,
+  type SourceIntention,
+} from "../../model/index.ts";
+import type { Methods } from "../../rpc/index.ts";
+import { faultBesideConsul } from "../entry-gates.ts";
+import { configEntryCommand, intentionCommand } from "../state/index.ts";
+import { newId } from "./acl-id.ts";
 import { refused, valueOf, type EndpointContext } from "./handler.ts";
 
-interface IntentionChange {
-  readonly current: readonly Intention[];
-  readonly removed: readonly Intention[];
+type Args = Methods["Intention.Apply"]["args"];
+type Context = Pick<EndpointContext, "apply" | "gates" | "platform" | "store">;
+
+const NO_MUTATION: IntentionMutation = {
+  ID: "",
+  Destination: { Name: "" },
+  Source: { Name: "" },
+  Value: null,
+};
+
+/**
+ * @returns the ID of the intention; "" for a write by name
+ * @throws {RollcallError} `request/refused`
+ */
+export async function writeIntention(context: Context, args: Args): Promise<string> {
+  const { Op, Intention: given } = args;
+  const { intentions } = context.store.view();
+  const entry = intentions.entry(given.DestinationName);
+  const stored = entry ?? intentions.entryWithId(given.ID);
+  if (stored !== undefined && unknownFieldsOf(stored).length > 0) {
+    const fields = unknownFieldsOf(stored).join(", ");
+    throw refused(
+      `The write would remove ${fields} from the intentions of ${stored.Name}: replace their config entry`,
+    );
+  }
+  // An intention that was read has the JWT of its entry.
+  if (requiresJwt(given) && !sameRecord(given.JWT ?? {}, entry?.JWT ?? {})) {
+    throw refused("JWT applies to all sources: change it in the service-intentions config entry");
+  }
+  if (Op === "create") return create(context, args);
+  if (Op === "upsert" && given.ID !== "") throw refused("ID must not be specified");
+  if (given.ID === "" && Op !== "update") await writeByName(context, Op, given);
+  else await writeById(context, args);
+  return given.ID;
 }
 
-/** The leader encodes all deletions of a write without a pause. */
-const REMOVED_MAX = 20_000;
+async function create(
+  context: Context,
+  { Intention: given, IsLegacyCaller }: Args,
+): Promise<string> {
+  if (given.ID !== "") throw refused("ID must be empty when creating a new intention");
+  const { intentions } = context.store.view();
+  const known = intentions.findExact(given);
+  const hasIds = intentions.entry(given.DestinationName)?.Sources?.[0]?.LegacyID !== "";
+  if (IsLegacyCaller === true && known === undefined && (!hasIds || given.Permissions?.length)) {
+    await writeByName(context, "upsert", given);
+    return legacyIdOf(given);
+  }
+  const ID = newId(context, (id) => intentions.entryWithId(id) !== undefined);
+  const Value = sourceWithId(context, { ...given, ID });
+  await mutate(context, "create", {
+    ...NO_MUTATION,
+    Destination: { Name: given.DestinationName },
+    Value,
+  });
+  return ID;
+}
 
-/** @throws {RollcallError} `request/refused`; nothing is changed then */
-export async function applyIntentions(
-  context: Pick<EndpointContext, "apply">,
-  change: IntentionChange,
+async function writeById(
+  context: Context,
+  { Op, Intention: given, IsLegacyCaller }: Args,
 ): Promise<void> {
-  if (change.removed.length > REMOVED_MAX)
-    throw refused(`The write removes more than ${REMOVED_MAX} intentions. Delete them one by one`);
-  const result = valueOf(await context.apply(intentionsCommand(change)));
-  const [error] =
-    typeof result === "object" && result !== null && "Errors" in result
-      ? (result.Errors ?? [])
-      : [];
-  if (error !== undefined) throw refused(error.What);
+  const { ID } = given;
+  const { intentions } = context.store.view();
+  const fault = validateUuidPrefix(ID);
+  if (fault !== undefined) {
+    throw refused(`Intention lookup failed: failed config entry lookup: ${fault}`);
+  }
+  const known = intentions.find(ID);
+  if (known === undefined) {
+    throw refused(
+      `Cannot ${Op === "delete" ? "delete" : "modify"} non-existent intention: '${ID}'`,
+    );
+  }
+  const isStoredId = intentions.entryWithId(ID) !== undefined;
+  if (Op === "delete") {
+    return isStoredId
+      ? mutate(context, Op, { ...NO_MUTATION, ID })
+      : writeByName(context, Op, known);
+  }
+  if (known.DestinationName !== given.DestinationName) {
+    throw refused(
+      "Cannot modify Destination partition/namespace/name for an intention once it exists.",
+    );
+  }
+  if (isStoredId && !(IsLegacyCaller === true && given.Permissions?.length)) {
+    return mutate(context, "update", { ...NO_MUTATION, ID, Value: sourceWithId(context, given) });
+  }
+  if (known.SourceName !== given.SourceName) {
+    throw refused("Cannot modify the source of this intention: delete it, and create another one");
+  }
+  return writeByName(context, "upsert", given);
+}
+
+function sourceWithId({ platform, store }: Context, given: Intention): SourceIntention {
+  const now = timeAt(platform.clock.wallMs());
+  const intention = normalizeIntention({ ...given, CreatedAt: now, UpdatedAt: now });
+  requireLocalScope(intention);
+  const twin = store.view().intentions.findExact(intention);
+  // The state machine refuses only a name with the same case.
+  if (twin !== undefined && twin.ID !== given.ID && twin.SourceName !== given.SourceName) {
+    throw refused(`The source ${goQuote(twin.SourceName)} has an intention already`);
+  }
+  return sourceOf(intention);
+}
+
+async function writeByName(
+  context: Context,
+  op: "upsert" | "delete",
+  given: Intention,
+): Promise<void> {
+  requireLocalScope(given);
+  const entry = context.store.view().intentions.entry(given.DestinationName);
+  const Value = op === "delete" ? null : sourceByName(given, entry);
+  const name = foldCase(given.SourceName);
+  const isNamesake = ({ Name }: SourceIntention): boolean => foldCase(Name) === name;
+  const namesakes = entry?.Sources?.filter(isNamesake) ?? [];
+  if (Value === null && namesakes.every(({ Peer }) => Peer !== "")) return;
+  if (
+    entry === undefined ||
+    namesakes.every(({ Peer, Name }) => !Peer && Name === given.SourceName)
+  ) {
+    const [Destination, Source] = [{ Name: given.DestinationName }, { Name: given.SourceName }];
+    return mutate(context, op, { ID: "", Destination, Source, Value });
+  }
+  // A mutation would replace the source of a peer, and would miss a name in another case.
+  const others = entry.Sources?.filter((one) => one.Peer !== "" || !isNamesake(one)) ?? [];
+  const next = normalizeIntentions({ ...entry, Sources: Value ? [...others, Value] : others });
+  const entryOp = next.Sources?.length ? "upsert" : "delete";
+  const error =
+    entryOp === "upsert"
+      ? (validateEntry(next, "by name") ?? faultBesideConsul(context.gates, next))
+      : undefined;
+  if (error !== undefined) throw refused(error);
+  const hashed = { ...next, Hash: configEntryHash(next) };
+  valueOf(await context.apply(configEntryCommand(entryOp, hashed, { isValidated: false })));
+}
+
+function sourceByName(given: Intention, entry: ServiceIntentions | undefined): SourceIntention {
+  // An intention that was read has the metadata of its entry.
+  if (hasKeys(given.Meta) && !sameRecord(given.Meta ?? {}, entry?.Meta ?? {})) {
+    const exception = entry === undefined ? "" : ", or should be unchanged during an update.";
+    throw refused(`Meta must not be specified${exception}`);
+  }
+  const source = sourceOf({ ...given, ID: "" });
+  const error = validateServiceName(given.DestinationName) ?? validateSourceLimits(source);
+  if (error !== undefined) throw refused(error);
+  return source;
+}
+
+async function mutate(
+  context: Context,
+  op: Args["Op"],
+  mutation: IntentionMutation,
+): Promise<void> {
+  // Keeps invalid sources out of the log.
+  const next = mutateIntentions(context.store.view().intentions, op, mutation);
+  const fault =
+    next &&
+    faultBesideConsul(context.gates, { ...next, Sources: mutation.Value && [mutation.Value] });
+  if (fault !== undefined) throw refused(fault);
+  valueOf(await context.apply(intentionCommand(op, mutation)));
 }

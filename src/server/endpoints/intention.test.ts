@@ -1,12 +1,17 @@
 import { expect, test, vi } from "vitest";
-import { ZERO_INTENTION, type Intention } from "../../model/index.ts";
+import {
+  ZERO_INTENTION,
+  type Intention,
+  type OpaqueRecord,
+  type ServiceIntentions,
+} from "../../model/index.ts";
 import type { Instant } from "../../platform/index.ts";
-import { encodeCommand, intentionsCommand } from "../state/index.ts";
+import { encodeCommand, finishMigrationCommand, legacyIntentionsCommand } from "../state/index.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
 
 const UNKNOWN = "11111111-2222-3333-4444-555555555555";
 type Server = ReturnType<typeof endpointsUnderTest>;
-type Op = "create" | "update" | "delete";
+type Op = "create" | "update" | "upsert" | "delete";
 
 const apply = ({ delegate }: Server, Op: Op, fields: Partial<Intention>) =>
   delegate.call("Intention.Apply", {
@@ -119,6 +124,85 @@ test("slow writes that wait for each other and are refused run in portions", asy
 test("deletes an intention without copying its content into the log", () => {
   const long = "x".repeat(10_000);
   const intention = { ...ZERO_INTENTION, ID: UNKNOWN, Description: long, Meta: { long } };
-  const command = intentionsCommand({ removed: [intention], current: [] });
+  const command = legacyIntentionsCommand({ removed: [intention], current: [] });
   expect(encodeCommand(command).length).toBeLessThan(1000);
+});
+
+function migratedServer(...entries: readonly object[]): Server {
+  const server = endpointsUnderTest();
+  server.apply(finishMigrationCommand());
+  for (const Entry of entries as readonly OpaqueRecord[]) {
+    server.apply({ type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry } });
+  }
+  return server;
+}
+const entryOf = (Sources: readonly object[], fields: object = {}) => ({
+  Kind: "service-intentions",
+  Name: "db",
+  Sources: Sources.map((source) => ({ Type: "consul", Precedence: 9n, ...source })),
+  ...fields,
+});
+const check = async ({ delegate }: Server, Source: string): Promise<boolean> =>
+  (await delegate.call("Intention.Check", query({ Source, Destination: "db" }))).Allowed;
+
+test("denies a source that needs a JWT, and keeps the requirement when it is written back", async () => {
+  const JWT = { Providers: [{ Name: "idp", VerifyClaims: null }] };
+  const sources = [
+    { Name: "web", Action: "allow" },
+    { Name: "pay", Peer: "east", Action: "allow" },
+  ];
+  const server = migratedServer({ Kind: "jwt-provider", Name: "idp" }, entryOf(sources, { JWT }));
+  expect(await check(server, "web")).toBe(false);
+  const { intentions } = server.store.view();
+  const [web] = intentions.all();
+  await apply(server, "upsert", { ...web, Description: "changed" });
+  const Entry = intentions.entry("db") as ServiceIntentions;
+  await server.delegate.call("ConfigEntry.Apply", {
+    Datacenter: "",
+    Op: "upsert",
+    Entry: { ...Entry, Meta: { a: "b" } },
+  });
+  expect(intentions.entry("db")).toMatchObject({
+    JWT,
+    Meta: { a: "b" },
+    Sources: [{ Description: "changed" }, sources[1]],
+  });
+  await expect(apply(server, "upsert", { ...allow("web", "other"), JWT })).rejects.toThrow(
+    "JWT applies to all sources",
+  );
+});
+
+test("denies the sources of an entry with an unknown field, and does not remove the field", async () => {
+  const server = migratedServer(entryOf([{ Name: "web", Action: "allow", Future: true }]));
+  expect(await check(server, "web")).toBe(false);
+  await expect(apply(server, "upsert", allow("cli", "db"))).rejects.toThrow("would remove Future");
+});
+
+test("denies a source that Consul has stored twice, in different case, unless both allow it", async () => {
+  const Sources = ["Web allow", "web deny", "Api allow", "api allow"].map((row) => {
+    const [Name, Action] = row.split(" ");
+    return { Name, Action };
+  });
+  const server = migratedServer(entryOf(Sources));
+  expect([await check(server, "web"), await check(server, "api")]).toEqual([false, true]);
+});
+
+test("an agent of Consul 1.8 creates, changes and deletes intentions by ID in an entry without IDs", async () => {
+  const server = migratedServer(entryOf([{ Name: "api", Action: "deny" }]));
+  const Intention = { ...ZERO_INTENTION, ...allow("web", "db", "deny") };
+  await expect(apply(server, "create", Intention)).rejects.toThrow(
+    "cannot use legacy intention API",
+  );
+  const ID = await server.delegate.call("Intention.Apply", {
+    Datacenter: "",
+    Op: "create",
+    Intention,
+    IsLegacyCaller: true,
+  });
+  const { value } = await server.delegate.call("Intention.Get", query({ IntentionID: ID }));
+  expect(value.Intentions).toMatchObject([{ ID, SourceName: "web", Action: "deny" }]);
+  await apply(server, "update", { ID, ...allow("web", "db") });
+  expect(await check(server, "web")).toBe(true);
+  await apply(server, "delete", { ID });
+  expect(server.store.view().intentions.all()).toMatchObject([{ SourceName: "api" }]);
 });

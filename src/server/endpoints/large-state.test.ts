@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { DEFAULT_SERVICE, ZERO_INTENTION, type NodeService } from "../../model/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
-import { configEntryCommand, intentionCommand, Store } from "../state/index.ts";
+import { configEntryCommand, legacyIntentionCommand, Store } from "../state/index.ts";
 import { endpointsUnderTest, query, registration } from "./testkit.ts";
 
 const listOf = <T>(length: number, create: (at: number) => T): T[] =>
@@ -40,7 +40,7 @@ test("decodes config entries and intentions when they are written, not in the fi
     apply(configEntryCommand("upsert", { ...router, Name: `s${at}` }));
   for (let at = 0; at < 200; at += 1) {
     const DestinationName = `${at}${"Σ".repeat(7900)}`;
-    apply(intentionCommand("create", { ...ZERO_INTENTION, ID: `${at}`, DestinationName }));
+    apply(legacyIntentionCommand("create", { ...ZERO_INTENTION, ID: `${at}`, DestinationName }));
   }
   const maxSeconds = writeSeconds() / 10;
   const readSeconds = startCpuTimer();

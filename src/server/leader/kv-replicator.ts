@@ -90,6 +90,7 @@ export class KvReplicator implements Disposable {
   get state(): KvReplicationState {
     const { prefix, from, writable } = this.#options.rule;
     return {
+      Type: "keys",
       Prefix: prefix,
       From: from,
       Writable: writable,

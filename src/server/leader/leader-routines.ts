@@ -3,6 +3,7 @@
  * replication, replicates ACLs from the primary datacenter, maintains ACL tokens and the mesh's certificate authority.
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import {
   DEFAULT_AUTOPILOT,
   MILLISECOND,
@@ -14,7 +15,13 @@ import {
   type ServerState,
   type TxnOp,
 } from "../../model/index.ts";
-import type { DisposableScope, Logger, Meter, Platform } from "../../platform/index.ts";
+import {
+  every,
+  type DisposableScope,
+  type Logger,
+  type Meter,
+  type Platform,
+} from "../../platform/index.ts";
 import type { Delegate, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import { AclReplicator, replicationStatus } from "./acl-replicator.ts";
@@ -34,6 +41,9 @@ import type { ServerPool } from "../server-pool.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
 import type { Verifier } from "../verify/index.ts";
 
+/** How often the leader checks whether the last server of Consul 1.8 has left. */
+const MIGRATION_INTERVAL_MS = 5000;
+
 export interface LeaderRoutinesOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
@@ -51,6 +61,8 @@ export interface LeaderRoutinesOptions {
   readonly delegate: Delegate;
   /** Undefined if the service mesh is disabled. */
   readonly ca: CaContext | undefined;
+  /** Does nothing after the migration, and while a server prevents it. */
+  readonly migrateIntentions: () => Promise<void>;
   readonly verifier: Pick<Verifier, "startDaily" | "isDifferent">;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
@@ -63,6 +75,7 @@ export class LeaderRoutines {
   #reconciler: MemberReconciler | undefined;
   #autopilot: Autopilot | undefined;
   #replicators: readonly KvReplicator[] = [];
+  #meshReplicator: MeshReplicator | undefined;
   #aclReplicator: AclReplicator | undefined;
 
   constructor(options: LeaderRoutinesOptions) {
@@ -80,7 +93,7 @@ export class LeaderRoutines {
     scope.defer(() => (this.#autopilot = undefined));
     void this.#autopilot.start();
     this.#startAclRoutines(scope);
-    this.#startMeshReplicator(scope);
+    this.#startMeshRoutines(scope);
     const { ca, config, platform, logger, store, apply } = this.#options;
     const { datacenter } = config;
     const canUseRanges = (): boolean => this.#options.gates.isOpen("key TTL");
@@ -120,17 +133,29 @@ export class LeaderRoutines {
     scope.defer(() => (this.#aclReplicator = undefined));
   }
 
-  #startMeshReplicator(scope: DisposableScope): void {
-    const { config, logger, tokens } = this.#options;
+  #startMeshRoutines(scope: DisposableScope): void {
+    const { config, logger, tokens, ca, platform, migrateIntentions } = this.#options;
     const { datacenter, primaryDatacenter } = config;
-    if (datacenter === primaryDatacenter) return;
-    scope.use(
+    if (datacenter === primaryDatacenter) {
+      const migrate = (): void =>
+        void migrateIntentions().catch((error: unknown) =>
+          logger.warn("Cannot migrate the intentions to config entries; retrying", {
+            error: messageOf(error),
+          }),
+        );
+      migrate();
+      scope.use(every(platform.clock, MIGRATION_INTERVAL_MS, migrate));
+      return;
+    }
+    scope.defer(() => (this.#meshReplicator = undefined));
+    this.#meshReplicator = scope.use(
       new MeshReplicator({
         ...this.#options,
         logger: logger.named("replication"),
         primaryDatacenter,
         token: () => tokens().replication,
         needsToken: config.acl.enabled,
+        isMeshEnabled: ca !== undefined,
       }),
     );
   }
@@ -146,7 +171,10 @@ export class LeaderRoutines {
   }
 
   get replications(): readonly KvReplicationState[] {
-    return this.#replicators.map(({ state }) => state);
+    return [
+      ...this.#replicators.map(({ state }) => state),
+      ...(this.#meshReplicator?.states ?? []),
+    ];
   }
 
   get aclReplicationStatus(): AclReplicationStatus {

@@ -9,6 +9,8 @@ import { aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
 import { encodeCommand, Store } from "../state/index.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 
+const OPEN = { isOpen: () => true, blockerOf: () => undefined };
+
 test("keeps config entries and intentions equal, and deletes nothing that the token may not read", async () => {
   const primary = await aclUnderTest();
   const { clock, random } = primary.platform;
@@ -20,6 +22,8 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
     store,
     primaryDatacenter: "dc1",
     token: () => replication.token,
+    gates: OPEN,
+    isMeshEnabled: true,
     needsToken: true,
     delegate: primary.delegate,
     apply: async (command) => {
@@ -111,6 +115,8 @@ test("deletes an intention that a restore has removed between two rounds", async
     store,
     primaryDatacenter: "dc1",
     token: () => MANAGEMENT_SECRET,
+    gates: OPEN,
+    isMeshEnabled: true,
     needsToken: true,
     delegate: primary.delegate,
     apply: async (command) => void store.apply(store.lastIndex + 1, command),
@@ -148,6 +154,8 @@ test("compares thousands of intentions in portions", async () => {
     store: new Store(),
     primaryDatacenter: "dc1",
     token: () => "",
+    gates: OPEN,
+    isMeshEnabled: true,
     needsToken: false,
     delegate: { call } as Delegate,
     apply: async () => void (appliedCount += 1),

@@ -1,166 +1,174 @@
 /**
  * Replication of config entries and intentions: the leader of a secondary datacenter keeps them equal to those of the primary
- * one, where all of them are written (Consul: agent/consul/config_replication.go, intention_endpoint.go).
+ * one, where all of them are written (Consul: agent/consul/config_replication.go, leader_intentions.go).
  */
-import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { migratedEntriesOf } from "../../connect/intentions/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import {
-  foldCase,
   CONFIG_ENTRIES,
-  enforceableIntentions,
-  sameRecord,
+  MILLISECOND,
   type Command,
   type ConfigEntry,
-  type Intention,
+  type KvReplicationState,
 } from "../../model/index.ts";
 import { runInPortions, type Logger, type Platform } from "../../platform/index.ts";
-import type { Delegate, QueryMeta } from "../../rpc/index.ts";
-import { configEntryCommand, intentionCommand, type Store } from "../state/index.ts";
+import type { Answer, Delegate, QueryOptions } from "../../rpc/index.ts";
+import type { Gates } from "../feature-gates.ts";
+import { finishMigrationCommand, type Store } from "../state/index.ts";
+import { copyEntries, type CopyContext } from "./copy-entries.ts";
+import { copyIntentionTable } from "./legacy-intention-replication.ts";
 import { CONSISTENT_QUERY, repeatRounds } from "./replication-rounds.ts";
 
-/** Entries of the other kind, service-intentions, follow from the intentions. */
-const Kinds = Object.keys(CONFIG_ENTRIES).filter((kind) => kind !== "service-intentions");
+const INTENTIONS = "service-intentions";
+/** Intentions have their own rounds. Only the primary datacenter exports services. */
+const KINDS = Object.keys(CONFIG_ENTRIES).filter(
+  (kind) => kind !== INTENTIONS && kind !== "exported-services",
+);
+/** Selects no intention, so that the reply has only the index and the origin. */
+const NO_INTENTIONS = 'SourceName == ""';
+/** How often the leader checks whether all servers can store `service-intentions`, as in Consul. */
+const GATE_INTERVAL_MS = 60_000;
 
 export interface MeshReplicatorOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
   readonly store: Store;
+  readonly gates: Gates;
   readonly primaryDatacenter: string;
-  /** Returns the token for the primary datacenter. It needs to read all services and their intentions. */
+  /** Returns the token for the primary datacenter. It needs to read all services, their intentions, and the mesh. */
   readonly token: () => string;
   /** Whether datacenters control access. */
   readonly needsToken: boolean;
+  readonly isMeshEnabled: boolean;
   /** Handles calls for the primary datacenter. */
   readonly delegate: Delegate;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
 }
 
-type Commands = Generator<Command | undefined, void>;
-
-/**
- * Yields the commands that make the records here equal to those of the primary datacenter. Yields undefined for each other step, so
- * that the caller can pause: there can be hundreds of thousands of intentions.
- */
-function* commandsFor<T extends object>(
-  known: readonly T[],
-  listed: readonly T[],
-  {
-    keyOf,
-    subjectOf,
-    put,
-    remove,
-  }: {
-    readonly keyOf: (record: T) => string;
-    /** Identifies the services or the name that a record is for: only one record can have them. */
-    readonly subjectOf: (record: T) => string;
-    readonly put: (record: T) => Command;
-    readonly remove: (record: T) => Command;
-  },
-): Commands {
-  const changed = new Map<string, T>();
-  for (const record of listed) {
-    changed.set(keyOf(record), record);
-    yield undefined;
-  }
-  // Removals are first, since two intentions for the same services are refused: each of two can have got the services of the other.
-  for (const record of known) {
-    const key = keyOf(record);
-    const next = changed.get(key);
-    if (next !== undefined && sameRecord(record, next)) changed.delete(key);
-    else if (next === undefined || subjectOf(next) !== subjectOf(record)) yield remove(record);
-    yield undefined;
-  }
-  for (const record of changed.values()) yield put(record);
+interface Round extends CopyContext {
+  readonly call: Delegate["call"];
+  /** The options of a query that does not block. */
+  readonly query: QueryOptions;
+  /** The options that make it wait for a change since the last round. */
+  readonly blocking: Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTimeMs">;
 }
 
-const keyOfEntry = ({ Kind, Name }: ConfigEntry): string => `${Kind}/${foldCase(Name)}`;
-const CONFIG_ENTRY = {
-  keyOf: keyOfEntry,
-  subjectOf: keyOfEntry,
-  put: (entry: ConfigEntry): Command => configEntryCommand("upsert", entry),
-  remove: (entry: ConfigEntry): Command => configEntryCommand("delete", entry),
-};
-const INTENTION = {
-  keyOf: ({ ID }: Intention): string => ID,
-  subjectOf: ({ SourceNS, SourceName, DestinationNS, DestinationName }: Intention): string =>
-    JSON.stringify(
-      [SourceNS, SourceName, DestinationNS, DestinationName].map((name) => foldCase(name)),
-    ),
-  put: (intention: Intention): Command => intentionCommand("update", intention),
-  remove: (intention: Intention): Command => intentionCommand("delete", intention),
-};
+/** Without this check, the records that the token may not read would be deleted here. */
+function requireComplete<V extends object>(answer: Answer<V>): Answer<V> {
+  if (answer.meta.IsFilteredByAcls !== true) return answer;
+  throw refused(
+    "the replication token may not read all: it needs mesh:read, and service:read and intentions:read for all services",
+  );
+}
 
-/** Errors of Raft have a cause, and concern all commands. */
-const isRefusal = (error: unknown): error is RollcallError =>
-  error instanceof RollcallError &&
-  error.cause === undefined &&
-  (error.code === "request/refused" || error.code === "request/too-large");
+/** @returns the index of the primary datacenter */
+async function replicateEntries(round: Round): Promise<number> {
+  const { call, query, blocking, store } = round;
+  const args = { ...query, ...blocking, Kinds: KINDS };
+  const { value, meta } = requireComplete(await call("ConfigEntry.ListAll", args));
+  const isReplicated = ({ Kind }: ConfigEntry): boolean => KINDS.includes(Kind);
+  await copyEntries(round, store.view().configEntries.stored().filter(isReplicated), value.Entries);
+  return meta.Index;
+}
+
+/**
+ * Each datacenter has either the table of Consul 1.8 or config entries, and all four combinations work. This one migrates after the
+ * primary one.
+ * @returns the index of the primary datacenter
+ */
+async function replicateIntentions(round: Round): Promise<number> {
+  const { call, query, blocking, store, gates, apply } = round;
+  const isMigrated = store.view().intentions.origin === "config";
+  const MaxQueryTimeMs = Math.min(
+    blocking.MaxQueryTimeMs,
+    isMigrated ? Infinity : GATE_INTERVAL_MS,
+  );
+  const change = { ...query, ...blocking, MaxQueryTimeMs, Filter: NO_INTENTIONS };
+  const { value, meta } = await call("Intention.List", change);
+  if (value.DataOrigin === "config" && gates.isOpen("service-intentions")) {
+    const all = requireComplete(
+      await call("ConfigEntry.ListAll", { ...query, Kinds: [INTENTIONS] }),
+    );
+    // An older state can have its intentions in the table.
+    if (all.meta.Index < meta.Index)
+      throw refused("the primary datacenter has restored a snapshot");
+    await copyEntries(round, store.view().intentions.entries(), all.value.Entries);
+    if (!isMigrated) await apply(finishMigrationCommand());
+    return meta.Index;
+  }
+  const { Intentions, DataOrigin } = requireComplete(await call("Intention.List", query)).value;
+  if (!isMigrated) await copyIntentionTable(round, Intentions);
+  else if (DataOrigin === "legacy") {
+    const entries: ConfigEntry[] = [];
+    await runInPortions(
+      round.clock,
+      migratedEntriesOf(Intentions),
+      (one) => void entries.push(one),
+    );
+    await copyEntries(round, store.view().intentions.entries(), entries);
+  }
+  return meta.Index;
+}
 
 export class MeshReplicator implements Disposable {
   readonly #options: MeshReplicatorOptions;
   readonly #stopping = new AbortController();
+  readonly #states: (() => KvReplicationState)[] = [];
 
   constructor(options: MeshReplicatorOptions) {
     this.#options = options;
-    const { store } = options;
-    this.#start("config entries", async (call, query) => {
-      const { value, meta } = await call("ConfigEntry.ListAll", { ...query, Kinds });
-      const known = store.view().configEntries.stored();
-      return { commands: commandsFor(known, value.Entries, CONFIG_ENTRY), meta };
-    });
-    this.#start("intentions", async (call, query) => {
-      const { value, meta } = await call("Intention.List", query);
-      const known = store.view().intentions.all();
-      return {
-        commands: commandsFor(known, enforceableIntentions(value.Intentions), INTENTION),
-        meta,
-      };
-    });
+    this.#start("config entries", replicateEntries);
+    this.#start("intentions", replicateIntentions);
+  }
+
+  get states(): readonly KvReplicationState[] {
+    return this.#states.map((state) => state());
   }
 
   #start(
-    name: string,
-    read: (
-      call: Delegate["call"],
-      query: typeof CONSISTENT_QUERY,
-    ) => Promise<{ readonly commands: Commands; readonly meta: QueryMeta }>,
+    Type: "config entries" | "intentions",
+    replicate: (round: Round) => Promise<number>,
   ): void {
-    const { platform, logger, delegate, primaryDatacenter, token, needsToken, apply } =
-      this.#options;
-    let since = 0;
-    const round = async (signal: AbortSignal, waitMs: number): Promise<void> => {
+    const {
+      platform,
+      logger,
+      delegate,
+      primaryDatacenter: From,
+      token,
+      needsToken,
+    } = this.#options;
+    const { clock, random } = platform;
+    const state = { Index: 0, Written: 0, LastError: "" };
+    /** When the copy became incomplete; undefined while it is complete. */
+    let behindSince: number | undefined = clock.now();
+    this.#states.push(() => {
+      const Lag = Math.round((clock.now() - (behindSince ?? clock.now())) * MILLISECOND);
+      return { Type, Prefix: "", From, Writable: false, ...state, Lag };
+    });
+    const round = async (signal: AbortSignal, MaxQueryTimeMs: number): Promise<void> => {
       // Without a token, the list can be empty because of missing permissions.
       if (needsToken && token() === "") throw refused("there is no replication token");
-      const query = {
-        ...CONSISTENT_QUERY,
-        Datacenter: primaryDatacenter,
-        Token: token(),
-        MinQueryIndex: since,
-        MaxQueryTimeMs: waitMs,
-      };
-      const call: Delegate["call"] = (method, args) => delegate.call(method, args, { signal });
-      const { commands, meta } = await read(call, query);
-      // Otherwise, what the token may not read would be deleted here.
-      if (meta.IsFilteredByAcls === true) throw refused("the replication token may not read all");
-      // The owner of one record must not stop the replication of the others.
-      let refusal: RollcallError | undefined;
-      await runInPortions(platform.clock, commands, (command) => {
-        signal.throwIfAborted();
-        if (command === undefined) return undefined;
-        return apply(command).catch((error: unknown) => {
-          if (!isRefusal(error)) throw error;
-          refusal ??= error;
-        });
+      state.Index = await replicate({
+        ...this.#options,
+        clock,
+        call: (method, args) => delegate.call(method, args, { signal }),
+        query: { ...CONSISTENT_QUERY, Datacenter: From, Token: token() },
+        blocking: { MinQueryIndex: state.LastError === "" ? state.Index : 0, MaxQueryTimeMs },
+        apply: async (command) => {
+          signal.throwIfAborted();
+          await this.#options.apply(command);
+          state.Written += 1;
+        },
       });
-      if (refusal !== undefined) throw refusal;
-      since = meta.Index;
+      [state.LastError, behindSince] = ["", undefined];
     };
-    const onFailure = (failure: unknown): void =>
-      logger.warn(`failed to replicate ${name}`, {
-        from: primaryDatacenter,
-        error: messageOf(failure),
-      });
-    const { clock, random } = platform;
+    const onFailure = (failure: unknown): void => {
+      const error = messageOf(failure);
+      [state.LastError, behindSince] = [error, behindSince ?? clock.now()];
+      if (!this.#options.isMeshEnabled && error.includes("Connect must be enabled")) return;
+      logger.warn(`failed to replicate ${Type}`, { from: From, error });
+    };
     void repeatRounds({ clock, random, round, onFailure }, this.#stopping.signal);
   }
 

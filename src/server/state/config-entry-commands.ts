@@ -1,7 +1,6 @@
 /** Builds the log commands that write config entries and intentions. */
 import {
-  Intention,
-  pointer,
+  IntentionMutation,
   recordOfEntry,
   struct,
   text,
@@ -12,50 +11,25 @@ import { commandBuilder } from "./acl-commands.ts";
 
 const intentionRequest = commandBuilder(
   "Intention",
-  struct("IntentionRequest", {
-    Datacenter: text(),
-    Op: text(),
-    Intention: pointer(Intention),
-    Token: text(),
-  }),
+  struct("IntentionRequest", { Op: text(), Mutation: IntentionMutation }),
 );
 
 export const intentionCommand = (
-  Op: "create" | "update" | "delete",
-  intention: Intention,
-): Command => intentionRequest({ Datacenter: "", Op, Intention: intention, Token: "" });
+  Op: "create" | "update" | "upsert" | "delete",
+  Mutation: IntentionMutation,
+): Command => intentionRequest({ Op, Mutation });
 
-const withoutContent = (intention: Intention): Intention => ({
-  ...intention,
-  Description: "",
-  Meta: null,
-  Permissions: null,
-});
-
-/** Writes and removes several intentions at once. */
-export const intentionsCommand = ({
-  current,
-  removed,
-}: {
-  readonly current: readonly Intention[];
-  readonly removed: readonly Intention[];
-}): Command => ({
-  type: "Txn",
-  body: {
-    Datacenter: "",
-    Ops: [
-      ...removed.map((intention) => intentionCommand("delete", withoutContent(intention))),
-      ...current.map((intention) => intentionCommand("update", intention)),
-    ].map(({ body }) => ({ KV: null, Node: null, Service: null, Check: null, Intention: body })),
-  },
-});
-
-/** @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not exist with 0 */
+/**
+ * @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not exist with 0
+ * @param isValidated false: the state machine validates the change against the other entries
+ */
 export function configEntryCommand(
   op: "upsert" | "upsert-cas" | "delete",
   entry: ConfigEntry,
+  { isValidated = true } = {},
 ): Command {
   const { Kind, Name } = entry;
   const Entry = op === "delete" ? { Kind, Name } : recordOfEntry(entry);
-  return { type: "ConfigEntry", body: { Datacenter: "", Entry, Op: op, Token: "" } };
+  const Datacenter = isValidated ? "" : "local";
+  return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op, Token: "" } };
 }

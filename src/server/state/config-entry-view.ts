@@ -1,9 +1,9 @@
 /**
- * Reads of config entries. The state store keeps them as opaque records, which are decoded once. Entries of kind
- * `service-intentions` are not stored: they follow from the intentions.
+ * Reads of config entries. The state store keeps them as opaque records, which are decoded once. Before the migration of
+ * intentions, the entries of kind `service-intentions` follow from the table of Consul 1.8.
  */
-import { entriesOf, entryOf } from "../../connect/intentions/index.ts";
-import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
+import { derivedEntriesOf, derivedEntryOf } from "../../connect/intentions/index.ts";
+import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf, Intention } from "../../model/index.ts";
 import type { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import type { OpaqueTables } from "./opaque-tables.ts";
@@ -13,12 +13,12 @@ const INTENTIONS = "service-intentions";
 
 export class ConfigEntryView {
   readonly #table: OpaqueTables["configEntries"];
-  readonly #intentions: IntentionView;
+  readonly #intentions: IntentionView | undefined;
   readonly #addDependency: () => void;
 
   constructor(
     table: OpaqueTables["configEntries"],
-    intentions: IntentionView,
+    intentions: IntentionView | undefined,
     addDependency: () => void,
   ) {
     this.#table = table;
@@ -28,9 +28,8 @@ export class ConfigEntryView {
 
   /** The case of the name is ignored. */
   find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined => {
-    if (kind === INTENTIONS) {
-      return entryOf(this.#intentions.all(), name) as ConfigEntryOf<K> | undefined;
-    }
+    const table = this.#derivedFrom(kind);
+    if (table !== undefined) return derivedEntryOf(table, name) as ConfigEntryOf<K> | undefined;
     this.#addDependency();
     const record = this.#table.get(joinKey(kind, foldCase(name)));
     return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
@@ -38,14 +37,25 @@ export class ConfigEntryView {
 
   /** Sorted by name. */
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
-    const found =
-      kind === INTENTIONS ? entriesOf(this.#intentions.all()) : this.#decodeAll(joinKey(kind, ""));
+    const table = this.#derivedFrom(kind);
+    const found = table ? derivedEntriesOf(table) : this.#decodeAll(joinKey(kind, ""));
     return found as unknown as readonly ConfigEntryOf<K>[];
   }
 
-  /** Returns the entries of all kinds that this version supports except `service-intentions`, sorted by kind and name. */
+  /** Returns the stored entries of all kinds that this version supports, sorted by kind and name. */
   stored(): readonly ConfigEntry[] {
     return this.#decodeAll("");
+  }
+
+  /** Returns the view of Consul's state machine, which derives no entries. */
+  withoutDerived(): ConfigEntryView {
+    return new ConfigEntryView(this.#table, undefined, this.#addDependency);
+  }
+
+  /** Returns the intentions from which the entries of a kind follow; undefined if these are stored. */
+  #derivedFrom(kind: string): readonly Intention[] | undefined {
+    const isDerived = kind === INTENTIONS && this.#intentions?.origin === "legacy";
+    return isDerived ? this.#intentions.all() : undefined;
   }
 
   #decodeAll(keyPrefix: string): readonly ConfigEntry[] {

@@ -25,9 +25,7 @@ const recordings = (
     readonly command: string;
     readonly json: string;
   }[]
-)
-  .filter(({ kind }) => kind !== "service-intentions")
-  .map((one) => ({ ...one, bytes: Buffer.from(one.command, "base64") }));
+).map((one) => ({ ...one, bytes: Buffer.from(one.command, "base64") }));
 
 const recordIn = (bytes: Uint8Array): OpaqueRecord =>
   CONFIG_ENTRY_REQUEST.decode(bytes.subarray(1))["Entry"] as OpaqueRecord;

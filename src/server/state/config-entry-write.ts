@@ -1,8 +1,14 @@
 /** Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go, federation_state.go). */
 import { unsupportedFeatureOf, validateLikeConsul } from "../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
+import { withCreateTimes } from "../../connect/intentions/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
-import { isConfigEntryKind, type OpaqueRecord } from "../../model/index.ts";
+import {
+  isConfigEntryKind,
+  recordOfEntry,
+  type OpaqueRecord,
+  type ServiceIntentions,
+} from "../../model/index.ts";
 import { setGatewayAddresses } from "./catalog-write.ts";
 import { foldCase } from "./keys.ts";
 import { getIndex, getRecord, getText } from "./opaque-record.ts";
@@ -58,12 +64,25 @@ function withProtocol(entry: OpaqueRecord): OpaqueRecord {
   return { ...entry, Protocol: globalProtocolOf({ Config: getRecord(entry, "Config") }) ?? "" };
 }
 
+/** @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID */
+function overStored(tx: WriteTx, entry: OpaqueRecord): OpaqueRecord {
+  const table = tx.tables.opaque.configEntries;
+  const known = table.get(table.keyOf(entry));
+  // The index has the IDs of intentions.
+  if (known === undefined || table.indexKeysOf("secondary", entry).length === 0) return entry;
+  const [next, stored] = [entry, known].map(decodeStoredEntry) as [
+    ServiceIntentions,
+    ServiceIntentions,
+  ];
+  return recordOfEntry(withCreateTimes(next, stored));
+}
+
 /** Stores an entry, and updates what follows from it. Does not validate it. */
 export function putConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
   if (GATEWAY_KINDS.has(getText(entry, "Kind"))) tx.bump(indexRow.gatewayServices);
   const addresses = assignVirtualIpsOfEntry(tx, entry);
   if (addresses !== undefined) setGatewayAddresses(tx, getText(entry, "Name"), addresses);
-  tx.putOpaque("configEntries", withProtocol(entry));
+  tx.putOpaque("configEntries", withProtocol(overStored(tx, entry)));
 }
 
 /** Deletes a stored entry, and updates what follows from it. */
@@ -88,7 +107,7 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
   try {
     const next = getText(request, "Op").startsWith("delete") ? undefined : decodeStoredEntry(entry);
     const change = { kind, name: getText(entry, "Name"), next };
-    Array.from(validateLikeConsul(new ReadView(tx.tables).configEntries, change));
+    Array.from(validateLikeConsul(new ReadView(tx.tables).configEntries.withoutDerived(), change));
   } catch (error) {
     // Consul can read entries that this version cannot, such as those with integers above 2^53.
     if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;

@@ -1,17 +1,18 @@
 export { aclCommand } from "./acl-commands.ts";
 export type { AclView } from "./acl-view.ts";
 export { caCommand } from "./ca-commands.ts";
-export {
-  configEntryCommand,
-  intentionCommand,
-  intentionsCommand,
-} from "./config-entry-commands.ts";
+export { configEntryCommand, intentionCommand } from "./config-entry-commands.ts";
 export type { ConfigEntryView } from "./config-entry-view.ts";
 export { nodeOf } from "./catalog-write.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
 export { describeChanges, NAME_MAX_LENGTH } from "./describe-changes.ts";
 export { escapeKeyPart, foldCase } from "./keys.ts";
+export {
+  finishMigrationCommand,
+  legacyIntentionCommand,
+  legacyIntentionsCommand,
+} from "./legacy-intention-commands.ts";
 export { decodeCommand, encodeCommand, faultOfCommand } from "./log-command.ts";
 export { requireQuerySession } from "./prepared-query-write.ts";
 export { compileQuery, isTemplate } from "./query-template.ts";

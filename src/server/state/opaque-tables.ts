@@ -1,8 +1,8 @@
 /** Tables of the records that the state store does not interpret (`OpaqueRecord`). */
-import { foldedNamesOf } from "../../connect/intentions/index.ts";
-import type { OpaqueRecord } from "../../model/index.ts";
+import { intentionsOf } from "../../connect/intentions/index.ts";
+import { foldedNamesOf, type OpaqueRecord, type ServiceIntentions } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
-import { getText } from "./opaque-record.ts";
+import { getRecords, getText } from "./opaque-record.ts";
 import { decodeIntention, decodeStoredEntry, decodeInAdvance } from "./record-decoder.ts";
 import { Table } from "./table.ts";
 
@@ -10,17 +10,15 @@ type OpaqueTable = Table<OpaqueRecord, "secondary">;
 
 type KeyOf = (record: OpaqueRecord) => string;
 
-/** @param secondaryKeyOf returns "" for a record that the secondary index leaves out */
+/** @param secondaryKeyOf returns the keys in the secondary index, which leaves out "" */
 function table(
   keyOf: KeyOf,
-  secondaryKeyOf: KeyOf = () => "",
+  secondaryKeyOf: (record: OpaqueRecord) => string | readonly string[] = () => "",
   onPut?: (record: OpaqueRecord) => void,
 ): () => OpaqueTable {
   const indexes = {
-    secondary: (record: OpaqueRecord): readonly string[] => {
-      const key = secondaryKeyOf(record);
-      return key === "" ? [] : [key];
-    },
+    secondary: (record: OpaqueRecord): readonly string[] =>
+      [secondaryKeyOf(record)].flat().filter((key) => key !== ""),
   };
   return () => new Table({ key: keyOf, indexes, onPut });
 }
@@ -58,8 +56,12 @@ const TABLES = {
   caConfig: table(() => CA_CONFIG_KEY),
   configEntries: table(
     (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
-    undefined,
-    decodeInAdvance(decodeStoredEntry),
+    (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
+    decodeInAdvance((record) => {
+      const entry = decodeStoredEntry(record);
+      if (entry?.Kind === "service-intentions")
+        intentionsOf(entry as ServiceIntentions).map(foldedNamesOf);
+    }),
   ),
   federationStates: table(folded("Datacenter")),
 } as const;

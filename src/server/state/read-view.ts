@@ -9,6 +9,7 @@ import {
   compareKeys,
   DistinctTags,
   scanIntervals,
+  SYSTEM_METADATA,
   validateUuidPrefix,
   type AutopilotConfig,
   type DirEntry,
@@ -372,8 +373,10 @@ export class ReadView extends IndexView {
   }
 
   get intentions(): IntentionView {
-    return new IntentionView(this.#tables.opaque.intentions, () => {
-      this.#dependencies.add(dependency.row(indexRow.intentions));
+    const format = (): string | undefined => this.systemMetadata(SYSTEM_METADATA.intentionFormat);
+    return new IntentionView(format, (table) => {
+      this.#dependencies.add(dependency.row(indexRow[table]));
+      return this.#tables.opaque[table];
     });
   }
 

@@ -29,7 +29,7 @@ import {
   putNode,
   putService,
 } from "./catalog-write.ts";
-import { applyIntention } from "./intention-write.ts";
+import { applyIntentionOfTxn } from "./legacy-intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv-write.ts";
 import { deleteSession } from "./session-write.ts";
@@ -83,7 +83,7 @@ function applyOtherOp(tx: WriteTx, op: TxnOp): readonly TxnResult[] {
 /** Applies an operation that only servers send. It has no result. */
 function applyInternalOp(tx: WriteTx, { Intention, Session }: TxnOp): void {
   const intention: unknown = Intention ?? null;
-  if (intention !== null) applyIntention(tx, intention as OpaqueRecord);
+  if (intention !== null) applyIntentionOfTxn(tx, intention as OpaqueRecord);
   else if (Session === undefined || Session === null) throw refused("no operation specified");
   else if (Session.Verb === "delete") deleteSession(tx, Session.Session.ID);
   else throw refused(`unknown Session verb ${goQuote(Session.Verb)}`);

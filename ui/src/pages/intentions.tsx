@@ -101,7 +101,12 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         </p>
       ) : (
         <div class="table">
-          <Rows label="Intentions" items={shown} keyOf={({ ID }) => ID} class="intentions">
+          <Rows
+            label="Intentions"
+            items={shown}
+            keyOf={(one) => one.ID ?? arrow(one)}
+            class="intentions"
+          >
             {(intention) => <Cells intention={intention} />}
           </Rows>
         </div>
@@ -176,34 +181,38 @@ function Question({ page, connection, intentions }: QuestionProps) {
   );
 }
 
-const arrow = ({ SourceName, DestinationName }: Intention): string =>
-  `${SourceName} → ${DestinationName}`;
+const arrow = ({ SourcePeer, SourceName, DestinationName }: Intention): string =>
+  `${SourcePeer ? `peer:${SourcePeer}/` : ""}${SourceName} → ${DestinationName}`;
 
 /** Returns what a request can contain: lists and maps are never null there. */
-const inputOf = ({
-  Meta,
-  Permissions,
-  Hash: _hash,
-  ...fields
-}: Partial<Intention>): IntentionInput => ({
-  ...fields,
-  ...(Meta ? { Meta } : {}),
-  // The agent accepts its own null values inside of them.
-  ...(Permissions ? { Permissions: Permissions as IntentionInput["Permissions"] & {} } : {}),
-});
+const inputOf = ({ Hash: _hash, ...fields }: Partial<Intention>): IntentionInput =>
+  // The agent accepts its own null values.
+  fields as IntentionInput;
 
-const create = async (intention: Partial<Intention>): Promise<string> => {
-  // The server assigns another ID.
-  const { ID: _id, ...body } = inputOf(intention);
-  return (await client.peek().call("POST /v1/connect/intentions", { body })).value.ID;
+type Named = Partial<Intention> & Pick<Intention, "SourceName" | "DestinationName">;
+const namesOf = (one: Named) => ({ source: one.SourceName, destination: one.DestinationName });
+
+/** An intention with an ID is written by it: a write by name removes the IDs of all intentions for the destination. */
+const update = (intention: Named): Promise<unknown> => {
+  const [api, body] = [client.peek(), inputOf(intention)];
+  return intention.ID
+    ? api.call("PUT /v1/connect/intentions/:intention", { path: intention.ID, body })
+    : api.call("PUT /v1/connect/intentions/exact", { ...namesOf(intention), body });
 };
-const update = (intention: Intention): Promise<unknown> =>
-  client.peek().call("PUT /v1/connect/intentions/:intention", {
-    path: intention.ID,
-    body: inputOf(intention),
-  });
-const remove = (ID: string): Promise<unknown> =>
-  client.peek().call("DELETE /v1/connect/intentions/:intention", { path: ID });
+const remove = (intention: Named): Promise<unknown> =>
+  intention.ID
+    ? client.peek().call("DELETE /v1/connect/intentions/:intention", { path: intention.ID })
+    : client.peek().call("DELETE /v1/connect/intentions/exact", namesOf(intention));
+
+/** @param hasId whether the server assigns an ID, which replaces the given one */
+async function create({ ID: _id, ...intention }: Named, hasId: boolean): Promise<Named> {
+  if (!hasId) return update(intention).then(() => intention);
+  const body = inputOf(intention);
+  return {
+    ...intention,
+    ...(await client.peek().call("POST /v1/connect/intentions", { body })).value,
+  };
+}
 
 async function attempt(work: () => Promise<void>): Promise<boolean> {
   try {
@@ -230,14 +239,17 @@ const decide = (
       sayChanged(text, () => update(known));
       return;
     }
-    const id = await create({ SourceName, DestinationName, Action: action });
-    sayChanged(text, () => remove(id));
+    const hasIds = intentions.some((one) => one.DestinationName === DestinationName && one.ID);
+    const created = await create({ SourceName, DestinationName, Action: action }, hasIds);
+    sayChanged(text, () => remove(created));
   });
 
 const deleteIntention = (intention: Intention): Promise<boolean> =>
   attempt(async () => {
-    await remove(intention.ID);
-    sayChanged(`Deleted the intention ${arrow(intention)}`, () => create(intention));
+    await remove(intention);
+    sayChanged(`Deleted the intention ${arrow(intention)}`, () =>
+      create(intention, Boolean(intention.ID)),
+    );
   });
 
 function Cells({ intention }: { readonly intention: Intention }) {
@@ -245,7 +257,8 @@ function Cells({ intention }: { readonly intention: Intention }) {
   const isAllowed = Action === "allow";
   const other = isAllowed ? "deny" : "allow";
   const connection = { source: SourceName, destination: DestinationName };
-  const isDisabled = writeObstacle.value !== "";
+  // Only a config entry can change the source of a peer.
+  const isDisabled = writeObstacle.value !== "" || Boolean(intention.SourcePeer);
   return (
     <>
       <span role="cell" class="name">

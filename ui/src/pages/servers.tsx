@@ -141,13 +141,17 @@ function Replications() {
   if (all.length === 0) return null;
   return (
     <section>
-      <h2>Copied keys</h2>
-      <div class="rows servers" role="table" aria-label="Copied keys">
-        {all.map(({ Prefix, From, Lag, LastError }) => (
-          <div key={Prefix} class="row" role="row">
+      <h2>Replication</h2>
+      <div class="rows servers" role="table" aria-label="Replication">
+        {all.map(({ Type, Prefix, From, Lag, LastError }) => (
+          <div key={Type + Prefix} class="row" role="row">
             <StatusIcon status={LastError === "" ? "passing" : "critical"} label="" />
             <span role="cell" class="name">
-              <a href={hrefOf({ name: "kv", dc: datacenter.value, path: Prefix })}>{Prefix}</a>
+              {Type === "keys" ? (
+                <a href={hrefOf({ name: "kv", dc: datacenter.value, path: Prefix })}>{Prefix}</a>
+              ) : (
+                Type
+              )}
             </span>
             <span role="cell">from {From}</span>
             <span role="cell">lag {Lag}</span>

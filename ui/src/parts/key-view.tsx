@@ -179,7 +179,11 @@ function useReplication(name: string): KvReplicationState | undefined {
     const stopped = new AbortController();
     const search = async (): Promise<void> => {
       const all = await client.peek().operator.replication({ signal: stopped.signal });
-      setSource(all.find(({ Prefix, Writable }) => !Writable && name.startsWith(Prefix)));
+      setSource(
+        all.find(
+          ({ Type, Prefix, Writable }) => Type === "keys" && !Writable && name.startsWith(Prefix),
+        ),
+      );
     };
     // Without `operator:read`, the agent itself refuses the write.
     search().catch(() => {});

@@ -1,0 +1,183 @@
+/** Normalizes and validates `service-intentions`: the sources of a destination, and what each may request. */
+import { formatErrorList } from "../../errors/index.ts";
+import {
+  encodeKeyText,
+  foldCase,
+  goQuote,
+  PERMISSIONS_SIZE_MAX,
+  permissionsSize,
+  type JwtRequirement,
+  type ServiceIntentions,
+  type SourceIntention,
+} from "../../model/index.ts";
+import { validateServiceName } from "./intention-names.ts";
+import { precedenceOf, WILDCARD } from "./match-intentions.ts";
+import { isAction, normalizePermissions, validatePermissions } from "./validate-permissions.ts";
+
+/** Only writes by ID keep the legacy fields. */
+export type WriteStyle = "by ID" | "by name";
+
+/** Sorts the sources by precedence, and completes them. */
+export function normalizeIntentions(
+  entry: ServiceIntentions,
+  style: WriteStyle = "by name",
+): ServiceIntentions {
+  const Sources = (entry.Sources ?? []).map((source) => ({
+    ...source,
+    Type: source.Type || "consul",
+    Precedence: precedenceOf(source.Name, entry.Name),
+    Permissions: normalizePermissions(source.Permissions),
+    ...(style === "by ID"
+      ? { LegacyMeta: source.LegacyMeta ?? {} }
+      : {
+          LegacyID: "",
+          // Validation refuses metadata, which the write would lose.
+          LegacyMeta: countOf(source.LegacyMeta) === 0 ? null : source.LegacyMeta,
+          LegacyCreateTime: null,
+          LegacyUpdateTime: null,
+        }),
+  }));
+  return { ...entry, Sources: Sources.toSorted((a, b) => b.Precedence - a.Precedence) };
+}
+
+type Meta = ServiceIntentions["Meta"];
+const countOf = (meta: Meta): number => Object.keys(meta ?? {}).length;
+
+/** Approximate size of an intention without the name and the metadata of its entry. */
+const INTENTION_BYTES = 1000;
+/** In a list of intentions, each source repeats the name and the metadata. */
+const INTENTIONS_MAX_BYTES = 2_500_000;
+/** A longer name does not fit into the SNI of a connection. */
+const NAME_MAX = 256;
+
+/** Returns the first error of an entry that a client writes: Consul's rules, and the limits of the leader. */
+export function validateIntentions(entry: ServiceIntentions): string | undefined {
+  const { Name, Meta } = entry;
+  const sources = entry.Sources ?? [];
+  if (Name.length > NAME_MAX) return `Name exceeds maximum length ${NAME_MAX}`;
+  const sizeBytes = sources.length * (INTENTION_BYTES + JSON.stringify([Name, Meta]).length);
+  if (sizeBytes > INTENTIONS_MAX_BYTES) {
+    return `The intentions for ${sources.length} sources are larger than ${INTENTIONS_MAX_BYTES} bytes`;
+  }
+  const error = validateServiceName(Name) ?? validateEntry(entry, "by name");
+  if (error !== undefined) return error;
+  const names = new Set<string>();
+  for (const [i, source] of sources.entries()) {
+    const fault = validateSourceLimits(source);
+    if (fault !== undefined) return `Sources[${i}].${fault}`;
+    const name = `${source.Peer}/${foldCase(source.Name)}`;
+    if (names.has(name)) return `Sources[${i}] defines ${goQuote(source.Name)} more than once`;
+    names.add(name);
+  }
+  return undefined;
+}
+
+/** Returns why the leader refuses a source that Consul accepts. */
+export const validateSourceLimits = ({ Name, Permissions }: SourceIntention): string | undefined =>
+  permissionsSize(Permissions ?? []) > PERMISSIONS_SIZE_MAX
+    ? "Permissions are too many or too long"
+    : validateServiceName(Name);
+
+/** Returns Consul's first error for a normalized entry. The state machine uses it, so it has no further rules. */
+export function validateEntry(entry: ServiceIntentions, style: WriteStyle): string | undefined {
+  const { Name, Sources, JWT, Meta } = entry;
+  const error = validateName(Name) ?? validateJwt(JWT);
+  if (error !== undefined) return error;
+  if (style === "by ID" && countOf(Meta) > 0) {
+    return "Meta must be omitted for legacy intention writes";
+  }
+  if (metaErrorsOf(Meta).length > 0) return formatErrorList(metaErrorsOf(Meta));
+  if (!Sources?.length) return "At least one source is required";
+  const seen = new Set<string>();
+  for (const [i, source] of Sources.entries()) {
+    const fault =
+      validateSourceNames(source) ??
+      descriptionErrorOf(source.Description) ??
+      validateLegacyFields(source, style) ??
+      validateDecision(source, Name, style);
+    if (fault !== undefined) return `Sources[${i}].${fault}`;
+    const jwtFault = source.Permissions?.map((one) => validateJwt(one.JWT)).find(Boolean);
+    if (jwtFault !== undefined) return jwtFault;
+    const name = `${source.Peer === "" ? "" : `peer(${goQuote(source.Peer)}) `}${goQuote(source.Name)}`;
+    if (seen.has(name)) return `Sources[${i}] defines ${name} more than once`;
+    seen.add(name);
+  }
+  return undefined;
+}
+
+function validateName(name: string): string | undefined {
+  if (name === "") return "Name is required";
+  return name !== WILDCARD && name.includes(WILDCARD)
+    ? "Name: wildcard character '*' cannot be used with partial values"
+    : undefined;
+}
+
+function validateSourceNames({ Name, Peer, SamenessGroup }: SourceIntention): string | undefined {
+  if (Name !== "" && SamenessGroup !== "") {
+    return "SamenessGroup: Sameness groups are a Consul Enterprise feature. ";
+  }
+  return (
+    validateName(Name) ??
+    (Peer.includes(WILDCARD) ? "Peer: cannot use wildcard '*' in peer" : undefined)
+  );
+}
+
+function validateJwt(jwt: JwtRequirement): string | undefined {
+  const unnamed = jwt?.Providers?.filter(({ Name }) => Name === "") ?? [];
+  if (unnamed.length === 0) return undefined;
+  return formatErrorList(unnamed.map(() => "JWT provider name is required"));
+}
+
+function validateLegacyFields(source: SourceIntention, style: WriteStyle): string | undefined {
+  if (style === "by name") {
+    return source.LegacyMeta === null ? undefined : "LegacyMeta must be omitted";
+  }
+  if (source.Peer !== "") return "Peer cannot be set by legacy intentions";
+  const missing = (["LegacyCreateTime", "LegacyUpdateTime", "LegacyID"] as const).find(
+    (field) => !source[field],
+  );
+  return metaErrorsOf(source.LegacyMeta)[0] ?? (missing && `${missing} must be set`);
+}
+
+function validateDecision(
+  { Action, Permissions, Type }: SourceIntention,
+  destination: string,
+  style: WriteStyle,
+): string | undefined {
+  const permissions = Permissions ?? [];
+  if ((style === "by ID" || permissions.length === 0) && !isAction(Action)) {
+    return "Action must be set to 'allow' or 'deny'";
+  }
+  if (permissions.length > 0) {
+    if (Action !== "") return "Action must be omitted if Permissions are specified";
+    if (destination === WILDCARD) {
+      return "Permissions cannot be specified on intentions with wildcarded destinations";
+    }
+  }
+  return Type === "consul" ? validatePermissions(permissions) : "Type must be set to 'consul'";
+}
+
+const META_PAIRS_MAX = 64;
+const META_KEY_MAX = 128;
+const TEXT_MAX = 512;
+
+const isLonger = (text: string, maxBytes: number): boolean =>
+  3 * text.length > maxBytes && encodeKeyText(text).length > maxBytes;
+
+export const descriptionErrorOf = (description: string): string | undefined =>
+  isLonger(description, TEXT_MAX) ? `Description exceeds maximum length ${TEXT_MAX}` : undefined;
+
+export function metaErrorsOf(meta: Meta): readonly string[] {
+  const pairs = Object.entries(meta ?? {});
+  if (pairs.length > META_PAIRS_MAX) {
+    return [`Meta exceeds maximum element count ${META_PAIRS_MAX}`];
+  }
+  return pairs.flatMap(([key, value]) => [
+    ...(isLonger(key, META_KEY_MAX)
+      ? [`Meta key ${goQuote(key)} exceeds maximum length ${META_KEY_MAX}`]
+      : []),
+    ...(isLonger(value, TEXT_MAX)
+      ? [`Meta value for key ${goQuote(key)} exceeds maximum length ${TEXT_MAX}`]
+      : []),
+  ]);
+}

@@ -1,0 +1,53 @@
+/** The intentions as proxies enforce them: without sources outside of this cluster, and with `deny` where a restriction is not supported. */
+import { foldedNamesOf, type Intention, type JwtRequirement } from "./intention.ts";
+import { isLocalScope } from "./local-scope.ts";
+import { oncePer } from "./repeated-inputs.ts";
+import { unknownFieldsOf } from "./unknown-fields.ts";
+
+/** Whether the source is a service of this cluster. A service of a peer can have the name of a local one. */
+export const hasLocalSource = ({ SourceNS, SourcePartition, SourcePeer }: Intention): boolean =>
+  SourcePeer === "" &&
+  isLocalScope("partition", SourcePartition) &&
+  (SourceNS === "*" || isLocalScope("namespace", SourceNS));
+
+export const requiresJwt = ({ JWT }: { readonly JWT: JwtRequirement }): boolean =>
+  (JWT?.Providers?.length ?? 0) > 0;
+
+/** Returns the names of the fields that restrict the source in a way that Rollcall cannot enforce. */
+export const unenforceableFieldsOf = (one: Intention): readonly string[] => [
+  ...([one, ...(one.Permissions ?? [])].some(requiresJwt) ? ["JWT"] : []),
+  ...(one.SourceSamenessGroup === "" ? [] : ["SourceSamenessGroup"]),
+  ...unknownFieldsOf(one),
+];
+
+/** The result keeps the requirements of the permissions, so that it shows the reason. */
+const denying = (one: Intention): Intention => ({
+  ...one,
+  Action: "deny",
+  Permissions: null,
+  JWT: [one, ...(one.Permissions ?? [])].find(requiresJwt)?.JWT ?? null,
+});
+
+/** Returns an intention that denies all connections of the source, if a part of the given one cannot be enforced. */
+export const enforceableIntention = oncePer((one: Intention): Intention =>
+  unenforceableFieldsOf(one).length === 0 ? one : denying(one),
+);
+
+/**
+ * Returns the intentions for local sources, in the same order. Consul accepts sources whose names differ only in case, which are
+ * one source here: it is allowed only if all of them allow it.
+ */
+export const enforceableIntentions = oncePer(
+  (intentions: readonly Intention[]): readonly Intention[] => {
+    const byNames = new Map<string, Intention>();
+    for (const given of intentions) {
+      if (!hasLocalSource(given)) continue;
+      const { source, destination } = foldedNamesOf(given);
+      const key = `${given.Precedence} ${source.length} ${source}${destination}`;
+      const [one, twin] = [enforceableIntention(given), byNames.get(key)];
+      if (twin === undefined) byNames.set(key, one);
+      else if (twin.Action !== "allow" || one.Action !== "allow") byNames.set(key, denying(twin));
+    }
+    return [...byNames.values()];
+  },
+);

@@ -1,0 +1,141 @@
+import { expect, test } from "vitest";
+import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { ZERO_INTENTION, type Command, type Intention } from "../../model/index.ts";
+import { noLogger, pause } from "../../platform/index.ts";
+import { legacyIntentionCommand } from "../state/index.ts";
+import { migrateIntentions } from "./legacy-intention-migration.ts";
+import { endpointsUnderTest, query } from "./testkit.ts";
+
+const Permissions = [
+  {
+    Action: "allow",
+    HTTP: { PathExact: "", PathPrefix: "/v1", PathRegex: "", Header: null, Methods: null },
+    JWT: null,
+  },
+] as const;
+
+function serverUnderTest() {
+  const server = endpointsUnderTest();
+  const { store, platform, delegate, others } = server;
+  const gates = { isOpen: () => others.consulServer === undefined, blockerOf: () => undefined };
+  /** @param commandCount after which the leadership is lost */
+  const migrate = (commandCount = Infinity) => {
+    const apply = async (command: Command) => {
+      await pause(platform.clock, 10, new AbortController().signal);
+      if (--commandCount < 0) throw new Error("leadership lost");
+      return server.apply(command);
+    };
+    return migrateIntentions({ store, platform, gates, apply, logger: noLogger });
+  };
+  const write = (
+    Op: "create" | "upsert" | "delete",
+    names: string,
+    fields: Partial<Intention> = {},
+  ) => {
+    const [SourceName = "", DestinationName = ""] = names.split(" ");
+    const Intention = {
+      ...ZERO_INTENTION,
+      SourceName,
+      DestinationName,
+      Action: "allow",
+      ...fields,
+    } as const;
+    return delegate.call("Intention.Apply", { Datacenter: "", Op, Intention });
+  };
+  const list = async (Legacy = false) =>
+    (await delegate.call("Intention.List", query({ Legacy }))).value;
+  const names = async () =>
+    (await list()).Intentions.map((one) => `${one.SourceName} ${one.DestinationName}`);
+  return { ...server, clock: platform.clock, migrate, write, list, names };
+}
+
+test("keeps IDs, times, metadata and hashes, and waits for the last server of Consul 1.8", async () => {
+  const { others, clock, migrate, write, list } = serverUnderTest();
+  await write("create", "web db", { Meta: { a: "b" }, Description: "d" });
+  await write("create", "* db", { Action: "deny" });
+  await write("create", "web *");
+  const before = await list();
+  others.consulServer = "old";
+  await clock.until(migrate());
+  expect(await list()).toEqual({ ...before, DataOrigin: "legacy" });
+  others.consulServer = undefined;
+  await clock.until(migrate());
+  const Intentions = before.Intentions.map(({ CreateIndex: _, ModifyIndex: __, ...one }) => one);
+  expect(await list()).toMatchObject({ Intentions, DataOrigin: "config" });
+  expect(await list(true)).toEqual({ Intentions: [], DataOrigin: "legacy" });
+});
+
+test("keeps permissions, in an entry that can be changed", async () => {
+  const { delegate, store, clock, migrate, write } = serverUnderTest();
+  const Entry = decodeConfigEntry('{"Kind":"service-defaults","Name":"api","Protocol":"http"}');
+  await delegate.call("ConfigEntry.Apply", { Datacenter: "", Op: "upsert", Entry });
+  await write("upsert", "web api", { Action: "", Permissions, Meta: { a: "1" } });
+  await write("create", "cli api", { Meta: { b: "2" } });
+  await clock.until(migrate());
+  await write("upsert", "db api");
+  expect(store.view().intentions.entry("api")).toMatchObject({
+    Meta: { a: "1", b: "2" },
+    Sources: [
+      { Name: "cli", LegacyID: "" },
+      { Name: "web", Action: "", Permissions },
+      { Name: "db" },
+    ],
+  });
+});
+
+test("keeps the decisions of a table with namespaces, and with destinations that differ in case", async () => {
+  const { apply, store, clock, migrate } = serverUnderTest();
+  const rows = [
+    "default/a default/db allow",
+    "default/b default/DB allow",
+    "other/c default/db allow",
+  ];
+  rows.push(
+    "default/* default/db deny",
+    "*/* default/db allow",
+    "*/* */* deny",
+    "default/a other/* allow",
+  );
+  for (const [at, row] of rows.entries()) {
+    const [SourceNS, SourceName, DestinationNS, DestinationName, Action] = row.split(/[ /]/);
+    const fields = { ID: `${at}`, SourceNS, SourceName, DestinationNS, DestinationName, Action };
+    apply(legacyIntentionCommand("create", { ...ZERO_INTENTION, ...fields } as Intention));
+  }
+  await clock.until(migrate());
+  const sourcesOf = (name: string) =>
+    store
+      .view()
+      .intentions.entry(name)
+      ?.Sources?.map(({ Name, Action }) => `${Name} ${Action}`);
+  expect([sourcesOf("db"), sourcesOf("*")]).toEqual([["a allow", "b allow", "* deny"], ["* deny"]]);
+});
+
+test("applies the writes before and during the migration, and ends a blocking query", async () => {
+  const { delegate, others, clock, migrate, write, names } = serverUnderTest();
+  const ID = await write("create", "a db");
+  const { meta } = await delegate.call("Intention.List", query({}));
+  others.commitMs = 50;
+  const pending = [
+    write("create", "b db"),
+    migrate(),
+    write("delete", "", { ID }),
+    write("create", "c db"),
+  ];
+  await clock.until(Promise.all(pending));
+  expect(await names()).toEqual(["b db", "c db"]);
+  const after = await delegate.call("Intention.List", query({ MinQueryIndex: meta.Index }));
+  expect(after.meta.Index).toBeGreaterThan(meta.Index);
+});
+
+test("a write after an interrupted migration leaves no entry that the next one would keep", async () => {
+  const { store, clock, migrate, write, names } = serverUnderTest();
+  const ID = await write("create", "web a");
+  await write("create", "web b");
+  await expect(clock.until(migrate(1))).rejects.toThrow("leadership lost");
+  expect(store.view().intentions.entries()).toHaveLength(1);
+  expect(await names()).toEqual(["web a", "web b"]);
+  await write("delete", "", { ID });
+  expect(store.view().intentions.entries()).toEqual([]);
+  await clock.until(migrate());
+  expect(await names()).toEqual(["web b"]);
+});

@@ -1,0 +1,66 @@
+/** Makes the intentions table of Consul 1.8 in this datacenter equal to the intentions of the primary one. */
+import { refused } from "../../errors/index.ts";
+import {
+  foldCase,
+  foldedNamesOf,
+  sameRecord,
+  toLegacyIntention,
+  toLegacyIntentions,
+  type Intention,
+} from "../../model/index.ts";
+import { runInPortions } from "../../platform/index.ts";
+import { deleteMigratedEntries } from "../endpoints/index.ts";
+import { legacyIntentionCommand } from "../state/index.ts";
+import { isRefusal, type CopyContext } from "./copy-entries.ts";
+
+type Write = readonly [op: "update" | "delete", intention: Intention];
+
+/** @throws {RollcallError} `request/refused` for the first intention that was refused; the others are written */
+export async function copyIntentionTable(
+  context: CopyContext,
+  listed: readonly Intention[],
+): Promise<void> {
+  const { clock, store, apply } = context;
+  await deleteMigratedEntries(context);
+  let refusal: string | undefined;
+  await runInPortions(
+    clock,
+    writesFor(store.view().intentions.legacyRecords(), listed),
+    (write) => {
+      if (write === undefined) return undefined;
+      const [op, intention] = write;
+      return apply(legacyIntentionCommand(op, intention)).catch((error: unknown) => {
+        if (!isRefusal(error)) throw error;
+        refusal ??= `${intention.SourceName} => ${intention.DestinationName}: ${error.message}`;
+      });
+    },
+  );
+  if (refusal !== undefined) throw refused(refusal);
+}
+
+const namesOf = ({ SourceNS, SourceName, DestinationNS, DestinationName }: Intention): string =>
+  JSON.stringify(
+    [SourceNS, SourceName, DestinationNS, DestinationName].map((name) => foldCase(name)),
+  );
+
+/** Yields undefined for each step without a write, so that the caller can pause: there can be hundreds of thousands of intentions. */
+function* writesFor(
+  known: readonly Intention[],
+  listed: readonly Intention[],
+): Generator<Write | undefined> {
+  for (const one of listed) {
+    // Both results are cached for the conversion of the list.
+    foldedNamesOf(one);
+    toLegacyIntention(one);
+    yield undefined;
+  }
+  const changed = new Map(toLegacyIntentions(listed).map((one) => [one.ID, one]));
+  // Removals are first, since two intentions for the same services are refused: each of two can have got the services of the other.
+  for (const record of known) {
+    const next = changed.get(record.ID);
+    if (next !== undefined && sameRecord(record, next)) changed.delete(record.ID);
+    else if (next === undefined || namesOf(next) !== namesOf(record)) yield ["delete", record];
+    yield undefined;
+  }
+  for (const record of changed.values()) yield ["update", record];
+}

@@ -1,8 +1,9 @@
 /** Several agents, as processes, on one data directory. */
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { eventually, http, Program, ROLLCALL, run } from "./testkit.ts";
 
 const FIRST = "127.0.0.31";
@@ -56,3 +57,41 @@ test("a server starts at once after the previous one was killed", async () => {
   await put(SECOND, "b");
   expect((await http(SECOND, "/v1/kv/a?raw")).body).toBe("a");
 });
+
+test.skipIf(CONSUL_1_16 === undefined)(
+  "Consul 1.16.4 loads the client's directory that Rollcall has rewritten",
+  async () => {
+    const recording = new URL("../src/agent/testdata/consul-1.16-data-dir.json", import.meta.url);
+    const { files } = JSON.parse(await readFile(recording, "utf8")) as {
+      files: Record<string, string>;
+    };
+    for (const [path, text] of Object.entries(files)) {
+      await mkdir(dirname(join(directory, path)), { recursive: true });
+      await writeFile(join(directory, path), text);
+    }
+    const flags = [
+      "agent",
+      "-node=c1",
+      `-bind=${FIRST}`,
+      `-client=${FIRST}`,
+      `-data-dir=${directory}`,
+    ];
+    const runClient = async (program: string): Promise<unknown> => {
+      await using client = new Program([program, ...flags]);
+      const read = async (path: string) =>
+        Object.keys((await http(FIRST, path)).json() as object).sort();
+      const ids = await eventually(
+        "the agent responds",
+        () => Promise.all([read("/v1/agent/services"), read("/v1/agent/checks")]),
+        () => true,
+        60_000,
+      );
+      expect(client.output).not.toMatch(/Failed (?:decoding|to restore)/);
+      return ids;
+    };
+    const before = await runClient(CONSUL_1_16 ?? "");
+    expect(await runClient(ROLLCALL)).toEqual(before);
+    expect(await runClient(CONSUL_1_16 ?? "")).toEqual(before);
+  },
+  180_000,
+);

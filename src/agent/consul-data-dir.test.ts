@@ -25,31 +25,38 @@ const meaningOf = (json: string): unknown =>
       : value,
   );
 
-test("a client loads all registrations and tokens, and leaves files with the same meaning", async () => {
-  const platform = simPlatform({ seed: 1 });
-  const expires = `"Expires":${Math.floor(platform.clock.wallMs() / 1000) + 60}`;
-  for (const [path, text] of Object.entries(recorded.files)) {
-    await writeFile(platform, `/data/${path}`, text.replace(/"Expires":\d+/, expires));
-  }
-  const argv = ["-node=c1", "-data-dir=/data", "-bind=127.0.0.21"];
-  const hcl = "acl { enable_token_persistence = true }";
-  const client = await platform.clock.until(startTestAgent(hcl, { platform, argv }));
-  const get = (path: string) => platform.clock.until(client.get(path));
-  expect(registered(await get("/v1/agent/services"))).toEqual(registered(recorded.services));
-  const checks = await get("/v1/agent/checks");
-  expect(registered(checks)).toEqual(registered(recorded.checks));
-  expect(checks).toMatchObject({ ttl: { Status: "passing", Output: "ok" } });
-  expect(await get("/v1/agent/self")).toMatchObject({
-    Config: { NodeID: recorded.files["node-id"] },
-  });
-  expect(client.agent.config.acl.tokens).toMatchObject({
-    default: "aaaaaaaa-0000-0000-0000-000000000000",
-    configFileServiceRegistration: "aaaaaaaa-0000-0000-0000-000000000001",
-    agentRecovery: "aaaaaaaa-0000-0000-0000-000000000008",
-  });
-  await platform.clock.until(Promise.resolve(client[Symbol.asyncDispose]()));
-  for (const [path, text] of Object.entries(recorded.files)) {
-    if (!/^(?:services|checks)\/\w+$/.test(path)) continue;
-    expect(meaningOf(await readText(platform, `/data/${path}`)), path).toEqual(meaningOf(text));
-  }
-});
+test.each([
+  ["as recorded", /^$/],
+  ["after a restart of Consul, which deletes the default checks of sidecars", /"Connect Sidecar /],
+])(
+  "a client loads all registrations and tokens %s, and leaves files with the same meaning",
+  async (_, deleted) => {
+    const platform = simPlatform({ seed: 1 });
+    const expires = `"Expires":${Math.floor(platform.clock.wallMs() / 1000) + 60}`;
+    for (const [path, text] of Object.entries(recorded.files)) {
+      if (deleted.test(text)) continue;
+      await writeFile(platform, `/data/${path}`, text.replace(/"Expires":\d+/, expires));
+    }
+    const argv = ["-node=c1", "-data-dir=/data", "-bind=127.0.0.21"];
+    const hcl = "acl { enable_token_persistence = true }";
+    const client = await platform.clock.until(startTestAgent(hcl, { platform, argv }));
+    const get = (path: string) => platform.clock.until(client.get(path));
+    expect(registered(await get("/v1/agent/services"))).toEqual(registered(recorded.services));
+    const checks = await get("/v1/agent/checks");
+    expect(registered(checks)).toEqual(registered(recorded.checks));
+    expect(checks).toMatchObject({ ttl: { Status: "passing", Output: "ok" } });
+    expect(await get("/v1/agent/self")).toMatchObject({
+      Config: { NodeID: recorded.files["node-id"] },
+    });
+    expect(client.agent.config.acl.tokens).toMatchObject({
+      default: "aaaaaaaa-0000-0000-0000-000000000000",
+      configFileServiceRegistration: "aaaaaaaa-0000-0000-0000-000000000001",
+      agentRecovery: "aaaaaaaa-0000-0000-0000-000000000008",
+    });
+    await platform.clock.until(Promise.resolve(client[Symbol.asyncDispose]()));
+    for (const [path, text] of Object.entries(recorded.files)) {
+      if (!/^(?:services|checks)\/\w+$/.test(path)) continue;
+      expect(meaningOf(await readText(platform, `/data/${path}`)), path).toEqual(meaningOf(text));
+    }
+  },
+);

@@ -2,7 +2,7 @@
  * Sidecars: proxies that agents register together with a service (Consul docs: "Register a service sidecar proxy"). An
  * empty `Connect.SidecarService` is enough, since everything else follows from the service.
  */
-import { ZERO_PROXY, type ConnectProxyConfig } from "./catalog.ts";
+import { ZERO_PROXY, type ConnectProxyConfig, type NodeService } from "./catalog.ts";
 import { CheckDefinition, type ServiceDefinition } from "./definitions.ts";
 import { SECOND } from "./duration.ts";
 import { zeroValue } from "./zero-value.ts";
@@ -36,9 +36,7 @@ export function sidecarDefinition(
     Address,
     Port,
     Token: sidecar.Token || service.Token,
-    Checks: hasChecks
-      ? sidecar.Checks
-      : defaultChecks(serviceId, Address || Proxy.LocalServiceAddress || LOOPBACK, Port),
+    Checks: hasChecks ? sidecar.Checks : defaultSidecarChecks(serviceId, { Address, Port, Proxy }),
     Proxy,
     Connect: sidecar.Connect && { Native: sidecar.Connect.Native, SidecarService: null },
   };
@@ -67,23 +65,18 @@ function proxyOf(
 
 const NO_CHECK = zeroValue(CheckDefinition);
 
-const defaultChecks = (
+/** Returns the checks of a sidecar whose definition has none. */
+export function defaultSidecarChecks(
   serviceId: string,
-  host: string,
-  port: number,
-): readonly CheckDefinition[] => [
-  {
-    ...NO_CHECK,
-    Name: "Connect Sidecar Listening",
-    TCP: host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`,
-    Interval: 10 * SECOND,
-  },
-  {
-    ...NO_CHECK,
-    Name: `Connect Sidecar Aliasing ${serviceId}`,
-    AliasService: serviceId,
-  },
-];
+  { Address, Port, Proxy }: Pick<NodeService, "Address" | "Port" | "Proxy">,
+): readonly CheckDefinition[] {
+  const host = Address || Proxy.LocalServiceAddress || LOOPBACK;
+  const TCP = host.includes(":") ? `[${host}]:${Port}` : `${host}:${Port}`;
+  return [
+    { ...NO_CHECK, Name: "Connect Sidecar Listening", TCP, Interval: 10 * SECOND },
+    { ...NO_CHECK, Name: `Connect Sidecar Aliasing ${serviceId}`, AliasService: serviceId },
+  ];
+}
 
 /** Returns a setting of later Consul versions that registrations keep. A proxy without it would reach another service, or skip a filter. */
 export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefined {

@@ -7,6 +7,7 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   CheckDefinition,
+  defaultSidecarChecks,
   MINUTE,
   NODE_MAINTENANCE,
   SERVICE_MAINTENANCE_PREFIX,
@@ -48,6 +49,28 @@ export async function replaceLostChecks(
     for (let number = 1; ; number += 1) {
       await replace(`service:${id}:${number}`, id);
       if (!state.checks.has(`service:${id}:${number}`)) break;
+    }
+  }
+}
+
+/** Consul 1.16 deletes the files of these checks at each start, and derives the checks from the sidecar. */
+export async function addDefaultSidecarChecks(
+  services: LocalServices,
+  state: LocalState,
+): Promise<void> {
+  for (const [ServiceID, { service, token: Token, origin, isSidecar }] of state.services) {
+    const hasCheck = state
+      .checksOfService(ServiceID)
+      .some(({ definition }) => definition !== undefined);
+    if (origin !== "api" || !isSidecar || hasCheck) continue;
+    for (const [at, check] of defaultSidecarChecks(
+      service.Proxy.DestinationServiceID,
+      service,
+    ).entries()) {
+      const CheckID = `service:${ServiceID}:${at + 1}`;
+      await services
+        .registerCheck({ ...check, CheckID, ServiceID, Token }, "api")
+        .catch(ignoreDisk);
     }
   }
 }

@@ -55,7 +55,7 @@ const MODULES = {
   ],
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", ...BASE],
-  cli: ["agent", "agent/watches", "server", "server/backup", "server/snapshot", "server/state", "connect/ca", "connect/config-entries", "connect/intentions", "connect/proxy", "config", "model", "acl", "hcl", ...BASE],
+  cli: ["agent", "agent/watches", "server", "server/backup", "server/snapshot", "server/state", "connect/ca", "connect/config-entries", "connect/intentions", "connect/proxy", "config", "model", "msgpack", "acl", "hcl", ...BASE],
 };
 
 const TESTS = "\\.(test|sim)\\.ts$|/testkit\\.ts$|/testdata/";

@@ -101,6 +101,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "operator raft remove-peer": `${client} ${server} address id`,
   "operator raft transfer-leader": `${client} ${server} id`,
   "operator usage instances": `${client} ${server} all-datacenters billable connect`,
+  "migrate check": `${client} format snapshot`,
   "operator verify": `${client} datacenter`,
   reload: client,
   rtt: `${client} wan`,

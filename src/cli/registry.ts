@@ -338,6 +338,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Lists the members of the cluster",
     load: async () => (await import("./members.ts")).members,
   },
+  "migrate check": {
+    synopsis: "Tells whether and how a datacenter can move from Consul",
+    load: async () => (await import("./migrate/check.ts")).migrateCheck,
+  },
   monitor: {
     synopsis: "Streams the logs of the agent",
     load: async () => (await import("./monitor.ts")).monitor,
@@ -589,6 +593,13 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   Copy the keys under a prefix to another cluster:
 
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
+  },
+  migrate: {
+    synopsis: "Guides the move from Consul",
+    usage: `
+  Find out what blocks a move, and when the next server may be replaced:
+
+      $ rollcall migrate check /etc/consul.d`,
   },
   operator: {
     synopsis: "Operates the servers of a datacenter",

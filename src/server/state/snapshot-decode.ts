@@ -238,6 +238,8 @@ const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
   ),
 ]);
 
+export const isKnownRecordType = (type: number): boolean => READERS.has(type);
+
 /** Derives the index rows from the newest record. The snapshot's own index table, which follows, overrides them. */
 function raiseIndex({ indexes }: Tables, index: number, ...rows: readonly string[]): void {
   for (const name of rows) if (index > (indexes.get(name) ?? 0)) indexes.set(name, index);

@@ -1,4 +1,4 @@
-/** The records of a snapshot as JSON, without the state that they restore: for `snapshot inspect` and `snapshot decode`. */
+/** The records of a snapshot as JSON, without the state that they restore: for `snapshot inspect`, `snapshot decode` and `migrate check`. */
 import {
   CONFIG_ENTRY_REQUEST,
   AutopilotConfig,
@@ -12,7 +12,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { any, codecOf, type MsgpackReader } from "../../msgpack/index.ts";
-import { RecordStream } from "./snapshot-decode.ts";
+import { isKnownRecordType, RecordStream } from "./snapshot-decode.ts";
 import { CODEC, RECORD_TYPE } from "./snapshot-encode.ts";
 
 export interface SnapshotRecord {
@@ -21,6 +21,10 @@ export interface SnapshotRecord {
   readonly sizeBytes: number;
   /** The key of a KV entry. */
   readonly key: string | undefined;
+  /** Whether a server can restore records of this type. */
+  readonly isKnown: boolean;
+  /** The msgpack after the type byte. */
+  readonly body: Uint8Array;
   toJson(): string;
 }
 
@@ -114,6 +118,8 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
       type: TYPE_NAMES[code] ?? `Unknown(${code})`,
       sizeBytes: from.offset - start,
       key: code === RECORD_TYPE.entry ? (value as DirEntry).Key : undefined,
+      isKnown: isKnownRecordType(code),
+      body: from.bytes.subarray(start + 1, from.offset),
       toJson: () => jsonEncoder(schema)(value),
     });
   });

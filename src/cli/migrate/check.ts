@@ -1,0 +1,82 @@
+/** `rollcall migrate check`: tells whether and how a datacenter can move from Consul. */
+import { validateStart } from "../../agent/index.ts";
+import { loadConfig } from "../../config/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { createApiClient } from "../api-client.ts";
+import { clientFlags } from "../client-flags.ts";
+import {
+  Failure,
+  prefixErrors,
+  readNamedFile,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
+import { flag } from "../flags.ts";
+import type { Facts } from "./findings.ts";
+import { downloadSnapshot, readCluster } from "./read-cluster.ts";
+import { createReport, formatReport } from "./report.ts";
+import { takeInventory } from "./snapshot-inventory.ts";
+
+export const migrateCheck: Command = {
+  name: "migrate check",
+  usage: `
+Usage: rollcall migrate check [options] [FILE_OR_DIRECTORY...]
+
+  Reads a running datacenter or a snapshot, and changes nothing. Prints what
+  blocks a move from Consul, what will differ, and the steps. During the move,
+  it tells whether the next server may stop. The arguments are the configuration
+  files of one agent. With ACLs, use a management token.
+
+  Exits with 0 if nothing blocks, with 2 if something does or the servers are
+  not ready, and with 1 after an error.
+
+      $ rollcall migrate check /etc/consul.d
+      $ rollcall migrate check -snapshot=backup.snap`,
+  flags: [
+    ...clientFlags,
+    flag("text", "format", "Output format: pretty or json. Default: pretty."),
+    flag("text", "snapshot", "Snapshot file to read instead of a running datacenter."),
+  ],
+  async run(context) {
+    const { flags, stdout } = context;
+    const format = flags.text("format") || "pretty";
+    if (format !== "pretty" && format !== "json") throw new Failure(`Unknown format: ${format}`);
+    const state = await (flags.has("snapshot")
+      ? prefixErrors("Error reading the snapshot", readFile(context))
+      : prefixErrors("Error reading the cluster", readDatacenter(context)));
+    const report = createReport({ ...state, config: await checkConfig(context) });
+    stdout(format === "json" ? `${JSON.stringify(report, undefined, 4)}\n` : formatReport(report));
+    return report.Ready ? 0 : 2;
+  },
+};
+
+async function readFile({ flags, platform }: CommandContext): Promise<Omit<Facts, "config">> {
+  const archive = await readNamedFile(flags.text("snapshot"), platform.disk);
+  return { snapshot: await takeInventory(archive), cluster: undefined };
+}
+
+async function readDatacenter(context: CommandContext): Promise<Omit<Facts, "config">> {
+  using api = await createApiClient(context);
+  const snapshot = await takeInventory(await downloadSnapshot(api));
+  const alive = [...snapshot.agents].filter(([, isAlive]) => isAlive).map(([name]) => name);
+  // Last, so that the state of the servers is as recent as possible.
+  return { snapshot, cluster: await readCluster(api, alive) };
+}
+
+/** Stand for settings that agents often get as flags. The files override them. */
+const USUAL_FLAGS = { data_dir: "/nonexistent", bind_addr: "127.0.0.1" };
+
+async function checkConfig({ args, platform }: CommandContext): Promise<Facts["config"]> {
+  if (args.length === 0) return undefined;
+  try {
+    const argv = args.map((path) => `-config-dir=${path}`);
+    const { config, warnings } = await loadConfig({ platform, argv, received: USUAL_FLAGS });
+    await validateStart(platform, config);
+    // The warnings about bootstrapping are Consul's too.
+    return { errors: [], warnings: warnings.filter((text) => !/^bootstrap/i.test(text)) };
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    const listed = [...error.message.matchAll(/^\t?\* (.+)$/gm)].map(([, text = ""]) => text);
+    return { errors: listed.length > 0 ? listed : [error.message], warnings: [] };
+  }
+}

@@ -1,0 +1,262 @@
+/** The table of everything that `migrate check` looks for. To add a finding, add a row. */
+import { parsePolicy } from "../../acl/index.ts";
+import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { isAtLeast, unsupportedFieldOf } from "../../model/index.ts";
+import type { Cluster, ClusterAgent } from "./read-cluster.ts";
+import type { SnapshotInventory } from "./snapshot-inventory.ts";
+
+export interface Facts {
+  readonly snapshot: SnapshotInventory;
+  /** Undefined if only a snapshot file is checked. */
+  readonly cluster: Cluster | undefined;
+  /** What an agent reports for the configuration files; undefined if none were given. */
+  readonly config: Readonly<Record<"errors" | "warnings", readonly string[]>> | undefined;
+}
+
+/** A blocker needs a change by the user. A wait ends when the servers are ready. A difference does not prevent the move. */
+export type Severity = "blocker" | "wait" | "difference";
+
+export interface Finding {
+  readonly ID: string;
+  readonly Severity: Severity;
+  readonly Text: string;
+  /** The records, agents or settings that it applies to. */
+  readonly Subjects: readonly string[];
+}
+
+type Row = readonly [id: string, text: string, find: (facts: Facts) => Iterable<string>];
+
+const agents =
+  (matches: (agent: ClusterAgent) => boolean) =>
+  ({ cluster }: Facts): string[] =>
+    (cluster?.agents ?? []).filter(matches).map(({ name }) => name);
+
+const versions =
+  (matches: (version: string) => boolean) =>
+  ({ cluster }: Facts): string[] =>
+    (cluster?.agents ?? [])
+      .filter(({ isRollcall, version }) => !isRollcall && matches(version))
+      .map(({ version }) => `Consul ${version}`);
+
+const isBetween = (version: string, first: string, end: string): boolean =>
+  isAtLeast(version, first) && !isAtLeast(version, end);
+
+const counted = (count: number | undefined, one: string, many = `${one}s`): string[] =>
+  count ? [`${count} ${count === 1 ? one : many}`] : [];
+
+const proxies = (
+  { snapshot }: Facts,
+  matches: (proxy: SnapshotInventory["proxies"][number]) => boolean,
+): string[] =>
+  snapshot.proxies.filter(matches).map(({ node, service }) => `${service.ID} on ${node}`);
+
+const isOfAcls = (field: string): boolean => field.startsWith("ACL");
+
+const ENTERPRISE_TAGS = ["ft_ns", "ft_ap", "ap", "segment", "nonvoter", "read_replica"];
+const AUTH_METHOD_TYPES = new Set(["jwt", "kubernetes", "oidc"]);
+
+const BLOCKERS: readonly Row[] = [
+  [
+    "version",
+    "Rollcall works only beside Consul 1.8 to 1.22.",
+    versions((version) => !isBetween(version, "1.8.0", "1.23.0")),
+  ],
+  [
+    "enterprise",
+    "Rollcall does not replace Consul Enterprise.",
+    agents(
+      ({ tags }) => /\+ent/.test(tags["build"] ?? "") || ENTERPRISE_TAGS.some((tag) => tags[tag]),
+    ),
+  ],
+  [
+    "config-errors",
+    "An agent does not start with this configuration.",
+    ({ config }) => config?.errors ?? [],
+  ],
+  [
+    "snapshot",
+    "Rollcall cannot load this state. Please report it.",
+    ({ snapshot }) => snapshot.faults,
+  ],
+  [
+    "unknown-records",
+    "Rollcall cannot load records of these types. Consul Enterprise or a later version wrote them.",
+    ({ snapshot }) => snapshot.unknownTypes,
+  ],
+  [
+    "unknown-entries",
+    "Config entries of unknown kinds would have no effect. Delete them.",
+    ({ snapshot }) => snapshot.unknownEntries,
+  ],
+  [
+    "unknown-restrictions",
+    "Unknown fields may restrict access, and Rollcall cannot enforce them. Remove them.",
+    ({ snapshot }) => [...snapshot.unknownFields].filter(isOfAcls),
+  ],
+  [
+    "peering",
+    'Cluster peering is not implemented. "consul peering list" shows the names.',
+    ({ snapshot }) => counted(snapshot.counts.get("Peering"), "peering"),
+  ],
+  [
+    "resources",
+    "Consul's experimental API of resources is not implemented.",
+    ({ snapshot }) => counted(snapshot.counts.get("Resource"), "resource"),
+  ],
+  [
+    "mesh-settings",
+    "These settings of the service mesh are not implemented. Remove them.",
+    ({ snapshot }) => [
+      ...snapshot.entries.flatMap((entry) => {
+        const part = unsupportedPartOf(entry)?.replace(`${entry.Kind} `, "");
+        return part === undefined ? [] : [`${entry.Kind} ${entry.Name} ${part}`];
+      }),
+      ...snapshot.proxies.flatMap(({ node, service: { ID, Kind, Proxy } }) => {
+        const feature = Kind === "api-gateway" ? "API gateways" : unsupportedFieldOf(Proxy);
+        return feature === undefined ? [] : [`${ID} on ${node} (${feature})`];
+      }),
+    ],
+  ],
+  [
+    "dataplanes",
+    "Consul Dataplane is not supported, and these proxies are on nodes without an agent.",
+    (facts) => proxies(facts, ({ node }) => !facts.snapshot.agents.has(node)),
+  ],
+  [
+    "wan-federation",
+    "WAN federation through mesh gateways is not implemented. Servers must reach each other directly.",
+    (facts) => [
+      ...agents(({ tags }) => tags["wanfed"] === "1")(facts),
+      ...proxies(facts, ({ service }) => service.Meta?.["consul-wan-federation"] === "1"),
+    ],
+  ],
+  [
+    "ca-provider",
+    'Only the built-in CA is implemented. Change to it with "consul connect ca set-config".',
+    ({ snapshot: { caProvider } }) => (caProvider === "consul" ? [] : [`provider ${caProvider}`]),
+  ],
+  [
+    "auth-methods",
+    "Logins with these auth methods would fail: their type is not implemented.",
+    ({ snapshot }) =>
+      snapshot.authMethods
+        .filter(({ Type }) => !AUTH_METHOD_TYPES.has(Type))
+        .map(({ Name, Type }) => `${Name} (${Type})`),
+  ],
+  [
+    "policies",
+    "Rollcall refuses the rules of these ACL policies. Change them.",
+    ({ snapshot }) =>
+      snapshot.policies.flatMap(({ Name, Rules }) => {
+        try {
+          parsePolicy(Rules);
+          return [];
+        } catch (error) {
+          return [`${Name}: ${messageOf(error)}`];
+        }
+      }),
+  ],
+];
+
+const WAITS: readonly Row[] = [
+  [
+    "servers-not-ready",
+    "These servers are not healthy voters with all data.",
+    ({ cluster }) =>
+      (cluster?.servers ?? [])
+        .filter(({ role, isHealthy }) => !isHealthy || role === "nonvoter")
+        .map(({ name }) => name),
+  ],
+  [
+    "servers-missing",
+    "A server is missing. Start it, or add one.",
+    ({ cluster }) => {
+      if (cluster === undefined || isSingleServer(cluster)) return [];
+      const wanted = Math.max(3, expectedServers(cluster));
+      const { length } = cluster.servers;
+      return length < wanted ? [`${length} of ${wanted} servers`] : [];
+    },
+  ],
+];
+
+const expectedServers = ({ servers }: Cluster): number =>
+  Math.max(...servers.map(({ agent }) => Number(agent?.tags["expect"] ?? 1)));
+
+/** Such a cluster moves with a snapshot. */
+export const isSingleServer = (cluster: Cluster): boolean =>
+  cluster.servers.length === 1 && expectedServers(cluster) === 1;
+
+/** Whether a server runs Consul 1.8. Without a cluster: whether the snapshot lacks the records that later versions write. */
+export function runsConsul18({ cluster, snapshot }: Facts): boolean {
+  if (cluster === undefined) return !snapshot.counts.has("SystemMetadata");
+  return cluster.agents.some(({ isServer, version }) => isServer && !isAtLeast(version, "1.9.0"));
+}
+
+const DIFFERENCES: readonly Row[] = [
+  [
+    "untested-version",
+    "Only Consul 1.8 and 1.16 were tested. Try the move on a copy of the cluster first.",
+    versions(
+      (version) => isBetween(version, "1.9.0", "1.16.0") || isBetween(version, "1.17.0", "1.23.0"),
+    ),
+  ],
+  [
+    "no-way-back",
+    "Rollcall writes the records of Consul 1.16. To keep a way back, upgrade to Consul 1.16 first.",
+    versions((version) => isBetween(version, "1.9.0", "1.16.0")),
+  ],
+  [
+    "way-back-to-1.8",
+    'These servers lack api_compatibility = "1.8". When no server has it or runs Consul 1.8, there is no way back to that version.',
+    (facts) =>
+      runsConsul18(facts)
+        ? agents(
+            ({ isServer, isRollcall, version }) =>
+              isServer && isRollcall && isAtLeast(version, "1.9.0"),
+          )(facts)
+        : [],
+  ],
+  [
+    "envoy",
+    "Rollcall is tested with Envoy 1.40. Upgrade each Envoy together with the agent on its node.",
+    (facts) => {
+      const moved = new Set(agents(({ isRollcall }) => isRollcall)(facts));
+      const { length } = proxies(
+        facts,
+        ({ node }) => facts.snapshot.agents.has(node) && !moved.has(node),
+      );
+      return counted(length, "proxy", "proxies");
+    },
+  ],
+  [
+    "sessions",
+    "The sessions of these servers end when they leave, and release their locks.",
+    (facts) =>
+      agents(
+        ({ name, isServer, isRollcall }) =>
+          isServer && !isRollcall && facts.snapshot.sessionNodes.has(name),
+      )(facts),
+  ],
+  [
+    "unknown-fields",
+    "These fields of a later version are stored, but have no effect.",
+    ({ snapshot }) => [...snapshot.unknownFields].filter((field) => !isOfAcls(field)),
+  ],
+  ["config-warnings", "An agent logs these warnings.", ({ config }) => config?.warnings ?? []],
+  [
+    "datacenters",
+    "Other datacenters move separately, in any order. Check each of them before the first moves.",
+    ({ cluster }) => cluster?.otherDatacenters ?? [],
+  ],
+];
+
+const TABLE = { blocker: BLOCKERS, wait: WAITS, difference: DIFFERENCES } as const;
+
+export function findingsOf(facts: Facts): readonly Finding[] {
+  return (Object.keys(TABLE) as Severity[]).flatMap((Severity) =>
+    TABLE[Severity]
+      .map(([ID, Text, find]) => ({ ID, Severity, Text, Subjects: [...new Set(find(facts))] }))
+      .filter(({ Subjects }) => Subjects.length > 0),
+  );
+}

@@ -1,0 +1,136 @@
+/** Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to 1.22 and Rollcall answer. */
+import { RollcallError } from "../../errors/index.ts";
+import {
+  bool,
+  int,
+  jsonDecoder,
+  list,
+  map,
+  ROLLCALL_TAG,
+  struct,
+  text,
+} from "../../model/index.ts";
+import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+
+export interface ClusterAgent {
+  readonly name: string;
+  readonly isServer: boolean;
+  readonly isAlive: boolean;
+  readonly isRollcall: boolean;
+  /** The version of Consul that it reports, such as `1.16.4`. */
+  readonly version: string;
+  readonly tags: Readonly<Record<string, string>>;
+}
+
+export interface ClusterServer {
+  readonly name: string;
+  /** Undefined for a server that only the Raft configuration has. */
+  readonly agent: ClusterAgent | undefined;
+  readonly role: "leader" | "follower" | "nonvoter" | "joining";
+  /** Alive, in contact with the leader, and caught up, as Autopilot defines it. */
+  readonly isHealthy: boolean;
+}
+
+export interface Cluster {
+  readonly datacenter: string;
+  readonly otherDatacenters: readonly string[];
+  /** Alive and failed ones, by name. */
+  readonly agents: readonly ClusterAgent[];
+  readonly servers: readonly ClusterServer[];
+}
+
+const IGNORE = { unknown: "ignore" } as const;
+const decodeMembers = jsonDecoder(
+  list(struct("Member", { Name: text(), Status: int(), Tags: map(text()) })),
+  IGNORE,
+);
+const PEER = { ID: text(), Node: text(), Address: text(), Leader: bool(), Voter: bool() };
+const decodePeers = jsonDecoder(struct("Raft", { Servers: list(struct("Peer", PEER)) }), IGNORE);
+const decodeHealth = jsonDecoder(
+  struct("Health", { Servers: list(struct("Server", { ID: text(), Healthy: bool() })) }),
+  IGNORE,
+);
+const decodeNames = jsonDecoder(list(text()), IGNORE);
+
+/** Serf's numbers. */
+const ALIVE = 1;
+const FAILED = 4;
+/** The status of `/v1/operator/autopilot/health` while a server is unhealthy. */
+const UNHEALTHY = 429;
+
+/** @throws {RollcallError} that names the permission, if the token lacks it */
+export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
+  try {
+    return await api.fetchBytes({ method: "GET", path: "/v1/snapshot" });
+  } catch (error) {
+    const isDenied = error instanceof RollcallError && error.message.includes("Permission denied");
+    throw isDenied ? missingPermission('acl = "write"', "download a snapshot") : error;
+  }
+}
+
+/**
+ * @param aliveNodes the agents that the catalog lists as alive. The list of members omits those that the token may not read, without an error.
+ * @throws {RollcallError} that names the permission, if the token lacks it
+ */
+export async function readCluster(api: ApiClient, aliveNodes: readonly string[]): Promise<Cluster> {
+  const readOperator = async (path: string): Promise<string> => {
+    const { status, body } = await api.send({ method: "GET", path: `/v1/operator/${path}` });
+    if (status === 200 || (status === UNHEALTHY && body.startsWith("{"))) return body;
+    throw body.includes("Permission denied")
+      ? missingPermission('operator = "read"', "read the state of the servers")
+      : unexpectedStatus(status, body);
+  };
+  const health = decodeHealth(await readOperator("autopilot/health")).Servers ?? [];
+  const peers = decodePeers(await readOperator("raft/configuration")).Servers ?? [];
+  const members = decodeMembers(await api.fetch("GET", "/v1/agent/members")) ?? [];
+  const names = new Set(members.map(({ Name }) => Name));
+  const hidden = aliveNodes.find((name) => !names.has(name));
+  const hasAcls = members.every(({ Tags }) => Tags?.["acls"] !== "0");
+  if (hidden !== undefined && hasAcls) {
+    throw missingPermission('node_prefix "" { policy = "read" }', `list the agent ${hidden}`);
+  }
+  const agents = members
+    .filter(({ Status }) => Status === ALIVE || Status === FAILED)
+    .map(({ Name, Status, Tags }) => agentOf(Name, Status === ALIVE, Tags ?? {}))
+    .toSorted(byName);
+  const inRaft = peers.map(({ ID, Address, Leader, Voter }): ClusterServer => {
+    const agent = agents.find(({ isServer, tags }) => isServer && tags["id"] === ID);
+    const isHealthy = agent?.isAlive === true && health.some((one) => one.ID === ID && one.Healthy);
+    const follower = Voter ? "follower" : "nonvoter";
+    return { name: agent?.name ?? Address, agent, role: Leader ? "leader" : follower, isHealthy };
+  });
+  const joining = agents
+    .filter(
+      (agent) => agent.isServer && agent.isAlive && !inRaft.some((one) => one.agent === agent),
+    )
+    .map((agent): ClusterServer => ({
+      name: agent.name,
+      agent,
+      role: "joining",
+      isHealthy: false,
+    }));
+  const datacenter = agents[0]?.tags["dc"] ?? "";
+  const datacenters = decodeNames(await api.fetch("GET", "/v1/catalog/datacenters")) ?? [];
+  return {
+    datacenter,
+    otherDatacenters: datacenters.filter((name) => name !== datacenter),
+    agents,
+    servers: [...inRaft, ...joining].toSorted(byName),
+  };
+}
+
+function agentOf(name: string, isAlive: boolean, tags: ClusterAgent["tags"]): ClusterAgent {
+  const version = /^[\d.]*/.exec(tags["build"] ?? "")?.[0] ?? "";
+  // Servers of the first releases of Rollcall have only the tag for pre-votes.
+  const isRollcall = ROLLCALL_TAG in tags || "ft_pv" in tags;
+  return { name, isServer: tags["role"] === "consul", isAlive, isRollcall, version, tags };
+}
+
+const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>
+  a.name < b.name ? -1 : 1;
+
+const missingPermission = (rule: string, purpose: string): RollcallError =>
+  new RollcallError(
+    "request/refused",
+    `the token needs the rule ${rule} to ${purpose}. Pass a management token with -token`,
+  );

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, findMissingRequirement } from "./page-shell.ts";
 import { parseSecureGuide } from "./secure-guide.ts";
@@ -25,6 +26,14 @@ const GUIDES = ["getting-started", "watching", "locks", "backups", "service-mesh
 
 const read = (page: string): string => readFileSync(`${root}${page}`, "utf8");
 
+/** The guide shows Consul 1.16.4. With Consul 1.8.7, which all machines have, it runs as its section for that version says. */
+const MOVING = "docs/moving-from-consul.md";
+const forConsul18 = (text: string): string =>
+  text
+    .replaceAll(/Rollcall (?= +follower)/g, "Rollcall") // The column is narrower.
+    .replaceAll("Consul 1.16.4", "Consul 1.8.7")
+    .replaceAll("$ rollcall agent", `$ rollcall agent -hcl='api_compatibility = "1.8"'`);
+
 async function runBlocks(blocks: readonly Block[]): Promise<void> {
   using shell = new PageShell();
   for (const block of blocks) {
@@ -39,7 +48,7 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 
 const options = { timeout: 300_000 };
 test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) => {
-  const blocks = parsePage(read(page));
+  const blocks = parsePage(page === MOVING ? forConsul18(read(page)) : read(page));
   const notRun = blocks.filter((block) => block.kind === "not run");
   if (notRun.length > 0) {
     const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
@@ -49,6 +58,22 @@ test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) =>
   if (lacking !== undefined) return skip(`this machine has ${lacking}`);
   await runBlocks(blocks);
 });
+
+test.skipIf(CONSUL_1_16 === undefined || missing !== undefined)(
+  `${MOVING} with Consul 1.16.4`,
+  options,
+  async () => {
+    const command = `mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`;
+    const first: Block = {
+      kind: "command",
+      command,
+      output: "",
+      until: "exit code 0",
+      order: "same",
+    };
+    await runBlocks([first, ...parsePage(read(MOVING))]);
+  },
+);
 
 test.concurrent.for(GUIDES)(
   `%s with only HTTPS, client certificates and its own tokens${skipReason}`,

@@ -264,7 +264,7 @@ describe("a snapshot file", () => {
             jwt-provider idp (JWT authorization)
             service-defaults billing EnvoyExtensions (Envoy extensions)
             service-defaults outside Destination (destinations outside of the catalog)
-            service-intentions web Peer (a field of a later version of Consul)
+            service-intentions web Peer (cluster peering)
         * Consul Dataplane is not supported, and these proxies are on nodes without an
           agent.
             web-sidecar-proxy on m0

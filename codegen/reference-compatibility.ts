@@ -17,6 +17,7 @@ import {
   valuesOf,
   type FieldSchema,
 } from "../src/model/index.ts";
+import { CONSUL_DIFFERENCES } from "./consul-differences.ts";
 import {
   COMMANDS,
   CONFIG_ENTRIES,
@@ -42,6 +43,7 @@ const PEERING = /Peer(Name)?$/;
 
 export async function compatibilityReference(): Promise<string> {
   return [
+    differences(),
     section("HTTP API", "Endpoint", ENDPOINTS, endpointFault),
     section("Fields", "Field", FIELDS, fieldFault),
     section("Config entries", "Kind or field", CONFIG_ENTRIES, configEntryFault, ENTRIES_NOTE),
@@ -49,6 +51,13 @@ export async function compatibilityReference(): Promise<string> {
     section("Flags", "Flag", FLAGS, await flagFaults()),
     section("Configuration keys", "Key", keyVersions(), keyFault, KEYS_NOTE),
   ].join("\n\n");
+}
+
+function differences(): string {
+  const rows = CONSUL_DIFFERENCES.map(({ difference, reason }) => [difference, reason]);
+  const intro =
+    "Tests compare both programs: each endpoint with each parameter, and each field of the newest Go client. Only these results differ:";
+  return `## Differences from Consul 1.16.4\n\n${intro}\n\n${markdownTable(["Difference", "Reason"], rows)}`;
 }
 
 const KEYS_NOTE =

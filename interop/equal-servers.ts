@@ -188,6 +188,7 @@ const VARYING = new Set([
   "Hash",
   "ContentHash",
   "CustomizationHash",
+  "rollcall",
   "Type",
 ]);
 

@@ -1869,6 +1869,17 @@ export interface AccessLogsConfig {
   readonly TextFormat?: string;
 }
 
+export interface AccessLogsConfigInput {
+  readonly Enabled?: boolean;
+  /** Whether connections that no listener accepts are left out */
+  readonly DisableListenerLogs?: boolean;
+  /** stdout (default), stderr or file */
+  readonly Type?: string;
+  readonly Path?: string;
+  readonly JSONFormat?: string;
+  readonly TextFormat?: string;
+}
+
 export interface AclBootstrapResponse {
   readonly ID: string;
   /** Public ID. Empty for a legacy token that no leader has upgraded */
@@ -1904,6 +1915,15 @@ export interface AgentChange {
   readonly ServiceID?: string;
   /** Of the maintenance */
   readonly Reason?: string;
+}
+
+export interface AgentExposePath {
+  readonly ListenerPort?: number;
+  readonly Path?: string;
+  readonly LocalPathPort?: number;
+  readonly Protocol?: string;
+  /** Whether the path is that of an HTTP or gRPC check */
+  readonly ParsedFromCheck: boolean;
 }
 
 export interface AgentService {
@@ -1942,15 +1962,15 @@ export interface AgentServiceConnectProxyConfig {
   readonly LocalServiceAddress?: string;
   readonly LocalServicePort?: number;
   readonly Config?: Readonly<Record<string, unknown>> | null;
-  readonly Upstreams?: readonly Upstream[] | null;
+  readonly Upstreams?: readonly AgentUpstream[] | null;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: ExposeConfig;
   readonly LocalServiceSocketPath?: string;
   readonly Mode?: string;
-  readonly TransparentProxy?: Readonly<Record<string, unknown>> | null;
+  readonly TransparentProxy: TransparentProxyConfig;
   readonly MutualTLSMode?: string;
-  readonly AccessLogs?: Readonly<Record<string, unknown>> | null;
-  readonly EnvoyExtensions?: readonly unknown[] | null;
+  readonly AccessLogs: AccessLogsConfig;
+  readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
 }
 
 export interface AgentServiceInput {
@@ -1979,11 +1999,29 @@ export interface AgentServiceInput {
   readonly Locality?: LocalityInput;
   /** Role among AI workloads, and its settings */
   readonly AI?: Readonly<Record<string, unknown>>;
+  readonly Namespace?: string;
+  readonly Partition?: string;
 }
 
 export interface AgentToken {
   /** The secret; empty: none */
   readonly Token?: string;
+}
+
+export interface AgentUpstream {
+  readonly DestinationType?: string;
+  readonly DestinationNamespace?: string;
+  readonly DestinationName: string;
+  readonly Datacenter?: string;
+  readonly LocalBindAddress?: string;
+  readonly LocalBindPort?: number;
+  readonly Config?: Readonly<Record<string, unknown>> | null;
+  readonly MeshGateway: MeshGatewayConfig;
+  readonly DestinationPeer?: string;
+  readonly DestinationPort?: string;
+  readonly DestinationPartition?: string;
+  readonly LocalBindSocketPath?: string;
+  readonly LocalBindSocketMode?: string;
 }
 
 export interface AgentWeights {
@@ -2222,7 +2260,31 @@ export interface CheckServiceNode {
 export interface CheckTxnOp {
   /** get, set, cas, delete or delete-cas */
   readonly Verb?: string;
-  readonly Check?: HealthCheckInput;
+  readonly Check?: {
+    readonly Node?: string;
+    readonly CheckID?: string;
+    readonly Name?: string;
+    /** passing, warning or critical */
+    readonly Status?: string;
+    readonly Notes?: string;
+    readonly Output?: string;
+    /** Empty: a check of the node, which applies to all its services */
+    readonly ServiceID?: string;
+    readonly ServiceName?: string;
+    readonly ServiceTags?: readonly string[];
+    readonly Type?: string;
+    /** Duration; empty if an agent does not run the check */
+    readonly Interval?: string;
+    readonly Timeout?: string;
+    /** Port of a proxy that exposes the check */
+    readonly ExposedPort?: number;
+    readonly Definition?: HealthCheckDefinitionInput;
+    readonly CreateIndex?: number;
+    readonly ModifyIndex?: number;
+    readonly Namespace?: string;
+    readonly Partition?: string;
+    readonly PeerName?: string;
+  };
 }
 
 export interface CheckUpdate {
@@ -2283,19 +2345,14 @@ export interface ConnectProxyConfig {
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
-    readonly Paths?: readonly {
-      readonly ListenerPort?: number;
-      readonly Path?: string;
-      readonly LocalPathPort?: number;
-      readonly Protocol?: string;
-    }[] | null;
+    readonly Paths?: readonly ExposePath[] | null;
   };
   readonly LocalServiceSocketPath?: string;
-  readonly Mode?: string;
-  readonly TransparentProxy?: Readonly<Record<string, unknown>> | null;
+  readonly Mode: string;
+  readonly TransparentProxy: TransparentProxyConfig;
   readonly MutualTLSMode?: string;
-  readonly AccessLogs?: Readonly<Record<string, unknown>> | null;
-  readonly EnvoyExtensions?: readonly unknown[] | null;
+  readonly AccessLogs: AccessLogsConfig;
+  readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
 }
 
 export interface ConnectProxyConfigInput {
@@ -2309,10 +2366,10 @@ export interface ConnectProxyConfigInput {
   readonly Expose?: ExposeConfigInput;
   readonly LocalServiceSocketPath?: string;
   readonly Mode?: string;
-  readonly TransparentProxy?: Readonly<Record<string, unknown>>;
+  readonly TransparentProxy?: TransparentProxyConfigInput;
   readonly MutualTLSMode?: string;
-  readonly AccessLogs?: Readonly<Record<string, unknown>>;
-  readonly EnvoyExtensions?: readonly unknown[];
+  readonly AccessLogs?: AccessLogsConfigInput;
+  readonly EnvoyExtensions?: readonly EnvoyExtensionInput[];
 }
 
 export interface CookieConfig {
@@ -2459,6 +2516,14 @@ export interface EnvoyExtension {
   readonly EnvoyVersion: string;
 }
 
+export interface EnvoyExtensionInput {
+  readonly Name?: string;
+  readonly Required?: boolean;
+  readonly Arguments?: Readonly<Record<string, unknown>>;
+  readonly ConsulVersion?: string;
+  readonly EnvoyVersion?: string;
+}
+
 export interface ExcludedInstance {
   readonly Node: string;
   readonly ServiceID: string;
@@ -2489,7 +2554,7 @@ export interface ExportedServicesConfigEntry {
 
 export interface ExposeConfig {
   readonly Checks?: boolean;
-  readonly Paths?: readonly ExposePath[] | null;
+  readonly Paths?: readonly AgentExposePath[] | null;
 }
 
 export interface ExposeConfigInput {
@@ -2503,7 +2568,7 @@ export interface ExposePath {
   readonly LocalPathPort?: number;
   readonly Protocol?: string;
   /** Whether the path is that of an HTTP or gRPC check */
-  readonly ParsedFromCheck: boolean;
+  readonly ParsedFromCheck?: boolean;
 }
 
 export interface ExposePathInput {
@@ -2511,6 +2576,8 @@ export interface ExposePathInput {
   readonly Path?: string;
   readonly LocalPathPort?: number;
   readonly Protocol?: string;
+  /** Whether the path is that of an HTTP or gRPC check */
+  readonly ParsedFromCheck?: boolean;
 }
 
 export interface FailingCheck {
@@ -2551,9 +2618,6 @@ export interface FullCheck {
   readonly ServiceName: string;
   readonly ServiceTags: readonly string[] | null;
   readonly Type: string;
-  /** Duration; empty if an agent does not run the check */
-  readonly Interval: string;
-  readonly Timeout: string;
   /** Port of a proxy that exposes the check */
   readonly ExposedPort: number;
   readonly Definition: FullCheckDefinition;
@@ -2571,10 +2635,16 @@ export interface FullCheckDefinition {
   readonly Body: string;
   readonly TLSSkipVerify: boolean;
   readonly TCP: string;
+  readonly TLSServerName: string;
+  readonly TCPUseTLS: boolean;
+  readonly UDP: string;
+  readonly GRPC: string;
+  readonly GRPCUseTLS: boolean;
+  readonly OSService: string;
 }
 
 export interface GatewayConfig {
-  readonly Addresses?: readonly string[] | null;
+  readonly AssociatedServiceCount?: number;
 }
 
 export interface GatewayService {
@@ -3159,6 +3229,8 @@ export interface KVTxnOp {
   /** ModifyIndex that cas, delete-cas and check-index compare with */
   readonly Index?: number;
   readonly Session?: string;
+  readonly Namespace?: string;
+  readonly Partition?: string;
 }
 
 export interface KeyVersion {
@@ -3232,8 +3304,8 @@ export interface LocalJWKS {
 }
 
 export interface Locality {
-  readonly Region: string;
-  readonly Zone: string;
+  readonly Region?: string;
+  readonly Zone?: string;
 }
 
 export interface LocalityInput {
@@ -3353,6 +3425,8 @@ export interface NodeInput {
   readonly Locality?: LocalityInput;
   readonly CreateIndex?: number;
   readonly ModifyIndex?: number;
+  readonly Partition?: string;
+  readonly PeerName?: string;
 }
 
 export interface NodeService {
@@ -3363,7 +3437,7 @@ export interface NodeService {
   readonly Address: string;
   readonly TaggedAddresses?: Readonly<Record<string, ServiceAddress>> | null;
   readonly Meta: Readonly<Record<string, string>> | null;
-  readonly Port: number;
+  readonly Port?: number;
   readonly Ports?: readonly ServicePort[] | null;
   /** Unix socket, instead of an address and port */
   readonly SocketPath?: string;
@@ -3375,7 +3449,7 @@ export interface NodeService {
   readonly Proxy: ConnectProxyConfig;
   readonly Connect: ServiceConnect;
   /** Peer that the service comes from */
-  readonly PeerName?: string;
+  readonly PeerName: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3485,18 +3559,28 @@ export interface PreparedQueryExecuteResponse {
   readonly Datacenter: string;
   /** Number of other datacenters that were queried */
   readonly Failovers: number;
+  /** Always empty */
+  readonly PeerName: string;
   readonly Index: number;
+  /** Nanoseconds */
   readonly LastContact: number;
   readonly KnownLeader: boolean;
   readonly ConsistencyLevel: string;
+  readonly NotModified: boolean;
+  readonly Backend: number;
+  readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface PreparedQueryExplainResponse {
   readonly Query: PreparedQuery;
   readonly Index: number;
+  /** Nanoseconds */
   readonly LastContact: number;
   readonly KnownLeader: boolean;
   readonly ConsistencyLevel: string;
+  readonly NotModified: boolean;
+  readonly Backend: number;
+  readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface PreparedQueryInput {
@@ -3524,12 +3608,7 @@ export interface ProxyConfigEntry {
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
-    readonly Paths?: readonly {
-      readonly ListenerPort?: number;
-      readonly Path?: string;
-      readonly LocalPathPort?: number;
-      readonly Protocol?: string;
-    }[] | null;
+    readonly Paths?: readonly ExposePath[] | null;
   };
   readonly AccessLogs?: AccessLogsConfig;
   readonly EnvoyExtensions?: readonly EnvoyExtension[] | null;
@@ -3558,7 +3637,7 @@ export interface QueryDatacenterOptions {
   /** Datacenters to try after the nearest ones */
   readonly Datacenters: readonly string[] | null;
   /** Datacenters to try, instead of the other two fields */
-  readonly Targets?: readonly QueryFailoverTarget[] | null;
+  readonly Targets: readonly QueryFailoverTarget[] | null;
 }
 
 export interface QueryDatacenterOptionsInput {
@@ -3573,8 +3652,8 @@ export interface QueryDatacenterOptionsInput {
 export interface QueryFailoverTarget {
   readonly Peer: string;
   readonly Datacenter: string;
-  readonly Partition: string;
-  readonly Namespace: string;
+  readonly Partition?: string;
+  readonly Namespace?: string;
 }
 
 export interface QueryFailoverTargetInput {
@@ -3762,12 +3841,7 @@ export interface ServiceConfigEntry {
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
     readonly Checks?: boolean;
-    readonly Paths?: readonly {
-      readonly ListenerPort?: number;
-      readonly Path?: string;
-      readonly LocalPathPort?: number;
-      readonly Protocol?: string;
-    }[] | null;
+    readonly Paths?: readonly ExposePath[] | null;
   };
   /** Name of a service outside the mesh, for TLS */
   readonly ExternalSNI?: string;
@@ -3864,7 +3938,7 @@ export interface ServiceNode {
   readonly ServiceEnableTagOverride: boolean;
   readonly ServiceProxy: ConnectProxyConfig;
   readonly ServiceConnect: ServiceConnect;
-  readonly ServiceLocality?: Locality | null;
+  readonly ServiceLocality: Locality | null;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -3893,6 +3967,10 @@ export interface ServiceQuery {
   readonly NodeMeta: Readonly<Record<string, string>> | null;
   readonly ServiceMeta: Readonly<Record<string, string>> | null;
   readonly Connect: boolean;
+  /** Must be empty */
+  readonly Peer: string;
+  /** Must be empty */
+  readonly SamenessGroup: string;
 }
 
 export interface ServiceQueryInput {
@@ -3907,6 +3985,10 @@ export interface ServiceQueryInput {
   readonly NodeMeta?: Readonly<Record<string, string>>;
   readonly ServiceMeta?: Readonly<Record<string, string>>;
   readonly Connect?: boolean;
+  /** Must be empty */
+  readonly Peer?: string;
+  /** Must be empty */
+  readonly SamenessGroup?: string;
 }
 
 export interface ServiceResolverConfigEntry {
@@ -4082,10 +4164,12 @@ export interface ServiceSummary {
   readonly Kind?: string;
   readonly Name: string;
   readonly Tags: readonly string[] | null;
-  /** The node of each instance */
+  /** The nodes of its instances */
   readonly Nodes: readonly string[] | null;
   readonly InstanceCount: number;
+  /** Only like Consul 1.8 */
   readonly ProxyFor?: readonly string[] | null;
+  /** Includes the checks of its nodes and proxies */
   readonly ChecksPassing: number;
   readonly ChecksWarning: number;
   readonly ChecksCritical: number;
@@ -4281,6 +4365,13 @@ export interface TransparentProxyConfig {
   readonly DialedDirectly?: boolean;
 }
 
+export interface TransparentProxyConfigInput {
+  /** Default: 15001 */
+  readonly OutboundListenerPort?: number;
+  /** Whether clients can connect to single instances */
+  readonly DialedDirectly?: boolean;
+}
+
 export interface TransparentProxyMeshConfig {
   /** Whether transparent proxies close connections to addresses outside of the mesh */
   readonly MeshDestinationsOnly: boolean;
@@ -4296,9 +4387,13 @@ export interface TxnReadResponse {
   readonly Results: readonly TxnResult[] | null;
   readonly Errors: readonly TxnError[] | null;
   readonly Index: number;
+  /** Nanoseconds */
   readonly LastContact: number;
   readonly KnownLeader: boolean;
   readonly ConsistencyLevel: string;
+  readonly NotModified: boolean;
+  readonly Backend: number;
+  readonly ResultsFilteredByACLs: boolean;
 }
 
 export interface TxnResponse {
@@ -4318,10 +4413,10 @@ export interface URLRewrite {
 }
 
 export interface Upstream {
-  readonly DestinationType?: string;
+  readonly DestinationType: string;
   readonly DestinationNamespace?: string;
   readonly DestinationName: string;
-  readonly Datacenter?: string;
+  readonly Datacenter: string;
   readonly LocalBindAddress?: string;
   readonly LocalBindPort?: number;
   readonly Config?: Readonly<Record<string, unknown>> | null;
@@ -4331,6 +4426,8 @@ export interface Upstream {
   readonly DestinationPartition?: string;
   readonly LocalBindSocketPath?: string;
   readonly LocalBindSocketMode?: string;
+  /** Whether only a config entry names it */
+  readonly CentrallyConfigured?: boolean;
 }
 
 export interface UpstreamConfig {
@@ -4367,6 +4464,8 @@ export interface UpstreamInput {
   readonly DestinationPartition?: string;
   readonly LocalBindSocketPath?: string;
   readonly LocalBindSocketMode?: string;
+  /** Whether only a config entry names it */
+  readonly CentrallyConfigured?: boolean;
 }
 
 export interface UpstreamLimits {

@@ -1,12 +1,6 @@
 /** Checks and services in a configuration file and in a registration request result in the same definitions. */
 import { expect, test } from "vitest";
-import {
-  CheckDefinition,
-  jsonDecoder,
-  SECOND,
-  ServiceDefinition,
-  transparentSettings,
-} from "../model/index.ts";
+import { CheckDefinition, jsonDecoder, SECOND, ServiceDefinition } from "../model/index.ts";
 import { loadConfig } from "./load-config.ts";
 import { platformWithFiles } from "./testkit.ts";
 
@@ -186,7 +180,7 @@ test("reads transparent_proxy, and refuses unknown keys in it", async () => {
       service: { ...PROXY, proxy: { destination_service_name: "web", transparent_proxy } },
     });
   const { services } = await load({ outbound_listener_port: 2, dialed_directly: true });
-  expect(transparentSettings(services[0]?.Proxy ?? { TransparentProxy: null })).toEqual({
+  expect(services[0]?.Proxy?.TransparentProxy).toEqual({
     OutboundListenerPort: 2,
     DialedDirectly: true,
   });

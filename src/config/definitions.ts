@@ -103,7 +103,21 @@ const proxy = struct({
     { outboundlistenerport: "outbound_listener_port", dialeddirectly: "dialed_directly" },
   ),
   mutual_tls_mode: "string",
-  access_logs: anyMap,
+  access_logs: struct(
+    {
+      enabled: "bool",
+      disable_listener_logs: "bool",
+      type: "string",
+      path: "string",
+      json_format: "string",
+      text_format: "string",
+    },
+    {
+      disablelistenerlogs: "disable_listener_logs",
+      jsonformat: "json_format",
+      textformat: "text_format",
+    },
+  ),
   envoy_extensions: listOf(anyMap),
   config: anyMap,
   upstreams: listOf(upstream),
@@ -328,6 +342,8 @@ function validate(definition: ServiceDefinition, { errors }: Diagnostics): void 
 
 function proxyConfig(block: PlainMap): ConnectProxyConfig {
   const expose = map(block["expose"]);
+  const transparent = map(block["transparent_proxy"]);
+  const logs = map(block["access_logs"]);
   const anyMap = (value: Plain | undefined): Readonly<Record<string, unknown>> | null =>
     isMap(value) ? value : null;
   const meshGateway = (value: Plain | undefined) => ({ Mode: textOf(map(value)["mode"]) });
@@ -356,6 +372,7 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
               DestinationPartition: textOf(upstream["destination_partition"]),
               LocalBindSocketPath: textOf(upstream["local_bind_socket_path"]),
               LocalBindSocketMode: textOf(upstream["local_bind_socket_mode"]),
+              CentrallyConfigured: false,
             })),
     MeshGateway: meshGateway(block["mesh_gateway"]),
     Expose: {
@@ -370,15 +387,36 @@ function proxyConfig(block: PlainMap): ConnectProxyConfig {
                 Path: textOf(path["path"]),
                 LocalPathPort: intOf(path["local_path_port"]),
                 Protocol: textOf(path["protocol"]),
+                ParsedFromCheck: false,
               })),
     },
     LocalServiceSocketPath: textOf(block["local_service_socket_path"]),
     Mode: textOf(block["mode"]),
-    TransparentProxy: anyMap(block["transparent_proxy"]),
+    TransparentProxy: {
+      OutboundListenerPort: intOf(transparent["outbound_listener_port"]),
+      DialedDirectly: flag(transparent["dialed_directly"]),
+    },
     MutualTLSMode: textOf(block["mutual_tls_mode"]),
-    AccessLogs: anyMap(block["access_logs"]),
+    AccessLogs: {
+      Enabled: flag(logs["enabled"]),
+      DisableListenerLogs: flag(logs["disable_listener_logs"]),
+      Type: textOf(logs["type"]),
+      Path: textOf(logs["path"]),
+      JSONFormat: textOf(logs["json_format"]),
+      TextFormat: textOf(logs["text_format"]),
+    },
     EnvoyExtensions:
-      block["envoy_extensions"] === undefined ? null : list(block["envoy_extensions"]),
+      block["envoy_extensions"] === undefined
+        ? null
+        : list(block["envoy_extensions"])
+            .map(map)
+            .map((extension) => ({
+              Name: textOf(extension["name"]),
+              Required: flag(extension["required"]),
+              Arguments: anyMap(extension["arguments"]),
+              ConsulVersion: textOf(extension["consul_version"]),
+              EnvoyVersion: textOf(extension["envoy_version"]),
+            })),
   };
 }
 

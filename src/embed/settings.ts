@@ -439,7 +439,14 @@ export interface Settings {
         readonly dialed_directly?: boolean;
       };
       readonly mutual_tls_mode?: string;
-      readonly access_logs?: Readonly<Record<string, unknown>>;
+      readonly access_logs?: {
+        readonly enabled?: boolean;
+        readonly disable_listener_logs?: boolean;
+        readonly type?: string;
+        readonly path?: string;
+        readonly json_format?: string;
+        readonly text_format?: string;
+      };
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
       readonly config?: Readonly<Record<string, unknown>>;
       readonly upstreams?: readonly {
@@ -591,7 +598,14 @@ export interface Settings {
             readonly dialed_directly?: boolean;
           };
           readonly mutual_tls_mode?: string;
-          readonly access_logs?: Readonly<Record<string, unknown>>;
+          readonly access_logs?: {
+            readonly enabled?: boolean;
+            readonly disable_listener_logs?: boolean;
+            readonly type?: string;
+            readonly path?: string;
+            readonly json_format?: string;
+            readonly text_format?: string;
+          };
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
           readonly config?: Readonly<Record<string, unknown>>;
           readonly upstreams?: readonly {
@@ -749,7 +763,14 @@ export interface Settings {
         readonly dialed_directly?: boolean;
       };
       readonly mutual_tls_mode?: string;
-      readonly access_logs?: Readonly<Record<string, unknown>>;
+      readonly access_logs?: {
+        readonly enabled?: boolean;
+        readonly disable_listener_logs?: boolean;
+        readonly type?: string;
+        readonly path?: string;
+        readonly json_format?: string;
+        readonly text_format?: string;
+      };
       readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
       readonly config?: Readonly<Record<string, unknown>>;
       readonly upstreams?: readonly {
@@ -901,7 +922,14 @@ export interface Settings {
             readonly dialed_directly?: boolean;
           };
           readonly mutual_tls_mode?: string;
-          readonly access_logs?: Readonly<Record<string, unknown>>;
+          readonly access_logs?: {
+            readonly enabled?: boolean;
+            readonly disable_listener_logs?: boolean;
+            readonly type?: string;
+            readonly path?: string;
+            readonly json_format?: string;
+            readonly text_format?: string;
+          };
           readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
           readonly config?: Readonly<Record<string, unknown>>;
           readonly upstreams?: readonly {

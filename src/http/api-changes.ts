@@ -18,6 +18,8 @@ interface ApiChange {
   readonly fields?: Readonly<Record<string, readonly string[]>>;
   /** Fields that Consul 1.8 omits while they are zero, or does not have. */
   readonly zeroFields?: Readonly<Record<string, readonly string[]>>;
+  /** Fields that Consul 1.8 also sends while they are zero. */
+  readonly keptFields?: Readonly<Record<string, readonly string[]>>;
   readonly headers?: readonly string[];
   readonly errors?: readonly ErrorChange[];
 }
@@ -27,6 +29,8 @@ interface ErrorChange {
   readonly text: RegExp;
   /** Replaces that part; default: the text stays the same. */
   readonly newText?: string;
+  /** Its status in Consul 1.8; default: any. */
+  readonly oldStatus?: number;
   /** Default: the status stays the same. */
   readonly status?: number;
 }
@@ -55,16 +59,36 @@ export const API_CHANGES = {
   },
   "interval of a check": {
     since: "1.10",
-    meaning: "Checks have the fields `Interval`, `Timeout` and `ExposedPort`.",
+    meaning:
+      "Checks have the fields `Interval`, `Timeout` and `ExposedPort`, and their definitions those of the newer types.",
     fields: {
       HealthCheck: ["Interval", "Timeout", "ExposedPort"],
-      FullCheck: ["Interval", "Timeout", "ExposedPort"],
+      FullCheck: ["ExposedPort"],
+      FullCheckDefinition: ["TLSServerName", "TCPUseTLS", "UDP", "GRPC", "GRPCUseTLS", "OSService"],
     },
   },
   "socket of a service": {
     since: "1.10",
     meaning: "Service instances of the catalog have the field `ServiceSocketPath`.",
     fields: { ServiceNode: ["ServiceSocketPath"] },
+  },
+  "empty fields of services": {
+    since: "1.10",
+    meaning:
+      "Services in the catalog have `PeerName`, `ServiceLocality` and `Proxy.Mode` also when these are empty, and omit a `Port` of 0.",
+    zeroFields: {
+      NodeService: ["PeerName"],
+      ServiceNode: ["ServiceLocality"],
+      ConnectProxyConfig: ["Mode"],
+    },
+    fields: { ExposePath: ["ParsedFromCheck"] },
+    keptFields: { NodeService: ["Port"] },
+  },
+  "failover to peers": {
+    since: "1.14",
+    meaning: "Prepared queries have the fields `Peer`, `SamenessGroup` and `Failover.Targets`.",
+    zeroFields: { ServiceQuery: ["Peer", "SamenessGroup"], QueryDatacenterOptions: ["Targets"] },
+    fields: { PreparedQueryExecuteResponse: ["PeerName"] },
   },
   "datacenter of a service": {
     since: "1.10",
@@ -88,7 +112,7 @@ export const API_CHANGES = {
   "mesh of a service": {
     since: "1.10",
     meaning:
-      "The summaries in `/v1/internal/ui/services` have the fields `Datacenter`, `TransparentProxy`, `ConnectNative`, `ConnectedWithProxy` and `ConnectedWithGateway`.",
+      "The summaries in `/v1/internal/ui/services` have the fields `Datacenter`, `TransparentProxy`, `ConnectNative`, `ConnectedWithProxy` and `ConnectedWithGateway` instead of `ProxyFor`. They include the checks of proxies.",
     fields: {
       ServiceSummary: [
         "Datacenter",
@@ -135,7 +159,7 @@ export const API_CHANGES = {
     },
   },
   "missing path": {
-    since: "1.10",
+    since: "1.11",
     meaning: "A path without an endpoint returns an error text. Before, the response was empty.",
   },
   "unknown service": {
@@ -144,7 +168,7 @@ export const API_CHANGES = {
       "Changes of a service that is not registered with the agent return status 404. Before, they succeeded, or returned 500 with access control.",
   },
   "unknown check": {
-    since: "1.12",
+    since: "1.11",
     meaning: "Changes of a check that is not registered with the agent return status 404.",
   },
   "unknown service of a check": {
@@ -155,7 +179,7 @@ export const API_CHANGES = {
   "unknown ACL record": {
     since: "1.15",
     meaning:
-      "Reads of unknown tokens, policies, roles, auth methods and binding rules return status 404 with a text.",
+      "Reads and deletions of unknown ACL records return status 404 with a text, and reads of unknown tokens 403. A logout without a token returns 401.",
   },
   "error prefix": {
     since: "1.12",
@@ -167,8 +191,70 @@ export const API_CHANGES = {
     meaning:
       "Servers have a certificate authority for services, without `connect.enabled`. Its roots are at `/v1/agent/connect/ca/roots`.",
   },
-  "transaction size": {
+  "error texts": {
     since: "1.12",
+    meaning:
+      "Some error texts have a prefix, such as `raft apply failed: ` and `Validation failed: `, or more details.",
+    errors: [
+      {
+        text: /^(?=missing session$|invalid session ")/,
+        oldStatus: 500,
+        newText: "raft apply failed: ",
+      },
+      {
+        text: /^(?=Missing check '|Check '.*' is in critical state$)/s,
+        newText: "apply failed: ",
+      },
+      { text: /^(?=\d+ errors? occurred:)/, oldStatus: 400, newText: "Validation failed: " },
+      {
+        text: /^Must provide service name with ID$/,
+        newText: "Must provide service name (Service.Service) when service ID is provided",
+      },
+      {
+        text: /Port must be set for a Connect proxy/,
+        newText: "Port or SocketPath must be set for a connect-proxy",
+      },
+      { text: /(?<=Failed to join )\S+: dial tcp (\S+):/, newText: "$1: dial tcp $1:" },
+      { text: /^Missing token ID$/, newText: "Missing token AccessorID" },
+      { text: /(?<=^URI must be either service) or agent$/, newText: ", agent, server, or kind" },
+      { text: /(?<=docs\/agent\/)options\.html/, newText: "config/config-files" },
+    ],
+  },
+  "session IDs": {
+    since: "1.11",
+    meaning:
+      "A session whose ID is not a UUID is unknown. Before, the request failed with status 500.",
+  },
+  "denied keyring": {
+    since: "1.12",
+    meaning: "`/v1/operator/keyring` denies access with status 403. Before: 500.",
+  },
+  "denied proxies": {
+    since: "1.16",
+    meaning:
+      "`/v1/health/connect` and `/v1/health/ingress` return status 403 without `service:read`. Before: an empty list.",
+  },
+  "services of a gateway": {
+    since: "1.11",
+    meaning:
+      "`/v1/catalog/gateway-services` returns `[]` for a gateway without services. Before: `null`.",
+  },
+  "defaults of autopilot": {
+    since: "1.10",
+    meaning: "Fields that a new configuration of autopilot omits get their defaults. Before: zero.",
+  },
+  "metadata in bodies": {
+    since: "1.11",
+    meaning:
+      "Results of prepared queries and of transactions without writes have `Index`, `NotModified`, `Backend` and `ResultsFilteredByACLs`.",
+    fields: Object.fromEntries(
+      ["PreparedQueryExecuteResponse", "PreparedQueryExplainResponse", "TxnReadResponse"].map(
+        (struct) => [struct, ["NotModified", "Backend", "ResultsFilteredByACLs"]],
+      ),
+    ),
+  },
+  "transaction size": {
+    since: "1.14",
     meaning: "A transaction can have 128 operations. Before: 64.",
   },
 } as const satisfies Readonly<Record<string, ApiChange>>;
@@ -185,8 +271,13 @@ export function newError(
   text: string,
 ): { readonly status: number; readonly text: string } {
   let error = { status, text };
-  for (const { text: old, newText, status: newStatus = error.status } of ERRORS) {
-    if (!old.test(error.text)) continue;
+  for (const {
+    text: old,
+    newText,
+    oldStatus = error.status,
+    status: newStatus = error.status,
+  } of ERRORS) {
+    if (oldStatus !== error.status || !old.test(error.text)) continue;
     error = {
       status: newStatus,
       text: newText === undefined ? error.text : error.text.replace(old, newText),
@@ -201,7 +292,7 @@ const HEADERS: ReadonlySet<string> = new Set(CHANGES.flatMap(({ headers = [] }) 
 export const withoutNewHeaders = (headers: readonly string[]): string[] =>
   headers.filter((_, at) => !HEADERS.has(headers[at - (at % 2)] as string));
 
-const fieldsOf = (key: "fields" | "zeroFields"): ReadonlySet<string> =>
+const fieldsOf = (key: "fields" | "zeroFields" | "keptFields"): ReadonlySet<string> =>
   new Set(
     CHANGES.flatMap(({ [key]: fields = {} }) =>
       Object.entries(fields).flatMap(([struct, names]) => names.map((name) => `${struct}.${name}`)),
@@ -209,6 +300,7 @@ const fieldsOf = (key: "fields" | "zeroFields"): ReadonlySet<string> =>
   );
 const FIELDS = fieldsOf("fields");
 const ZERO_FIELDS = fieldsOf("zeroFields");
+const KEPT_FIELDS = fieldsOf("keptFields");
 
 /** Returns the schema of a response without the fields that Consul 1.8 does not send. */
 export function withoutNewFields<T extends TSchema>(schema: T): T {
@@ -234,8 +326,10 @@ const olderFields = (
       .filter(([name]) => !FIELDS.has(`${struct}.${name}`))
       .map(([name, field]) => [
         name,
-        ZERO_FIELDS.has(`${struct}.${name}`)
-          ? { ...older(field), "x-omitzero": true }
-          : older(field),
+        {
+          ...older(field),
+          ...(ZERO_FIELDS.has(`${struct}.${name}`) && { "x-omitzero": true }),
+          ...(KEPT_FIELDS.has(`${struct}.${name}`) && { "x-omitempty": false }),
+        },
       ]),
   );

@@ -1,5 +1,6 @@
 /** Reads from the servers, and the response headers that describe their results. */
 import { RollcallError } from "../errors/index.ts";
+import { bool, int, MILLISECOND, text } from "../model/index.ts";
 import type {
   Answer,
   Delegate,
@@ -16,7 +17,7 @@ type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<infer _> ? M : never;
 }[MethodName];
 
-export const CONSISTENCY_LEVELS = {
+const CONSISTENCY_LEVELS = {
   default: "leader",
   stale: "stale",
   consistent: "consistent",
@@ -50,6 +51,27 @@ export function discoveryHeaders(meta: QueryMeta, options: QueryOptions): string
   ];
 }
 
+/** The fields in which some bodies repeat the headers. */
+export const META_FIELDS = {
+  Index: int(),
+  LastContact: int({ description: "Nanoseconds" }),
+  KnownLeader: bool(),
+  ConsistencyLevel: text(),
+  NotModified: bool(),
+  Backend: int(),
+  ResultsFilteredByACLs: bool(),
+};
+
+export const metaFields = (request: HttpRequest, meta: QueryMeta, options?: QueryOptions) => ({
+  Index: request.follows("metadata in bodies") ? Math.max(1, meta.Index) : 0,
+  LastContact: Math.round(meta.LastContactMs * MILLISECOND),
+  KnownLeader: meta.KnownLeader,
+  ConsistencyLevel: options === undefined ? "" : CONSISTENCY_LEVELS[options.Consistency],
+  NotModified: false,
+  Backend: 0,
+  ResultsFilteredByACLs: meta.IsFilteredByAcls === true,
+});
+
 const NO_HEADERS: readonly string[] = [];
 
 /** Returns the headers of a list that the agent has filtered itself. Requests without a token do not learn that there is more. */
@@ -58,10 +80,11 @@ export const filteredHeaders = (request: HttpRequest, isPartial: boolean): reado
 
 export const FAILED_READ_HEADERS = indexHeaders({ Index: 1, KnownLeader: false, LastContactMs: 0 });
 
-/** Sets the headers of a failed read, and returns its error. The response for an unknown prepared query has none. */
-function failRead(request: HttpRequest, error: unknown): unknown {
+/** Sets the headers of a failed read, and returns its error. In Consul 1.8, the response for an unknown prepared query has none. */
+export function failRead(request: HttpRequest, error: unknown): unknown {
   const isUnknown = error instanceof RollcallError && error.code === "request/not-found";
-  if (!isUnknown) request.errorHeaders = FAILED_READ_HEADERS;
+  if (!isUnknown || request.follows("metadata in bodies"))
+    request.errorHeaders = FAILED_READ_HEADERS;
   return error;
 }
 

@@ -1,5 +1,6 @@
 /** Nodes, services and checks, in the format of Consul's HTTP API ("Catalog", "Health") and of its Raft log. */
 import { foldCase } from "./fold-case.ts";
+import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import {
   alias,
   any,
@@ -10,6 +11,7 @@ import {
   list,
   map,
   omitEmpty,
+  omitZero,
   orWhenNil,
   pointer,
   stored,
@@ -22,7 +24,7 @@ import { zeroValue } from "./zero-value.ts";
 const raftIndex = { CreateIndex: int(), ModifyIndex: int() };
 
 /** Where a node or a service runs. In Consul since version 1.17. Stored and returned without change. */
-export const Locality = struct("Locality", { Region: text(), Zone: text() });
+export const Locality = struct("Locality", { Region: omitEmpty(text()), Zone: omitEmpty(text()) });
 
 /** Role of a service among AI workloads, with its settings. In Consul since version 2.0. Stored and returned without change. */
 export const ServiceAi = map(any(), { description: "Role among AI workloads, and its settings" });
@@ -64,13 +66,13 @@ const newText = (snakeCase: string) => alias(extension(omitEmpty(text())), snake
 /** How traffic to other datacenters passes mesh gateways: "none", "local" or "remote". */
 export const MeshGatewayConfig = struct("MeshGatewayConfig", { Mode: omitEmpty(text()) });
 
-const Upstream = struct(
+export const Upstream = struct(
   "Upstream",
   {
-    DestinationType: alias(omitEmpty(text()), "destination_type"),
+    DestinationType: alias(text(), "destination_type"),
     DestinationNamespace: alias(omitEmpty(text()), "destination_namespace"),
     DestinationName: alias(text(), "destination_name"),
-    Datacenter: omitEmpty(text()),
+    Datacenter: text(),
     LocalBindAddress: alias(omitEmpty(text()), "local_bind_address"),
     LocalBindPort: alias(omitEmpty(int()), "local_bind_port"),
     Config: omitEmpty(map(any())),
@@ -80,20 +82,24 @@ const Upstream = struct(
     DestinationPartition: newText("destination_partition"),
     LocalBindSocketPath: newText("local_bind_socket_path"),
     LocalBindSocketMode: newText("local_bind_socket_mode"),
+    CentrallyConfigured: extension(
+      omitEmpty(bool({ description: "Whether only a config entry names it" })),
+    ),
   },
-  { IngressHosts: list(text()), CentrallyConfigured: extension(bool()) },
+  { IngressHosts: list(text()) },
 );
+export type Upstream = Static<typeof Upstream>;
 
-export const ExposePath = struct(
-  "ExposePath",
-  {
-    ListenerPort: alias(omitEmpty(int()), "listener_port"),
-    Path: omitEmpty(text()),
-    LocalPathPort: alias(omitEmpty(int()), "local_path_port"),
-    Protocol: omitEmpty(text()),
-  },
-  { ParsedFromCheck: bool() },
-);
+export const ExposePath = struct("ExposePath", {
+  ListenerPort: alias(omitEmpty(int()), "listener_port"),
+  Path: omitEmpty(text()),
+  LocalPathPort: alias(omitEmpty(int()), "local_path_port"),
+  Protocol: omitEmpty(text()),
+  ParsedFromCheck: alias(
+    omitEmpty(bool({ description: "Whether the path is that of an HTTP or gRPC check" })),
+    "parsed_from_check",
+  ),
+});
 
 /** Paths of a service that a proxy serves without TLS, for checks and metrics. */
 export const ExposeConfig = struct("ExposeConfig", {
@@ -111,11 +117,11 @@ export const ConnectProxyConfig = struct("ConnectProxyConfig", {
   MeshGateway: alias(MeshGatewayConfig, "mesh_gateway"),
   Expose: ExposeConfig,
   LocalServiceSocketPath: newText("local_service_socket_path"),
-  Mode: newText("mode"),
-  TransparentProxy: alias(extension(omitEmpty(map(any()))), "transparent_proxy"),
+  Mode: extension(text()),
+  TransparentProxy: alias(extension(omitZero(TransparentProxyConfig)), "transparent_proxy"),
   MutualTLSMode: newText("mutual_tls_mode"),
-  AccessLogs: alias(extension(omitEmpty(map(any()))), "access_logs"),
-  EnvoyExtensions: alias(extension(omitEmpty(list(any()))), "envoy_extensions"),
+  AccessLogs: alias(extension(omitZero(AccessLogsConfig)), "access_logs"),
+  EnvoyExtensions: alias(extension(omitEmpty(list(EnvoyExtension))), "envoy_extensions"),
 });
 export type ConnectProxyConfig = Static<typeof ConnectProxyConfig>;
 export const ZERO_PROXY = zeroValue(ConnectProxyConfig);
@@ -145,7 +151,7 @@ export const NodeService = stored(
       Address: text(),
       TaggedAddresses: omitEmpty(map(ServiceAddress)),
       Meta: map(text()),
-      Port: int(),
+      Port: omitEmpty(int()),
       Ports: extension(omitEmpty(list(ServicePort))),
       SocketPath: extension(
         omitEmpty(text({ description: "Unix socket, instead of an address and port" })),
@@ -156,7 +162,7 @@ export const NodeService = stored(
       AI: extension(omitEmpty(ServiceAi)),
       Proxy: ConnectProxyConfig,
       Connect: ServiceConnect,
-      PeerName: extension(omitEmpty(text({ description: "Peer that the service comes from" }))),
+      PeerName: extension(text({ description: "Peer that the service comes from" })),
       ...raftIndex,
     },
     { LocallyRegisteredAsSidecar: bool() },
@@ -190,7 +196,7 @@ export const ServiceNode = struct("ServiceNode", {
   ServiceEnableTagOverride: bool(),
   ServiceProxy: ConnectProxyConfig,
   ServiceConnect,
-  ServiceLocality: extension(omitEmpty(pointer(Locality))),
+  ServiceLocality: extension(pointer(Locality)),
   ...raftIndex,
 });
 export type ServiceNode = Static<typeof ServiceNode>;
@@ -231,6 +237,8 @@ export const ZERO_CHECK_DEFINITION = zeroValue(HealthCheckDefinition);
 
 /** Returns the `Type` of a catalog check; empty if its definition has none. If it has several, the order is that of Consul 1.8. */
 export function catalogCheckType(of: HealthCheckDefinition): string {
+  const isAlias = of.AliasNode !== "" || of.AliasService !== "";
+  if (of.Interval <= 0) return of.TTL > 0 ? "ttl" : isAlias ? "alias" : "";
   if (of.GRPC !== "") return "grpc";
   if (of.HTTP !== "") return "http";
   if (of.TTL > 0) return "ttl";
@@ -238,7 +246,7 @@ export function catalogCheckType(of: HealthCheckDefinition): string {
   if (of.UDP !== "") return "udp";
   if (of.H2PING !== "") return "h2ping";
   if (of.OSService !== "") return "os_service";
-  if (of.AliasNode !== "" || of.AliasService !== "") return "alias";
+  if (isAlias) return "alias";
   if ((of.ScriptArgs?.length ?? 0) === 0) return "";
   return of.DockerContainerID === "" ? "script" : "docker";
 }

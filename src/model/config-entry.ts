@@ -20,6 +20,7 @@ import { stringifyFreeForm } from "./expanded-size.ts";
 import { IngressGateway, TerminatingGateway } from "./gateway-entries.ts";
 import { ServiceIntentions } from "./intention.ts";
 import { JwtProvider } from "./jwt-provider.ts";
+import { AccessLogsConfig, EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import {
   any,
   bool,
@@ -61,27 +62,12 @@ const UpstreamConfig = struct("UpstreamConfig", {
 });
 export type UpstreamConfig = Static<typeof UpstreamConfig>;
 
-export const TransparentProxyConfig = struct("TransparentProxyConfig", {
-  OutboundListenerPort: omitEmpty(int({ description: "Default: 15001" })),
-  DialedDirectly: omitEmpty(
-    bool({ description: "Whether clients can connect to single instances" }),
-  ),
-});
-
 /** How a service reaches its upstreams, and whether it accepts connections without mutual TLS. */
 export const PROXY_MODE = {
   Mode: later(text({ description: "transparent, or direct: through the ports of its upstreams" })),
   TransparentProxy: later(TransparentProxyConfig),
   MutualTLSMode: later(text({ description: "strict (default)" })),
 };
-
-export const EnvoyExtension = struct("EnvoyExtension", {
-  Name: text(),
-  Required: bool(),
-  Arguments: map(any()),
-  ConsulVersion: text(),
-  EnvoyVersion: text(),
-});
 
 /** Addresses outside of the catalog, which transparent proxies reach through a terminating gateway. */
 export const DestinationConfig = struct("DestinationConfig", {
@@ -123,18 +109,6 @@ export const faultOfAccessLogs = (settings: unknown): string | undefined =>
   stringifyFreeForm(settings ?? null).length > ACCESS_LOGS_MAX_CHARS
     ? `AccessLogs has more than ${ACCESS_LOGS_MAX_CHARS} characters`
     : undefined;
-
-/** How proxies log connections and requests. */
-export const AccessLogsConfig = struct("AccessLogsConfig", {
-  Enabled: omitEmpty(bool()),
-  DisableListenerLogs: omitEmpty(
-    bool({ description: "Whether connections that no listener accepts are left out" }),
-  ),
-  Type: omitEmpty(text({ description: "stdout (default), stderr or file" })),
-  Path: omitEmpty(text()),
-  JSONFormat: omitEmpty(text()),
-  TextFormat: omitEmpty(text()),
-});
 
 /** Settings of all proxies. Its name is always `global`. */
 export const ProxyDefaults = struct(

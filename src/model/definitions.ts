@@ -19,6 +19,7 @@ import {
   list,
   map,
   nullableBool,
+  omitEmpty,
   pointer,
   struct,
   text,
@@ -74,6 +75,12 @@ export const CheckDefinition = struct("CheckDefinition", {
 });
 export type CheckDefinition = Static<typeof CheckDefinition>;
 
+/** The JSON of a proxy outside the catalog. Consul 1.8 refuses a `Mode`, even an empty one. */
+export const ProxyDefinition = struct("ConnectProxyConfig", {
+  ...ConnectProxyConfig.properties,
+  Mode: omitEmpty(ConnectProxyConfig.properties.Mode),
+});
+
 const serviceFields = {
   Kind: text(),
   ID: text(),
@@ -90,7 +97,7 @@ const serviceFields = {
   Weights: pointer(Weights),
   Token: text(),
   EnableTagOverride: alias(bool(), "enable_tag_override"),
-  Proxy: pointer(ConnectProxyConfig),
+  Proxy: pointer(ProxyDefinition),
   Locality: pointer(Locality),
   AI: ServiceAi,
 };

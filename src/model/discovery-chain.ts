@@ -7,7 +7,7 @@ import {
   ServiceRoute,
   ServiceSplit,
 } from "./chain-entries.ts";
-import { EnvoyExtension, TransparentProxyConfig } from "./config-entry.ts";
+import { EnvoyExtension, TransparentProxyConfig } from "./proxy-settings.ts";
 import { later } from "./entry-fields.ts";
 import {
   bool,

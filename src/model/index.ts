@@ -12,6 +12,7 @@ export * from "./repeated-records.ts";
 export * from "./commands.ts";
 export * from "./chain-entries.ts";
 export * from "./config-entry.ts";
+export * from "./proxy-settings.ts";
 export * from "./config-entry-codec.ts";
 export type { HeaderChanges, HeaderModifiers } from "./entry-fields.ts";
 export * from "./gateway-entries.ts";

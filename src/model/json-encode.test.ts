@@ -151,7 +151,7 @@ test("encodes records like Consul", () => {
     ModifyIndex: 239,
   };
   expect(jsonEncoder(NodeService)(service)).toBe(
-    '{"ID":"h1","Service":"fx-hs","Tags":["t"],"Address":"","Meta":null,"Port":90,"Weights":{"Passing":1,"Warning":1},"EnableTagOverride":false,"Proxy":{"MeshGateway":{},"Expose":{}},"Connect":{},"CreateIndex":239,"ModifyIndex":239}',
+    '{"ID":"h1","Service":"fx-hs","Tags":["t"],"Address":"","Meta":null,"Port":90,"Weights":{"Passing":1,"Warning":1},"EnableTagOverride":false,"Proxy":{"MeshGateway":{},"Expose":{},"Mode":""},"Connect":{},"PeerName":"","CreateIndex":239,"ModifyIndex":239}',
   );
   expect(
     jsonEncoder(HealthCheckDefinition)({

@@ -18,7 +18,7 @@ import { JsonWriter, literal, type Literal } from "./json-writer.ts";
 import { compareKeys } from "./key-text.ts";
 import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 import { formatTime } from "./time.ts";
-import { isZeroValue } from "./zero-value.ts";
+import { zeroTest } from "./zero-value.ts";
 
 type Encode = (into: JsonWriter, value: unknown) => void;
 
@@ -168,7 +168,7 @@ function structEncoder(
     encode: compile(schema, inner()),
     isEmpty:
       schema["x-omitzero"] === true
-        ? (value) => isZeroValue(schema, value)
+        ? zeroTest(schema)
         : schema["x-omitempty"] === true
           ? emptyTest(schema)
           : undefined,

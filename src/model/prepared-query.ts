@@ -23,17 +23,15 @@ const QueryTemplateOptions = struct("QueryTemplateOptions", {
 const FailoverTarget = struct("QueryFailoverTarget", {
   Peer: text(),
   Datacenter: text(),
-  Partition: text(),
-  Namespace: text(),
+  Partition: omitEmpty(text()),
+  Namespace: omitEmpty(text()),
 });
 
 const QueryDatacenterOptions = struct("QueryDatacenterOptions", {
   NearestN: int({ description: "Number of other datacenters to try, nearest first" }),
   Datacenters: list(text(), { description: "Datacenters to try after the nearest ones" }),
   Targets: extension(
-    omitEmpty(
-      list(FailoverTarget, { description: "Datacenters to try, instead of the other two fields" }),
-    ),
+    list(FailoverTarget, { description: "Datacenters to try, instead of the other two fields" }),
   ),
 });
 
@@ -47,6 +45,8 @@ const ServiceQuery = struct("ServiceQuery", {
   NodeMeta: map(text()),
   ServiceMeta: map(text()),
   Connect: bool(),
+  Peer: extension(text({ description: "Must be empty" })),
+  SamenessGroup: extension(text({ description: "Must be empty" })),
 });
 
 export const QueryDnsOptions = struct("QueryDNSOptions", {

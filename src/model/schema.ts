@@ -163,7 +163,7 @@ export function struct<F extends Fields, U extends Fields = {}>(
   wireOnly?: U,
 ): Struct<F, U> {
   const required = Object.entries(properties)
-    .filter(([, field]) => (field as FieldSchema)["x-omitempty"] !== true)
+    .filter(([, field]) => !isOptional(field))
     .map(([key]) => key);
   return schemaOf({
     type: "object",
@@ -175,6 +175,9 @@ export function struct<F extends Fields, U extends Fields = {}>(
     ...(wireOnly === undefined ? {} : { "x-wire-only": wireOnly }),
   }) as unknown as Struct<F, U>;
 }
+
+const isOptional = (field: FieldSchema): boolean =>
+  field["x-omitempty"] === true || field["x-omitzero"] === true;
 
 /** A record or null. */
 export const pointer = <T extends TSchema>(to: T): TUnsafe<Static<T> | null> =>
@@ -190,6 +193,9 @@ export const orWhenNil = <T extends TSchema>(to: T, nil: Static<T> & object): T 
 
 export const omitEmpty = <T extends TSchema>(field: T): T =>
   ({ ...(field as object), "x-omitempty": true }) as unknown as T;
+
+/** Omits a struct in JSON while all its fields are zero. */
+export const omitZero = <T extends TSchema>(field: T): T => ({ ...field, "x-omitzero": true });
 
 /** Marks a field that the struct of Consul 1.8 does not have. Messages omit it while it is zero, and it is zero where it is absent. */
 export function extension<T extends TSchema>(field: T): T {

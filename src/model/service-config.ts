@@ -1,6 +1,7 @@
 /** The settings that config entries contain for the proxies of one service, as servers send them to agents. */
 import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
-import { AccessLogsConfig, DestinationConfig, EnvoyExtension, PROXY_MODE } from "./config-entry.ts";
+import { DestinationConfig, PROXY_MODE } from "./config-entry.ts";
+import { AccessLogsConfig, EnvoyExtension } from "./proxy-settings.ts";
 import { any, list, map, struct, text, type Static } from "./schema.ts";
 
 export const UpstreamName = struct("PeeredServiceName", {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { transparentSettings } from "./transparent-proxy.ts";
+import { portOfSetting } from "./transparent-proxy.ts";
 
 const DECODED_MAP: unknown = Object.create(null);
 
@@ -9,7 +9,6 @@ test.each([
   ["an integer of RPC", 15_002n, 15_002],
   ["a map", DECODED_MAP, 0],
   ["a list of maps", [DECODED_MAP], 0],
-])("reads a port that is %s without an error", (_, OutboundListenerPort, port) => {
-  const settings = transparentSettings({ TransparentProxy: { OutboundListenerPort } });
-  expect(settings.OutboundListenerPort).toBe(port);
+])("reads a port that is %s without an error", (_, value, port) => {
+  expect(portOfSetting(value)).toBe(port);
 });

@@ -1,5 +1,5 @@
 /** Transparent proxies and the virtual IPs at which they reach services (Consul docs: "Transparent Proxy"). */
-import type { ConnectProxyConfig, NodeService } from "./catalog.ts";
+import type { NodeService } from "./catalog.ts";
 
 /** The tagged address of a service's virtual IP. The state store adds it to each instance in the mesh. */
 export const VIRTUAL_IP_TAG = "consul-virtual";
@@ -24,33 +24,9 @@ export const isVirtualIp = (address: string): boolean =>
 
 export const DEFAULT_OUTBOUND_PORT = 15_001;
 
-export interface TransparentSettings {
-  /** The port to which the connections of the service are redirected. 0: the default. */
-  readonly OutboundListenerPort: number;
-  /** Whether clients can connect to the address of a single instance. */
-  readonly DialedDirectly: boolean;
-}
-
 /** Returns the port in a free-form setting; 0 if it is invalid. */
 export function portOfSetting(value: unknown): number {
   // `Number` throws for a decoded map, which has no prototype.
   const port = typeof value === "object" ? 0 : Number(value);
   return Number.isInteger(port) && port > 0 && port <= 65_535 ? port : 0;
-}
-
-/** Reads the block of a registration, whose names are in CamelCase or snake_case. Ignores invalid values. */
-export function transparentSettings({
-  TransparentProxy,
-}: Pick<ConnectProxyConfig, "TransparentProxy">): TransparentSettings {
-  const values = new Map(
-    Object.entries(TransparentProxy ?? {}).map(([key, value]) => [
-      key.toLowerCase().replaceAll("_", ""),
-      value,
-    ]),
-  );
-  const port = portOfSetting(values.get("outboundlistenerport"));
-  return {
-    OutboundListenerPort: port,
-    DialedDirectly: values.get("dialeddirectly") === true,
-  };
 }

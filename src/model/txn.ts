@@ -85,6 +85,9 @@ export const TxnResponse = struct("TxnResponse", {
 });
 export type TxnResponse = Static<typeof TxnResponse>;
 
+/** Must name the local cluster. */
+const SCOPE = { Namespace: omitEmpty(text()), Partition: omitEmpty(text()) };
+
 const KvTxnOp = struct("KVTxnOp", {
   Verb: text({
     description:
@@ -95,11 +98,16 @@ const KvTxnOp = struct("KVTxnOp", {
   Flags: uint64(),
   Index: uint64({ description: "ModifyIndex that cas, delete-cas and check-index compare with" }),
   Session: text(),
+  ...SCOPE,
 });
 
 const NodeTxnOp = struct("NodeTxnOp", {
   Verb: text({ description: "get, set, cas, delete or delete-cas" }),
-  Node,
+  Node: struct("Node", {
+    ...Node.properties,
+    Partition: SCOPE.Partition,
+    PeerName: omitEmpty(text()),
+  }),
 });
 
 /** The format of Consul's client library. */
@@ -128,6 +136,7 @@ const ServiceTxnOp = struct("ServiceTxnOp", {
     Datacenter: text({ description: "Ignored" }),
     Locality: pointer(Locality),
     AI: ServiceAi,
+    ...SCOPE,
   }),
 });
 
@@ -135,6 +144,8 @@ const CheckTxnOp = struct("CheckTxnOp", {
   Verb: text({ description: "get, set, cas, delete or delete-cas" }),
   Check: struct("HealthCheck", {
     ...HealthCheck.properties,
+    ...SCOPE,
+    PeerName: omitEmpty(text()),
     Definition: struct("HealthCheckDefinition", {
       ...HealthCheckDefinition.properties,
       Interval: alias(duration(), "IntervalDuration"),

@@ -16,6 +16,7 @@ test("counts names once, and only real services as billable", () => {
     Services: 4,
     ServiceInstances: 9,
     ConnectServiceInstances: {
+      "api-gateway": 0,
       "connect-native": 1,
       "connect-proxy": 2,
       "ingress-gateway": 0,

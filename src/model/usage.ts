@@ -18,6 +18,7 @@ export type ServiceUsage = Static<typeof ServiceUsage>;
 /** Replaces the kind of instances that are part of the service mesh without a proxy. */
 export const CONNECT_NATIVE = "connect-native";
 const MESH_KINDS = [
+  "api-gateway",
   CONNECT_NATIVE,
   "connect-proxy",
   "ingress-gateway",

@@ -9,6 +9,7 @@ import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateMetadata } from "./metadata.ts";
 import { validateServiceLengths } from "./repeated-records.ts";
 import { validatePorts } from "./service-ports.ts";
+import { exposeProblems, upstreamProblems } from "./validate-upstreams.ts";
 
 export type CheckType =
   | "script"
@@ -128,10 +129,16 @@ function* proxyProblems({ Port, SocketPath, Proxy, Connect }: MeshFields): Itera
   if ((Proxy?.DestinationServiceName ?? "").trim() === "") {
     yield "Proxy.DestinationServiceName must be non-empty for Connect proxy services";
   }
+  if (Proxy?.DestinationServiceName === "*") {
+    yield "Proxy.DestinationServiceName must not be a wildcard for Connect proxy services";
+  }
   if (Port === 0 && SocketPath === "") yield "Port must be set for a Connect proxy";
   if (Connect?.Native === true) {
     yield "A Proxy cannot also be Connect Native, only typical services";
   }
+  if (Proxy === null) return;
+  yield* upstreamProblems(Proxy.Upstreams ?? []);
+  yield* exposeProblems(Proxy.Expose);
 }
 
 const GATEWAY_KINDS: ReadonlySet<string> = new Set([

@@ -51,14 +51,21 @@ const ZEROS = {
 } as const;
 
 /** Whether a field is unset. Empty lists and maps are, and structs whose fields all are; a pointer to such a struct is not. */
-export function isZeroValue(field: TSchema, value: unknown): boolean {
-  const schema: FieldSchema = field;
-  if (value === null || value === undefined) return true;
+export const isZeroValue = (field: TSchema, value: unknown): boolean => zeroTest(field)(value);
+
+/** Like `isZeroValue`, for many values. */
+export function zeroTest(schema: FieldSchema): (value: unknown) => boolean {
   const kind = fieldKind(schema);
-  if (kind === "list" || kind === "map" || kind === "bytes") return Object.keys(value).length === 0;
-  if (schema["x-nullable"] === true) return false;
-  if (kind !== "struct") return value === ZEROS[kind];
-  return Object.entries(schema.properties ?? {}).every(([name, inner]) =>
-    isZeroValue(inner, (value as Readonly<Record<string, unknown>>)[name]),
+  if (kind === "list" || kind === "map" || kind === "bytes") {
+    return (value) => Object.keys(value ?? {}).length === 0;
+  }
+  if (schema["x-nullable"] === true) return (value) => value === null || value === undefined;
+  if (kind !== "struct") return (value) => (value ?? ZEROS[kind]) === ZEROS[kind];
+  const fields = Object.entries(schema.properties ?? {}).map(
+    ([name, inner]) => [name, zeroTest(inner)] as const,
   );
+  return (value) =>
+    fields.every(([name, isZero]) =>
+      isZero((value as Readonly<Record<string, unknown>> | null)?.[name]),
+    );
 }

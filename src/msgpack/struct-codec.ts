@@ -249,5 +249,13 @@ function isOmitted(
   if (!isOmittedIfZero) return false;
   const value = values[name];
   if (value instanceof Uint8Array || Array.isArray(value)) return value.length === 0;
-  return value === zero;
+  return value === zero || (isObject(zero) && isObject(value) && hasValuesOf(zero, value));
+}
+
+const isObject = (value: unknown): value is Readonly<Values> =>
+  typeof value === "object" && value !== null;
+
+function hasValuesOf(zero: Readonly<Values>, value: Readonly<Values>): boolean {
+  for (const name in zero) if (value[name] !== zero[name]) return false;
+  return Object.keys(value).length === Object.keys(zero).length;
 }

@@ -1,7 +1,7 @@
 /** The first phases of a server's start, which all later ones use: the state store, and the connections to other servers. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { requireAccess } from "../acl/index.ts";
-import { messageOf, refused } from "../errors/index.ts";
+import { messageOf } from "../errors/index.ts";
 import {
   type DisposableScope,
   hostPort,
@@ -249,16 +249,14 @@ export function connectDatacenters(base: Base) {
 }
 const NO_BYTES = new Uint8Array(0);
 
-/** @throws {RollcallError} with Consul's text and status 500 */
+/** @throws {RollcallError} `request/forbidden` */
 async function requireKeyringAccess(
   acl: Base["acl"],
   { Operation, Token }: KeyringRequest,
 ): Promise<void> {
   if (acl === undefined) return;
-  const { authorizer } = await acl.tokens.resolve(Token);
-  const isRead = Operation === "list";
-  if (authorizer.allows("keyring", "", isRead ? "read" : "write")) return;
-  throw refused(isRead ? "Reading keyring denied by ACLs" : "Modifying keyring denied due to ACLs");
+  const access = Operation === "list" ? "read" : "write";
+  requireAccess(await acl.tokens.resolve(Token), "keyring", "", access);
 }
 
 /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */

@@ -21,7 +21,7 @@ export function instanceOf(record: CheckServiceNode): Instance {
     key: instanceKey(Node.Node, Service.ID),
     id: Service.ID,
     node: Node.Node,
-    address: hostPort(Service.Address || Node.Address, Service.Port),
+    address: hostPort(Service.Address || Node.Address, Service.Port ?? 0),
     status: statusOfChecks(Checks ?? []),
     record,
   };
@@ -82,7 +82,7 @@ function traitsOf({ record: { Node, Service }, node }: Instance): Set<string> {
     ...(Service.Tags ?? []).map((tag) => `the tag ${tag}`),
     ...pairs(Service.Meta),
     ...pairs(Node.Meta),
-    `port ${Service.Port}`,
+    `port ${Service.Port ?? 0}`,
   ]);
 }
 

@@ -5,7 +5,9 @@ import { decisionText, downstreamsOf, upstreamsOf, type Neighbor } from "./neigh
 const intention = (SourceName: string, DestinationName: string, Action: string): Intention =>
   ({ SourceName, DestinationName, Action }) as Intention;
 const upstream = (DestinationName: string, rest: Partial<Upstream> = {}): Upstream => ({
+  DestinationType: "",
   DestinationName,
+  Datacenter: "",
   MeshGateway: {},
   ...rest,
 });

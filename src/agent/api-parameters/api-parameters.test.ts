@@ -125,8 +125,10 @@ const anonymous = (value: string, pattern: RegExp): Probe => ({
   base: { isAnonymous: true },
 });
 const UNKNOWN_TOKEN = /ACL not found/;
-/** These operations give the same error without a token. */
-const OF_OWN_TOKEN = rule("logout|token/self", TOKEN);
+/** This operation gives the same error without a token. */
+const OF_OWN_TOKEN = rule("token/self", TOKEN);
+/** The agent refuses these without a token, before it looks for the datacenter. */
+const NEEDS_TOKEN = rule("logout|catalog-overview", DC);
 const withKnownToken = ({ value }: Probe): Probe =>
   anonymous(value.replace("unknown", "root"), /^(?!.*ACL not found)/s);
 const NO_LEADER = /No cluster leader|leadership lost|not the leader/;
@@ -281,7 +283,8 @@ describe("in a cluster", { shuffle: false }, () => {
         text
           .replace("$index", index ?? "")
           .replace("$hash", /X-Consul-Contenthash: (\w+)/i.exec(first)?.[1] ?? "");
-      const base = { ...probe.base, query: fill(probe.base?.query) };
+      const caller = NEEDS_TOKEN.test(titleOf(pair)) ? { isAnonymous: false } : {};
+      const base = { ...probe.base, ...caller, query: fill(probe.base?.query) };
       const [without, changed] = await Promise.all([
         fixture.send(operation, base),
         fixture.send(operation, withParameter(base, name, fill(probe.value))),

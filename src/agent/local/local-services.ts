@@ -142,7 +142,7 @@ export class LocalServices {
     if (fault !== undefined) throw bad(`Invalid check: ${fault}`);
     this.#requireScriptsEnabled(definition, origin);
     requireCheckFits({ ...definition, CheckID });
-    this.#addCheck({ ...definition, CheckID }, origin);
+    this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration: "0s" });
     await this.#saveAndSync([], [CheckID]);
   }
 
@@ -174,7 +174,7 @@ export class LocalServices {
   restoreCheck({ check, definition, token }: PersistedCheck): void {
     if (definition !== undefined) {
       this.#requireScriptsEnabled(definition, "api");
-      this.#addCheck(definition, "api", "critical");
+      this.#addCheck(definition, "api", { initial: "critical" });
       return;
     }
     const { state, node } = this.#options;
@@ -256,8 +256,14 @@ export class LocalServices {
   /**
    * Adds a check. One that already exists keeps its status and output until the next result. An unchanged check of
    * the configuration continues to run.
+   *
+   * @param zeroDuration shows an unset interval or timeout. In Consul, it is empty only for the checks of a service definition.
    */
-  #addCheck(definition: CheckDefinition, origin: Origin, initial = definition.Status): void {
+  #addCheck(
+    definition: CheckDefinition,
+    origin: Origin,
+    { initial = definition.Status, zeroDuration = "" } = {},
+  ): void {
     const { state, runners, node, store } = this.#options;
     const { CheckID, ServiceID } = definition;
     const instance = this.#serviceEntry(ServiceID);
@@ -277,8 +283,8 @@ export class LocalServices {
       ServiceName: instance?.service.Service ?? "",
       ServiceTags: instance?.service.Tags ?? null,
       Type: checkTypeOf(definition) ?? "",
-      Interval: definition.Interval === 0 ? "" : formatDuration(definition.Interval),
-      Timeout: definition.Timeout === 0 ? "" : formatDuration(definition.Timeout),
+      Interval: definition.Interval === 0 ? zeroDuration : formatDuration(definition.Interval),
+      Timeout: definition.Timeout === 0 ? zeroDuration : formatDuration(definition.Timeout),
       ExposedPort: entry?.check.ExposedPort ?? 0,
     };
     const isUnchanged =

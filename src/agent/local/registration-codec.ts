@@ -21,6 +21,7 @@ import {
   list,
   map,
   NodeService,
+  ProxyDefinition,
   nullableBool,
   omitEmpty,
   pointer,
@@ -82,7 +83,12 @@ const ChkType = struct("CheckType", {
 
 const ServiceFile = struct("persistedService", {
   Token: text(),
-  Service: NodeService,
+  // Consul 1.8 refuses the fields of later versions, even empty ones.
+  Service: struct("NodeService", {
+    ...NodeService.properties,
+    PeerName: omitEmpty(text()),
+    Proxy: ProxyDefinition,
+  }),
   Source: text(),
   LocallyRegisteredAsSidecar: omitEmpty(bool()),
 });

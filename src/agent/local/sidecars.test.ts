@@ -27,7 +27,7 @@ const servicesOf = async (agent: TestAgent): Promise<Record<string, object>> =>
   (await agent.get("/v1/agent/services")) as Record<string, object>;
 
 test.each(recorded)("$title", async ({ entries, register: bodies, answers, services, checks }) => {
-  await using agent = await startTestAgent("");
+  await using agent = await startTestAgent('api_compatibility = "1.8"');
   for (const entry of entries) await agent.put("/v1/config", entry);
   const responses = [];
   for (const body of bodies) {
@@ -35,11 +35,7 @@ test.each(recorded)("$title", async ({ entries, register: bodies, answers, servi
     responses.push({ status, body: text });
   }
   expect(responses).toEqual(answers);
-  const expected = Object.entries(services).map(([id, service]) => [
-    id,
-    { ...(service as object), Datacenter: "dc1" },
-  ]);
-  expect(await servicesOf(agent)).toEqual(Object.fromEntries(expected));
+  expect(await servicesOf(agent)).toEqual(services);
   const registered = Object.values((await agent.get("/v1/agent/checks")) as object);
   expect(registered).toMatchObject(checks);
   expect(registered).toHaveLength(checks.length);

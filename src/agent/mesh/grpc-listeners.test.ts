@@ -133,7 +133,7 @@ test("a proxy of the configuration reads with config_file_service_registration",
 test("refuses a proxy whose configuration would block the agent", async () => {
   await using agent = await startTestAgent("");
   const Upstreams = Array.from({ length: 1001 }, (_, i) => ({
-    DestinationName: "db",
+    DestinationName: `db${i}`,
     LocalBindPort: 1 + i,
   }));
   const web = { ...WEB, Connect: { SidecarService: { Proxy: { Upstreams } } } };

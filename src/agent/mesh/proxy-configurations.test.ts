@@ -151,7 +151,11 @@ test("ends the stream of a proxy whose ID is registered for another service", as
 });
 
 test("refuses long settings of access logs, which each listener would repeat", async () => {
-  const AccessLogs = { Enabled: true, JSONFormat: JSON.stringify({ a: "a".repeat(20_000) }) };
+  const AccessLogs = {
+    ...DEFAULT_SERVICE.Proxy.AccessLogs,
+    Enabled: true,
+    JSONFormat: JSON.stringify({ a: "a".repeat(20_000) }),
+  };
   using agent = await agentWith(sidecarOf("web", { AccessLogs }, { Port: 21_000 }));
   agent.connect();
   expect(await agent.upstreams()).toEqual([]);

@@ -51,6 +51,7 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
   DestinationPartition: "",
   LocalBindSocketPath: "",
   LocalBindSocketMode: "",
+  CentrallyConfigured: false,
   IngressHosts: null,
 });
 

@@ -60,7 +60,11 @@ test("omits a service whose subsets would each repeat the log format on many lis
   const Proxy = {
     ...DEFAULT_SERVICE.Proxy,
     Config: { envoy_gateway_bind_addresses: addresses },
-    AccessLogs: { Enabled: true, TextFormat: "x".repeat(16_000) },
+    AccessLogs: {
+      ...DEFAULT_SERVICE.Proxy.AccessLogs,
+      Enabled: true,
+      TextFormat: "x".repeat(16_000),
+    },
   };
   agent.state.configureProxy("gateway", (service) => ({ ...service, Proxy }));
   agent.connect();

@@ -8,8 +8,8 @@ import {
   map,
   struct,
   text,
+  TransparentProxyConfig,
   portOfSetting,
-  transparentSettings,
 } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
@@ -32,7 +32,7 @@ const decodeProxy = jsonDecoder(
       DestinationServiceID: text(),
       Config: map(any()),
       Expose: ExposeConfig,
-      TransparentProxy: map(any()),
+      TransparentProxy: TransparentProxyConfig,
     }),
   }),
   { unknown: "ignore" },
@@ -175,7 +175,8 @@ async function registeredPorts(context: CommandContext, id: string): Promise<Por
   ];
   return {
     inboundPort: portOfSetting(Proxy.Config?.["bind_port"]) || Port,
-    outboundPort: transparentSettings(Proxy).OutboundListenerPort || DEFAULT_OUTBOUND_PORT,
+    outboundPort:
+      portOfSetting(Proxy.TransparentProxy.OutboundListenerPort) || DEFAULT_OUTBOUND_PORT,
     excludedInboundPorts: others.filter((port) => port > 0).map(String),
   };
 }

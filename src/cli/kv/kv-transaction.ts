@@ -49,7 +49,15 @@ export async function runKeyOperations(
 ): Promise<{ readonly entries: readonly DirEntry[]; readonly failed: readonly number[] }> {
   const request = encodeOps(
     ops.map((op) => {
-      const KV = { Value: null, Flags: 0n, Index: 0n, Session: "", ...op };
+      const KV = {
+        Value: null,
+        Flags: 0n,
+        Index: 0n,
+        Session: "",
+        Namespace: "",
+        Partition: "",
+        ...op,
+      };
       return { KV, Node: null, Service: null, Check: null };
     }),
   );

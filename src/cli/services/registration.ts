@@ -3,7 +3,6 @@ import { loadDefinitions } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   bool,
-  ConnectProxyConfig,
   duration,
   int,
   jsonEncoder,
@@ -13,6 +12,7 @@ import {
   nullableBool,
   omitEmpty,
   pointer,
+  ProxyDefinition,
   ServiceAddress,
   ServicePort,
   struct,
@@ -98,7 +98,7 @@ const fields = {
   Weights: omitEmpty(pointer(Weights)),
   Check: pointer(Check),
   Checks: list(Check),
-  Proxy: omitEmpty(pointer(ConnectProxyConfig)),
+  Proxy: omitEmpty(pointer(ProxyDefinition)),
   Locality: omitEmpty(pointer(Locality)),
 };
 

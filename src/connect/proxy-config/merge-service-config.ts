@@ -5,8 +5,6 @@
 import {
   AccessLogsConfig,
   isZeroValue,
-  TransparentProxyConfig,
-  transparentSettings,
   type ConnectProxyConfig,
   type NodeService,
   type ServiceConfig,
@@ -32,11 +30,9 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
       ...Proxy,
       Config: merge(Proxy.Config, config.ProxyConfig),
       MeshGateway,
-      AccessLogs:
-        isZeroValue(AccessLogsConfig, config.AccessLogs) ||
-        Object.keys(Proxy.AccessLogs ?? {}).length > 0
-          ? Proxy.AccessLogs
-          : { ...config.AccessLogs },
+      AccessLogs: isZeroValue(AccessLogsConfig, Proxy.AccessLogs)
+        ? config.AccessLogs
+        : Proxy.AccessLogs,
       ...(proxy.Kind === "connect-proxy" ? mergeMode(Proxy, config) : {}),
       Expose: {
         Checks: Proxy.Expose.Checks || config.Expose.Checks,
@@ -64,9 +60,7 @@ function mergeMode(
 ): Pick<ConnectProxyConfig, "Mode" | "TransparentProxy"> {
   return {
     Mode: proxy.Mode || Mode,
-    TransparentProxy: isZeroValue(TransparentProxyConfig, central)
-      ? proxy.TransparentProxy
-      : { ...mergeTransparent(transparentSettings(proxy), central) },
+    TransparentProxy: mergeTransparent(proxy.TransparentProxy, central),
   };
 }
 

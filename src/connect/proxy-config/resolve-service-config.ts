@@ -8,7 +8,7 @@ import {
   type IngressLimits,
   type NodeService,
   type ServiceConfig,
-  type TransparentSettings,
+  type TransparentProxyConfig,
   type UpstreamConfig,
   type UpstreamName,
   zeroValue,
@@ -137,9 +137,9 @@ function upstreamConfigs(
 }
 
 export const mergeTransparent = (
-  own: TransparentSettings | undefined,
-  defaults: TransparentSettings | undefined,
-): TransparentSettings => ({
+  own: TransparentProxyConfig | undefined,
+  defaults: TransparentProxyConfig | undefined,
+): TransparentProxyConfig => ({
   OutboundListenerPort: own?.OutboundListenerPort || (defaults?.OutboundListenerPort ?? 0),
   DialedDirectly: own?.DialedDirectly === true || defaults?.DialedDirectly === true,
 });

@@ -39,18 +39,9 @@ const DEFAULT_FORMAT = {
 
 type Proxy = Pick<ProxySnapshot, "service">;
 
-/** Names are in CamelCase or snake_case. */
-const settingsOf = ({ service }: Proxy): ReadonlyMap<string, unknown> =>
-  new Map(
-    Object.entries(service.Proxy.AccessLogs ?? {}).map(([key, value]) => [
-      key.toLowerCase().replaceAll("_", ""),
-      value,
-    ]),
-  );
-
 /** Returns the field `access_log` of a listener, for the connections that match none of its filter chains. */
 export const listenerLog = (proxy: Proxy): Message =>
-  settingsOf(proxy).get("disablelistenerlogs") === true
+  proxy.service.Proxy.AccessLogs.DisableListenerLogs
     ? {}
     : createLog(proxy, { filter: { response_flag_filter: { flags: ["NR"] } } });
 
@@ -61,20 +52,15 @@ export const accessLog = ({ service }: Proxy): Message => filterLog(service);
 const filterLog = oncePer((service: Proxy["service"]) => createLog({ service }, {}));
 
 function createLog(proxy: Proxy, fields: Message): Message {
-  const settings = settingsOf(proxy);
-  if (settings.get("enabled") !== true) return {};
-  const text = (key: string): string => {
-    const value = settings.get(key);
-    return typeof value === "string" ? value : "";
-  };
-  const isFile = text("type") === "file" && text("path") !== "";
-  const type = isFile ? TYPES.file : TYPES[text("type") === "stderr" ? "stderr" : "stdout"];
-  const json = text("jsonformat");
+  const { Enabled, Type, Path, JSONFormat, TextFormat } = proxy.service.Proxy.AccessLogs;
+  if (!Enabled) return {};
+  const isFile = Type === "file" && Path !== "";
+  const type = isFile ? TYPES.file : TYPES[Type === "stderr" ? "stderr" : "stdout"];
   const log_format =
-    text("textformat") === ""
-      ? { json_format: json === "" ? DEFAULT_FORMAT : parseFormat(json) }
-      : { text_format_source: { inline_string: `${text("textformat")}\n` } };
-  const logger = typed(type, { ...(isFile ? { path: text("path") } : {}), log_format });
+    TextFormat === ""
+      ? { json_format: JSONFormat === "" ? DEFAULT_FORMAT : parseFormat(JSONFormat) }
+      : { text_format_source: { inline_string: `${TextFormat}\n` } };
+  const logger = typed(type, { ...(isFile ? { path: Path } : {}), log_format });
   return { access_log: [{ name: "Consul Listener Log", typed_config: logger, ...fields }] };
 }
 

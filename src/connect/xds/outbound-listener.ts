@@ -7,7 +7,7 @@ import {
   ipText,
   isVirtualIp,
   parseIp,
-  transparentSettings,
+  portOfSetting,
   virtualIpFor,
   type CheckServiceNode,
 } from "../../model/index.ts";
@@ -31,7 +31,8 @@ interface OutboundResources {
 export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   const { service, dialed, mesh } = proxy;
   if (dialed === undefined) return { clusters: [], listeners: [] };
-  const port = transparentSettings(service.Proxy).OutboundListenerPort || DEFAULT_OUTBOUND_PORT;
+  const port =
+    portOfSetting(service.Proxy.TransparentProxy.OutboundListenerPort) || DEFAULT_OUTBOUND_PORT;
   const log = accessLog(proxy);
   const chains = new FilterChains();
   // Without filters, Envoy closes the connection. One to the listener itself would be forwarded in a loop.
@@ -115,7 +116,7 @@ class FilterChains {
 const isOwn = ({ Service }: CheckServiceNode): boolean => Service.Kind !== "terminating-gateway";
 
 const isDialedDirectly = (instance: CheckServiceNode): boolean =>
-  isOwn(instance) && transparentSettings(instance.Service.Proxy).DialedDirectly;
+  isOwn(instance) && instance.Service.Proxy.TransparentProxy.DialedDirectly;
 
 const serverName = (
   { datacenter, trustDomain }: ProxySnapshot,

@@ -119,6 +119,7 @@ export const upstreamTo = (
   DestinationPartition: "",
   LocalBindSocketPath: "",
   LocalBindSocketMode: "",
+  CentrallyConfigured: false,
   IngressHosts: null,
   DestinationName,
   LocalBindPort,
@@ -256,12 +257,15 @@ export function randomSnapshot(
         balance_inbound_connections: maybe(() => "exact_balance"),
         max_inbound_connections: maybe(() => 7),
       },
-      AccessLogs: oneOf<Record<string, unknown>>(
-        {},
-        { enabled: true },
-        { Enabled: true, Type: "file", Path: "/dev/null", TextFormat: "%START_TIME%" },
-        { enabled: true, type: "stderr", json_format: '{ "path": "%PATH%" }' },
-      ),
+      AccessLogs: {
+        ...ZERO_PROXY.AccessLogs,
+        ...oneOf<object>(
+          {},
+          { Enabled: true },
+          { Enabled: true, Type: "file", Path: "/dev/null", TextFormat: "%START_TIME%" },
+          { Enabled: true, Type: "stderr", JSONFormat: '{ "path": "%PATH%" }' },
+        ),
+      },
       Expose: {
         Checks: false,
         Paths: some(() => ({
@@ -285,7 +289,7 @@ export function randomSnapshot(
     Node: { ...zeroValue(Node), Address: "10.0.0.2" },
     Service: sidecarOf(
       "b",
-      { TransparentProxy: { DialedDirectly: oneOf(true, false) } },
+      { TransparentProxy: { OutboundListenerPort: 0, DialedDirectly: oneOf(true, false) } },
       {
         Address: address().Address,
         Kind: oneOf("connect-proxy", "connect-proxy", "terminating-gateway"),

@@ -1,4 +1,5 @@
 /** `/v1/acl/auth-method`, `/v1/acl/binding-rule` and logins (Consul HTTP API, "ACL Auth Methods", "ACL Binding Rules"). */
+import { RollcallError } from "../../errors/index.ts";
 import {
   AclAuthMethod,
   AclAuthMethodListStub,
@@ -90,7 +91,11 @@ async function completeBrowserLogin(request: HttpRequest): Promise<HttpResponse>
 }
 
 async function logout(request: HttpRequest): Promise<HttpResponse> {
-  await request.context.delegate.call("ACL.Logout", writeOptions(request));
+  const args = writeOptions(request);
+  if (args.Token === "" && request.follows("unknown ACL record")) {
+    throw new RollcallError("feature/disabled", "Supplied token does not exist");
+  }
+  await request.context.delegate.call("ACL.Logout", args);
   return respond(doneBody(true));
 }
 

@@ -7,7 +7,7 @@ import {
   type AclRole,
   type AclToken,
 } from "../../model/index.ts";
-import type { Delegate, QueryOptions, TokenQuery } from "../../rpc/index.ts";
+import type { Delegate, QueryMeta, QueryOptions, TokenQuery } from "../../rpc/index.ts";
 import type { HttpRequest } from "../request.ts";
 import { aclNotFound } from "./acl-operation.ts";
 
@@ -22,7 +22,7 @@ export async function findToken(
   request: HttpRequest,
   options: QueryOptions,
   accessor: string,
-): Promise<{ readonly token: AclToken; readonly args: QueryOptions }> {
+): Promise<{ readonly token: AclToken; readonly args: QueryOptions; readonly meta: QueryMeta }> {
   const { config, context } = request;
   const own = options.Token || config.tokens.default || ANONYMOUS_SECRET;
   const wanted: Pick<TokenQuery, "TokenID" | "TokenIDType"> =
@@ -43,7 +43,7 @@ export async function findToken(
   }
   const { args, meta, value } = found;
   if (value.Token === null) throw aclNotFound(request, meta, "token");
-  return { token: value.Token, args };
+  return { token: value.Token, args, meta };
 }
 
 /** A caller may read the records of its own token. All others need `acl:read`. */

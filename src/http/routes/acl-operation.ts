@@ -1,11 +1,11 @@
 /** The common parts of the ACL endpoints. */
-import { RollcallError } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { bool, type Static, type TSchema } from "../../model/index.ts";
 import type { QueryMeta } from "../../rpc/index.ts";
 import { DC_PARAMETERS, READ_PARAMETERS, requireParameter, tokenOf } from "../query-options.ts";
 import { indexHeaders } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
-import { jsonBody, respond } from "../response.ts";
+import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import type { Operation } from "../route.ts";
 
 export const ACL_TAG = "ACL";
@@ -48,6 +48,8 @@ export function aclNotFound(
   const hadText = noun === "token" || noun === "policy";
   if (request.follows("unknown ACL record")) {
     request.errorHeaders = indexHeaders(meta);
+    if (noun === "token")
+      return new RollcallError("request/forbidden", "token does not exist: ACL not found");
     const text = `Requested ${noun} does not exist: ACL not found`;
     return new RollcallError("request/not-found", text);
   }
@@ -56,8 +58,27 @@ export function aclNotFound(
   return new RollcallError("request/forbidden", "ACL not found");
 }
 
+/** Servers of Consul 1.8 do not report that a record is missing. */
+export async function respondDeleted(
+  request: HttpRequest,
+  noun: string,
+  deletion: Promise<unknown>,
+): Promise<HttpResponse> {
+  try {
+    await deletion;
+  } catch (error) {
+    if (!messageOf(error).endsWith("does not exist: ACL not found")) throw error;
+    if (request.follows("unknown ACL record")) {
+      throw new RollcallError("request/not-found", `Cannot find ${noun} to delete`);
+    }
+  }
+  return respond(doneBody(true));
+}
+
 export const doneBody = jsonBody(bool());
 export const DONE = { 200: { description: "Always true", schema: bool() } };
+
+export const DELETED = { ...DONE, 404: { description: "Unknown record" } };
 
 export interface WritableRecord<T extends TSchema, K extends string> {
   readonly schema: T;
@@ -95,29 +116,31 @@ export function writeOperations<K extends string, T extends TSchema>(
   };
   const respondWith = async (request: HttpRequest, record: Static<T>) =>
     respond(body(await set(request, { ...writeOptions(request), record })));
+  const create = async (request: HttpRequest): Promise<HttpResponse> => {
+    const record = await readBody(request);
+    if (key === "ID" && (record as Readonly<Record<K, string>>)[key] !== "") {
+      throw badRequest(
+        title === "Policy"
+          ? "Bad request: Cannot specify the ID when creating a new policy"
+          : mismatch,
+      );
+    }
+    return respondWith(request, record);
+  };
   return {
     create: aclOperation({
       ...written,
       summary: `Create ${articleOf(noun)} ${noun}`,
       permission: "by-server",
-      handle: async (request) => {
-        const record = await readBody(request);
-        if (key === "ID" && (record as Readonly<Record<K, string>>)[key] !== "") {
-          throw badRequest(
-            title === "Policy"
-              ? "Bad request: Cannot specify the ID when creating a new policy"
-              : mismatch,
-          );
-        }
-        return respondWith(request, record);
-      },
+      handle: create,
     }),
     update: aclOperation({
       ...written,
       summary: `Update ${articleOf(noun)} ${noun}`,
       permission: "by-server",
       handle: async (request) => {
-        const named = keyOf(request);
+        const named = request.pathParameter;
+        if (named === "") return create(request);
         const record = (await readBody(request)) as Readonly<Record<K, string>>;
         if (record[key] !== "" && record[key] !== named) {
           throw badRequest(mismatch);
@@ -128,11 +151,13 @@ export function writeOperations<K extends string, T extends TSchema>(
     remove: aclOperation({
       summary: `Delete ${articleOf(noun)} ${noun}`,
       permission: "by-server",
-      responses: DONE,
-      handle: async (request) => {
-        await remove(request, { ...writeOptions(request), key: keyOf(request) });
-        return respond(doneBody(true));
-      },
+      responses: DELETED,
+      handle: (request) =>
+        respondDeleted(
+          request,
+          noun,
+          remove(request, { ...writeOptions(request), key: keyOf(request) }),
+        ),
     }),
   };
 }

@@ -22,8 +22,8 @@ import {
   aclNotFound,
   aclOperation,
   aclQuery,
-  DONE,
-  doneBody,
+  DELETED,
+  respondDeleted,
   writeOptions,
 } from "./acl-operation.ts";
 
@@ -89,7 +89,7 @@ async function respondWithExpandedToken(
   accessor: string,
 ): Promise<HttpResponse> {
   const { config, context } = request;
-  const { token, args } = await findToken(request, queryOptions(request), accessor);
+  const { token, args, meta } = await findToken(request, queryOptions(request), accessor);
   const { policies, roles } = await readLinkedRecords(context.delegate, args, [token], "any");
   const expanded = {
     ...token,
@@ -101,7 +101,7 @@ async function respondWithExpandedToken(
     AgentACLDownPolicy: config.acl.downPolicy,
     ResolvedByAgent: config.nodeName,
   };
-  return respond(expandedBody(expanded));
+  return respond(expandedBody(expanded), indexHeaders(meta));
 }
 
 /** Without a token in the request, Consul returns the agent's default token with its secret. Rollcall does not. */
@@ -119,7 +119,8 @@ const createToken = async (request: HttpRequest): Promise<HttpResponse> =>
 const CLONE = "/clone";
 
 async function putToken(request: HttpRequest): Promise<HttpResponse> {
-  const parameter = requireParameter(request, MISSING);
+  const parameter = request.pathParameter;
+  if (parameter === "") return createToken(request);
   if (parameter.endsWith(CLONE)) return cloneToken(request, parameter.slice(0, -CLONE.length));
   const given = await readBody(request);
   if (given.AccessorID !== "" && given.AccessorID !== parameter) {
@@ -135,10 +136,10 @@ async function cloneToken(request: HttpRequest, AccessorID: string): Promise<Htt
   return respond(tokenBody(await request.context.delegate.call("ACL.TokenClone", args)));
 }
 
-async function deleteToken(request: HttpRequest): Promise<HttpResponse> {
+function deleteToken(request: HttpRequest): Promise<HttpResponse> {
   const TokenID = requireParameter(request, MISSING);
-  await request.context.delegate.call("ACL.TokenDelete", { ...writeOptions(request), TokenID });
-  return respond(doneBody(true));
+  const args = { ...writeOptions(request), TokenID };
+  return respondDeleted(request, "token", request.context.delegate.call("ACL.TokenDelete", args));
 }
 
 const TOKEN_RESPONSE = { 200: { description: "The token with its secret", schema: AclToken } };
@@ -208,7 +209,7 @@ export const aclTokenRoutes = [
     DELETE: aclOperation({
       summary: "Delete a token",
       permission: "by-server",
-      responses: DONE,
+      responses: DELETED,
       handle: deleteToken,
     }),
   }),

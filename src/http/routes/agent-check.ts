@@ -73,7 +73,6 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
-  if (request.pathParameter === "") throw new RollcallError("request/refused", "CheckID missing");
   await authorizeCheckChange(request, request.pathParameter);
   await request.context.agent.deregisterCheck(request.pathParameter);
   return EMPTY_RESPONSE;

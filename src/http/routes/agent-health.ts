@@ -30,9 +30,10 @@ import { defineRoute, type Operation, type Parameters } from "../route.ts";
 import { canReadCheck, readableService } from "./agent-access.ts";
 import { agentService, AgentService } from "./agent-service.ts";
 
+const { Interval: _interval, Timeout: _timeout, ...checkFields } = HealthCheck.properties;
 /** These endpoints return checks with all fields, as Consul's Go client defines them. */
 const FullCheck = struct("FullCheck", {
-  ...HealthCheck.properties,
+  ...checkFields,
   Definition: struct("FullCheckDefinition", {
     Interval: duration({ output: "string" }),
     Timeout: duration({ output: "string" }),
@@ -43,6 +44,12 @@ const FullCheck = struct("FullCheck", {
     Body: text(),
     TLSSkipVerify: bool(),
     TCP: text(),
+    TLSServerName: text(),
+    TCPUseTLS: bool(),
+    UDP: text(),
+    GRPC: text(),
+    GRPCUseTLS: bool(),
+    OSService: text(),
   }),
 });
 const ServiceHealth = struct("AgentServiceChecksInfo", {

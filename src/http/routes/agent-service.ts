@@ -3,7 +3,6 @@ import { RollcallError } from "../../errors/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   bool,
-  ConnectProxyConfig,
   ExposeConfig,
   ExposePath,
   int,
@@ -14,12 +13,14 @@ import {
   map,
   omitEmpty,
   pointer,
+  ProxyDefinition,
   ServiceAddress,
   ServiceConnect,
   ServiceDefinition,
   ServicePort,
   struct,
   text,
+  Upstream,
   Weights,
   NodeService,
   type Static,
@@ -41,12 +42,22 @@ import { defineRoute, EMPTY_SUCCESS } from "../route.ts";
 import { authorizeService, authorizeServiceChange, readableService } from "./agent-access.ts";
 import { maintenanceOptions, maintenanceParameters } from "./agent.ts";
 
-const AgentExposePath = struct("ExposePath", {
+const AgentExposePath = struct("AgentExposePath", {
   ...ExposePath.properties,
   ParsedFromCheck: bool({ description: "Whether the path is that of an HTTP or gRPC check" }),
 });
+const { CentrallyConfigured: _central, ...upstreamFields } = Upstream.properties;
 const AgentProxy = struct("AgentServiceConnectProxyConfig", {
-  ...ConnectProxyConfig.properties,
+  ...ProxyDefinition.properties,
+  Upstreams: omitEmpty(
+    list(
+      struct("AgentUpstream", {
+        ...upstreamFields,
+        DestinationType: omitEmpty(text()),
+        Datacenter: omitEmpty(text()),
+      }),
+    ),
+  ),
   Expose: struct("ExposeConfig", {
     ...ExposeConfig.properties,
     Paths: omitEmpty(list(AgentExposePath)),
@@ -78,14 +89,6 @@ export type AgentService = Static<typeof AgentService>;
 const NO_TAGS: readonly string[] = [];
 const NO_META: Readonly<Record<string, string>> = {};
 
-function agentProxy({ Expose, ...proxy }: ConnectProxyConfig): Static<typeof AgentProxy> {
-  const Paths = (Expose.Paths ?? []).map((path) => ({
-    ...path,
-    ParsedFromCheck: path.ParsedFromCheck ?? false,
-  }));
-  return { ...proxy, Expose: { ...Expose, Paths } };
-}
-
 /** Returns a service as `/v1/agent` shows it: with other fields, in another order, than in the catalog. */
 export function agentService(
   service: NodeService,
@@ -106,7 +109,7 @@ export function agentService(
     Weights: service.Weights,
     EnableTagOverride: service.EnableTagOverride,
     ContentHash: contentHash,
-    Proxy: isProxyKind(service.Kind) ? agentProxy(service.Proxy) : null,
+    Proxy: isProxyKind(service.Kind) ? service.Proxy : null,
     Connect: service.Connect.Native ? service.Connect : null,
     Datacenter: config.datacenter,
     Locality: service.Locality,
@@ -177,7 +180,6 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
-  if (request.pathParameter === "") throw new RollcallError("request/refused", "ServiceID missing");
   await authorizeServiceChange(request, request.pathParameter);
   await request.context.agent.deregisterService(request.pathParameter);
   return EMPTY_RESPONSE;

@@ -12,6 +12,7 @@ import {
   type NodeInfo,
   type Static,
 } from "../../model/index.ts";
+import { operator } from "../permission.ts";
 import { queryOptions, READ_PARAMETERS } from "../query-options.ts";
 import { read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
@@ -36,7 +37,10 @@ type Dump = { readonly Dump: readonly NodeInfo[] };
 const overviewBody = cachedJsonBody(CatalogOverview, ({ Dump }: Dump) => summarize(Dump));
 
 async function getOverview(request: HttpRequest): Promise<HttpResponse> {
-  const { value } = await read(request, "Internal.NodeDump", queryOptions(request));
+  const { value } = await read(request, "Internal.NodeDump", {
+    ...queryOptions(request),
+    Filter: "",
+  });
   return respond(overviewBody(value));
 }
 
@@ -94,7 +98,7 @@ export const catalogOverviewRoutes = [
   defineRoute("/v1/internal/ui/catalog-overview", "Web interface", {
     GET: {
       summary: "Count the healthy and unhealthy nodes, service instances and checks",
-      permission: "by-server",
+      permission: operator("read"),
       query: READ_PARAMETERS,
       responses: { 200: { description: "The numbers, by name", schema: CatalogOverview } },
       handle: getOverview,

@@ -75,7 +75,7 @@ const nodeServiceListBody = cachedJsonBody(
   NodeServiceList,
   ({ NodeServices: found }: Value<"Catalog.NodeServiceList">) => ({
     Node: found.Node,
-    Services: found.Services === null ? null : found.Services.map(withNonNullTags),
+    Services: found.Services?.length ? found.Services.map(withNonNullTags) : null,
   }),
 );
 const datacentersBody = jsonBody(DATACENTERS);
@@ -199,7 +199,8 @@ async function listGatewayServices(request: HttpRequest): Promise<HttpResponse> 
     ServiceName: requireParameter(request, "Missing gateway name"),
   };
   const { value, meta } = await read(request, "Catalog.GatewayServices", args);
-  return respond(gatewayServicesBody(value.Services), discoveryHeaders(meta, args));
+  const none = request.follows("services of a gateway") ? [] : null;
+  return respond(gatewayServicesBody(value.Services ?? none), discoveryHeaders(meta, args));
 }
 
 const TAG = "Catalog";
@@ -313,7 +314,7 @@ export const catalogRoutes = [
       query: READ_PARAMETERS,
       responseHeaders: "index and consistency",
       responses: {
-        200: { description: "Sorted by name; null if there are none", schema: GATEWAY_SERVICES },
+        200: { description: "Sorted by name", schema: GATEWAY_SERVICES },
       },
       counter: "catalog_gateway_services",
       handle: listGatewayServices,

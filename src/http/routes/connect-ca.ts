@@ -10,7 +10,6 @@ import {
 import { refused } from "../../errors/index.ts";
 import { cacheHeaders } from "../cache-control.ts";
 import {
-  blockingOf,
   blockingTimeoutMs,
   DC_PARAMETERS,
   queryOptions,
@@ -78,7 +77,7 @@ function requireOwnDatacenter({ query, config }: HttpRequest): void {
 
 async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {
   requireOwnDatacenter(request);
-  const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
+  const { MinQueryIndex, MaxQueryTimeMs } = queryOptions(request);
   const { context } = request;
   const waitMs = blockingTimeoutMs(MaxQueryTimeMs, context.platform.random);
   const { value, meta, ageMs } = await context.agent.caRoots(
@@ -90,7 +89,7 @@ async function getAgentRoots(request: HttpRequest): Promise<HttpResponse> {
 
 async function getLeaf(request: HttpRequest): Promise<HttpResponse> {
   requireOwnDatacenter(request);
-  const { MinQueryIndex, MaxQueryTimeMs } = blockingOf(request);
+  const { MinQueryIndex, MaxQueryTimeMs } = queryOptions(request);
   const { context, pathParameter: service } = request;
   if (service === "") throw refused("URI must be either service or agent");
   if (/\p{Cs}/u.test(service)) throw refused("The name of the service is not valid UTF-8");

@@ -11,6 +11,7 @@ import {
   TOKEN_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
+import { filteredHeaders } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
@@ -52,14 +53,16 @@ async function listEvents(request: HttpRequest): Promise<HttpResponse> {
     const { authorizer } = await callerOf(request);
     const name = request.query.get("name");
     const readsAll = authorizer.allowsAll("event", "read", name || undefined);
-    const events = filterByName(all, name).filter(
+    const named = filterByName(all, name);
+    const events = named.filter(
       (event) => readsAll || authorizer.allows("event", event.Name, "read"),
     );
     const last = events.at(-1);
     const index = last === undefined ? 1n : indexOfId(last.ID);
     const remainingMs = deadline - platform.clock.now();
     if (index !== knownIndex || remainingMs <= 0 || request.signal.aborted) {
-      return respond(eventsBody(events), ["X-Consul-Index", String(index)]);
+      const filtered = filteredHeaders(request, events.length < named.length);
+      return respond(eventsBody(events), ["X-Consul-Index", String(index), ...filtered]);
     }
     await agent.waitForEventChange(all, remainingMs, request.signal);
     request.signal.throwIfAborted();

@@ -1,6 +1,7 @@
 /**
  * `/v1/health` (Consul HTTP API, "Health"). Rollcall's `?explain` also lists the excluded instances and the reasons.
  */
+import { RollcallError } from "../../errors/index.ts";
 import {
   any,
   CheckServiceNode,
@@ -127,6 +128,9 @@ async function listInstances(
   const sent = isFilteredHere ? ({ ...args, Status: "any" } as const) : args;
   const { reply, cache } = await readCacheable(request, method, sent);
   const { meta } = reply;
+  if (method !== "Health.ServiceNodes" && reply.value.Nodes.length === 0) {
+    await requireServiceRead(request, args);
+  }
   const value = isFilteredHere ? passingOf(reply.value) : reply.value;
   const translated = translateAddresses(request, args.Datacenter, value, (found) => ({
     ...found,
@@ -136,6 +140,18 @@ async function listInstances(
   const isExplained = query.has("explain") && method !== "Health.IngressNodes";
   const found = isExplained ? await withRefused(request, method, args, translated) : translated;
   return respond(serviceBody(request, found), headers);
+}
+
+/** Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter resolves the token itself. */
+async function requireServiceRead(
+  request: HttpRequest,
+  { ServiceName, Datacenter }: HealthServiceQuery,
+): Promise<void> {
+  const { datacenter } = request.config;
+  if (!request.follows("denied proxies") || (Datacenter || datacenter) !== datacenter) return;
+  const { authorizer } = await callerOf(request);
+  if (!authorizer.allows("service", ServiceName, "read"))
+    throw new RollcallError("request/forbidden");
 }
 
 /** Adds the instances of this agent that the servers refused to register, if the caller may see them. */

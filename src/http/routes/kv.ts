@@ -34,6 +34,7 @@ import {
   type HttpResponse,
 } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
+import { requireSessionId } from "./session.ts";
 
 const ENTRIES = list(DirEntry);
 const KEYS = list(text());
@@ -219,6 +220,7 @@ async function acquire(
   DirEnt: DirEntry,
 ): Promise<HttpResponse> {
   const { delegate } = request.context;
+  if (DirEnt.Session !== "") requireSessionId(request, DirEnt.Session);
   const args = { Datacenter, Token, DirEnt, WaitMs };
   const { IsAcquired, Fence } =
     WaitMs === 0

@@ -1,6 +1,7 @@
 /** `/v1/operator` (Consul HTTP API, "Operator"). The keyring is in keyring.ts. */
 import {
   AutopilotConfig,
+  DEFAULT_AUTOPILOT,
   BackupStatus,
   Verification,
   bool,
@@ -98,10 +99,17 @@ const backupBody = jsonBody(BackupStatus);
 const healthBody = jsonBody(OperatorHealth);
 const stateBody = jsonBody(AUTOPILOT_STATE);
 const writtenBody = jsonBody(bool());
-const readConfig = jsonBodyReader(AutopilotConfig, {
+const CONFIG_BODY = {
   unknown: "refuse",
   errorPrefix: "Bad request: Error parsing autopilot config: ",
+} as const;
+const readWithDefaults = jsonBodyReader(AutopilotConfig, {
+  ...CONFIG_BODY,
+  initial: DEFAULT_AUTOPILOT,
 });
+const readWithZeros = jsonBodyReader(AutopilotConfig, CONFIG_BODY);
+const readConfig = (request: HttpRequest) =>
+  (request.follows("defaults of autopilot") ? readWithDefaults : readWithZeros)(request);
 
 const datacenterArgs = (request: HttpRequest) => ({
   Datacenter: request.query.get("dc"),

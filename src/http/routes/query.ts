@@ -2,7 +2,6 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   atoi,
-  bool,
   CheckServiceNode,
   int,
   ipVersion,
@@ -14,7 +13,7 @@ import {
   text,
   ZERO_QUERY,
 } from "../../model/index.ts";
-import type { PreparedQueryExecution, QueryMeta, QueryOptions } from "../../rpc/index.ts";
+import type { PreparedQueryExecution } from "../../rpc/index.ts";
 import {
   CACHED_PARAMETERS,
   DC_PARAMETERS,
@@ -23,7 +22,14 @@ import {
   READ_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
-import { CONSISTENCY_LEVELS, discoveryHeaders, read, readCacheable } from "../read.ts";
+import {
+  discoveryHeaders,
+  failRead,
+  META_FIELDS,
+  metaFields,
+  read,
+  readCacheable,
+} from "../read.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";
 import { instanceWithWanAddress, translateAddresses } from "../response-records.ts";
 import {
@@ -39,16 +45,16 @@ import { defineRoute, EMPTY_SUCCESS } from "../route.ts";
 
 const QUERIES = list(PreparedQuery);
 const CREATED = struct("preparedQueryCreateResponse", { ID: text() });
-const META = { Index: int(), LastContact: int(), KnownLeader: bool(), ConsistencyLevel: text() };
 const EXECUTED = struct("PreparedQueryExecuteResponse", {
   Service: text(),
   Nodes: list(CheckServiceNode),
   DNS: QueryDnsOptions,
   Datacenter: text({ description: "Datacenter of the instances" }),
   Failovers: int({ description: "Number of other datacenters that were queried" }),
-  ...META,
+  PeerName: text({ description: "Always empty" }),
+  ...META_FIELDS,
 });
-const EXPLAINED = struct("PreparedQueryExplainResponse", { Query: PreparedQuery, ...META });
+const EXPLAINED = struct("PreparedQueryExplainResponse", { Query: PreparedQuery, ...META_FIELDS });
 
 type Queries = { readonly Queries: readonly PreparedQuery[] };
 const queriesBody = cachedJsonBody(QUERIES, ({ Queries }: Queries) => Queries);
@@ -56,6 +62,7 @@ const createdBody = jsonBody(CREATED);
 const executedBody = jsonBody(EXECUTED);
 const explainedBody = jsonBody(EXPLAINED);
 const readDefinition = jsonBodyReader(PreparedQuery, { unknown: "refuse" });
+const readUpdate = jsonBodyReader(PreparedQuery, { unknown: "refuse", emptyBody: "{}" });
 
 async function create(request: HttpRequest): Promise<HttpResponse> {
   const Query = await readDefinition(request);
@@ -64,7 +71,7 @@ async function create(request: HttpRequest): Promise<HttpResponse> {
 
 async function update(request: HttpRequest): Promise<HttpResponse> {
   if (actionOf(request.path) !== undefined) return otherMethods("PUT", request.path);
-  const Query = await readDefinition(request);
+  const Query = await readUpdate(request);
   await apply(request, "update", { ...Query, ID: request.pathParameter });
   return EMPTY_RESPONSE;
 }
@@ -93,7 +100,9 @@ async function get(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const args = { ...options, QueryID: request.pathParameter };
   const { value, meta } = await read(request, "PreparedQuery.Get", args);
-  if (value.Queries.length === 0) throw new RollcallError("request/not-found", "Query not found");
+  if (value.Queries.length === 0) {
+    throw failRead(request, new RollcallError("request/not-found", "Query not found"));
+  }
   return respond(queriesBody(value), discoveryHeaders(meta, options));
 }
 
@@ -114,7 +123,7 @@ async function execute(request: HttpRequest): Promise<HttpResponse> {
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
-  const body = executedBody({ ...translated, ...metaFields(meta, options) });
+  const body = executedBody({ ...translated, PeerName: "", ...metaFields(request, meta, options) });
   return respond(body, [...discoveryHeaders(meta, options), ...cache]);
 }
 
@@ -122,7 +131,7 @@ async function explain(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const args = { ...options, QueryIDOrName: nameOf(request, "explain") };
   const { value, meta } = await read(request, "PreparedQuery.Explain", args);
-  const body = explainedBody({ ...value, ...metaFields(meta, options) });
+  const body = explainedBody({ ...value, ...metaFields(request, meta, options) });
   return respond(body, discoveryHeaders(meta, options));
 }
 
@@ -136,16 +145,6 @@ function actionOf(path: string): keyof typeof ACTIONS | undefined {
 function nameOf({ pathParameter }: HttpRequest, action: keyof typeof ACTIONS): string {
   const suffix = `/${action}`;
   return pathParameter.endsWith(suffix) ? pathParameter.slice(0, -suffix.length) : pathParameter;
-}
-
-/** Consul sets the index and last contact only in the headers; in the body they are 0. */
-function metaFields({ KnownLeader }: QueryMeta, { Consistency }: QueryOptions) {
-  return {
-    Index: 0,
-    LastContact: 0,
-    KnownLeader,
-    ConsistencyLevel: CONSISTENCY_LEVELS[Consistency],
-  };
 }
 
 /** Resolves `_agent`. The server that runs the query resolves `_ip` and the default. */

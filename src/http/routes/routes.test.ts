@@ -1,6 +1,5 @@
 /** Parameters, RPC arguments and responses of the endpoints. The expected texts are from Consul 1.8.7. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { RollcallError } from "../../errors/index.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
 import {
   aCheck,
@@ -15,6 +14,7 @@ import {
   type WireRequest,
 } from "../testkit.ts";
 
+const SESSION = "00000000-0000-4000-8000-000000000001";
 const platform = nodePlatform();
 const session = {
   ID: "s",
@@ -70,10 +70,7 @@ beforeAll(async () => {
       "KVS.Acquire": () => ({ IsAcquired: true, Fence: 7 }),
       "KVS.ApplyFenced": () => false,
       "Session.Apply": ({ Op }) => (Op === "create" ? "new-id" : "old-id"),
-      "Session.Get": ({ SessionID }) => {
-        if (SessionID === "nope") throw new RollcallError("request/refused", "no UUID");
-        return sessions;
-      },
+      "Session.Get": () => sessions,
       "Session.List": () => sessions,
       "Session.NodeSessions": () => sessions,
       "Session.Renew": ({ SessionID }) => ({
@@ -176,7 +173,7 @@ test.each([
   ["/v1/health/checks/", "400 Missing service name"],
   ["/v1/health/state/", "400 Missing check state"],
   ["/v1/session/info/", "400 Missing session"],
-  ["/v1/session/info/nope", "500 no UUID"],
+  ["/v1/session/info/nope", "500 failed session lookup: index error: UUID must be 36 characters"],
   ["/v1/session/node/", "400 Missing node name"],
   ["/v1/status/leader?index=a", "400 Invalid index"],
   ["/v1/status/leader?ns=default", '200 ""'],
@@ -289,10 +286,10 @@ test.each<[string, WireRequest, string]>([
     put("/v1/session/create", "{bad"),
     "400 Request decode failed: invalid character 'b' looking for beginning of object key string",
   ],
-  ["destroy", put("/v1/session/destroy/s"), "200 true"],
+  ["destroy", put(`/v1/session/destroy/${SESSION}`), "200 true"],
   ["destroy without an ID", put("/v1/session/destroy/"), "400 Missing session"],
   ["renew without an ID", put("/v1/session/renew/"), "400 Missing session"],
-  ["renew unknown", put("/v1/session/renew/x"), "404 Session id 'x' not found"],
+  ["renew unknown", put(`/v1/session/renew/${SESSION}`), `404 Session id '${SESSION}' not found`],
   ["service", put("/v1/agent/service/register", '{"name":"x"}'), "200 "],
   [
     "service without a name",
@@ -308,11 +305,6 @@ test.each<[string, WireRequest, string]>([
     "service with an invalid duration",
     put("/v1/agent/service/register", '{"Name":"x","Check":{"TTL":"abc"}}'),
     '400 Request decode failed: time: invalid duration "abc"',
-  ],
-  [
-    "deregister service without an ID",
-    put("/v1/agent/service/deregister/"),
-    "500 ServiceID missing",
   ],
   [
     "maintenance without an ID",
@@ -339,7 +331,6 @@ test.each<[string, WireRequest, string]>([
     put("/v1/agent/check/register", '{"Name":"x","Status":"nope"}'),
     "400 Bad check status",
   ],
-  ["deregister check without an ID", put("/v1/agent/check/deregister/"), "500 CheckID missing"],
   ["update without a body", put("/v1/agent/check/update/c"), "400 Request decode failed: EOF"],
   [
     "update to an invalid status",
@@ -382,7 +373,7 @@ describe("passes arguments", () => {
     ["/v1/health/service/a?passing=f", { Status: "any" }],
     ["/v1/health/checks/a?tag=x", { ServiceTags: [] }],
     ["/v1/health/state/any", { State: "any" }],
-    ["/v1/session/info/s", { SessionID: "s" }],
+    [`/v1/session/info/${SESSION}`, { SessionID: SESSION }],
   ])("of %s", async (path, expected) => {
     await server.send({ path });
     expect(lastArgs()).toMatchObject(expected);
@@ -399,13 +390,13 @@ describe("passes arguments", () => {
   });
 
   test("of KV writes", async () => {
-    const path = "/v1/kv/a?flags=18446744073709551615&acquire=s&dc=d";
+    const path = `/v1/kv/a?flags=18446744073709551615&acquire=${SESSION}&dc=d`;
     const { headers } = await server.send(put(path, "é"));
     expect(headers).toContainEqual(["X-Rollcall-Fence", "7"]);
     expect(lastArgs()).toMatchObject({
       Datacenter: "d",
       WaitMs: 0,
-      DirEnt: { Key: "a", Flags: 18446744073709551615n, Session: "s" },
+      DirEnt: { Key: "a", Flags: 18446744073709551615n, Session: SESSION },
     });
     const { DirEnt } = lastArgs() as { DirEnt: { Value: Uint8Array } };
     expect(Buffer.from(DirEnt.Value).toString()).toBe("é");

@@ -1,6 +1,15 @@
 /** `/v1/session` (Consul HTTP API, "Sessions"). */
-import { RollcallError } from "../../errors/index.ts";
-import { bool, list, SECOND, SERF_HEALTH, Session, struct, text } from "../../model/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
+import {
+  bool,
+  list,
+  SECOND,
+  SERF_HEALTH,
+  Session,
+  struct,
+  text,
+  validateUuidPrefix,
+} from "../../model/index.ts";
 import {
   DC_PARAMETERS,
   queryOptions,
@@ -8,7 +17,7 @@ import {
   requireParameter,
   tokenOf,
 } from "../query-options.ts";
-import { indexHeaders, read } from "../read.ts";
+import { FAILED_READ_HEADERS, indexHeaders, read } from "../read.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";
 import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
@@ -76,8 +85,18 @@ function checksOf({ NodeChecks, Checks }: Session): Pick<Session, "NodeChecks" |
   return { NodeChecks, Checks: isDefault || NodeChecks?.length === 0 ? null : Checks };
 }
 
+const sessionIdOf = (request: HttpRequest): string =>
+  requireSessionId(request, requireParameter(request, "Missing session"));
+
+/** In Consul 1.8, an ID that is not a UUID is an error, and not only unknown. */
+export function requireSessionId(request: HttpRequest, id: string): string {
+  const fault = request.follows("session IDs") ? undefined : validateUuidPrefix(id);
+  if (fault !== undefined) throw refused(`failed session lookup: ${fault}`);
+  return id;
+}
+
 async function destroy(request: HttpRequest): Promise<HttpResponse> {
-  const ID = requireParameter(request, "Missing session");
+  const ID = sessionIdOf(request);
   await request.context.delegate.call("Session.Apply", {
     Datacenter: request.query.get("dc"),
     Op: "destroy",
@@ -89,7 +108,7 @@ async function destroy(request: HttpRequest): Promise<HttpResponse> {
 
 async function renew(request: HttpRequest): Promise<HttpResponse> {
   const { Datacenter, Token } = queryOptions(request);
-  const SessionID = requireParameter(request, "Missing session");
+  const SessionID = sessionIdOf(request);
   const found = await request.context.delegate.call("Session.Renew", {
     Datacenter,
     SessionID,
@@ -102,6 +121,8 @@ async function renew(request: HttpRequest): Promise<HttpResponse> {
 async function getSession(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const SessionID = requireParameter(request, "Missing session");
+  request.errorHeaders = FAILED_READ_HEADERS;
+  requireSessionId(request, SessionID);
   const { value, meta } = await read(request, "Session.Get", { ...options, SessionID });
   return respond(sessionsBody(value), indexHeaders(meta));
 }

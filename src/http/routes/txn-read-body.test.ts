@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
-import type { DirEntry } from "../../model/index.ts";
+import { struct, zeroValue, type DirEntry } from "../../model/index.ts";
+import { META_FIELDS } from "../read.ts";
 import { txnReadBody } from "./txn-read-body.ts";
+
+const NO_META = zeroValue(struct("Meta", META_FIELDS));
 
 const newEntries = (valueBytes = 1): DirEntry[] =>
   Array.from({ length: 10 }, (_, i) => ({
@@ -15,7 +18,7 @@ const newEntries = (valueBytes = 1): DirEntry[] =>
 
 function bodyOf(entries: ReadonlyArray<DirEntry | null>, hasLeader = true) {
   const Results = entries.map((KV) => ({ KV, Node: null, Service: null, Check: null }));
-  return txnReadBody({ Results, Errors: null }, hasLeader);
+  return txnReadBody({ Results, Errors: null }, { ...NO_META, KnownLeader: hasLeader });
 }
 
 test("reuses the bytes for the same entries", () => {

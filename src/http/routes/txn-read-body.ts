@@ -4,26 +4,22 @@
  * The server evaluates and authorizes each one. Stored entries never change, so a response with the same objects as a recent one has the
  * same JSON, and reuses its bytes.
  */
-import { bool, int, struct, text, TxnResponse, type DirEntry } from "../../model/index.ts";
+import { sameRecord, struct, TxnResponse, type DirEntry } from "../../model/index.ts";
+import { META_FIELDS, type metaFields } from "../read.ts";
 import { cachedJsonBody, type Body } from "../response.ts";
 
 export const TxnReadResponse = struct("TxnReadResponse", {
   ...TxnResponse.properties,
-  Index: int(),
-  LastContact: int(),
-  KnownLeader: bool(),
-  ConsistencyLevel: text(),
+  ...META_FIELDS,
 });
 
-type ReadResult = TxnResponse & { readonly KnownLeader: boolean };
+type Meta = ReturnType<typeof metaFields>;
+type ReadResult = TxnResponse & { readonly meta: Meta };
 
-const bodyOf = cachedJsonBody(TxnReadResponse, ({ Results, Errors, KnownLeader }: ReadResult) => ({
+const bodyOf = cachedJsonBody(TxnReadResponse, ({ Results, Errors, meta }: ReadResult) => ({
   Results,
   Errors,
-  Index: 0,
-  LastContact: 0,
-  KnownLeader,
-  ConsistencyLevel: "",
+  ...meta,
 }));
 
 /** The cache is cleared after entries of this size were added. With escapes and all variants, their JSON can be 25 times as large. */
@@ -38,8 +34,8 @@ const ENTRIES_MIN = 8;
 let cache = new WeakMap<DirEntry, ReadResult>();
 let addedBytes = 0;
 
-export function txnReadBody({ Results, Errors }: TxnResponse, KnownLeader: boolean): Body {
-  const result = { Results, Errors, KnownLeader };
+export function txnReadBody({ Results, Errors }: TxnResponse, meta: Meta): Body {
+  const result = { Results, Errors, meta };
   const first = Errors === null && (Results?.length ?? 0) >= ENTRIES_MIN ? Results?.[0]?.KV : null;
   if (first === undefined || first === null) return bodyOf(result);
   const cached = cache.get(first);
@@ -49,8 +45,8 @@ export function txnReadBody({ Results, Errors }: TxnResponse, KnownLeader: boole
 }
 
 /** @param cached contains only KV results */
-const isSame = (cached: ReadResult, { Results, KnownLeader }: ReadResult): boolean =>
-  cached.KnownLeader === KnownLeader &&
+const isSame = (cached: ReadResult, { Results, meta }: ReadResult): boolean =>
+  sameRecord(cached.meta, meta) &&
   cached.Results?.length === Results?.length &&
   cached.Results?.every(({ KV }, at) => KV === Results?.[at]?.KV) === true;
 

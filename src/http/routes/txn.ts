@@ -11,6 +11,7 @@ import {
   ZERO_CHECK_DEFINITION,
   type TxnOp,
 } from "../../model/index.ts";
+import { newError } from "../api-changes.ts";
 import { rejectBlockedKey } from "../blocked-endpoints.ts";
 import {
   DC_PARAMETERS,
@@ -19,6 +20,7 @@ import {
   tokenOf,
   toIndex,
 } from "../query-options.ts";
+import { metaFields } from "../read.ts";
 import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
@@ -43,7 +45,8 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
   noteDenial(request, value);
-  const body = txnReadBody(value, meta.KnownLeader);
+  // The cached body must not depend on the time.
+  const body = txnReadBody(value, metaFields(request, { ...meta, LastContactMs: 0 }));
   const headers = [
     "X-Consul-Knownleader",
     String(meta.KnownLeader),
@@ -57,7 +60,13 @@ async function write(request: HttpRequest, Ops: readonly TxnOp[]): Promise<HttpR
   const args = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Ops };
   const response = await request.context.delegate.call("Txn.Apply", args);
   noteDenial(request, response);
-  return respond(writtenBody(response), [], statusOf(response));
+  return respond(writtenBody(withErrorTexts(request, response)), [], statusOf(response));
+}
+
+function withErrorTexts(request: HttpRequest, response: TxnResponse): TxnResponse {
+  if (response.Errors === null || !request.follows("error texts")) return response;
+  const Errors = response.Errors.map((one) => ({ ...one, What: newError(409, one.What).text }));
+  return { ...response, Errors };
 }
 
 function noteDenial(request: HttpRequest, { Errors }: TxnResponse): void {
@@ -89,7 +98,9 @@ const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
 function toTxnOp(request: HttpRequest, op: ApiTxnOp): TxnOp | undefined {
   if (op.KV !== null) return { KV: kvOp(request, op.KV), Node: null, Service: null, Check: null };
   if (op.Node !== null) {
-    const { Verb, Node } = op.Node;
+    const { Verb } = op.Node;
+    const { Partition, PeerName, ...Node } = op.Node.Node;
+    requireLocalScope({ Partition, PeerName });
     const Datacenter = Node.Datacenter === "" ? request.config.datacenter : Node.Datacenter;
     return { ...NO_OP, Node: { Verb, Node: { ...Node, Datacenter, CreateIndex: 0 } } };
   }
@@ -99,7 +110,8 @@ function toTxnOp(request: HttpRequest, op: ApiTxnOp): TxnOp | undefined {
 }
 
 function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullable<TxnOp["KV"]> {
-  const { Verb, Key, Value, Flags, Session } = op;
+  const { Verb, Key, Value, Flags, Session, Namespace, Partition } = op;
+  requireLocalScope({ Namespace, Partition });
   const isTree = Verb === "get-tree" || Verb === "delete-tree";
   rejectBlockedKey(request.config.http.blockEndpoints, Key, isTree ? "tree" : "key");
   const maxBytes = request.config.limits.kvMaxValueSizeBytes;
@@ -126,8 +138,15 @@ function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullabl
 }
 
 function serviceOp(op: NonNullable<ApiTxnOp["Service"]>): NonNullable<TxnOp["Service"]> {
-  const { ContentHash: _hash, Datacenter: _datacenter, CreateIndex: _index, ...given } = op.Service;
-  requireLocalScope({ PeerName: given.PeerName });
+  const {
+    ContentHash: _hash,
+    Datacenter: _datacenter,
+    CreateIndex: _index,
+    Namespace,
+    Partition,
+    ...given
+  } = op.Service;
+  requireLocalScope({ Namespace, Partition, PeerName: given.PeerName });
   const Proxy = given.Proxy ?? DEFAULT_SERVICE.Proxy;
   const Connect = given.Connect ?? DEFAULT_SERVICE.Connect;
   return {
@@ -138,7 +157,8 @@ function serviceOp(op: NonNullable<ApiTxnOp["Service"]>): NonNullable<TxnOp["Ser
 }
 
 function checkOp(op: NonNullable<ApiTxnOp["Check"]>): NonNullable<TxnOp["Check"]> {
-  const { Check } = op;
+  const { Namespace, Partition, PeerName, ...Check } = op.Check;
+  requireLocalScope({ Namespace, Partition, PeerName });
   return {
     Verb: op.Verb,
     Check: {

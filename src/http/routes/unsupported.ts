@@ -1,22 +1,29 @@
 /** Endpoints of Consul that are not supported. They refuse every request: an empty result could be false. */
 import { RollcallError } from "../../errors/index.ts";
-import { defineRoute, type Route } from "../route.ts";
+import { defineRoute, type Method, type Operation, type Route } from "../route.ts";
 
 /** Summary of all operations in this file. */
 export const UNSUPPORTED_SUMMARY = "Not supported; refuses every request";
 
-function unsupportedRoute(path: string, error: () => RollcallError): Route {
-  return defineRoute(path, "Service mesh", {
-    GET: {
-      summary: UNSUPPORTED_SUMMARY,
-      permission: "none",
-      query: {},
-      responses: { [error().status]: { description: "Error text" } },
-      handle: () => {
-        throw error();
-      },
+function unsupportedRoute(
+  path: string,
+  error: () => RollcallError,
+  methods: readonly Method[] = ["GET"],
+): Route {
+  const operation: Operation = {
+    summary: UNSUPPORTED_SUMMARY,
+    permission: "none",
+    query: {},
+    responses: { [error().status]: { description: "Error text" } },
+    handle: () => {
+      throw error();
     },
-  });
+  };
+  return defineRoute(
+    path,
+    "Service mesh",
+    Object.fromEntries(methods.map((one) => [one, operation])),
+  );
 }
 
 const notSupported = (): RollcallError =>
@@ -27,6 +34,10 @@ export const unsupportedRoutes: readonly Route[] = [
     "/v1/internal/ui/metrics-proxy/:path",
     () => new RollcallError("request/not-found", "Metrics proxy is not enabled"),
   ),
+  unsupportedRoute("/v1/peerings", notSupported),
+  unsupportedRoute("/v1/peering/:name", notSupported, ["GET", "DELETE"]),
+  unsupportedRoute("/v1/peering/token", notSupported, ["POST"]),
+  unsupportedRoute("/v1/peering/establish", notSupported, ["POST"]),
   ...["federation-states", "federation-states/mesh-gateways", "federation-state/:datacenter"].map(
     (path) => unsupportedRoute(`/v1/internal/${path}`, notSupported),
   ),

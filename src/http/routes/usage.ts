@@ -1,20 +1,14 @@
 /** `/v1/operator/usage`: how many nodes, services and instances datacenters have. In Consul since version 1.14. */
-import { bool, int, map, MILLISECOND, ServiceUsage, struct, text } from "../../model/index.ts";
+import { map, ServiceUsage, struct } from "../../model/index.ts";
 import { queryOptions, READ_PARAMETERS } from "../query-options.ts";
-import { CONSISTENCY_LEVELS, indexHeaders, read } from "../read.ts";
+import { discoveryHeaders, META_FIELDS, metaFields, read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
 const USAGE = struct("Usage", {
   Usage: map(ServiceUsage, { description: "By datacenter" }),
-  Index: int(),
-  LastContact: int({ description: "Nanoseconds" }),
-  KnownLeader: bool(),
-  ConsistencyLevel: text(),
-  NotModified: bool(),
-  Backend: int(),
-  ResultsFilteredByACLs: bool(),
+  ...META_FIELDS,
 });
 const usageBody = jsonBody(USAGE);
 
@@ -34,18 +28,11 @@ async function getUsage(request: HttpRequest): Promise<HttpResponse> {
       return [Datacenter, value.Usage] as const;
     }),
   );
-  const { Index, KnownLeader, LastContactMs } = own.meta;
   const body = usageBody({
     Usage: Object.fromEntries([[ownName, own.value.Usage], ...usages]),
-    Index,
-    LastContact: Math.round(LastContactMs * MILLISECOND),
-    KnownLeader,
-    ConsistencyLevel: CONSISTENCY_LEVELS[options.Consistency],
-    NotModified: false,
-    Backend: 0,
-    ResultsFilteredByACLs: false,
+    ...metaFields(request, own.meta, options),
   });
-  return respond(body, indexHeaders(own.meta));
+  return respond(body, discoveryHeaders(own.meta, options));
 }
 
 export const usageRoutes = [
@@ -58,7 +45,7 @@ export const usageRoutes = [
         ...READ_PARAMETERS,
         global: { description: "Also count those of all other datacenters", type: "flag" },
       },
-      responseHeaders: "index",
+      responseHeaders: "index and consistency",
       responses: { 200: { description: "The numbers of each datacenter", schema: USAGE } },
       handle: getUsage,
     },

@@ -29,6 +29,7 @@ const upstream = {
   DestinationPartition: "",
   LocalBindSocketPath: "",
   LocalBindSocketMode: "",
+  CentrallyConfigured: false,
 };
 const web: CheckServiceNode = {
   Node: {

@@ -89,8 +89,6 @@ test.each<[string, AnyValue, string]>([
   ["KVS.Get", { Key: "a", Namespace: "team" }, "Namespace"],
   ["Txn.Apply", { Ops: [{ Node: { Node: { PeerName: "eu" } } }] }, "PeerName"],
   ["Txn.Read", { Ops: [{ Service: { Service: { PeerName: "eu" } } }] }, "PeerName"],
-  ["PreparedQuery.Apply", { Query: { Service: { Peer: "eu" } } }, "Peer"],
-  ["PreparedQuery.ExecuteRemote", { Query: { Service: { SamenessGroup: "g" } } }, "SamenessGroup"],
   ["Intention.Check", { Check: { SourcePartition: "eu" } }, "SourcePartition"],
   ["Intention.Check", { Check: { SourceNS: "team" } }, "SourceNS"],
   ["Intention.Match", { Match: { Entries: [{ Name: "a", Namespace: "team" }] } }, "Namespace"],

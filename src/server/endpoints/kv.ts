@@ -204,8 +204,8 @@ function checkWrite(context: EndpointContext, op: KvsOp, entry: DirEntry): void 
 async function acquireLock(context: EndpointContext, DirEnt: DirEntry): Promise<boolean> {
   const { Key, Session } = DirEnt;
   if (Session === "") throw refused("missing session");
-  const idFault = validateUuidPrefix(Session);
-  if (idFault !== undefined) throw refused(`failed session lookup: ${idFault}`);
+  if (validateUuidPrefix(Session) !== undefined)
+    throw refused(`invalid session ${goQuote(Session)}`);
   // A lock must not overtake a command in flight that starts a lock delay.
   for (let wait; (wait = context.pendingLockDelay([Key])) !== undefined;) await wait;
   // The state machine cannot check this, because only the leader measures lock delays.

@@ -122,7 +122,8 @@ async function write(
   if (Op !== "delete") {
     const fault = faultOf(given);
     if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
-    for (const target of given.Service.Failover.Targets ?? []) requireLocalScope(target);
+    const { Service } = given;
+    for (const target of [Service, ...(Service.Failover.Targets ?? [])]) requireLocalScope(target);
     // A query without a name needs no permission, so it must not fill the log before it is refused.
     requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
   }
@@ -248,10 +249,14 @@ async function execute(
     Datacenter: context.datacenter,
     Failovers: 0,
   };
-  return { value, meta: metaOf(context, 1) };
+  const meta = metaOf(context, 1);
+  const isFiltered = Token !== "" && readable.length < all.length;
+  return { value, meta: isFiltered ? { ...meta, IsFilteredByAcls: true } : meta };
 }
 
 function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): CheckServiceNode[] {
+  // A query that a Consul server has stored must not return local instances in place of those of a peer.
+  requireLocalScope(wanted);
   const isMesh = wanted.Connect || connect;
   const records = isMesh ? view.meshInstances(wanted.Service) : view.instances(wanted.Service);
   const join = new InstanceJoin(view);

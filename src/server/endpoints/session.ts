@@ -27,24 +27,21 @@ const SESSION_RESULT = {
 export const sessionHandlers: Handlers<"Session"> = {
   "Session.Apply": async (context, { Op, Session: given }) => {
     if (Op === "create") validate(context, given);
-    else requireUuid(given.ID);
+    else if (validateUuidPrefix(given.ID) !== undefined) return given.ID;
     // Any client may destroy an unknown session, and must not fill the log with its other fields.
     const Session = Op === "create" ? withNewId(context, given) : { ...ZERO_SESSION, ID: given.ID };
     const body = { Datacenter: context.datacenter, Op, Session };
     valueOf(await context.apply({ type: "Session", body }));
     return Session.ID;
   },
-  "Session.Get": queryHandler(({ SessionID }) => {
-    requireUuid(SessionID);
-    return {
-      cacheKey: cacheKeyOf("Session.Get", SessionID),
-      evaluate: (view) => {
-        const session = view.session(SessionID);
-        return { Sessions: session === undefined ? [] : [session] };
-      },
-      ...SESSION_RESULT,
-    };
-  }),
+  "Session.Get": queryHandler(({ SessionID }) => ({
+    cacheKey: cacheKeyOf("Session.Get", SessionID),
+    evaluate: (view) => {
+      const session = view.session(SessionID);
+      return { Sessions: session === undefined ? [] : [session] };
+    },
+    ...SESSION_RESULT,
+  })),
   "Session.List": queryHandler(() => ({
     cacheKey: cacheKeyOf("Session.List"),
     evaluate: (view) => ({ Sessions: view.sessions() }),
@@ -56,7 +53,6 @@ export const sessionHandlers: Handlers<"Session"> = {
     ...SESSION_RESULT,
   })),
   "Session.Renew": ({ store, sessionTimers }, { SessionID }) => {
-    requireUuid(SessionID);
     const view = store.view();
     const session = view.session(SessionID);
     const Index = view.index(indexRow.sessions);
@@ -97,9 +93,4 @@ function withNewId({ platform, store }: EndpointContext, session: Session): Sess
     const ID = createUuid(platform.random.bytes(16));
     if (store.view().session(ID) === undefined) return { ...session, ID };
   }
-}
-
-function requireUuid(id: string): void {
-  const fault = validateUuidPrefix(id);
-  if (fault !== undefined) throw refused(`failed session lookup: ${fault}`);
 }

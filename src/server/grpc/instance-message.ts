@@ -1,17 +1,11 @@
 /** Converts an instance with its node and checks to its protobuf message. Most fields have the same name and type in both. */
 import type { Encodable } from "../../grpc/index.ts";
-import {
-  SECOND,
-  transparentSettings,
-  type CheckServiceNode,
-  type HealthCheck,
-} from "../../model/index.ts";
+import { SECOND, type CheckServiceNode, type HealthCheck } from "../../model/index.ts";
 import type * as proto from "./subscribe-proto.ts";
 
 export function instanceMessage(instance: CheckServiceNode): Encodable<proto.Instance> {
   const { Node, Service, Checks } = instance;
   const { Proxy } = Service;
-  const extensions = (Proxy.EnvoyExtensions ?? []).map((one) => typedFields(one, NO_EXTENSION));
   return {
     Node: { ...Node, RaftIndex: Node },
     Service: {
@@ -21,10 +15,11 @@ export function instanceMessage(instance: CheckServiceNode): Encodable<proto.Ins
       Proxy: {
         ...Proxy,
         Config: structOf(Proxy.Config),
-        TransparentProxy: transparentSettings(Proxy),
-        AccessLogs: typedFields(Proxy.AccessLogs, NO_ACCESS_LOGS),
         Upstreams: Proxy.Upstreams?.map((one) => ({ ...one, Config: structOf(one.Config) })),
-        EnvoyExtensions: extensions.map((one) => ({ ...one, Arguments: structOf(one.Arguments) })),
+        EnvoyExtensions: Proxy.EnvoyExtensions?.map((one) => ({
+          ...one,
+          Arguments: structOf(one.Arguments),
+        })),
       },
     },
     Checks: Checks?.map(checkMessage),
@@ -46,33 +41,6 @@ function checkMessage(check: HealthCheck): Encodable<proto.Check> {
       TTL: durationOf(Definition.TTL),
     },
   };
-}
-
-const NO_ACCESS_LOGS: proto.AccessLogs = {
-  Enabled: false,
-  DisableListenerLogs: false,
-  Type: "",
-  Path: "",
-  JSONFormat: "",
-  TextFormat: "",
-};
-const NO_EXTENSION = {
-  Name: "",
-  Required: false,
-  Arguments: null as object | null,
-  ConsulVersion: "",
-  EnvoyVersion: "",
-};
-
-/** Reads a free-form block, whose names are in CamelCase or snake_case. A value of another type counts as missing. */
-function typedFields<T extends object>(block: unknown, zero: T): T {
-  const fold = (name: string): string => name.toLowerCase().replaceAll("_", "");
-  const given = new Map(Object.entries(block ?? {}).map(([name, value]) => [fold(name), value]));
-  const fields = Object.entries(zero).map(([name, missing]) => {
-    const value: unknown = given.get(fold(name));
-    return [name, typeof value === typeof missing ? value : missing];
-  });
-  return Object.fromEntries(fields) as T;
 }
 
 const durationOf = (ns: number): proto.Duration => ({

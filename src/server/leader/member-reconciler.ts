@@ -283,7 +283,7 @@ function serviceOf({ tags, protocol }: PoolMember): NodeService | undefined {
     ...DEFAULT_SERVICE,
     ID: CONSUL_SERVICE,
     Service: CONSUL_SERVICE,
-    Tags: [],
+
     Port: server.Port,
     Meta: {
       ...(server.GrpcPort !== undefined && { grpc_port: String(server.GrpcPort) }),

@@ -44,9 +44,7 @@ describe.each(recordings)("$kind with $values fields", ({ kind, bytes, json }) =
   test("has the same fields, JSON and hash as in Consul", () => {
     const entry = entryOfRecord(record);
     expect(unknownFieldsOf(entry)).toEqual([]);
-    expect(JSON.parse(jsonEncoder<TSchema>(ENTRY_JSON[kind])(entry))).toEqual(
-      JSON.parse(json.replace(',"ParsedFromCheck":true', "")),
-    );
+    expect(JSON.parse(jsonEncoder<TSchema>(ENTRY_JSON[kind])(entry))).toEqual(JSON.parse(json));
     // Only the controller of API gateways computes that hash.
     if (kind !== "bound-api-gateway") expect(configEntryHash(entry)).toBe(entry.Hash);
     // A copy is encoded from its fields, as the writes of a Rollcall leader are.

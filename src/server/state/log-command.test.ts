@@ -29,7 +29,9 @@ const WITHOUT_WEIGHTS = "fsm/log-00-Register-service.bin";
 const NEWER_FIELDS = new Set(
   `AccessLogs AI DestinationPartition DestinationPeer DestinationPort DisableRedirects EnvoyExtensions ExposedPort H2PING H2PingUseTLS HasEmptyResult
   Interval LocalBindSocketMode LocalBindSocketPath LocalServiceSocketPath Locality Mode MutualTLSMode OSService PeerName Ports
-  SessionName SocketPath TCPUseTLS TLSServerName Targets Timeout TransparentProxy UDP`.split(/\s+/),
+  Peer SamenessGroup SessionName SocketPath TCPUseTLS TLSServerName Targets Timeout TransparentProxy UDP`.split(
+    /\s+/,
+  ),
 );
 
 function withoutNewerFields(value: unknown): unknown {

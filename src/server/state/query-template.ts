@@ -149,6 +149,7 @@ function mapTexts(service: ServiceQuery, map: MapText): ServiceQuery {
     texts === null ? null : texts.map((text, i) => map(text, `${path}[${i}]`));
   const { Failover } = service;
   return {
+    ...service,
     Service: map(service.Service, "Service.Service"),
     Failover: {
       ...Failover,
@@ -159,13 +160,11 @@ function mapTexts(service: ServiceQuery, map: MapText): ServiceQuery {
           Datacenter: map(target.Datacenter, `Service.Failover.Targets[${i}].Datacenter`),
         })) ?? null,
     },
-    OnlyPassing: service.OnlyPassing,
     IgnoreCheckIDs: list(service.IgnoreCheckIDs, "Service.IgnoreCheckIDs"),
     Near: map(service.Near, "Service.Near"),
     Tags: list(service.Tags, "Service.Tags"),
     NodeMeta: mapValues(service.NodeMeta, "Service.NodeMeta", map),
     ServiceMeta: mapValues(service.ServiceMeta, "Service.ServiceMeta", map),
-    Connect: service.Connect,
   };
 }
 

@@ -66,10 +66,7 @@ describe("a failed operation returns Consul's error text", () => {
     [kv("cas", "z", { ModifyIndex: 9 }), `failed to set key "z", index is stale`],
     [kv("delete-cas", "a", { ModifyIndex: 9 }), `failed to delete key "a", index is stale`],
     [kv("lock", "z"), "missing session"],
-    [
-      kv("lock", "z", { Session: "nope" }),
-      "failed session lookup: index error: UUID must be 36 characters",
-    ],
+    [kv("lock", "z", { Session: "nope" }), 'invalid session "nope"'],
     [
       kv("lock", "z", { Session: "bbbbbbbb-1111-4111-8111-aaaaaaaaaaaa" }),
       `invalid session "bbbbbbbb-1111-4111-8111-aaaaaaaaaaaa"`,

@@ -8,7 +8,6 @@
 import { RollcallError, refused } from "../../errors/index.ts";
 import {
   goQuote,
-  validateUuidPrefix,
   type DirEntry,
   type HealthCheck,
   type KvsOp,
@@ -117,16 +116,10 @@ function requireKey(tx: WriteTx, { Key }: DirEntry, errorPrefix = ""): DirEntry 
   throw refused(`${errorPrefix}key ${goQuote(Key)} doesn't exist`);
 }
 
-const lock = kvsOperation("lock", (key) => `failed to lock key ${key}, lock is already held`);
-
 const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
   set: kvsOperation("set"),
   cas: kvsOperation("cas", (key) => `failed to set key ${key}, index is stale`),
-  lock: (tx, wanted) => {
-    const uuidError = wanted.Session === "" ? undefined : validateUuidPrefix(wanted.Session);
-    if (uuidError !== undefined) throw refused(`failed session lookup: ${uuidError}`);
-    return lock(tx, wanted);
-  },
+  lock: kvsOperation("lock", (key) => `failed to lock key ${key}, lock is already held`),
   unlock: kvsOperation(
     "unlock",
     (key) => `failed to unlock key ${key}, lock isn't held, or is held by another session`,

@@ -1,0 +1,150 @@
+/**
+ * The differences between Consul 1.16.4 and Rollcall that the comparisons of the HTTP API and of the commands accept.
+ * docs/compatibility.md shows them. A comparison fails for any other difference, and for a pattern that matches none.
+ */
+interface ConsulDifference {
+  readonly difference: string;
+  readonly reason: string;
+  /** Match the lines of interop/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
+  readonly http?: readonly RegExp[];
+  readonly commands?: readonly RegExp[];
+}
+
+export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
+  {
+    difference:
+      "Rollcall accepts the fields of later versions, such as `Ports` and `TemplatedPolicies`, and the agent token `dns`",
+    reason: "The newest Go client sends them",
+    http: [
+      /status: 400 .*unknown field \\"(Ports|DestinationPort|AI|TemplatedPolicies|BindVars)\\"/,
+      /body: .*unknown field \\"Ports\\".* → "Validation failed/,
+      /Definition\.SessionName: missing/,
+      /status: 400 .*invalid config key \\"\S*(ECDHCurves|ValidateClusters|MaxRequestHeadersKB|DisableAutoHostRewrite|CaseInsensitive|Contains|IgnoreCase)\\"/,
+      /\/agent\/token\/dns.* status: 404/,
+      /^only Rollcall has \w+ \/v1\/acl\/templated-/,
+    ],
+  },
+  {
+    difference:
+      "Rollcall has more endpoints and parameters, the header `X-Rollcall-Fence`, and more gossip tags. [HTTP API](http-api.md) describes them",
+    reason: "Its own features",
+    http: [
+      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|watch\/|acl\/(explain|record|oidc)))/,
+      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup)|internal\/ui\/(summary|changes|agent))/,
+      /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
+      /x-rollcall-fence: missing/,
+      /(Tags\.(ft_en|ft_pv|rollcall)|Config\.(RollcallVersion|BindAddr)): missing/,
+      /^only Rollcall has PUT .*transfer-leader|transfer-leader .* headers\.allow/,
+    ],
+  },
+  {
+    difference:
+      "Rollcall has the endpoints of legacy tokens. It accepts native services without a port, `CheckID` in a check, and empty or default namespaces and partitions in more places",
+    reason: "Agents and clients of Consul 1.8 keep working",
+    http: [
+      /^only Rollcall has \w+ \/v1\/acl\/(rules|info|list|create|update|destroy|clone)/,
+      /must be set for a Connect native service/,
+      /check\/register .* status: 400 .*unknown field \\"CheckID\\"/,
+      /(ns|[Pp]artition|Namespace)=(default|"") .* status: 400 /,
+    ],
+  },
+  {
+    difference:
+      "Rollcall refuses cluster peering, API gateways, JWT providers, and the [fields of config entries](#config-entries) that its proxies do not apply",
+    reason: "Not implemented",
+    http: [
+      /→ (500 )?"Rollcall does not support .*: remove it from the config entry"$/,
+      /\/v1\/config with (the zero values of )?(sameness-group|file-system-certificate)/,
+      /DestinationPeer="x" .*Upstreams\.\*\.Config: missing/,
+      /^\w+ (GET|POST|DELETE) \/v1\/(peering|internal\/ui\/exported-services)/,
+      /→ (400 )?".*cluster peering is not supported"$/,
+      /PeerName="x" .* status: .* → 400 /,
+    ],
+  },
+  {
+    difference:
+      "The internal endpoints for federation states, topologies, gateways and metrics are refused",
+    reason: "Only Consul's own web UI and federation through mesh gateways use them",
+    http: [
+      /^\w+ GET \/v1\/internal\/(federation-state|ui\/(gateway-|service-topology|metrics-proxy))/,
+    ],
+  },
+  {
+    difference:
+      "Rollcall honors or refuses what Consul ignores: fields of services and checks in transactions, namespaces, and `dc`, `tag` and `peer` for some endpoints",
+    reason: "A request never has another effect than it names",
+    http: [
+      /with TxnOp\..* body\.Results\.\S+: (missing|""|0) →/,
+      /health\/(connect|ingress)\/web with (tag|peer)=/,
+      /(Namespace|Partition|SamenessGroup)="x" .* → (400 )?".*(unknown field|Consul Enterprise feature)/,
+      /with (dc|datacenter)=none .* → .*(No path to datacenter|its own datacenter)/,
+      /register .*EnvoyExtensions.* body\S+EnvoyExtensions: missing/,
+    ],
+  },
+  {
+    difference:
+      "Responses do not tell a token whether a record exists that it may not read. Names in ACL rules ignore case",
+    reason: "See the [security model](../SECURITY.md)",
+    http: [
+      /^acl GET \/v1\/agent\/(health\/)?service\/.* status: 40[34] /,
+      /→ "Permission denied.* on \\"<hidden>\\""$/,
+      /^acl .* headers\.x-consul-results-filtered-by-acls: missing → "true"/,
+      /^acl PUT \/v1\/txn with the body (Service get|Check get|a missing key) as .* status/,
+      /^acl PUT \/v1\/txn .* body\.ResultsFilteredByACLs: true/,
+      /^acl GET \S+\/WEB as weak/,
+    ],
+  },
+  {
+    difference:
+      "`X-Consul-Query-Backend` is always `blocking-query`. More responses have the headers of blocking queries",
+    reason: "Agents share their blocking queries, and need no streaming",
+    http: [
+      /GET \/v1\/health\/.* with (cached|index)=.* headers\.x-consul-query-backend/,
+      /(pem=true|\/v1\/acl\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
+    ],
+  },
+  {
+    difference:
+      "`/v1/agent/self` has other `DebugConfig`, `Stats` and `xDS`, and servers do not listen on port 8503 by default",
+    reason: "They describe the program",
+    http: [
+      /\/v1\/agent\/self.* body\.(DebugConfig|Stats|xDS|Config\.BuildDate)/,
+      /grpc_tls_port: "8503" →/,
+    ],
+  },
+  {
+    difference:
+      "An invalid request can get another error text, or the error of another of its faults",
+    reason: "Clients do not depend on these texts",
+    http: [
+      /as weak .* status: (400|500) .* → 403 /,
+      /as weak .* body\S*: "Permission denied.*" → "(Permission denied: token with|unknown KV verb)/,
+      /agent\/checks with filter=\(/,
+      /catalog\/datacenters with \S+=x /,
+      /force-leave\/n1 with wan=/,
+      /with the body (unknown node|without a port|invalid sidecar) .* body: /,
+      / body\S*: ".*(object is missing a value for this index|object missing primary index)/,
+      /\/v1\/config with \S+\.(Name=""|Overrides\.0={}|Failover\.x={}|Failover\.x\.\w+=\S+) .* body: "/,
+      /\/v1\/config with the body '\[\]'/,
+      /unknown field \\"Namespace\\"" → /,
+    ],
+  },
+  {
+    difference:
+      "Rollcall does not repeat faults of Consul 1.16.4, such as certificates for callers without `service:write`, nodes without addresses after `merge-central-config`, and status 200 for disabled Prometheus metrics",
+    reason: "They are not intended",
+    http: [
+      /^acl GET \/v1\/agent\/connect\/ca\/leaf\/.* → 403 /,
+      /catalog\/\w+\/web with merge-central-config= .* body\.\*\.(Address|Datacenter|ID|NodeMeta): (""|null)/,
+      /agent\/metrics.* status: (200 .* → 415|500 .*NaN)/,
+      /(Service|Service\.Service)={} .* status: 200 .*object missing primary index/,
+      /Connect\.SidecarService={} .*SidecarService: .* → missing/,
+      /MaximumRingSize=7 /,
+      /raft\/configuration.* body\.Index: 0/,
+      /\| status: 0 /,
+      /(body\.KnownLeader|headers\.x-consul-knownleader): "?false"? → "?true/,
+      /\/v1\/txn .* body\.Index: 0/,
+      /as unknown .* status: (404|500) .* → 403 "ACL not found"/,
+    ],
+  },
+];

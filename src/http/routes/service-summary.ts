@@ -1,0 +1,183 @@
+/** `/v1/internal/ui/services`: each service with the numbers of its instances and checks. */
+import {
+  bool,
+  DistinctTags,
+  int,
+  list,
+  omitEmpty,
+  struct,
+  text,
+  type CheckServiceNode,
+  type GatewayService,
+  type Static,
+} from "../../model/index.ts";
+import type { QueryOptions } from "../../rpc/index.ts";
+import { LIST_PARAMETERS, queryOptions } from "../query-options.ts";
+import { indexHeaders, read } from "../read.ts";
+import type { HttpRequest } from "../request.ts";
+import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../response.ts";
+import { defineRoute } from "../route.ts";
+
+const ServiceSummary = struct("ServiceSummary", {
+  Kind: omitEmpty(text()),
+  Name: text(),
+  Tags: list(text()),
+  Nodes: list(text(), { description: "The nodes of its instances" }),
+  InstanceCount: int(),
+  ProxyFor: omitEmpty(list(text(), { description: "Only like Consul 1.8" })),
+  ChecksPassing: int({ description: "Includes the checks of its nodes and proxies" }),
+  ChecksWarning: int(),
+  ChecksCritical: int(),
+  ExternalSources: list(text()),
+  GatewayConfig: struct("GatewayConfig", { AssociatedServiceCount: omitEmpty(int()) }),
+  Datacenter: text(),
+  TransparentProxy: bool({ description: "Whether all its proxies are transparent" }),
+  ConnectNative: bool(),
+  ConnectedWithProxy: bool({ description: "Whether it has a proxy of the service mesh" }),
+  ConnectedWithGateway: bool(),
+});
+type ServiceSummary = Static<typeof ServiceSummary>;
+const SUMMARIES = list(ServiceSummary);
+const EXTERNAL_SOURCE = "external-source";
+
+type Instances = readonly CheckServiceNode[];
+type Dump = { readonly Nodes: Instances };
+
+const legacyBody = cachedJsonBody(SUMMARIES, ({ Nodes }: Dump) => summarizeLike18(Nodes));
+const withoutGatewaysBody = cachedJsonBody(SUMMARIES, ({ Nodes }: Dump) => summarize(Nodes, []));
+const withGatewaysBody = jsonBody(SUMMARIES);
+
+async function listServices(request: HttpRequest): Promise<HttpResponse> {
+  const options = queryOptions(request);
+  const { value, meta } = await read(request, "Internal.ServiceDump", options);
+  const headers = indexHeaders(meta);
+  if (!request.follows("mesh of a service")) return respond(legacyBody(value), headers);
+  const links = await readLinks(request, options, value.Nodes);
+  const body =
+    links.length === 0
+      ? withoutGatewaysBody(value)
+      : withGatewaysBody(summarize(value.Nodes, links));
+  return respond(body, headers);
+}
+
+/** Returns the services of all gateways that have instances. */
+async function readLinks(
+  request: HttpRequest,
+  options: QueryOptions,
+  instances: Instances,
+): Promise<readonly GatewayService[]> {
+  const gateways = instances.filter(({ Service }) => /^(ingress|terminating)-/.test(Service.Kind));
+  const links: (readonly GatewayService[])[] = [];
+  for (const ServiceName of new Set(gateways.map(({ Service }) => Service.Service))) {
+    const args = { ...options, ServiceName, MinQueryIndex: 0, Filter: "" };
+    links.push((await read(request, "Catalog.GatewayServices", args)).value.Services ?? []);
+  }
+  return links.flat();
+}
+
+/** Also lists the services that have only proxies. */
+function summarize(instances: Instances, links: readonly GatewayService[]): ServiceSummary[] {
+  const byName = groupBy(instances, ({ Service }) => Service.Service);
+  const proxiesOf = groupBy(
+    instances.filter(({ Service }) => Service.Kind === "connect-proxy"),
+    ({ Service }) => Service.Proxy.DestinationServiceName,
+  );
+  const linksOf = groupBy(links, ({ Gateway }) => Gateway.Name);
+  const linked = new Set(links.map(({ Service }) => Service.Name));
+  const tags = tagsOf(instances);
+  return [...new Set([...byName.keys(), ...proxiesOf.keys()])].toSorted().map((name) => {
+    const own = byName.get(name) ?? [];
+    const proxies = proxiesOf.get(name) ?? [];
+    const statuses = new Map(
+      [...own, ...proxies].flatMap(({ Checks }) =>
+        (Checks ?? []).map(({ Node, CheckID, Status }) => [`${Node}\0${CheckID}`, Status] as const),
+      ),
+    );
+    return {
+      ...summaryOf(name, own, tags, [...statuses.values()]),
+      GatewayConfig: { AssociatedServiceCount: linksOf.get(name)?.length ?? 0 },
+      TransparentProxy:
+        proxies.length > 0 && proxies.every(({ Service }) => Service.Proxy.Mode === "transparent"),
+      ConnectedWithProxy: proxies.length > 0,
+      ConnectedWithGateway: own.length > 0 && linked.has(name),
+    };
+  });
+}
+
+/** A node and its checks count once for each instance on it. */
+function summarizeLike18(instances: Instances): ServiceSummary[] {
+  const tags = tagsOf(instances);
+  return [...groupBy(instances, ({ Service }) => Service.Service)]
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, own]) => {
+      const statuses = own.flatMap(({ Checks }) => (Checks ?? []).map(({ Status }) => Status));
+      return {
+        ...summaryOf(name, own, tags, statuses),
+        Nodes: own.map(({ Node }) => Node.Node).toSorted(),
+        ProxyFor: distinct(own.map(({ Service }) => Service.Proxy.DestinationServiceName)),
+      };
+    });
+}
+
+function summaryOf(
+  Name: string,
+  instances: Instances,
+  tags: DistinctTags,
+  statuses: readonly string[],
+): ServiceSummary {
+  const count = (status: string): number => statuses.filter((each) => each === status).length;
+  return {
+    Kind: instances[0]?.Service.Kind ?? "",
+    Name,
+    Tags: distinct(tags.of(Name)),
+    Nodes: distinct(instances.map(({ Node }) => Node.Node)),
+    InstanceCount: instances.length,
+    ProxyFor: null,
+    ChecksPassing: count("passing"),
+    ChecksWarning: count("warning"),
+    ChecksCritical: count("critical"),
+    ExternalSources: distinct(
+      instances.map(({ Service }) => Service.Meta?.[EXTERNAL_SOURCE] ?? ""),
+    ),
+    GatewayConfig: { AssociatedServiceCount: 0 },
+    Datacenter: instances[0]?.Node.Datacenter ?? "",
+    TransparentProxy: false,
+    ConnectNative: instances.some(({ Service }) => Service.Connect.Native),
+    ConnectedWithProxy: false,
+    ConnectedWithGateway: false,
+  };
+}
+
+function tagsOf(instances: Instances): DistinctTags {
+  const tags = new DistinctTags();
+  for (const { Service } of instances) tags.add(Service.Service, Service.Tags);
+  return tags;
+}
+
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const known = groups.get(key);
+    if (known === undefined) groups.set(key, [item]);
+    else known.push(item);
+  }
+  return groups;
+}
+
+/** Returns the distinct non-empty texts, sorted; null if there are none. */
+function distinct(texts: readonly string[]): readonly string[] | null {
+  const found = [...new Set(texts.filter((each) => each !== ""))].toSorted();
+  return found.length === 0 ? null : found;
+}
+
+export const serviceSummaryRoute = defineRoute("/v1/internal/ui/services", "Web interface", {
+  GET: {
+    summary: "List all services with the numbers of their instances and checks",
+    permission: "by-server",
+    query: LIST_PARAMETERS,
+    responseHeaders: "index",
+    responses: { 200: { description: "Sorted by name", schema: SUMMARIES } },
+    handle: listServices,
+  },
+});

@@ -237,7 +237,7 @@ export const CONFIG_ENTRIES: Versions = {
   "after 1.8": words(`
     service-defaults.MaxInboundConnections service-defaults.LocalConnectTimeoutMs
     service-defaults.LocalRequestTimeoutMs service-defaults.BalanceInboundConnections
-    service-defaults.MutualTLSMode service-defaults.EnvoyExtensions proxy-defaults.AccessLogs
+    mesh.AllowEnablingPermissiveMutualTLS service-defaults.EnvoyExtensions proxy-defaults.AccessLogs
     proxy-defaults.EnvoyExtensions service-resolver.RequestTimeout mesh.TLS
     mesh.HTTP.SanitizeXForwardedClientCert mesh.HTTP.Incoming mesh.Peering
     mesh.TLS.Incoming.ECDHCurves inference-gateway service-router.Routes.Destination.RetryOn

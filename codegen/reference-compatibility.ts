@@ -64,8 +64,8 @@ const KEYS_NOTE =
   "All keys that this table does not contain are in Consul 1.8 and in Rollcall. [Configuration keys](configuration.md) describes them.";
 
 const ENTRIES_NOTE =
-  "An entry of another kind, or with another field, is refused with the error of a Consul that does not know it: " +
-  "`invalid config entry kind`, `invalid config key`. No entry is stored that proxies would not apply.";
+  "Writes of an unsupported kind or field are refused. Servers keep and serve such entries if Consul has written them; " +
+  "[Envoy](envoy.md#not-supported) says what proxies do then.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;

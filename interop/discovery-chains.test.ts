@@ -1,6 +1,6 @@
 /**
  * Writes random sets of config entries to Rollcall and to a real Consul server. Both must refuse the same changes with the same
- * text, and compile the same discovery chains. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
+ * text, and compile the same discovery chains. Without Consul 1.16 it runs 1.8.7, whose texts differ. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
  */
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -11,6 +11,7 @@ import { messageOf } from "../src/errors/index.ts";
 import type { IngressGateway } from "../src/model/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import { RandomConfigEntries, SERVICES, type RandomEntry } from "./random-config-entries.ts";
+import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { eventually, http, LIKE_CONSUL_1_8, Program, startAgentAt } from "./testkit.ts";
 
 const SETS = Number(process.env["FUZZ_RUNS"] ?? 200);
@@ -22,8 +23,8 @@ let agent: Agent;
 let consul: Program;
 beforeAll(async () => {
   const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, "-log-level=err"];
-  consul = new Program(["consul", "agent", "-dev", ...flags]);
-  agent = await startAgentAt(ROLLCALL, [LIKE_CONSUL_1_8]);
+  consul = new Program([CONSUL_1_16 ?? "consul", "agent", "-dev", ...flags]);
+  agent = await startAgentAt(ROLLCALL, CONSUL_1_16 === undefined ? [LIKE_CONSUL_1_8] : []);
   await eventually(
     "both servers have a certificate authority",
     () => send("GET", "/v1/discovery-chain/a"),
@@ -46,7 +47,7 @@ interface Outcomes {
   readonly theirs: Outcome;
 }
 
-/** Sends a request to both servers. Removes what depends on the cluster: indexes, the trust domain, and the value of the hash. */
+/** Sends a request to both servers. Removes what depends on the cluster: indexes, the trust domain, and virtual IPs. */
 async function send(method: string, path: string, json?: object): Promise<Outcomes> {
   const request = { method, ...(json === undefined ? {} : { body: JSON.stringify(json) }) };
   const outcomeOf = async (address: string): Promise<Outcome> => {
@@ -55,7 +56,7 @@ async function send(method: string, path: string, json?: object): Promise<Outcom
     const text = body
       .replaceAll(/[0-9a-f-]{36}\.consul/g, "TRUST_DOMAIN")
       .replaceAll(/("(?:Create|Modify)Index":) ?\d+/g, "$1 0")
-      .replace(/("CustomizationHash":) ?"[0-9a-f]{8}"/, '$1 "HASH"');
+      .replaceAll(/240\.0\.\d+\.\d+/g, "VIRTUAL_IP");
     return { status, body: JSON.parse(text) as unknown };
   };
   const [ours, theirs] = await Promise.all([outcomeOf(ROLLCALL), outcomeOf(CONSUL)]);
@@ -73,14 +74,18 @@ function chainErrors(entries: Entries): readonly string[] {
   }) as FindEntry;
   return SERVICES.flatMap((service) => {
     try {
-      const datacenters = { datacenter: "dc1", legacyDatacenter: "dc1" };
-      compileDiscoveryChain({ service, ...datacenters, trustDomain: "" }, find);
+      compileDiscoveryChain({ service, datacenter: "dc1", trustDomain: "" }, find);
       return [];
     } catch (error) {
       return [messageOf(error)];
     }
   });
 }
+
+const withoutNamespaces = (outcome: Outcome): unknown =>
+  JSON.parse(
+    JSON.stringify(outcome, (key, value: unknown) => (key === "Namespace" ? undefined : value)),
+  );
 
 interface Difference {
   readonly name: string;
@@ -91,6 +96,21 @@ interface Difference {
 }
 
 const DIFFERENCES: readonly Difference[] = [
+  {
+    name: "Consul 1.8 has other texts, permits a service twice in a listener, and names the namespace in routes with methods",
+    since: "1.11",
+    explains: ({ ours, theirs }) =>
+      CONSUL_1_16 === undefined &&
+      ((ours.status === 500 && theirs.status === 500) ||
+        String(ours.body).includes("cannot be added multiple times") ||
+        isDeepStrictEqual(withoutNamespaces(ours), withoutNamespaces(theirs))),
+  },
+  {
+    name: "Consul 1.16.4 validates new proxy-defaults as if their protocol were TCP",
+    since: "1.8",
+    explains: ({ theirs }, _, request) =>
+      request === "PUT proxy-defaults/global" && String(theirs.body).includes('"tcp"'),
+  },
   {
     name: "of several broken chains, Consul names a random one",
     explains: ({ ours, theirs }, changed) =>

@@ -143,6 +143,11 @@ export const API_CHANGES = {
       TerminatingGatewayConfigEntry: ["Services"],
     },
   },
+  "kind of a gateway's service": {
+    since: "1.13",
+    meaning: "The services of a gateway have the field `ServiceKind`.",
+    fields: { GatewayService: ["ServiceKind"] },
+  },
   "discovery chains": {
     since: "1.11",
     meaning:

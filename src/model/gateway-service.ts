@@ -1,7 +1,7 @@
 /** A service to which an ingress or terminating gateway leads (Consul HTTP API, "Catalog", "List Services for Gateway"). */
-import { bool, int, list, omitEmpty, struct, text, type Static } from "./schema.ts";
+import { bool, extension, int, list, omitEmpty, struct, text, type Static } from "./schema.ts";
 
-const ServiceName = struct("ServiceName", { Name: text() });
+export const ServiceName = struct("ServiceName", { Name: text() });
 
 export const GatewayService = struct("GatewayService", {
   Gateway: ServiceName,
@@ -15,6 +15,9 @@ export const GatewayService = struct("GatewayService", {
   KeyFile: omitEmpty(text()),
   SNI: omitEmpty(text()),
   FromWildcard: omitEmpty(bool({ description: "Whether the config entry names it with *" })),
+  ServiceKind: extension(
+    omitEmpty(text({ description: "service, destination, or empty if it is not known" })),
+  ),
   CreateIndex: int(),
   ModifyIndex: int(),
 });

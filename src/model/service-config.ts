@@ -3,12 +3,7 @@ import { ExposeConfig, MeshGatewayConfig } from "./catalog.ts";
 import { DestinationConfig, PROXY_MODE } from "./config-entry.ts";
 import { AccessLogsConfig, EnvoyExtension } from "./proxy-settings.ts";
 import { any, list, map, struct, text, type Static } from "./schema.ts";
-
-export const UpstreamName = struct("PeeredServiceName", {
-  Peer: text(),
-  ServiceName: struct("ServiceName", { Name: text() }),
-});
-export type UpstreamName = Static<typeof UpstreamName>;
+import { PeeredServiceName } from "./virtual-ip.ts";
 
 export const ServiceConfig = struct("ServiceConfigResponse", {
   AccessLogs: AccessLogsConfig,
@@ -21,7 +16,7 @@ export const ServiceConfig = struct("ServiceConfigResponse", {
   ProxyConfig: map(any()),
   /** The upstream `*` has the settings for all that are not listed. */
   UpstreamConfigs: list(
-    struct("OpaqueUpstreamConfig", { Config: map(any()), Upstream: UpstreamName }),
+    struct("OpaqueUpstreamConfig", { Config: map(any()), Upstream: PeeredServiceName }),
   ),
 });
 export type ServiceConfig = Static<typeof ServiceConfig>;

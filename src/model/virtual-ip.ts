@@ -1,9 +1,10 @@
 /** The records with which servers assign virtual IPs (Consul: agent/consul/state/catalog_schema.go). */
+import { ServiceName } from "./gateway-service.ts";
 import { bool, bytes, int, list, stored, struct, text, type Static } from "./schema.ts";
 
 export const PeeredServiceName = struct("PeeredServiceName", {
   Peer: text({ description: "Empty for a local service" }),
-  ServiceName: struct("ServiceName", { Name: text() }),
+  ServiceName,
 });
 export type PeeredServiceName = Static<typeof PeeredServiceName>;
 

@@ -41,7 +41,16 @@ export function readDialedServices(
   read: Read,
 ): readonly DialedService[] | undefined {
   const { datacenter } = context.config();
-  const permitted = readPermittedNames(context, proxy.Proxy.DestinationServiceName, Token, read);
+  const source = proxy.Proxy.DestinationServiceName;
+  const inCatalog = readServiceNames(context, Token, read);
+  if (inCatalog === undefined) return undefined;
+  // The servers also list the names that only config entries define, such as a resolver that redirects.
+  const query = { ...DEFAULT_QUERY, Token, ServiceName: source };
+  const listed = readRequiredQuery(context, "Internal.IntentionUpstreams", query, read)?.Services;
+  if (listed === undefined) return undefined;
+  const virtual = new Set(listed.map(({ Name }) => Name));
+  for (const name of inCatalog) virtual.delete(name);
+  const permitted = readPermittedNames(context, source, [...inCatalog, ...virtual], Token, read);
   if (permitted === undefined) return undefined;
   const explicit = new Map(
     registered
@@ -59,7 +68,7 @@ export function readDialedServices(
     [...explicit.keys(), ...others].map((name) => [name, readInstances(name)]),
   );
   const instancesOf = (name: string) => instances.get(name) ?? [];
-  const inMesh = others.filter((name) => instancesOf(name).length > 0);
+  const inMesh = others.filter((name) => virtual.has(name) || instancesOf(name).length > 0);
   const withUpstreams = {
     ...proxy,
     Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
@@ -84,13 +93,13 @@ export function readDialedServices(
 function readPermittedNames(
   context: SnapshotContext,
   source: string,
+  names: readonly string[],
   Token: string,
   read: Read,
 ): readonly string[] | undefined {
   const match = { ...DEFAULT_QUERY, Token, By: "source", Names: [source] } as const;
   const intentions = readRequiredQuery(context, "Intention.Match", match, read)?.Matches[0];
-  const names = readServiceNames(context, Token, read);
-  if (intentions === undefined || names === undefined) return undefined;
+  if (intentions === undefined) return undefined;
   // Of several for the same destination, the first one decides.
   const decisions = new Map(
     intentions

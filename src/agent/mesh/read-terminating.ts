@@ -125,7 +125,7 @@ function filterInstances(
   }
 }
 
-/** Returns the settings of the wildcard for all services that have no proxy. */
+/** Returns the settings of the wildcard for all services that are neither proxies nor gateways. */
 function readOthers(
   context: SnapshotContext,
   wildcard: Entry,
@@ -134,10 +134,10 @@ function readOthers(
   read: Read,
 ): readonly Entry[] | undefined {
   const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
-  const hasNoProxy = (Name: string): boolean =>
+  const isTypical = (Name: string): boolean =>
     readServices(context, { Name, Token }, read)?.every(({ Service }) => Service.Kind === "") ??
     false;
   return readServiceNames(context, Token, read)
-    ?.filter((name) => !excluded.has(name) && hasNoProxy(name))
+    ?.filter((name) => !excluded.has(name) && isTypical(name))
     .map((Name) => ({ ...wildcard, Name }));
 }

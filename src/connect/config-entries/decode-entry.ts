@@ -94,7 +94,10 @@ class Decoder {
       throw bad(`${count} error(s) decoding:\n\n${lines}`);
     }
     if (this.#unknownNames.length === 0) return;
-    const texts = this.#unknownNames.map((name) => `invalid config key "${name}"`);
+    const texts = this.#unknownNames.map(
+      (name) =>
+        `invalid config key "${name}"${/namespace$/i.test(name) ? ", namespaces are a consul enterprise feature" : ""}`,
+    );
     throw bad(formatErrorList(texts));
   }
 

@@ -93,7 +93,7 @@ test.each([
   [logging({ TextFormat: "%NO%" }), "access log format contains the unsupported variable %NO%"],
   [
     { ...HTTP, BalanceInboundConnections: "even" },
-    "invalid value for balance_inbound_connections: even",
+    "1 error occurred:\n\t* invalid value for balance_inbound_connections: even\n\n",
   ],
   [{ Kind: "proxy-defaults", Mode: "hidden" }, 'Invalid Proxy Mode: "hidden"'],
   [

@@ -47,6 +47,6 @@ export class EntryList implements ConfigEntries {
 function responseOf(error: unknown): { readonly status: number; readonly body: string } {
   if (!(error instanceof RollcallError)) throw error;
   return error.code === "request/bad"
-    ? { status: 400, body: `Bad request: Request decoding failed: ${messageOf(error)}` }
+    ? { status: 400, body: `Request decoding failed: ${messageOf(error)}` }
     : { status: 500, body: messageOf(error) };
 }

@@ -21,20 +21,23 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
 const EXPOSED_PATHS_MAX = 256;
 
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
-  if (entry.Name === "") return "serviceName is required";
+  if (entry.Name === "*")
+    return "service-defaults name must be the name of a service, and not a wildcard";
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
   if ((entry.Expose.Paths?.length ?? 0) > EXPOSED_PATHS_MAX) {
     return `Expose.Paths has more than ${EXPOSED_PATHS_MAX} elements`;
   }
-  if (!isBalance(entry.BalanceInboundConnections))
-    return `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`;
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
       (error) => `error in upstream override for ${config.Name}: ${error}`,
     ),
   );
+  if (!isBalance(entry.BalanceInboundConnections))
+    errors.unshift(
+      `invalid value for balance_inbound_connections: ${entry.BalanceInboundConnections}`,
+    );
   if (Defaults !== null) {
     const ofDefaults = upstreamErrors(Defaults, "defaults");
     errors.push(...ofDefaults.map((error) => `error in upstream defaults: ${error}`));

@@ -30,8 +30,11 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
     validate: (entry) => validateDefaults(entry) ?? validateGatewayMode(entry.MeshGateway.Mode),
   },
   "proxy-defaults": {
-    normalize: (entry) => ({ ...entry, Name: GLOBAL }),
-    validate: (entry) => validateProxyMode(entry) ?? validateAccessLogs(entry),
+    normalize: (entry) => ({ ...entry, Name: entry.Name || GLOBAL }),
+    validate: (entry) =>
+      entry.Name !== GLOBAL
+        ? `invalid name ("${entry.Name}"), only "${GLOBAL}" is supported`
+        : (validateProxyMode(entry) ?? validateAccessLogs(entry)),
   },
   "service-router": { normalize: normalizeRouter, validate: validateRouter },
   "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },
@@ -39,10 +42,12 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
   "ingress-gateway": {
     normalize: (entry) => ({
       ...entry,
-      Listeners: (entry.Listeners ?? []).map((listener) => ({
-        ...listener,
-        Protocol: listener.Protocol.toLowerCase() || "tcp",
-      })),
+      Listeners:
+        entry.Listeners &&
+        entry.Listeners.map((listener) => ({
+          ...listener,
+          Protocol: listener.Protocol.toLowerCase() || "tcp",
+        })),
     }),
     validate: validateIngress,
   },
@@ -74,9 +79,9 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const metaErrors = validateMeta(entry.Meta ?? {});
   if (metaErrors.length > 0) throw refused(formatErrorList(metaErrors));
   const error =
+    (normalized.Name === "" ? "Name is required" : undefined) ??
     rules.validate?.(normalized) ??
-    (isKept ? undefined : validateScopesAndRanges(normalized)) ??
-    (normalized.Name === "" ? "Name is required" : undefined);
+    (isKept ? undefined : validateScopesAndRanges(normalized));
   if (error !== undefined) throw refused(error);
   return normalized;
 }

@@ -72,9 +72,10 @@ function validateListener(
   const at = `(listener on port ${Port})`;
   if (services.length === 0) return `No service declared for listener with port ${Port}`;
   if (services.length > 1 && Protocol === "tcp") {
-    return `Multiple services per listener are only supported for protocol = 'http' ${at}`;
+    return `Multiple services per listener are only supported for L7 protocols, 'http', 'grpc' and 'http2' ${at}`;
   }
   const hosts = new Set<string>();
+  const names = new Set<string>();
   for (const { Name, Hosts } of services) {
     if (Name === "*" && Protocol === "tcp") {
       return `Wildcard service name is only valid for protocol = 'http' ${at}`;
@@ -86,6 +87,8 @@ function validateListener(
       return `Associating hosts to a service is not supported for the tcp protocol ${at}`;
     }
     if (Name === "") return `Service name cannot be blank ${at}`;
+    if (names.has(Name)) return `Service ${Name} cannot be added multiple times ${at}`;
+    names.add(Name);
     for (const host of Hosts ?? []) {
       if (hosts.has(host)) return `Hosts must be unique within a specific listener ${at}`;
       hosts.add(host);

@@ -1,4 +1,6 @@
 /** Validates a `service-resolver`: its subsets, and what refers to them. */
+import { messageOf } from "../../errors/index.ts";
+import { parseExpression } from "../../model/filter/index.ts";
 import type { ServiceResolver } from "../../model/index.ts";
 import { validateLoadBalancer } from "./validate-load-balancer.ts";
 
@@ -8,9 +10,14 @@ const SUBSET_NAME_RULE =
 
 export function validateResolver(entry: ServiceResolver): string | undefined {
   const { DefaultSubset, ConnectTimeout, RequestTimeout, LoadBalancer } = entry;
-  for (const name of Object.keys(entry.Subsets ?? {})) {
+  for (const [name, { Filter }] of Object.entries(entry.Subsets ?? {})) {
     if (name === "") return "Subset defined with empty name";
     if (!SUBSET_NAME.test(name)) return `Subset "${name}" is invalid: ${SUBSET_NAME_RULE}`;
+    try {
+      if (Filter !== "") parseExpression(Filter);
+    } catch (error) {
+      return `Filter for subset "${name}" is not a valid expression: ${messageOf(error)}`;
+    }
   }
   if (!hasSubset(entry, DefaultSubset))
     return `DefaultSubset "${DefaultSubset}" is not a valid subset`;
@@ -43,18 +50,18 @@ function validateFailover(entry: ServiceResolver): string | undefined {
   for (const [subset, failover] of Object.entries(entry.Failover ?? {})) {
     const { Service, ServiceSubset, Namespace, Datacenters } = failover;
     const name = `Bad Failover["${subset}"]`;
-    if (subset !== "*" && !hasSubset(entry, subset)) return `${name}: not a valid subset`;
+    if (subset !== "*" && !hasSubset(entry, subset)) return `${name}: not a valid subset subset`;
     if (failover.Targets?.length) {
       const error = validateTargets(entry, subset);
       if (error !== undefined) return `${name}${error}`;
       continue;
     }
     if (`${Service}${ServiceSubset}${Namespace}` === "" && !Datacenters?.length) {
-      return `${name} one of Service, ServiceSubset, Namespace, or Datacenters is required`;
+      return `${name}: one of Service, ServiceSubset, Namespace, Targets, SamenessGroup, or Datacenters is required`;
     }
     const isOwn = Service === "" || Service === entry.Name;
     if (isOwn && !hasSubset(entry, ServiceSubset)) {
-      return `${name}.ServiceSubset "${ServiceSubset}" is not a valid subset of "${Service}"`;
+      return `${name}: ServiceSubset "${ServiceSubset}" is not a valid subset of "${Service}"`;
     }
     if (Datacenters?.includes("") === true) return `${name}.Datacenters: found empty datacenter`;
   }

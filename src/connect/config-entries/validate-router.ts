@@ -9,21 +9,18 @@ const RETRY_CONDITIONS: ReadonlySet<string> = new Set(
   cancelled deadline-exceeded internal resource-exhausted unavailable`.split(/\s+/),
 );
 
+const METHODS = "GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".split(" ");
+
 export const normalizeRouter = (entry: ServiceRouter): ServiceRouter => ({
   ...entry,
   Routes: entry.Routes?.map(normalizeRoute) ?? null,
 });
 
-/** Like Consul, sets the namespace of the destination only for routes with methods. */
 function normalizeRoute(route: ServiceRoute): ServiceRoute {
   const http = route.Match?.HTTP ?? null;
   if (!http?.Methods?.length) return route;
   const Methods = http.Methods.map((method) => method.toUpperCase());
-  const { Destination } = route;
-  return {
-    Match: { HTTP: { ...http, Methods } },
-    Destination: Destination && { ...Destination, Namespace: Destination.Namespace || "default" },
-  };
+  return { ...route, Match: { HTTP: { ...http, Methods } } };
 }
 
 export function validateRouter({ Routes }: ServiceRouter): string | undefined {
@@ -31,6 +28,8 @@ export function validateRouter({ Routes }: ServiceRouter): string | undefined {
     const http = Match?.HTTP ?? null;
     const error = http === null ? undefined : validateHttpMatch(http);
     if (error !== undefined) return `Route[${i}] ${error}`;
+    const method = http?.Methods?.find((name) => !METHODS.includes(name));
+    if (method !== undefined) return `Route[${i}] Methods contains an invalid method "${method}"`;
     const hasPath = http !== null && `${http.PathExact}${http.PathPrefix}` !== "";
     if ((Destination?.PrefixRewrite ?? "") !== "" && !hasPath) {
       return `Route[${i}] cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix`;

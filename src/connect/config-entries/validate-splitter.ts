@@ -22,7 +22,7 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
   const destinations = new Set<string>();
   let hundredths = 0;
   for (const [i, split] of Splits.entries()) {
-    const { Weight, Service, ServiceSubset, Namespace } = split;
+    const { Weight, Service, ServiceSubset, Namespace, Partition } = split;
     const error = validateHeaderChanges(split);
     if (error !== undefined) return `Splits[${i}] ${error}`;
     // Does not repeat the name of the entry, which can be long.
@@ -30,7 +30,7 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     if (key.length > HASHED_CHARS_MAX)
       return `Splits[${i}] has a destination whose names are too long`;
     if (destinations.has(key)) {
-      return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}"`;
+      return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}", partition="${Partition}"`;
     }
     destinations.add(key);
     hundredths += Math.round(Weight * 100);

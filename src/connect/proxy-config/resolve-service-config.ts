@@ -10,14 +10,14 @@ import {
   type ServiceConfig,
   type TransparentProxyConfig,
   type UpstreamConfig,
-  type UpstreamName,
+  type PeeredServiceName,
   zeroValue,
 } from "../../model/index.ts";
 import { GLOBAL, globalProtocolOf, type FindEntry } from "../discovery-chain/index.ts";
 
 interface ServiceConfigRequest {
   readonly Name: string;
-  readonly UpstreamServiceNames: readonly UpstreamName[];
+  readonly UpstreamServiceNames: readonly PeeredServiceName[];
   /** The settings of the proxy's registration, which can be empty. */
   readonly Mode: string;
   readonly MeshGateway: { readonly Mode: string };
@@ -37,7 +37,10 @@ export const serviceConfigRequest = ({
   MeshGateway: Proxy.MeshGateway,
 });
 
-const upstreamName = (Name: string, Peer = ""): UpstreamName => ({ Peer, ServiceName: { Name } });
+const upstreamName = (Name: string, Peer = ""): PeeredServiceName => ({
+  Peer,
+  ServiceName: { Name },
+});
 
 /** The case of the name is ignored. */
 export const keyOfUpstream = (name: string, peer: string): string => `${peer}/${foldCase(name)}`;

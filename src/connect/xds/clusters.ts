@@ -2,7 +2,14 @@
 import { spiffeUri } from "../csr/index.ts";
 import { ipVersion, oncePer, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
 import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
-import { blockIn, durationIn, isHttp2, milliseconds, numberIn, textIn } from "./proxy-settings.ts";
+import {
+  settingsIn,
+  durationIn,
+  isHttp2,
+  milliseconds,
+  numberIn,
+  textIn,
+} from "./proxy-settings.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { balancing } from "./load-balancing.ts";
 import { ADS, clientTls } from "./tls-sockets.ts";
@@ -192,7 +199,7 @@ const LIMITS = {
 } as const;
 
 function circuitBreakers(config: Config): Message {
-  const limits = blockIn(config, "limits");
+  const limits = settingsIn(config, "limits");
   const threshold = Object.entries(LIMITS).flatMap(([field, key]) => {
     const value = numberIn(limits, key);
     return value === undefined ? [] : [[field, value]];
@@ -202,10 +209,12 @@ function circuitBreakers(config: Config): Message {
 
 /** Instances that fail are excluded for some time, with Envoy's defaults for everything that is not set. */
 function outlierDetection(config: Config): Message {
-  const check = blockIn(config, "passive_health_check");
+  const check = settingsIn(config, "passive_health_check");
+  // Consul sends zeros for these two if they are not set.
+  const interval = durationIn(check, "interval");
   const settings = {
-    interval: durationIn(check, "interval"),
-    consecutive_5xx: numberIn(check, "max_failures"),
+    interval: interval === "0s" ? undefined : interval,
+    consecutive_5xx: numberIn(check, "max_failures") || undefined,
     enforcing_consecutive_5xx: numberIn(check, "enforcing_consecutive_5xx"),
     max_ejection_percent: numberIn(check, "max_ejection_percent"),
     base_ejection_time: durationIn(check, "base_ejection_time"),

@@ -40,7 +40,11 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   for (const { upstream, instances } of dialed) {
     const name = upstream.upstream.DestinationName;
     const addresses = instances.map(({ Service }) => virtualIpFor(name, Service) ?? "");
-    chains.add(addresses.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
+    const assigned = [...addresses, ...(upstream.chain.AutoVirtualIPs ?? [])];
+    chains.add(assigned.filter(isVirtualIp), [upstreamFilter(proxy, upstream)]);
+  }
+  for (const { upstream } of dialed) {
+    chains.add(upstream.chain.ManualVirtualIPs ?? [], [upstreamFilter(proxy, upstream)]);
   }
   // Registrations choose the following addresses themselves, so those must not be virtual IPs of other services.
   for (const { upstream, instances } of dialed) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { durationIn, milliseconds, numberIn } from "./proxy-settings.ts";
+import { durationIn, milliseconds, numberIn, settingsIn } from "./proxy-settings.ts";
 
 test.each([
   [7, 7],
@@ -20,6 +20,15 @@ test("formats durations without an exponent", () => {
     "1.5s",
     "100s",
   ]);
+});
+
+test("reads the blocks that a server of Consul sends in CamelCase", () => {
+  const config = { check: { MaxFailures: 1, EnforcingConsecutive5xx: 2, base_ejection_time: 3 } };
+  expect(settingsIn(config, "check")).toEqual({
+    max_failures: 1,
+    enforcing_consecutive_5xx: 2,
+    base_ejection_time: 3,
+  });
 });
 
 test("reads the integers of an RPC client", () => {

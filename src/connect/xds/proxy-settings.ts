@@ -2,7 +2,7 @@
  * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy Configuration"). Numbers can be
  * texts, as in Consul. Values of another type are ignored.
  */
-import { parseDuration } from "../../model/index.ts";
+import { oncePer, parseDuration } from "../../model/index.ts";
 
 type Config = Readonly<Record<string, unknown>> | null | undefined;
 
@@ -38,6 +38,21 @@ export function blockIn(config: Config, key: string): Config {
   const block: unknown = Array.isArray(value) ? value[0] : value;
   return typeof block === "object" && block !== null ? (block as Config) : undefined;
 }
+
+/** Returns a block of settings with its keys in snake_case. Servers of Consul send those of config entries in CamelCase. */
+export function settingsIn(config: Config, key: string): Config {
+  const block = blockIn(config, key);
+  return block && withSnakeCase(block);
+}
+
+const withSnakeCase = oncePer((block: object): Config =>
+  Object.fromEntries(
+    Object.entries(block).map(([key, value]) => [
+      /^[A-Z]/.test(key) ? key.replaceAll(/(?<=[a-z])[A-Z\d]/g, "_$&").toLowerCase() : key,
+      value,
+    ]),
+  ),
+);
 
 /** Returns a number of milliseconds as the duration of a protobuf message. */
 export const milliseconds = (ms: number): string =>

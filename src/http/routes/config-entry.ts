@@ -2,6 +2,7 @@
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
+  alias,
   any,
   bool,
   CONFIG_ENTRIES,
@@ -132,11 +133,14 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
 }
 
 const Overrides = struct("discoveryChainReadRequest", {
-  OverrideMeshGateway: MeshGatewayConfig,
-  OverrideProtocol: text(),
-  OverrideConnectTimeout: duration(),
+  OverrideMeshGateway: alias(MeshGatewayConfig, "override_mesh_gateway"),
+  OverrideProtocol: alias(text(), "override_protocol"),
+  OverrideConnectTimeout: alias(duration(), "override_connect_timeout"),
 });
-const readOverrides = jsonBodyReader(Overrides, { unknown: "refuse", emptyBody: "{}" });
+const readOverrides = jsonBodyReader(Overrides, {
+  unknown: "refuse",
+  errorPrefix: "Bad request: Request decoding failed: ",
+});
 const NO_OVERRIDES = zeroValue(Overrides);
 const MESH_GATEWAY_MODES: ReadonlySet<string> = new Set(["", "none", "local", "remote"]);
 const ChainResponse = struct("discoveryChainReadResponse", { Chain: DiscoveryChain });

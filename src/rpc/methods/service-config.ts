@@ -11,7 +11,7 @@ import {
   ServiceConfig,
   struct,
   text,
-  UpstreamName,
+  PeeredServiceName,
   extension,
   msgpackCodec,
   type Static,
@@ -21,7 +21,7 @@ import { fromMeta, toMeta, toQuery, type Answer, type QueryOptions } from "./que
 
 export interface ServiceConfigQuery extends QueryOptions {
   readonly Name: string;
-  readonly UpstreamServiceNames: readonly UpstreamName[];
+  readonly UpstreamServiceNames: readonly PeeredServiceName[];
   /** The mode in the registration of the proxy. */
   readonly Mode: string;
   /** How the registration of the proxy reaches other datacenters. */
@@ -29,14 +29,14 @@ export interface ServiceConfigQuery extends QueryOptions {
 }
 
 const ServiceId = struct("ServiceID", { ID: text() });
-const local = (Name: string): UpstreamName => ({ Peer: "", ServiceName: { Name } });
+const local = (Name: string): PeeredServiceName => ({ Peer: "", ServiceName: { Name } });
 
 const ARGS = {
   Name: text(),
   MeshGateway: extension(MeshGatewayConfig),
   /** null in a request of Consul 1.8. */
   Mode: extension(any()),
-  UpstreamServiceNames: extension(list(UpstreamName)),
+  UpstreamServiceNames: extension(list(PeeredServiceName)),
   UpstreamIDs: list(ServiceId),
   Upstreams: list(text()),
 };

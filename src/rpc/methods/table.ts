@@ -10,6 +10,7 @@ import { HEALTH } from "./health.ts";
 import { INTENTION } from "./intention.ts";
 import { INTERNAL } from "./internal.ts";
 import { KV } from "./kv.ts";
+import { MESH_TOPOLOGY } from "./mesh-topology.ts";
 import type { Encoding, Method, Routing, ServerMethod } from "./method.ts";
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
@@ -29,6 +30,7 @@ const DEFINITIONS = {
   ...SESSION,
   ...PREPARED_QUERY,
   ...INTERNAL,
+  ...MESH_TOPOLOGY,
   ...COORDINATE,
   ...OPERATOR,
   ...REPLICA,

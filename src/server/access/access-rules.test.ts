@@ -112,6 +112,11 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   const Listeners = [{ Port: 80, Protocol: MARK, Services: [{ Name: "web" }] }];
   const ingress = JSON.stringify({ Kind: "ingress-gateway", Name: "p", Listeners });
   apply(configEntryCommand("upsert", decodeConfigEntry(ingress)));
+  apply({ type: "Register", body: registration("n3", { service: { ID: MARK, Service: MARK } }) });
+  const Destination = { Addresses: ["10.0.0.9"], Port: 1 };
+  apply(configEntryCommand("upsert", { ...defaults, Name: MARK, Destination }));
+  const allowed = { SourceName: "other", DestinationName: MARK, Action: "allow" as const };
+  apply(intentionCommand("create", { ...intention, ID: QUERY_ID, ...allowed }));
   return { ...acl, denied: SecretID };
 }
 
@@ -187,6 +192,10 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Internal.NodeDump": {},
   "Internal.NodeInfo": NODE,
   "Internal.ServiceDump": {},
+  "Internal.IntentionUpstreams": { ServiceName: "other" },
+  "Internal.IntentionUpstreamsDestination": { ServiceName: "other" },
+  "Internal.ServiceGateways": { ServiceName: "web", ServiceKind: "terminating-gateway" },
+  "Internal.GatewayServiceDump": { ServiceName: "web" },
   "Operator.Servers": {},
   "Operator.Usage": {},
   "Operator.Replications": {},
@@ -420,6 +429,10 @@ test("a recording contains the smallest policy for each method", async () => {
     Internal.NodeDump: node_prefix "" read; service_prefix "" read
     Internal.NodeInfo: node "n1" read; service_prefix "" read
     Internal.ServiceDump: node_prefix "" read; service_prefix "" read
+    Internal.IntentionUpstreams: service "needs-permission" read
+    Internal.IntentionUpstreamsDestination: service "needs-permission" read
+    Internal.ServiceGateways: service "web" read
+    Internal.GatewayServiceDump: service "web" read
     Operator.Servers: operator = "read"
     Operator.Usage: operator = "read"
     Operator.Replications: operator = "read"
@@ -436,12 +449,12 @@ test("a recording contains the smallest policy for each method", async () => {
     ConfigEntry.Delete: service "web" write
     ConfigEntry.Get: service "web" read
     ConfigEntry.List: service "web" read
-    ConfigEntry.ListAll: service "p" read; service "web" read
+    ConfigEntry.ListAll: service "needs-permission" read; service "p" read; service "web" read
     ConfigEntry.ResolveServiceConfig: service "web" read
     DiscoveryChain.Get: service "web" read
     Intention.Apply: service "web" { policy = "read" intentions = "write" }
     Intention.Get: service "web" read
-    Intention.List: service "web" read
+    Intention.List: service "needs-permission" read; service "web" read
     Intention.Match: service "web" read
     Intention.Check: service "web" read
     ConnectCA.Sign: service "web" write

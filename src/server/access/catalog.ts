@@ -228,7 +228,31 @@ function canSeeChange(
   }
 }
 
+const readableNames = (caller: ResolvedToken) =>
+  filterValue<{ readonly Services: readonly { readonly Name: string }[] }>(
+    caller,
+    ({ Services }) => ({
+      Services: Services.filter(({ Name }) => canReadService(caller, Name)),
+    }),
+  );
+
 export const internalAccess: AccessRules<"Internal"> = {
+  "Internal.IntentionUpstreams": readableNames,
+  "Internal.IntentionUpstreamsDestination": readableNames,
+  "Internal.ServiceGateways": (caller, { ServiceName }) => {
+    requireAccess(caller, "service", ServiceName, "read");
+    return filterValue(caller, ({ Nodes }) => ({ Nodes: filterNodes(caller, Nodes) }));
+  },
+  "Internal.GatewayServiceDump": (caller, { ServiceName }) => {
+    requireAccess(caller, "service", ServiceName, "read");
+    return filterValue(caller, ({ Dump }) => ({
+      Dump: Dump.filter(
+        ({ Node, GatewayService }) =>
+          canReadService(caller, GatewayService.Service.Name) &&
+          (Node === null || canReadNode(caller, Node.Node)),
+      ),
+    }));
+  },
   /** The numbers of instances cannot be filtered, so they are counted again from the records that the caller may see. */
   "Internal.CatalogSummary": (caller, _, { view, clock }) =>
     canReadCatalog(caller.authorizer)

@@ -180,9 +180,17 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
         trustDomain: view.ca.publicRoots().TrustDomain,
         overrides,
       };
-      return { Chain: compileDiscoveryChain(request, view.configEntries.find) };
+      const chain = compileDiscoveryChain(request, view.configEntries.find);
+      const ips = view.virtualIp(Name);
+      return {
+        Chain:
+          ips === undefined
+            ? chain
+            : { ...chain, AutoVirtualIPs: [ips.address], ManualVirtualIPs: ips.manual },
+      };
     },
     ...RESULT,
+    index: (indexes) => indexes.index(indexRow.configEntries, indexRow.virtualIps),
   };
 });
 

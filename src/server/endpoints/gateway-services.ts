@@ -43,13 +43,42 @@ function declaredServices(entry: Gateway): readonly GatewayService[] {
   );
 }
 
-/** A wildcard covers registered services: for ingress those with the listener's protocol, otherwise those without a proxy. */
+const isDestination = (view: ReadView, name: string): boolean =>
+  Boolean(view.configEntries.find("service-defaults", name)?.Destination);
+
+/** Returns the names of the `service-defaults` that describe addresses outside of the catalog. */
+export const destinationNames = (view: ReadView): readonly string[] =>
+  view.configEntries
+    .list("service-defaults")
+    .flatMap(({ Name, Destination }) => (Destination === null ? [] : [Name]));
+
+/**
+ * The wildcard of an ingress gateway covers the services in the mesh that have the listener's protocol. That of a terminating gateway covers
+ * destinations, and services with an instance that is not native.
+ */
 function isCovered(view: ReadView, wildcard: GatewayService, name: string): boolean {
-  if (name === CONSUL_SERVICE || !view.instances(name).some(({ Service }) => Service.Kind === ""))
-    return false;
-  return wildcard.GatewayKind === "ingress-gateway"
-    ? protocolOf(view.configEntries.find, name) === wildcard.Protocol
-    : view.meshInstances(name).length === 0;
+  if (name === CONSUL_SERVICE) return false;
+  const typical = view.instances(name).filter(({ Service }) => Service.Kind === "");
+  const isInMesh = (): boolean => view.meshInstances(name).length > 0;
+  // Until the cluster has left Consul 1.8, all servers apply its rules.
+  const isLegacy = !view.hasSystemMetadata();
+  if (wildcard.GatewayKind === "ingress-gateway") {
+    return (
+      (isLegacy ? typical.length > 0 : isInMesh()) &&
+      protocolOf(view.configEntries.find, name) === wildcard.Protocol
+    );
+  }
+  if (isLegacy) return typical.length > 0 && !isInMesh();
+  return typical.some(({ Service }) => !Service.Connect.Native) || isDestination(view, name);
+}
+
+/** Consul also sets `service` for other gateways and for wildcards, but only if the service registers after the entry was written. */
+function withServiceKind(view: ReadView, one: GatewayService): GatewayService {
+  if (one.GatewayKind !== "terminating-gateway") return one;
+  const { Name } = one.Service;
+  if (view.instances(Name).length > 0)
+    return one.FromWildcard ? one : { ...one, ServiceKind: "service" };
+  return isDestination(view, Name) ? { ...one, ServiceKind: "destination" } : one;
 }
 
 /** Calls `compute` once for each kind and protocol of wildcards, since thousands of listeners can have one. */
@@ -73,7 +102,10 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
   const coveredBy = oncePerProtocol((wildcard) => {
     // All spellings of a name have the same instances.
-    const names = view.serviceNames();
+    const ofProxies = view
+      .allMeshInstances()
+      .map(({ Service }) => Service.Proxy.DestinationServiceName || Service.Service);
+    const names = [...new Set([...view.serviceNames(), ...ofProxies, ...destinationNames(view)])];
     const folded = new Set(names.map(foldCase));
     const covered = new Set([...folded].filter((name) => isCovered(view, wildcard, name)));
     return names.filter((name) => covered.has(foldCase(name)));
@@ -86,7 +118,7 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
           .map((Name) => ({ ...one, Service: { Name }, FromWildcard: true }));
   const services: GatewayService[] = [];
   for (const one of declared) {
-    for (const service of expand(one)) services.push(service);
+    for (const service of expand(one)) services.push(withServiceKind(view, service));
     if (services.length > SERVICES_MAX)
       throw refused(`the gateway has more than ${SERVICES_MAX} services`);
   }

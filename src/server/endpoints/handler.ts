@@ -205,3 +205,9 @@ export const metaOf = ({ leadership }: EndpointContext, Index: number): QueryMet
   KnownLeader: leadership.leader() !== "",
   LastContactMs: leadership.lastContactMs(),
 });
+
+/** Whether a connection without an intention is allowed. */
+export const allowsByDefault = ({ acl, defaultIntentionPolicy }: EndpointContext): boolean =>
+  defaultIntentionPolicy === ""
+    ? acl === undefined || acl.tokens.allowsByDefault
+    : defaultIntentionPolicy === "allow";

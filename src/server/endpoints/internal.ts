@@ -17,6 +17,7 @@ import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "..
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
+import { topologyHandlers } from "./mesh-topology.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
 
 /** As in Consul. */
@@ -49,6 +50,7 @@ export const internalHandlers: Handlers<"Internal"> = {
     const body = { Service, IP: null, ManualIPs: ManualVIPs, CreateIndex: 0, ModifyIndex: 0 };
     return valueOf(await apply({ type: "UpdateVirtualIP", body })) as ManualVirtualIpsResult;
   },
+  ...topologyHandlers,
   "Internal.NodeDump": queryHandler(({ Filter }, caller) => {
     const matches = nodeFilters.get(Filter, caller);
     const reader = Filter === "" ? undefined : partialReader(caller);

@@ -38,6 +38,7 @@ type CachedQuery = Exclude<
   | `ConfigEntry.${string}`
   | "DiscoveryChain.Get"
   | `Intention.${string}`
+  | `Internal.IntentionUpstreams${string}`
 >;
 type Rows = { readonly [M in CachedQuery]: readonly Partial<Methods[M]["args"]>[] };
 
@@ -93,6 +94,8 @@ const ROWS: Rows = {
   "PreparedQuery.List": [{}],
   "Internal.NodeDump": [{}, { Filter: 'Services.Service == "web"' }],
   "Internal.NodeInfo": ofNodes,
+  "Internal.ServiceGateways": [{ ServiceName: "web", ServiceKind: "terminating-gateway" }],
+  "Internal.GatewayServiceDump": [{ ServiceName: "web" }],
   "Internal.ServiceDump": [{}, { Filter: 'Service.Service == "web"' }],
   "Operator.Usage": [{}],
   "Coordinate.ListNodes": [{}],

@@ -1,4 +1,5 @@
 /** Builds the log commands that write config entries and intentions. */
+import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
 import {
   IntentionMutation,
   recordOfEntry,
@@ -6,6 +7,7 @@ import {
   text,
   type Command,
   type ConfigEntry,
+  type OpaqueRecord,
 } from "../../model/index.ts";
 import { commandBuilder } from "./acl-commands.ts";
 
@@ -19,6 +21,10 @@ export const intentionCommand = (
   Mutation: IntentionMutation,
 ): Command => intentionRequest({ Op, Mutation });
 
+/** Without it, the state machine of Consul 1.16.4 takes the new protocol for TCP, and refuses the entry if a router needs it. */
+const protocolField = (entry: ConfigEntry): OpaqueRecord =>
+  "Config" in entry ? { Protocol: globalProtocolOf(entry) ?? "" } : {};
+
 /**
  * @param op `upsert-cas` writes the entry only if the stored one has its `ModifyIndex`, or does not exist with 0
  * @param isValidated false: the state machine validates the change against the other entries
@@ -29,7 +35,7 @@ export function configEntryCommand(
   { isValidated = true } = {},
 ): Command {
   const { Kind, Name } = entry;
-  const Entry = op === "delete" ? { Kind, Name } : recordOfEntry(entry);
+  const Entry = op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
   return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op, Token: "" } };
 }

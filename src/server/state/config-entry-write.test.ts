@@ -14,7 +14,7 @@ import {
   type OpaqueRecord,
   type TSchema,
 } from "../../model/index.ts";
-import { decodeCommand, encodeCommand, Store } from "./index.ts";
+import { configEntryCommand, decodeCommand, encodeCommand, Store } from "./index.ts";
 
 const recordings = (
   JSON.parse(
@@ -95,4 +95,16 @@ test("keeps the fields of later versions, and copies the global protocol", () =>
   };
   write("upsert", entry);
   expect(entries().stored().map(recordOfEntry)).toMatchObject([{ ...entry, Protocol: "grpc" }]);
+});
+
+test("a leader sends the protocol with which Consul validates proxy-defaults", () => {
+  const { write } = storeUnderTest();
+  const defaults = { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } };
+  write("upsert", defaults);
+  write("upsert", { Kind: "service-router", Name: "web" });
+  expect(write("upsert", { ...defaults, Protocol: "" })).toMatchObject({ kind: "refused" });
+  const { body } = configEntryCommand("upsert", entryOfRecord({ ...defaults, Protocol: "" }));
+  expect(write("upsert", (body as OpaqueRecord)["Entry"] as OpaqueRecord)).toMatchObject({
+    kind: "done",
+  });
 });

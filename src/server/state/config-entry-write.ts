@@ -58,10 +58,20 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   return true;
 }
 
-/** Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a cluster with Consul 1.8, which does not. */
+/** Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a cluster with Consul 1.8, which has none. */
 function withProtocol(entry: OpaqueRecord): OpaqueRecord {
-  if (getText(entry, "Kind") !== "proxy-defaults" || !entry["Hash"]) return entry;
-  return { ...entry, Protocol: globalProtocolOf({ Config: getRecord(entry, "Config") }) ?? "" };
+  if (getText(entry, "Kind") !== "proxy-defaults") return entry;
+  const { Protocol: _given, ...others } = entry;
+  if (!entry["Hash"]) return others;
+  return { ...others, Protocol: globalProtocolOf({ Config: getRecord(entry, "Config") }) ?? "" };
+}
+
+/** Consul 1.16.4 validates `proxy-defaults` before it copies the protocol: with the `Protocol` of the command, which it leaves empty. */
+function asValidated(entry: OpaqueRecord): OpaqueRecord {
+  const { Kind, Protocol: protocol } = entry;
+  if (Kind !== "proxy-defaults" || typeof protocol !== "string") return entry;
+  const isText = globalProtocolOf({ Config: getRecord(entry, "Config") }) !== undefined;
+  return isText ? { ...entry, Config: { protocol } } : entry;
 }
 
 /** @throws {RollcallError} `request/refused` if the entry gives a source of intentions another ID */
@@ -105,7 +115,9 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
     getText(request, "Datacenter") === "" && unsupportedFeatureOf(kind) === undefined;
   if (isValidated || !isConfigEntryKind(kind)) return;
   try {
-    const next = getText(request, "Op").startsWith("delete") ? undefined : decodeStoredEntry(entry);
+    const next = getText(request, "Op").startsWith("delete")
+      ? undefined
+      : decodeStoredEntry(asValidated(entry));
     const change = { kind, name: getText(entry, "Name"), next };
     Array.from(validateLikeConsul(new ReadView(tx.tables).configEntries.withoutDerived(), change));
   } catch (error) {

@@ -149,9 +149,11 @@ export class ReadView extends IndexView {
   }
 
   /** Returns the names of all services, sorted. */
-  serviceNames(): string[] {
+  serviceNames(kind?: string): string[] {
     this.#dependencies.add(dependency.serviceNames());
-    const groups = this.#tables.services.propertiesOf(counted.kind);
+    const groups = this.#tables.services
+      .propertiesOf(counted.kind)
+      .filter(({ property }) => kind === undefined || property[2] === kind);
     return [...new Set(groups.map(({ property: [, name] }) => name))];
   }
   /** Returns the tags of all services by their names, both sorted. `DistinctTags` limits those of long lists. */
@@ -390,6 +392,13 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.row(indexRow.virtualIps));
     const record = this.#tables.virtualIps.get(virtualIpKeyOf("", service));
     return record && { address: addressOfVirtualIp(record), manual: record.ManualIPs ?? [] };
+  }
+  /** Returns the names of the local services that have a virtual IP. */
+  namesWithVirtualIp(): string[] {
+    this.#dependencies.add(dependency.row(indexRow.virtualIps));
+    return this.#tables.virtualIps.rows
+      .values()
+      .flatMap(({ Service }) => (Service.Peer === "" ? [Service.ServiceName.Name] : []));
   }
   hasSystemMetadata(): boolean {
     this.#dependencies.add(dependency.row(indexRow.systemMetadata));

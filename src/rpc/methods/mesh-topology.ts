@@ -1,0 +1,63 @@
+/** Internal: the upstreams and gateways of a service, which the agents of Consul read for their proxies. */
+import {
+  CheckServiceNode,
+  GatewayService,
+  HealthCheck,
+  list,
+  Node,
+  NodeService,
+  pointer,
+  ServiceName,
+  struct,
+  text,
+  type Static,
+} from "../../model/index.ts";
+import { CATALOG } from "./catalog.ts";
+import { listAnswer, query, queryArgs } from "./method.ts";
+import type { QueryOptions } from "./query.ts";
+
+type NameQuery = QueryOptions & { readonly ServiceName: string };
+const NAME_ARGS = queryArgs({ ServiceName: text() });
+
+const upstreams = query<NameQuery, { readonly Services: readonly Static<typeof ServiceName>[] }>({
+  args: NAME_ARGS,
+  reply: listAnswer("Services", ServiceName),
+  // Servers of Consul 1.8 have no names beyond those of the catalog.
+  fallback: async (call, args) => {
+    const { meta } = await call("Catalog.ListServices", CATALOG["Catalog.ListServices"], {
+      ...args,
+      NodeMetaFilters: {},
+    });
+    return { value: { Services: [] }, meta };
+  },
+});
+
+/** An instance behind a gateway; only `GatewayService` if the service has none. */
+const GatewayInstance = struct("ServiceInfo", {
+  Node: pointer(Node),
+  Service: pointer(NodeService),
+  Checks: list(HealthCheck),
+  GatewayService,
+});
+
+export const MESH_TOPOLOGY = {
+  /** The services that intentions permit a transparent proxy to reach. */
+  "Internal.IntentionUpstreams": upstreams,
+  /** The same for destinations outside of the catalog. */
+  "Internal.IntentionUpstreamsDestination": upstreams,
+  /** The instances of the gateways of one kind that lead to a service. */
+  "Internal.ServiceGateways": query<
+    NameQuery & { readonly ServiceKind: string },
+    { readonly Nodes: readonly CheckServiceNode[] }
+  >({
+    args: queryArgs({ ServiceName: text(), ServiceKind: text() }),
+    reply: listAnswer("Nodes", CheckServiceNode),
+  }),
+  "Internal.GatewayServiceDump": query<
+    NameQuery,
+    { readonly Dump: readonly Static<typeof GatewayInstance>[] }
+  >({
+    args: NAME_ARGS,
+    reply: listAnswer("Dump", GatewayInstance),
+  }),
+};

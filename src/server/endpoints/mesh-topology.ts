@@ -1,0 +1,108 @@
+/** Internal: the upstreams and gateways of a service (Consul: agent/consul/internal_endpoint.go). */
+import { intentionMatcher } from "../../connect/intentions/index.ts";
+import { refused } from "../../errors/index.ts";
+import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
+import type { Methods } from "../../rpc/index.ts";
+import { indexRow, type IndexView, type ReadView } from "../state/index.ts";
+import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import {
+  destinationNames,
+  gatewayIndex,
+  gatewaysOf,
+  servicesOfGateway,
+} from "./gateway-services.ts";
+import { allowsByDefault, caOf, type HandlerContext, type Handlers } from "./handler.ts";
+import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
+
+type Upstreams = Methods["Internal.IntentionUpstreams"];
+
+/** Returns the handler of a query for the candidates that a service may reach, with at least some requests. */
+const upstreamsHandler =
+  (method: string, candidatesOf: (view: ReadView) => readonly string[]) =>
+  (context: HandlerContext, args: Upstreams["args"], signal: AbortSignal | undefined) => {
+    caOf(context);
+    const isDefaultAllowed = allowsByDefault(context);
+    return queryHandler(({ ServiceName: source }: Upstreams["args"]) => {
+      if (source === "") throw refused("Must provide a service name");
+      return {
+        cacheKey: cacheKeyOf(method, source, String(isDefaultAllowed)),
+        evaluate: (view) => {
+          // Of several for the same destination, the first one decides.
+          const decisions = new Map(
+            intentionMatcher(view.intentions.all(), "source", [source])(source)
+              .toReversed()
+              .map((one) => [
+                foldCase(one.DestinationName),
+                one.Action === "allow" || Boolean(one.Permissions?.length),
+              ]),
+          );
+          const isAllowed = (name: string): boolean =>
+            decisions.get(foldCase(name)) ?? decisions.get("*") ?? isDefaultAllowed;
+          const names = [...new Set(candidatesOf(view))].filter(
+            (name) => name !== CONSUL_SERVICE && name !== source && isAllowed(name),
+          );
+          return { Services: names.toSorted().map((Name) => ({ Name })) };
+        },
+        index: (indexes) =>
+          indexes.index(
+            indexRow.services,
+            indexRow.configEntries,
+            indexRow.intentions,
+            indexRow.virtualIps,
+          ),
+        weight: ({ Services }) => 1 + Services.length / 8,
+      };
+    })(context, args, signal);
+  };
+
+const index = (indexes: IndexView): number =>
+  gatewayIndex(indexes, indexRow.nodes, indexRow.services, indexRow.checks);
+
+export const topologyHandlers = {
+  "Internal.IntentionUpstreams": upstreamsHandler("Internal.IntentionUpstreams", (view) => [
+    ...view.serviceNames(""),
+    ...view.namesWithVirtualIp(),
+  ]),
+  "Internal.IntentionUpstreamsDestination": upstreamsHandler(
+    "Internal.IntentionUpstreamsDestination",
+    destinationNames,
+  ),
+  "Internal.ServiceGateways": queryHandler(
+    ({ ServiceName, ServiceKind: kind }: Methods["Internal.ServiceGateways"]["args"]) => ({
+      cacheKey: cacheKeyOf("Internal.ServiceGateways", ServiceName, kind),
+      evaluate: (view) => {
+        const join = new InstanceJoin(view);
+        const records =
+          kind === "ingress-gateway" || kind === "terminating-gateway"
+            ? gatewaysOf(view, kind, ServiceName)
+            : [];
+        return { Nodes: records.flatMap((record) => join.get(record) ?? []) };
+      },
+      index,
+      weight: ({ Nodes }) => weightOfInstances(Nodes),
+    }),
+  ),
+  "Internal.GatewayServiceDump": queryHandler(
+    ({ ServiceName }: Methods["Internal.GatewayServiceDump"]["args"]) => ({
+      cacheKey: cacheKeyOf("Internal.GatewayServiceDump", ServiceName),
+      evaluate: (view): Methods["Internal.GatewayServiceDump"]["reply"]["value"] => {
+        const join = new InstanceJoin(view);
+        const none = { Node: null, Service: null, Checks: null };
+        // Once for each service, since thousands of listeners can name the same.
+        const services = new Map(
+          servicesOfGateway(view, ServiceName).map((one) => [one.Service.Name, one]),
+        );
+        const Dump = [...services].flatMap(([name, GatewayService]) => {
+          const instances = view.instances(name).flatMap((record) => join.get(record) ?? []);
+          return (instances.length === 0 ? [none] : instances).map((one) => ({
+            ...one,
+            GatewayService,
+          }));
+        });
+        return { Dump };
+      },
+      index,
+      weight: ({ Dump }) => 1 + Dump.length,
+    }),
+  ),
+} satisfies Partial<Handlers<"Internal">>;

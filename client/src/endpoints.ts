@@ -2660,6 +2660,8 @@ export interface GatewayService {
   readonly SNI?: string;
   /** Whether the config entry names it with * */
   readonly FromWildcard?: boolean;
+  /** service, destination, or empty if it is not known */
+  readonly ServiceKind?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

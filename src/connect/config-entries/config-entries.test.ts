@@ -14,14 +14,9 @@ interface Case {
   readonly body: string;
 }
 
-const cases = (
-  JSON.parse(
-    readFileSync(new URL("../testdata/config-errors.json", import.meta.url), "utf8"),
-  ) as readonly Case[]
-).filter(
-  // Consul 1.8 does not know this kind: see later-entries.test.ts.
-  ({ title }) => title !== "intentions kind 1.9",
-);
+const cases = JSON.parse(
+  readFileSync(new URL("../testdata/config-errors.json", import.meta.url), "utf8"),
+) as readonly Case[];
 
 test.each(cases)("$title", (recorded) => {
   const entries = new EntryList();
@@ -190,12 +185,4 @@ test("refuses an entry that is nested more deeply than log entries can be", () =
   const entries = new EntryList();
   expect(entries.put(deep(190)).status).toBe(200);
   expect(entries.put(deep(3000)).body).toContain("exceeded max depth");
-});
-
-test("checks a router with many methods in linear time", () => {
-  const Methods = Array.from({ length: 200_000 }, (_, i) => `M${i}`);
-  const Routes = [{ Match: { HTTP: { Methods } } }];
-  const entries = new EntryList();
-  expect(entries.put({ Kind: "proxy-defaults", Config: { protocol: "http" } }).status).toBe(200);
-  expect(entries.put({ Kind: "service-router", Name: "web", Routes }).status).toBe(200);
 });

@@ -9,8 +9,6 @@ const RETRY_CONDITIONS: ReadonlySet<string> = new Set(
   cancelled deadline-exceeded internal resource-exhausted unavailable`.split(/\s+/),
 );
 
-const METHODS = "GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".split(" ");
-
 export const normalizeRouter = (entry: ServiceRouter): ServiceRouter => ({
   ...entry,
   Routes: entry.Routes?.map(normalizeRoute) ?? null,
@@ -28,8 +26,6 @@ export function validateRouter({ Routes }: ServiceRouter): string | undefined {
     const http = Match?.HTTP ?? null;
     const error = http === null ? undefined : validateHttpMatch(http);
     if (error !== undefined) return `Route[${i}] ${error}`;
-    const method = http?.Methods?.find((name) => !METHODS.includes(name));
-    if (method !== undefined) return `Route[${i}] Methods contains an invalid method "${method}"`;
     const hasPath = http !== null && `${http.PathExact}${http.PathPrefix}` !== "";
     if ((Destination?.PrefixRewrite ?? "") !== "" && !hasPath) {
       return `Route[${i}] cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix`;

@@ -16,7 +16,7 @@ export const normalizePermissions = (
     HTTP: HTTP && { ...HTTP, Methods: HTTP.Methods?.map((name) => name.toUpperCase()) ?? null },
   })) ?? null;
 
-/** The methods that HTTP defines. A router accepts any. */
+/** The methods that HTTP defines. */
 const METHODS = new Set("GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".split(" "));
 
 export function validatePermissions(
@@ -27,7 +27,7 @@ export function validatePermissions(
     if (!isAction(Action)) return `${name}.Action must be set to 'allow' or 'deny'`;
     if (HTTP === null) return `${name}.HTTP is required`;
     const { PathExact, PathPrefix, PathRegex, Header, Methods } = HTTP;
-    const error = validateHttpMatch({ ...HTTP, QueryParam: null, CaseInsensitive: false }, METHODS);
+    const error = validateHttpMatch({ ...HTTP, QueryParam: null, CaseInsensitive: false });
     if (error !== undefined) {
       return `${name}.HTTP${error.startsWith("should") ? " " : "."}${error}`;
     }
@@ -40,10 +40,7 @@ export function validatePermissions(
 }
 
 /** Also used for the routes of services. Returns Consul's text for the first error. */
-export function validateHttpMatch(
-  match: HttpMatch,
-  validMethods?: ReadonlySet<string>,
-): string | undefined {
+export function validateHttpMatch(match: HttpMatch): string | undefined {
   const { PathExact, PathPrefix, PathRegex, Header, QueryParam, Methods } = match;
   if (countSet(PathExact, PathPrefix, PathRegex) > 1) {
     return "should only contain at most one of PathExact, PathPrefix, or PathRegex";
@@ -67,8 +64,7 @@ export function validateHttpMatch(
   }
   const methods = new Set<string>();
   for (const method of Methods ?? []) {
-    if (validMethods?.has(method) === false)
-      return `Methods contains an invalid method "${method}"`;
+    if (!METHODS.has(method)) return `Methods contains an invalid method "${method}"`;
     if (methods.has(method)) return `Methods contains "${method}" more than once`;
     methods.add(method);
   }

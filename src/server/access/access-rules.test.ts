@@ -116,7 +116,7 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   const Destination = { Addresses: ["10.0.0.9"], Port: 1 };
   apply(configEntryCommand("upsert", { ...defaults, Name: MARK, Destination }));
   const allowed = { SourceName: "other", DestinationName: MARK, Action: "allow" as const };
-  apply(intentionCommand("create", { ...intention, ID: QUERY_ID, ...allowed }));
+  apply(legacyIntentionCommand("create", { ...intention, ID: QUERY_ID, ...allowed }));
   return { ...acl, denied: SecretID };
 }
 

@@ -73,10 +73,14 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
 }
 
 /** Consul also sets `service` for other gateways and for wildcards, but only if the service registers after the entry was written. */
-function withServiceKind(view: ReadView, one: GatewayService): GatewayService {
+function withServiceKind(
+  view: ReadView,
+  one: GatewayService,
+  registered: ReadonlySet<string>,
+): GatewayService {
   if (one.GatewayKind !== "terminating-gateway") return one;
   const { Name } = one.Service;
-  if (view.instances(Name).length > 0)
+  if (registered.has(foldCase(Name)))
     return one.FromWildcard ? one : { ...one, ServiceKind: "service" };
   return isDestination(view, Name) ? { ...one, ServiceKind: "destination" } : one;
 }
@@ -101,11 +105,11 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const keyOf = (name: string, port: number): string => `${port} ${foldCase(name)}`;
   const named = new Set(declared.map(({ Service, Port }) => keyOf(Service.Name, Port)));
   const coveredBy = oncePerProtocol((wildcard) => {
-    // All spellings of a name have the same instances.
     const ofProxies = view
       .allMeshInstances()
       .map(({ Service }) => Service.Proxy.DestinationServiceName || Service.Service);
     const names = [...new Set([...view.serviceNames(), ...ofProxies, ...destinationNames(view)])];
+    // All spellings of a name have the same instances.
     const folded = new Set(names.map(foldCase));
     const covered = new Set([...folded].filter((name) => isCovered(view, wildcard, name)));
     return names.filter((name) => covered.has(foldCase(name)));
@@ -116,9 +120,10 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
       : coveredBy(one)
           .filter((name) => !named.has(keyOf(name, one.Port)))
           .map((Name) => ({ ...one, Service: { Name }, FromWildcard: true }));
+  const registered = new Set(view.serviceNames().map(foldCase));
   const services: GatewayService[] = [];
   for (const one of declared) {
-    for (const service of expand(one)) services.push(withServiceKind(view, service));
+    for (const service of expand(one)) services.push(withServiceKind(view, service, registered));
     if (services.length > SERVICES_MAX)
       throw refused(`the gateway has more than ${SERVICES_MAX} services`);
   }

@@ -5,7 +5,7 @@ import { canReadIntention, requireIntentionWrite } from "../access/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { refused, type Handlers } from "./handler.ts";
+import { allowsByDefault, refused, type Handlers } from "./handler.ts";
 import { writeIntention } from "./intention-writes.ts";
 import { writeLegacyIntention } from "./legacy-intention-writes.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
@@ -90,11 +90,10 @@ export const intentionHandlers: Handlers<"Intention"> = {
       weight: ({ Matches }) => 1 + Matches.flat().length,
     };
   }),
-  "Intention.Check": ({ store, acl, defaultIntentionPolicy }, { Source, Destination }) => {
-    const matches = store.view().intentions.match("destination", Destination);
+  "Intention.Check": (context, { Source, Destination }) => {
+    const matches = context.store.view().intentions.match("destination", Destination);
     const deciding = decidingIntention(matches, Source, Destination);
     if (deciding !== undefined) return { Allowed: deciding.Action === "allow" };
-    if (defaultIntentionPolicy !== "") return { Allowed: defaultIntentionPolicy === "allow" };
-    return { Allowed: acl === undefined || acl.tokens.allowsByDefault };
+    return { Allowed: allowsByDefault(context) };
   },
 };

@@ -1,5 +1,4 @@
 /** Internal: the upstreams and gateways of a service (Consul: agent/consul/internal_endpoint.go). */
-import { intentionMatcher } from "../../connect/intentions/index.ts";
 import { refused } from "../../errors/index.ts";
 import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
@@ -29,7 +28,9 @@ const upstreamsHandler =
         evaluate: (view) => {
           // Of several for the same destination, the first one decides.
           const decisions = new Map(
-            intentionMatcher(view.intentions.all(), "source", [source])(source)
+            view.intentions
+              .match("source", source)
+              .filter(({ SourcePeer }) => SourcePeer === "")
               .toReversed()
               .map((one) => [
                 foldCase(one.DestinationName),

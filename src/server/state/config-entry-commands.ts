@@ -35,7 +35,8 @@ export function configEntryCommand(
   { isValidated = true } = {},
 ): Command {
   const { Kind, Name } = entry;
-  const Entry = op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
+  const Entry =
+    op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
   return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op, Token: "" } };
 }

@@ -3,7 +3,8 @@
  * replicates tokens, the other asks the primary.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ServerFleet, waitForLeader, type Implementation } from "./server-fleet.ts";
+import { CONSUL_VERSIONS } from "./consul-versions.ts";
+import { ServerFleet, waitForLeader, type ServerSpec } from "./server-fleet.ts";
 import { eventually, http, type HttpResponse } from "./testkit.ts";
 
 const MANAGEMENT = "11111111-2222-4333-8444-555555555555";
@@ -24,10 +25,12 @@ const sender =
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
 
-describe.each<{ primary: Implementation; secondary: Implementation; network: number }>([
-  { primary: "consul", secondary: "rollcall", network: 71 },
-  { primary: "rollcall", secondary: "consul", network: 72 },
-])("$primary in the primary datacenter, $secondary in the others", (row) => {
+describe.each(
+  CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
+    { primary: consul, secondary: rollcall, network: 71 },
+    { primary: rollcall, secondary: consul, network: 72 },
+  ]),
+)("$primary in the primary datacenter, $secondary in the others", (row) => {
   const { primary, secondary, network } = row;
   const addresses = {
     dc1: `127.0.${network}.1`,
@@ -43,7 +46,11 @@ describe.each<{ primary: Implementation; secondary: Implementation; network: num
   afterAll(() => fleet[Symbol.asyncDispose]());
 
   beforeAll(async () => {
-    const start = (name: keyof typeof addresses, implementation: Implementation, acl: string) =>
+    const start = (
+      name: keyof typeof addresses,
+      implementation: ServerSpec["implementation"],
+      acl: string,
+    ) =>
       fleet.start({ name: `s-${name}`, address: addresses[name], implementation }, [
         `-datacenter=${name}`,
         `-hcl=acl { enabled = true default_policy = "deny" token_ttl = "${TOKEN_TTL_MS}ms" ${acl} }`,
@@ -197,7 +204,7 @@ describe.each<{ primary: Implementation; secondary: Implementation; network: num
       );
     }
     await fleet.kill("s-dc1", "SIGKILL");
-    if (secondary === "rollcall") {
+    if (secondary !== "consul") {
       const madeUp = "99999999-2222-4333-8444-555555555555";
       for (const send of [replicating, asking]) expect(await write(send, madeUp)).toBe(403);
     }

@@ -85,7 +85,7 @@ test.each(cases.filter(({ id }) => STRICTER.has(id)))(
 function normalized(response: WireResponse, varies: readonly Variation[]) {
   const headers = response.headers.filter(([name]) => name !== "Connection");
   const body = response.body.replace(
-    /Permission denied: [^"\\]*(?:\\?"[^"\\]*\\?")?/g,
+    /Permission denied: [^"\\]*(?:\\?"[^"\\]*\\?"(?:\. The anonymous[^.]*\.)?)?/g,
     "Permission denied",
   );
   return normalizeResponse({ ...response, headers, body }, varies);

@@ -18,6 +18,17 @@ const FIXTURES = (readJson("order.json") as string[]).map((file) => readJson(fil
 /** Cases that depend on permissions or on the agent's tokens. */
 const EXCLUDED = /^acl-(?:anonymous-|unknown-token|limited-|agent-token-)/;
 
+/** Errors that have the text of Consul 1.16 in all modes. */
+const REWORDED: Readonly<Record<string, string>> = {
+  "acl-policy-create-badname":
+    "Invalid Policy: invalid Name. Only alphanumeric characters, a single '/', '-' and '_' are allowed",
+  "acl-token-create-bad-accessor": "Invalid Token: AccessorID - not a valid UUID",
+  "acl-token-update-secret": "Changing a token's SecretID is not permitted",
+  "acl-login-bad": 'ACL not found: auth method "ghost" not found',
+  "acl-login-empty": 'ACL not found: auth method "" not found',
+  "acl-logout-root": "Permission denied: token wasn't created via login",
+};
+
 const config = { acl: { ...ACL_CONFIG, tokens: { ...ACL_CONFIG.tokens, initialManagement: "" } } };
 
 const AUTHORIZED = { "X-Consul-Token": MANAGEMENT_SECRET };
@@ -60,7 +71,7 @@ class AclClient {
 describe("responds as recorded", () => {
   let client: AclClient;
   beforeAll(async () => {
-    client = new AclClient(await startAclServer(config.acl));
+    client = new AclClient(await startAclServer(config.acl, "1.8"));
   });
   afterAll(() => client.server[Symbol.asyncDispose]());
 
@@ -74,7 +85,8 @@ describe("responds as recorded", () => {
     const ours = await client.send({ ...request, capture });
     for (const step of teardown) await client.send(step);
     const headers = Object.entries(response.headers);
-    expect(normalized(ours, varies)).toEqual(normalized({ ...response, headers }, varies));
+    const body = REWORDED[id] ?? response.body;
+    expect(normalized(ours, varies)).toEqual(normalized({ ...response, headers, body }, varies));
   });
 });
 
@@ -96,10 +108,16 @@ const ERRORS = readJson("errors.json") as {
   readonly cases: ReadonlyArray<[string, string, string, status: number, body: string]>;
 };
 
-describe("responds to invalid requests like Consul", () => {
+/**
+ * The responses of Consul 1.16.4 that differ, by request. It accepts some requests: their text is empty. The file omits the details of Go's
+ * parsers. It lacks `rules/translate`: there, the texts are those of its other routes for tokens.
+ */
+const NEWER = readJson("errors-1.16.json") as Readonly<Record<string, readonly [number, string]>>;
+
+describe("responds to invalid requests like Consul 1.16", () => {
   let client: AclClient;
   beforeAll(async () => {
-    client = new AclClient(await startAclServer(ACL_CONFIG), { key: ERRORS.key });
+    client = new AclClient(await startAclServer(ACL_CONFIG, "current"), { key: ERRORS.key });
     for (const [method, path, body, captured] of ERRORS.setup) {
       const capture = Object.fromEntries(
         Object.entries(captured).map(([name, field]) => [name, `/${field}`]),
@@ -113,10 +131,17 @@ describe("responds to invalid requests like Consul", () => {
   });
   afterAll(() => client.server[Symbol.asyncDispose]());
 
-  test.each(ERRORS.cases)("%s %s %s: %d %s", async (method, path, body, status, text) => {
+  test.each(ERRORS.cases)("%s %s %s", async (method, path, body, ...older) => {
+    const [status, text] = NEWER[`${method} ${path} ${body}`] ?? [
+      older[0],
+      older[1].replace(/^Bad request: /, ""),
+    ];
     const request = { method, path, headers: AUTHORIZED, ...(body === "" ? {} : { body }) };
     const response = await client.send(request);
-    expect({ status: response.status, body: response.body }).toEqual({
+    expect({
+      status: response.status,
+      body: status === 200 && text === "" ? "" : response.body,
+    }).toEqual({
       status,
       body: client.fill(text),
     });
@@ -186,7 +211,7 @@ const UNCHECKED = [
 ];
 
 test("refuses every request while ACLs are disabled", async () => {
-  await using server = await startAclServer(testConfig.acl);
+  await using server = await startAclServer(testConfig.acl, "1.8");
   for (const [method, path] of [
     ["PUT", "/v1/acl/bootstrap"],
     ["GET", "/v1/acl/tokens"],

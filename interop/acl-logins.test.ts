@@ -73,7 +73,7 @@ beforeAll(async () => {
   writeFileSync(file, JSON.stringify({ acl }));
   const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, `-config-file=${file}`];
   consul = new Program(["consul", "agent", "-dev", ...flags]);
-  rollcall = await startAclServer(ACL_CONFIG, nodePlatform());
+  rollcall = await startAclServer(ACL_CONFIG, "1.8", nodePlatform());
   for (const server of SERVERS) {
     await eventually(
       "the management token works",

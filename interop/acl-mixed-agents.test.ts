@@ -1,6 +1,7 @@
 /** Client agents with ACLs and servers of the other implementation: tokens work on both sides. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ServerFleet, waitForLeader, type Implementation } from "./server-fleet.ts";
+import { CONSUL_VERSIONS } from "./consul-versions.ts";
+import { ServerFleet, waitForLeader } from "./server-fleet.ts";
 import { eventually, http, type HttpResponse } from "./testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
@@ -13,10 +14,12 @@ const RULES = [
   'node_prefix "" { policy = "read" }',
 ].join(" ");
 
-describe.each<readonly [client: Implementation, server: Implementation, net: string]>([
-  ["rollcall", "consul", "127.0.35"],
-  ["consul", "rollcall", "127.0.36"],
-])("a client agent of %s with a server of %s", (client, server, net) => {
+describe.each(
+  CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
+    [rollcall, consul, "127.0.35"] as const,
+    [consul, rollcall, "127.0.36"] as const,
+  ]),
+)("a client agent of %s with a server of %s", (client, server, net) => {
   const [SERVER, CLIENT] = [`${net}.1`, `${net}.2`];
   const fleet = new ServerFleet([]);
   afterAll(() => fleet[Symbol.asyncDispose]());
@@ -106,7 +109,7 @@ describe.each<readonly [client: Implementation, server: Implementation, net: str
       (status) => status !== 200,
     );
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
-    if (client === "rollcall")
+    if (client !== "consul")
       expect(await statusOf("/v1/agent/self", UNKNOWN.replace("9", "8"))).toBe(403);
   });
 });

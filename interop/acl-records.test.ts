@@ -32,7 +32,13 @@ async function writeSnapshot(file: string): Promise<AclToken> {
     logger: noLogger,
     config: { ...testConfig, acl: ACL_CONFIG },
     nodeId: NODE_ID,
-    pool: singleServerPool,
+    pool: {
+      ...singleServerPool,
+      members: () =>
+        singleServerPool
+          .members()
+          .map((member) => ({ ...member, tags: { ...member.tags, build: "1.8.7:" } })),
+    },
     onFailure: (message) => {
       throw new Error(message);
     },

@@ -47,7 +47,7 @@ const readTranscript = (name: string) =>
 function mask(text: string): string {
   return text
     .replace(
-      /(?<=Permission denied): token with AccessorID .* lacks permission '[^']*'( on "[^"]*")?/g,
+      /(?<=Permission denied): (token with AccessorID .*|anonymous token) lacks permission '[^']*'( on "[^"]*")?(\. The anonymous[^.]*\.)?/g,
       "",
     )
     .replace(/\b[0-9a-f]{64}\b|[A-Za-z0-9+/]{43}=/g, "<hash>")

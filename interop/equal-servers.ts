@@ -195,7 +195,10 @@ const VARYING = new Set([
 /** Lists are sorted: other tests compare their order. */
 function toComparable({ status, body }: HttpResponse): ComparableResponse {
   const text = body
-    .replace(/Permission denied: token with [^"\\]*(?:\\?"[^"\\]*\\?")?/g, "Permission denied")
+    .replace(
+      /Permission denied: (?:anonymous )?token [^"\\]*(?:\\?"[^"\\]*\\?"(?:\. The anonymous[^.]*\.)?)?/g,
+      "Permission denied",
+    )
     .replace(/Permission denied: Missing .*/, "Permission denied")
     .replace(/127\.0\.139\.[12]/g, "<address>")
     .replace(/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g, "<id>")

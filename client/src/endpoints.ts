@@ -975,7 +975,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: ACLRecording;
   };
-  /** List the tokens, without their secrets. */
+  /** List the tokens. */
   "GET /v1/acl/tokens": {
     readonly query: ReadQuery & {
       /** ID of a policy that the tokens must have */
@@ -1436,10 +1436,12 @@ export interface ACLAuthMethodInput {
 }
 
 export interface ACLAuthMethodListStub {
+  readonly MaxTokenTTL?: string;
   readonly Name: string;
   readonly Type: string;
   readonly DisplayName?: string;
   readonly Description?: string;
+  readonly TokenLocality?: string;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
@@ -1615,7 +1617,7 @@ export interface ACLReplicationStatus {
   readonly ReplicatedTokenIndex: number;
   readonly LastSuccess: string;
   readonly LastError: string;
-  readonly LastErrorMessage?: string;
+  readonly LastErrorMessage: string;
 }
 
 export interface ACLRole {
@@ -1793,6 +1795,8 @@ export interface ACLTokenInput {
 
 export interface ACLTokenListStub {
   readonly AccessorID: string;
+  /** `<hidden>` for callers without acl:write */
+  readonly SecretID: string;
   readonly Description: string;
   readonly Policies?: readonly ACLTokenPolicyLink[] | null;
   readonly Roles?: readonly ACLTokenRoleLink[] | null;

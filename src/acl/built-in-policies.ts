@@ -1,9 +1,8 @@
 /** Policies that Consul computes: full access, and the rules of identities and templated policies. */
 import { refused } from "../errors/index.ts";
+import { GLOBAL_MANAGEMENT_ID } from "../model/index.ts";
 import { createAuthorizer, type Authorizer, type NamedPolicy } from "./authorizer.ts";
 import {
-  CLUSTER_RESOURCES,
-  NAMED_RESOURCES,
   type ClusterResource,
   type NamedResource,
   type Rule,
@@ -24,23 +23,25 @@ const all = (resource: NamedResource, level: RuleLevel): Rule => ({
   level,
 });
 
+/** Returns the rules of `global-management` or `builtin/global-read-only`, in Consul's order. */
+export const globalRules = (level: "read" | "write"): readonly Rule[] => [
+  clusterRule("acl", level),
+  all("agent", level),
+  all("event", level),
+  all("key", level),
+  clusterRule("keyring", level),
+  all("node", level),
+  clusterRule("operator", level),
+  clusterRule("mesh", level),
+  clusterRule("peering", level),
+  all("query", level),
+  { resource: "service", match: "prefix", name: "", level, intentions: level },
+  all("session", level),
+];
+
 /** Allows everything, including access to ACLs. */
 export const MANAGE_ALL: Authorizer = createAuthorizer(
-  [
-    {
-      id: "00000000-0000-0000-0000-000000000001",
-      name: "global-management",
-      rules: {
-        rules: [
-          ...CLUSTER_RESOURCES.map((resource) => clusterRule(resource, "write")),
-          ...NAMED_RESOURCES.map((resource): Rule => {
-            const rule = all(resource, "write");
-            return resource === "service" ? ({ ...rule, intentions: "write" } as Rule) : rule;
-          }),
-        ],
-      },
-    },
-  ],
+  [{ id: GLOBAL_MANAGEMENT_ID, name: "global-management", rules: { rules: globalRules("write") } }],
   "deny",
 );
 /** Allows everything except access to ACLs, like `default_policy = "allow"` without rules. */
@@ -91,7 +92,12 @@ export const TEMPLATES: ReadonlyMap<string, Template> = new Map<string, Template
     "builtin/api-gateway",
     {
       needsName: false,
-      rules: () => [clusterRule("mesh", "read"), all("node", "read"), all("service", "read")],
+      rules: (name) => [
+        clusterRule("mesh", "read"),
+        all("node", "read"),
+        all("service", "read"),
+        ...(name === "" ? [] : [exact("service", name, "write")]),
+      ],
     },
   ],
   ["builtin/nomad-client", { needsName: false, rules: () => nomadClient }],
@@ -108,7 +114,7 @@ export function templatedPolicy(template: string, name = ""): NamedPolicy {
   if (known.needsName && name === "") {
     throw refused(`templated policy "${template}" needs the variable Name`);
   }
-  const title = known.needsName ? `${template} "${name}"` : template;
+  const title = name === "" ? template : `${template} "${name}"`;
   return policyOf(`templated policy ${title}`, known.rules(name));
 }
 

@@ -9,12 +9,14 @@ export {
 export {
   ALLOW_ALL,
   DENY_ALL,
+  globalRules,
   MANAGE_ALL,
   nodeIdentityPolicy,
   serviceIdentityPolicy,
   templatedPolicy,
   TEMPLATES,
 } from "./built-in-policies.ts";
+export { expandToken } from "./expand-token.ts";
 export { parsePolicy, requireShortRules, type RuleSyntax } from "./parse-policy.ts";
 export {
   parseDeniedError,
@@ -26,6 +28,7 @@ export {
   type PermissionSource,
 } from "./permission.ts";
 export {
+  formatPolicy,
   formatRule,
   type AclAccess,
   type AclResource,

@@ -1,10 +1,9 @@
 /**
- * Parses the rules of a policy, in HCL or JSON, with the error texts of Consul 1.8.
+ * Parses the rules of a policy, in HCL or JSON, with Consul's error texts.
  *
- * Like Consul, ignores upper and lower case, and unknown resources and fields. So a misspelled rule has no effect. Unlike
- * Consul 1.8:
+ * Like Consul, ignores upper and lower case, and unknown resources and fields. So a misspelled rule has no effect, nor has `identity`,
+ * which applies only to the experimental catalog of Consul 1.17. Unlike Consul:
  *
- *   - `mesh` and `peering` rules are known, as in later versions.
  *   - `DENY` has the same effect as `deny`. In Consul, another rule for the same name overrides levels in upper case.
  *   - `acl { }` is refused. In Consul it closes the connection.
  */

@@ -1,6 +1,6 @@
 /** The token of a request, and the errors for permissions that it lacks, on servers and on client agents. */
 import { RollcallError } from "../errors/index.ts";
-import { goQuote, REDACTED_SECRET } from "../model/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, goQuote, REDACTED_SECRET } from "../model/index.ts";
 import type { AccessRecorder } from "./access-recorder.ts";
 import type { ResolvedToken } from "./authorizer.ts";
 import { CLUSTER_RESOURCES, type AclAccess, type AclResource } from "./policy-rules.ts";
@@ -45,14 +45,14 @@ export function requireAccessToStored(
   throw deniedError(caller, resource, isReadable ? name : REDACTED_SECRET, access);
 }
 
-/** The text has the form of Consul 1.12 and later. Clients match its first two words. */
+/** The text is that of Consul 1.16. Clients match its first two words. */
 function deniedError(
   { accessor }: ResolvedToken,
   resource: AclResource,
   name: string,
   access: AclAccess,
 ): RollcallError {
-  const on = WITHOUT_NAMES.has(resource) ? "" : ` on ${quoteStart(name)}`;
+  const on = WITHOUT_NAMES.has(resource) || name === "" ? "" : ` on ${quoteStart(name)}`;
   return lacksPermission(accessor, `'${resource}:${access}'${on}`);
 }
 
@@ -70,12 +70,18 @@ const quoteStart = (name: string): string =>
   goQuote(name.length > QUOTED_MAX_CHARS ? `${name.slice(0, QUOTED_MAX_CHARS)}…` : name);
 
 function lacksPermission(accessor: string, permission: string): RollcallError {
-  const text = `Permission denied: token with AccessorID '${accessor}' lacks permission ${permission}`;
-  return new RollcallError("request/forbidden", text);
+  const text =
+    accessor === ANONYMOUS_ACCESSOR_ID
+      ? `anonymous token lacks permission ${permission}${ANONYMOUS_HINT}`
+      : `token with AccessorID '${accessor}' lacks permission ${permission}`;
+  return new RollcallError("request/forbidden", `Permission denied: ${text}`);
 }
 
+const ANONYMOUS_HINT =
+  ". The anonymous token is used implicitly when a request does not specify a token.";
+
 const DENIED =
-  /AccessorID '(?<accessor>[^']*)' lacks permission '(?<access>[^']*)'(?: on (?<name>.*))?$/s;
+  /(?:anonymous token|AccessorID '(?<accessor>[^']*)') lacks permission '(?<access>[^']*)'(?: on (?<name>.*))?$/s;
 
 /**
  * Parses the text of an error that `requireAccess` threw: other agents send only the text.
@@ -84,9 +90,9 @@ const DENIED =
 export function parseDeniedError(
   text: string,
 ): { readonly accessor: string; readonly permission: string } | undefined {
-  const groups = DENIED.exec(text)?.groups;
+  const groups = DENIED.exec(text.replace(ANONYMOUS_HINT, ""))?.groups;
   if (groups === undefined) return undefined;
-  const { accessor = "", access = "", name } = groups;
+  const { accessor = ANONYMOUS_ACCESSOR_ID, access = "", name } = groups;
   return { accessor, permission: name === undefined ? access : `${access} on ${name}` };
 }
 

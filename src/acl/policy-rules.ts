@@ -44,10 +44,16 @@ export interface PolicyRules {
 const hclQuote = (name: string): string => goLiteral(name).replaceAll("${", "\\u0024{");
 
 /** Formats a rule as HCL in one line. */
-export function formatRule(rule: Rule): string {
+export const formatRule = (rule: Rule): string => formatWith(rule, " ", " ");
+
+/** Formats rules in the layout of Consul's built-in policies, whose servers compare these texts. */
+export const formatPolicy = (rules: readonly Rule[]): string =>
+  rules.map((rule) => `\n${formatWith(rule, "\n\t", "\n")}`).join("");
+
+function formatWith(rule: Rule, beforeField: string, beforeEnd: string): string {
   if (!("name" in rule)) return `${rule.resource} = "${rule.level}"`;
   const { resource, match, name, level, intentions } = rule;
   const keyword = match === "prefix" ? `${resource}_prefix` : resource;
-  const suffix = intentions === undefined ? "" : ` intentions = "${intentions}"`;
-  return `${keyword} ${hclQuote(name)} { policy = "${level}"${suffix} }`;
+  const suffix = intentions === undefined ? "" : `${beforeField}intentions = "${intentions}"`;
+  return `${keyword} ${hclQuote(name)} {${beforeField}policy = "${level}"${suffix}${beforeEnd}}`;
 }

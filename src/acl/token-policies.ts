@@ -2,7 +2,12 @@
 import { refused } from "../errors/index.ts";
 import type { AclPolicy, AclRole, AclToken } from "../model/index.ts";
 import type { NamedPolicy } from "./authorizer.ts";
-import { nodeIdentityPolicy, serviceIdentityPolicy, templatedPolicy } from "./built-in-policies.ts";
+import {
+  nodeIdentityPolicy,
+  serviceIdentityPolicy,
+  templatedPolicy,
+  TEMPLATES,
+} from "./built-in-policies.ts";
 import { parsePolicy } from "./parse-policy.ts";
 
 /** The records that a token can link to. */
@@ -42,7 +47,8 @@ export function policiesOfToken(
         .filter((identity) => identity.Datacenter === datacenter)
         .map(({ NodeName }) => nodeIdentityPolicy(NodeName)),
       ...(TemplatedPolicies ?? [])
-        .filter((policy) => applies(policy.Datacenters))
+        // A template of a later version grants nothing.
+        .filter((policy) => applies(policy.Datacenters) && TEMPLATES.has(policy.TemplateName))
         .map(({ TemplateName, TemplateVariables }) =>
           templatedPolicy(TemplateName, TemplateVariables.Name),
         ),

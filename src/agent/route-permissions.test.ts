@@ -239,7 +239,10 @@ test.each(OPERATIONS.filter((one) => !isPublic(one)))(
     const { server } = await setUp();
     await using _open = server;
     const { status, body } = await server.send(requestOf(name, "unknown"));
-    expect([status, body]).toEqual([403, "ACL not found"]);
+    expect([status, body]).toEqual([
+      403,
+      expect.stringMatching(/^(?:token does not exist: )?ACL not found$/),
+    ]);
   },
 );
 

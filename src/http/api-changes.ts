@@ -186,6 +186,16 @@ export const API_CHANGES = {
     meaning:
       "Reads and deletions of unknown ACL records return status 404 with a text, and reads of unknown tokens 403. A logout without a token returns 401.",
   },
+  "fields of ACL lists": {
+    since: "1.11",
+    meaning:
+      "Lists of tokens have `SecretID`, lists of auth methods `MaxTokenTTL` and `TokenLocality`, and the state of the replication `LastErrorMessage`.",
+    fields: {
+      ACLTokenListStub: ["SecretID"],
+      ACLAuthMethodListStub: ["MaxTokenTTL", "TokenLocality"],
+      ACLReplicationStatus: ["LastErrorMessage"],
+    },
+  },
   "error prefix": {
     since: "1.12",
     meaning: "Error texts do not start with `Bad request: `.",

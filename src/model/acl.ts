@@ -22,6 +22,12 @@ import { zeroValue } from "./zero-value.ts";
 
 /** Built-in policy with all permissions. */
 export const GLOBAL_MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
+export const GLOBAL_READ_ONLY_ID = "00000000-0000-0000-0000-000000000002";
+/** The original names of the built-in policies, by their IDs. */
+export const BUILT_IN_POLICIES: ReadonlyMap<string, string> = new Map([
+  [GLOBAL_MANAGEMENT_ID, "global-management"],
+  [GLOBAL_READ_ONLY_ID, "builtin/global-read-only"],
+]);
 /** Accessor of the token for requests without a token. */
 export const ANONYMOUS_ACCESSOR_ID = "00000000-0000-0000-0000-000000000002";
 export const ANONYMOUS_SECRET = "anonymous";
@@ -52,13 +58,17 @@ const AclTemplatedPolicyVariables = struct("ACLTemplatedPolicyVariables", {
   Name: omitEmpty(text()),
 });
 /** In Consul since version 1.17. */
-const AclTemplatedPolicy = struct("ACLTemplatedPolicy", {
-  TemplateName: text({ description: "Such as builtin/service" }),
-  TemplateVariables: AclTemplatedPolicyVariables,
-  Datacenters: omitEmpty(
-    list(text(), { description: "Where the policy applies; empty: everywhere" }),
-  ),
-});
+const AclTemplatedPolicy = struct(
+  "ACLTemplatedPolicy",
+  {
+    TemplateName: text({ description: "Such as builtin/service" }),
+    TemplateVariables: AclTemplatedPolicyVariables,
+    Datacenters: omitEmpty(
+      list(text(), { description: "Where the policy applies; empty: everywhere" }),
+    ),
+  },
+  { TemplateID: extension(text()) },
+);
 export type AclServiceIdentity = Static<typeof AclServiceIdentity>;
 export type AclNodeIdentity = Static<typeof AclNodeIdentity>;
 export type AclTemplatedPolicy = Static<typeof AclTemplatedPolicy>;
@@ -103,14 +113,21 @@ export const AclToken = struct(
 export type AclToken = Static<typeof AclToken>;
 export const ZERO_TOKEN = zeroValue(AclToken);
 
-export const isExpired = (
-  { ExpirationTime }: Pick<AclToken, "ExpirationTime">,
-  wallMs: number,
-): boolean => ExpirationTime !== null && wallMsOf(ExpirationTime) <= wallMs;
+type Expiring = Pick<AclToken, "ExpirationTime">;
 
-/** A token in a list, without its secret. */
+/** Returns Infinity for a token that does not expire. Consul also stores the zero time for that. */
+export const expirationMsOf = ({ ExpirationTime }: Expiring): number =>
+  ExpirationTime === null || wallMsOf(ExpirationTime) === wallMsOf(ZERO_TOKEN.CreateTime)
+    ? Infinity
+    : wallMsOf(ExpirationTime);
+
+export const isExpired = (token: Expiring, wallMs: number): boolean =>
+  expirationMsOf(token) <= wallMs;
+
+/** A token in a list. */
 export const AclTokenListStub = struct("ACLTokenListStub", {
   AccessorID: text(),
+  SecretID: extension(text({ description: "`<hidden>` for callers without acl:write" })),
   Description: text(),
   Policies: omitEmpty(list(AclTokenPolicyLink)),
   Roles: omitEmpty(list(AclTokenRoleLink)),
@@ -192,10 +209,12 @@ export const AclAuthMethod = struct("ACLAuthMethod", {
 export type AclAuthMethod = Static<typeof AclAuthMethod>;
 
 export const AclAuthMethodListStub = struct("ACLAuthMethodListStub", {
+  MaxTokenTTL: extension(omitEmpty(duration({ output: "string" }))),
   Name: text(),
   Type: text(),
   DisplayName: omitEmpty(text()),
   Description: omitEmpty(text()),
+  TokenLocality: extension(omitEmpty(text())),
   ...INDEXES,
 });
 export type AclAuthMethodListStub = Static<typeof AclAuthMethodListStub>;
@@ -220,8 +239,7 @@ export const AclReplicationStatus = struct("ACLReplicationStatus", {
   ReplicatedTokenIndex: int(),
   LastSuccess: time(),
   LastError: time(),
-  /** In Consul since version 1.11. */
-  LastErrorMessage: extension(omitEmpty(text())),
+  LastErrorMessage: extension(text()),
 });
 export type AclReplicationStatus = Static<typeof AclReplicationStatus>;
 export const ZERO_REPLICATION_STATUS = zeroValue(AclReplicationStatus);

@@ -17,6 +17,7 @@ export const AutoConfigRequest = messageType({
   JWT: text(5),
   /** A certificate signing request in PEM format. */
   CSR: text(7),
+  Partition: text(8),
 });
 export type AutoConfigRequest = Static<typeof AutoConfigRequest>;
 

@@ -44,6 +44,11 @@ export function createAclContext(options: AclContextOptions): AclContext | undef
     tokens: new TokenResolver({ ...resolving, catchUp: options.catchUp }),
     pending: new PendingOwners(store),
     replicationStatus,
+    describeResolver: () => ({
+      ResolvedByAgent: nodeName,
+      AgentACLDefaultPolicy: defaultPolicy(),
+      AgentACLDownPolicy: currentConfig().acl.downPolicy,
+    }),
     requiresKeyList: acl.enableKeyListPolicy,
     bootstrapReset: config.devMode ? NO_RESET : resetFile(options),
     record: (query) =>

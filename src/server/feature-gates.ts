@@ -51,6 +51,10 @@ const GATES = {
   },
   /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
   "unvalidated config entries": { isMetBy: isRollcall },
+  /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */
+  "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), openedBy: (view) => view.hasSystemMetadata() },
+  /** Earlier versions drop them from tokens and roles, and fail logins whose binding rules name a policy. */
+  "templated policies": { isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags) },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall },
 } as const satisfies Readonly<Record<string, Gate>>;

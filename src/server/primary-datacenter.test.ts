@@ -90,7 +90,10 @@ async function setUp(secondaryAcl: Partial<AclConfig> = {}) {
       await clock.until(server.delegate.call("KVS.Apply", args));
       return "allowed";
     } catch (error) {
-      return (error as Error).message.replace(/^rpc error making call: |: token.*/g, "");
+      return (error as Error).message.replace(
+        /^rpc error making call: |: (?:anonymous )?token.*/g,
+        "",
+      );
     }
   };
   const stop = async (...servers: readonly Server[]): Promise<void> => {
@@ -162,7 +165,7 @@ test("without token replication, a secondary datacenter has no local tokens", as
   });
   expect(value.Tokens.map(({ Description }) => Description).toSorted()).toEqual([
     "Anonymous Token",
-    "Master Token",
+    "Initial Management Token",
   ]);
   await stop(secondary, primary);
 });
@@ -170,13 +173,15 @@ test("without token replication, a secondary datacenter has no local tokens", as
 test("a login in a secondary datacenter creates a local token, with token replication", async () => {
   const { primary, secondary, call, stop } = await setUp({ enableTokenReplication: true });
   const Config = { JWTValidationPubKeys: pemOf("rsa") };
-  for (const TokenLocality of ["local", "global"]) {
+  const setMethod = (TokenLocality: string) => {
     const method = { ...zeroValue(AclAuthMethod), Name: TokenLocality, Type: "jwt", Config };
-    await call(secondary, "ACL.AuthMethodSet", { AuthMethod: { ...method, TokenLocality } });
-    const rule = { ...zeroValue(AclBindingRule), AuthMethod: TokenLocality };
-    const BindingRule = { ...rule, BindType: "node", BindName: "n" };
-    await call(secondary, "ACL.BindingRuleSet", { BindingRule });
-  }
+    return call(secondary, "ACL.AuthMethodSet", { AuthMethod: { ...method, TokenLocality } });
+  };
+  await setMethod("local");
+  const rule = { ...zeroValue(AclBindingRule), AuthMethod: "local" };
+  await call(secondary, "ACL.BindingRuleSet", {
+    BindingRule: { ...rule, BindType: "node", BindName: "n" },
+  });
   const login = (server: Server, AuthMethod: string) => {
     const iat = Math.floor(simPlatform({ seed: 1 }).clock.wallMs() / 1000);
     const Auth = { AuthMethod, BearerToken: signJwt({ iat }), Meta: null };
@@ -186,7 +191,7 @@ test("a login in a secondary datacenter creates a local token, with token replic
     Local: true,
     NodeIdentities: [{ NodeName: "n", Datacenter: "dc2" }],
   });
-  await expect(login(secondary, "global")).rejects.toThrow("only in the primary datacenter");
+  await expect(setMethod("global")).rejects.toThrow("only be used in the primary datacenter");
   await expect(login(primary, "local")).rejects.toThrow("ACL not found");
   await stop(secondary, primary);
 

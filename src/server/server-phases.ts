@@ -11,7 +11,6 @@ import { datacenterMaps, forwardToDatacenter } from "./datacenter-router.ts";
 import { createFsm, type Fsm } from "./fsm.ts";
 import { signClientAgent } from "./sign-client-agent.ts";
 import type { CaContext } from "./endpoints/index.ts";
-import { createInitialAcls } from "./leader/initial-acls.ts";
 import { LeaderLoop } from "./leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines } from "./leader/leader-routines.ts";
 import { enableVirtualIps } from "./leader/virtual-ips.ts";
@@ -240,11 +239,7 @@ export function createLeaderLoop(
       consensus,
       datacenter: config.datacenter,
       initialAutopilot: initialAutopilot(config),
-      createInitialAcls: async () => {
-        const { acl, datacenter, primaryDatacenter } = config;
-        if (!acl.enabled || datacenter !== primaryDatacenter) return;
-        await createInitialAcls({ platform, logger, store, config: acl, apply });
-      },
+      createInitialAcls: () => routines.createInitialAcls(),
       bootstrapMesh: async () => {
         // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the leader.
         if (store.view().intentions.legacyRecords().length === 0)

@@ -15,6 +15,7 @@ function serverThatSigns(signsClientAgents: boolean) {
   const { delegate } = endpointsUnderTest(1, undefined, undefined, caContextOf);
   const { rpc } = testConfig.tls;
   const config = {
+    datacenter: "dc1",
     connect: { ...testConfig.connect, signsClientAgents },
     tls: { ...testConfig.tls, rpc: { ...rpc, verifyServerHostname: true } },
   };

@@ -5,7 +5,7 @@ import type { SignedResponse } from "../model/index.ts";
 import { DEFAULT_QUERY, type Delegate, type RpcTls, type SignArgs } from "../rpc/index.ts";
 
 export interface SignClientAgentOptions {
-  readonly config: Pick<RuntimeConfig, "connect" | "tls">;
+  readonly config: Pick<RuntimeConfig, "connect" | "datacenter" | "tls">;
   readonly tls: Pick<RpcTls, "authorities">;
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
@@ -19,6 +19,11 @@ export async function signClientAgent(
 ): Promise<SignedResponse> {
   if (!config.connect.signsClientAgents) {
     throw refused("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
+  }
+  if (request.Datacenter !== config.datacenter) {
+    throw refused(
+      `mismatched datacenter (client_dc='${request.Datacenter}' server_dc='${config.datacenter}'); check client has same datacenter set as servers`,
+    );
   }
   const IssuedCert = await delegate.call("ConnectCA.Sign", request, { signal });
   const query = { ...DEFAULT_QUERY, Datacenter: request.Datacenter };

@@ -85,7 +85,8 @@ export function isTemporary(error: unknown, usedToken: string): boolean {
   }
   if (!(error instanceof ApiError)) return false;
   if (error.status === 403) {
-    if (error.message.includes("ACL not found")) rejectToken(usedToken);
+    // "token does not exist" is about the requested token, not about that of the request.
+    if (/(?<!does not exist: )ACL not found/.test(error.message)) rejectToken(usedToken);
     return false;
   }
   if (error.status >= 500) checkConnection();

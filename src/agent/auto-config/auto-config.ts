@@ -90,7 +90,7 @@ async function requestConfiguration(
     options,
     {
       method: "AutoConfig.InitialConfiguration",
-      args: { Request: { Datacenter, Node, Segment: "", JWT, CSR } },
+      args: { Request: { Datacenter, Node, Segment: "", Partition: "", JWT, CSR } },
       isExpired: true,
       accept: (response) => withKey(response, response.Certificate, privateKey),
     },

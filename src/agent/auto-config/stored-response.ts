@@ -51,7 +51,11 @@ export class StoredResponse {
   /** @throws {RollcallError} `disk/failed` */
   async write(response: AutoConfigResponse): Promise<void> {
     if (this.#path === undefined) return;
-    const text = `${JSON.stringify(AutoConfigResponse.toJson(response), undefined, 3)}\n`;
+    const text = `${JSON.stringify(AutoConfigResponse.toJson(response), withoutRenamed, 3)}\n`;
     await this.#disk.replace(this.#path, new TextEncoder().encode(text), { mode: FILE_MODE });
   }
 }
+
+/** Consul 1.8 and 1.16 have different names for this field, and neither starts with a name that it does not know. */
+const withoutRenamed = (name: string, value: unknown): unknown =>
+  name === "PreferServerCipherSuites" && value === false ? undefined : value;

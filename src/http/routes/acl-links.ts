@@ -1,5 +1,6 @@
 /** Finds tokens, and reads the roles and policies that they link to. */
 import { policyIdsOf, type PolicyRecords } from "../../acl/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -36,9 +37,13 @@ export async function findToken(
     const args = { ...options, Token: own, Datacenter };
     return { args, ...(await context.delegate.call("ACL.TokenRead", { ...args, ...wanted })) };
   };
-  let found = await readFrom(options.Datacenter);
+  const mayAskPrimary = options.Datacenter === "";
+  let found = await readFrom(options.Datacenter).catch((error: unknown) => {
+    if (mayAskPrimary && messageOf(error).includes("token does not exist")) return undefined;
+    throw error;
+  });
   // A datacenter without token replication has no global tokens.
-  if (found.value.Token === null && options.Datacenter === "") {
+  if (found === undefined || (found.value.Token === null && mayAskPrimary)) {
     found = await readFrom(config.primaryDatacenter);
   }
   const { args, meta, value } = found;
@@ -53,18 +58,13 @@ const READERS = {
 } as const;
 export type RecordReader = keyof typeof READERS;
 
-/** The records that tokens link to, also through their roles. */
-export interface LinkedRecords extends PolicyRecords {
-  readonly roles: readonly AclRole[];
-  readonly policies: readonly AclPolicy[];
-}
-
+/** Reads the records that tokens link to, also through their roles. */
 export async function readLinkedRecords(
   delegate: Delegate,
   args: QueryOptions,
   tokens: readonly AclToken[],
   reader: RecordReader,
-): Promise<LinkedRecords> {
+): Promise<PolicyRecords> {
   const methods = READERS[reader];
   const RoleIDs = [...new Set(tokens.flatMap(({ Roles }) => (Roles ?? []).map(({ ID }) => ID)))];
   const roles = new Map<string, AclRole>();
@@ -82,8 +82,6 @@ export async function readLinkedRecords(
   return {
     policy: (id) => policies.get(id),
     role: (id) => roles.get(id),
-    roles: [...roles.values()],
-    policies: [...policies.values()],
   };
 }
 

@@ -70,7 +70,10 @@ const roleWrites = writeOperations<"ID", typeof AclRole>({
     context.delegate.call("ACL.RoleDelete", { ...options, RoleID: key }),
 });
 
-const POLICY = { 200: { description: "The policy", schema: AclPolicy } };
+const POLICY = {
+  200: { description: "The policy", schema: AclPolicy },
+  404: { description: "Unknown policy" },
+};
 const ROLE = {
   200: { description: "The role", schema: AclRole },
   404: { description: "Unknown role" },

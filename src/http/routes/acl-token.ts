@@ -1,4 +1,5 @@
 /** `/v1/acl/token` (Consul HTTP API, "ACL Tokens"). */
+import { expandToken } from "../../acl/index.ts";
 import {
   AclPolicy,
   AclRole,
@@ -90,11 +91,10 @@ async function respondWithExpandedToken(
 ): Promise<HttpResponse> {
   const { config, context } = request;
   const { token, args, meta } = await findToken(request, queryOptions(request), accessor);
-  const { policies, roles } = await readLinkedRecords(context.delegate, args, [token], "any");
+  const records = await readLinkedRecords(context.delegate, args, [token], "any");
   const expanded = {
     ...token,
-    ExpandedPolicies: policies,
-    ExpandedRoles: roles,
+    ...expandToken(records, token),
     NamespaceDefaultPolicyIDs: null,
     NamespaceDefaultRoleIDs: null,
     AgentACLDefaultPolicy: config.acl.defaultPolicy,
@@ -147,7 +147,7 @@ const TOKEN_RESPONSE = { 200: { description: "The token with its secret", schema
 export const aclTokenRoutes = [
   defineRoute("/v1/acl/tokens", ACL_TAG, {
     GET: aclQuery({
-      summary: "List the tokens, without their secrets",
+      summary: "List the tokens",
       permission: "by-server",
       query: {
         ...READ_PARAMETERS,

@@ -1,4 +1,5 @@
 /** ACL: tokens, policies, roles, binding rules and auth methods. */
+import { refused } from "../../errors/index.ts";
 import {
   AclAuthMethod,
   AclAuthMethodListStub,
@@ -25,6 +26,7 @@ import {
   pointer,
   struct,
   text,
+  zeroValue,
   type Static,
   type TSchema,
 } from "../../model/index.ts";
@@ -48,8 +50,21 @@ import { toQuery, type Answer, type QueryOptions } from "./query.ts";
 export interface TokenQuery extends QueryOptions {
   readonly TokenID: string;
   readonly TokenIDType: "secret" | "accessor";
+  /** Servers of Consul 1.8 ignore it. */
+  readonly Expanded?: boolean;
 }
+/** The additions to a token for `Expanded`. */
+const EXPANSION = {
+  AgentACLDefaultPolicy: extension(text()),
+  AgentACLDownPolicy: extension(text()),
+  ExpandedPolicies: extension(list(AclPolicy)),
+  ExpandedRoles: extension(list(AclRole)),
+  ResolvedByAgent: extension(text()),
+};
+type Expansion = { readonly [K in keyof typeof EXPANSION]: Static<(typeof EXPANSION)[K]> };
+const NO_EXPANSION: Expansion = zeroValue(struct("ExpandedTokenInfo", EXPANSION));
 export interface TokenAnswer {
+  readonly Expansion?: Expansion;
   /** null: there is no such token. */
   readonly Token: AclToken | null;
   /** Whether the secret is replaced by `REDACTED_SECRET`. */
@@ -116,6 +131,17 @@ function recordAnswer<N extends string, T extends TSchema>(
 }
 
 const tokenReply = unconvertedReply(msgpackCodec(AclToken));
+
+/** Servers of Consul 1.16 store a token or role without its templated policies, and report no error. */
+function requireTemplatesStored<R extends AclToken | AclRole>(stored: R, given: R): R {
+  if ((given.TemplatedPolicies ?? []).length === 0 || stored.TemplatedPolicies !== null)
+    return stored;
+  const id = "ID" in stored ? stored.ID : stored.AccessorID;
+  throw refused(
+    `The servers do not support templated policies, and stored ${id} without them. Give it a policy instead.`,
+  );
+}
+
 const POLICIES = listAnswer("Policies", AclPolicy);
 const ROLES = listAnswer("Roles", AclRole);
 const POLICY_IDS = queryArgs({ PolicyIDs: list(text()) });
@@ -151,16 +177,49 @@ export const ACL = {
   }),
 
   "ACL.TokenRead": query<TokenQuery, TokenAnswer>({
-    args: queryArgs({ TokenID: text(), TokenIDType: text<"secret" | "accessor">() }),
-    reply: answer(
-      { Redacted: bool(), SourceDatacenter: text(), Token: pointer(AclToken) },
+    args: convertedQueryArgs(
+      { Expanded: extension(bool()), TokenID: text(), TokenIDType: text<"secret" | "accessor">() },
       {
-        toWire: (value: TokenAnswer) => value,
-        fromWire: ({ Redacted, SourceDatacenter, Token }) => ({
-          Token,
-          Redacted,
-          SourceDatacenter,
+        toWire: ({ Expanded = false, TokenID, TokenIDType }: TokenQuery) => ({
+          Expanded,
+          TokenID,
+          TokenIDType,
         }),
+        fromWire: (wire) => {
+          const { Expanded, TokenID, TokenIDType } = wire;
+          return { ...toQuery(wire), TokenID, TokenIDType, ...(Expanded ? { Expanded } : {}) };
+        },
+      },
+    ),
+    reply: answer(
+      { ...EXPANSION, Redacted: bool(), SourceDatacenter: text(), Token: pointer(AclToken) },
+      {
+        toWire: ({ Expansion = NO_EXPANSION, ...value }: TokenAnswer) => ({
+          ...value,
+          ...Expansion,
+        }),
+        fromWire: ({ Redacted, SourceDatacenter, Token, ...wire }) => {
+          const {
+            AgentACLDefaultPolicy,
+            AgentACLDownPolicy,
+            ExpandedPolicies,
+            ExpandedRoles,
+            ResolvedByAgent,
+          } = wire;
+          const Expansion = {
+            AgentACLDefaultPolicy,
+            AgentACLDownPolicy,
+            ExpandedPolicies,
+            ExpandedRoles,
+            ResolvedByAgent,
+          };
+          return {
+            Token,
+            Redacted,
+            SourceDatacenter,
+            ...(ResolvedByAgent === "" ? {} : { Expansion }),
+          };
+        },
       },
     ),
   }),
@@ -197,7 +256,11 @@ export const ACL = {
   "ACL.TokenSet": method<TokenWrite, AclToken>({
     routing: "leader",
     args: TOKEN_WRITE_ARGS,
-    reply: tokenReply,
+    reply: {
+      ...tokenReply,
+      fromWire: (stored: AclToken, { ACLToken }: TokenWrite) =>
+        requireTemplatesStored(stored, ACLToken),
+    },
   }),
   /** Creates a token with the permissions of the one with this accessor. */
   "ACL.TokenClone": method<TokenWrite, AclToken>({
@@ -259,7 +322,11 @@ export const ACL = {
   "ACL.RoleSet": method<WriteArgs & { readonly Role: AclRole }, AclRole>({
     routing: "leader",
     args: writeArgs("ACLRoleSetRequest", { Role: AclRole }),
-    reply: unconvertedReply(msgpackCodec(AclRole)),
+    reply: {
+      codec: msgpackCodec(AclRole),
+      fromWire: (stored: AclRole, { Role }: { readonly Role: AclRole }) =>
+        requireTemplatesStored(stored, Role),
+    },
   }),
   /** Returns the name of the deleted role. */
   "ACL.RoleDelete": method<WriteArgs & { readonly RoleID: string }, string>({

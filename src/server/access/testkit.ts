@@ -37,11 +37,15 @@ export interface AclUnderTest extends EndpointsUnderTest {
   ): Promise<Methods[M]["reply"]>;
 }
 
-/** @param loginPlatform how logins reach identity providers; by default that of the handlers */
+/**
+ * @param loginPlatform how logins reach identity providers; by default that of the handlers
+ * @param consulServer keeps all gates closed
+ */
 export async function aclUnderTest(
   config: AclConfig = ACL_CONFIG,
   loginPlatform?: Platform,
   autoConfig?: AutoConfigContext,
+  consulServer?: string,
 ): Promise<AclUnderTest> {
   const reset: AclUnderTest["reset"] = { index: undefined };
   const state = new Store();
@@ -66,6 +70,11 @@ export async function aclUnderTest(
           { recorder, nodeName: "n1", servers: () => [], call: () => Promise.reject(new Error()) },
           query,
         ),
+      describeResolver: () => ({
+        ResolvedByAgent: "n1",
+        AgentACLDefaultPolicy: config.defaultPolicy,
+        AgentACLDownPolicy: config.downPolicy,
+      }),
       replicationStatus: () => ZERO_REPLICATION_STATUS,
       requiresKeyList: config.enableKeyListPolicy,
       bootstrapReset: {
@@ -82,11 +91,14 @@ export async function aclUnderTest(
   await import("../login/index.ts");
   const endpoints = endpointsUnderTest(1, state, contextOf, caContextOf, autoConfig);
   const { platform, store, delegate } = endpoints;
+  endpoints.others.consulServer = consulServer;
   await createInitialAcls({
     platform,
     logger: noLogger,
     store,
     config,
+    gates: endpoints.gates,
+    isPrimary: true,
     apply: async (command) => {
       const result = endpoints.apply(command);
       if (result.kind === "refused") throw result.error;

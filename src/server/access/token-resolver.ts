@@ -2,9 +2,11 @@
  * Resolves the token of a request to its permissions, from the state store of this server. A secondary datacenter without
  * token replication asks the primary one.
  */
+import { createHash, timingSafeEqual } from "node:crypto";
 import {
   type AccessRecorder,
   createAuthorizer,
+  MANAGE_ALL,
   policiesOfToken,
   tokenNotFound,
   type Authorizer,
@@ -17,7 +19,8 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
-  wallMsOf,
+  SYSTEM_METADATA,
+  expirationMsOf,
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
@@ -53,8 +56,8 @@ interface Resolved {
 }
 interface KnownToken {
   readonly resolved: ResolvedToken;
-  /** Undefined if the token does not expire. */
-  readonly expiresAtMs: number | undefined;
+  /** Infinity if the token does not expire. */
+  readonly expiresAtMs: number;
 }
 interface Authorizers {
   /** By the IDs of the policies. */
@@ -104,7 +107,9 @@ export class TokenResolver implements PermissionSource {
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { primary } = this.#options;
-    if (primary !== undefined && !this.hasTokens) return primary.resolve(secret);
+    if (primary !== undefined && !this.hasTokens) {
+      return this.#isOfServers(secret) ? SERVERS : primary.resolve(secret);
+    }
     try {
       return this.recorder.observe(this.#resolveHere(secret));
     } catch (error) {
@@ -134,17 +139,38 @@ export class TokenResolver implements PermissionSource {
     if (known === undefined) {
       const { acl } = store.view();
       const token = acl.tokenBySecret(id) ?? (id === ANONYMOUS_SECRET ? NO_PERMISSIONS : undefined);
-      if (token === undefined) throw tokenNotFound();
+      if (token === undefined) {
+        if (this.#isOfServers(id)) return SERVERS;
+        throw this.#notFound();
+      }
       const authorizer = this.#authorizerOf(policiesOfToken(acl, token, this.#options.datacenter));
       known = {
         resolved: { accessor: token.AccessorID, authorizer },
-        expiresAtMs: token.ExpirationTime === null ? undefined : wallMsOf(token.ExpirationTime),
+        expiresAtMs: expirationMsOf(token),
       };
       bySecret.set(id, known);
     }
     const { expiresAtMs } = known;
-    if (expiresAtMs !== undefined && expiresAtMs <= clock.wallMs()) throw tokenNotFound();
+    if (expiresAtMs < Infinity && expiresAtMs <= clock.wallMs()) throw tokenNotFound();
     return known.resolved;
+  }
+
+  /** Each leader creates a management token for the servers of its datacenter. It has no record. */
+  #isOfServers(secret: string): boolean {
+    const known = this.#options.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "";
+    return (
+      known !== "" &&
+      known.length === secret.length &&
+      timingSafeEqual(digestOf(known), digestOf(secret))
+    );
+  }
+
+  #notFound(): RollcallError {
+    if (!this.isPrimary || this.#options.store.indexes.index(indexRow.aclBootstrap) > 0)
+      return tokenNotFound();
+    const text =
+      "ACL system must be bootstrapped before making any requests that require authorization: ACL not found";
+    return new RollcallError("request/forbidden", text);
   }
 
   /**
@@ -237,3 +263,9 @@ const weightOfOne = (): number => 1;
 /** Replaces the anonymous token until it is replicated. */
 const NO_PERMISSIONS: AclToken = { ...ZERO_TOKEN, AccessorID: ANONYMOUS_ACCESSOR_ID };
 const NO_SUBSCRIPTION: Disposable = { [Symbol.dispose]: () => {} };
+
+const SERVERS: ResolvedToken = {
+  accessor: SYSTEM_METADATA.managementToken,
+  authorizer: MANAGE_ALL,
+};
+const digestOf = (text: string): Buffer => createHash("sha256").update(text).digest();

@@ -145,9 +145,14 @@ export class CertificateAuthority {
     await this.initialize().catch((error: unknown) => {
       if (this.#state.activeRoot === undefined) throw error;
     });
-    await this.#state.exclusively(() =>
-      this.#ofDatacenter.configure(nextConfiguration(this.#state.configuration, given)),
-    );
+    await this.#state.exclusively(async () => {
+      const { configuration: current, isComplete } = this.#state;
+      const next = nextConfiguration(current, given);
+      if (isComplete && isDeepStrictEqual({ ...next.Config }, { ...current.Config })) return;
+      if (given.ModifyIndex !== 0 && given.ModifyIndex !== current.ModifyIndex)
+        throw refused("ModifyIndex did not match existing");
+      await this.#ofDatacenter.configure(next);
+    });
   }
 
   /** @throws {RollcallError} `request/refused` for names that a certificate must not have */
@@ -191,9 +196,6 @@ function nextConfiguration(current: CaConfiguration, given: NewConfiguration): C
     throw refused(
       `could not initialize provider: unknown CA provider "${Provider}": only "consul" is supported`,
     );
-  }
-  if (ModifyIndex !== 0 && ModifyIndex !== current.ModifyIndex) {
-    throw refused("ModifyIndex did not match existing");
   }
   // Operators see a placeholder instead of the private key.
   const settings =

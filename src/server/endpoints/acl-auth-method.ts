@@ -3,14 +3,19 @@ import {
   formatDuration,
   goQuote,
   MINUTE,
-  HOUR,
   validateUuid,
   type AclAuthMethod,
   type AclAuthMethodListStub,
   type AclBindingRule,
 } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { NAME_RULE, newId, requireLookupId } from "./acl-id.ts";
+import {
+  NAME_RULE,
+  newId,
+  reportMissing,
+  requireLookupId,
+  requireTemplateSupport,
+} from "./acl-id.ts";
 import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import type { Logins } from "../login/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -36,8 +41,10 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     evaluate: ({ acl }) => ({ AuthMethods: acl.authMethods().map(stubOf) }),
     ...AUTH_METHOD_RESULT,
   })),
-  "ACL.AuthMethodSet": async (context, { AuthMethod: method }) => {
+  "ACL.AuthMethodSet": async (context, { AuthMethod: given }) => {
     const logins = await aclOf(context).logins();
+    const Type = given.Type || (context.store.view().acl.authMethod(given.Name)?.Type ?? "");
+    const method = { ...given, Type };
     checkAuthMethod(context, method, logins);
     const fault = await logins.findFault(method);
     if (fault !== undefined) throw refused(`Invalid Auth Method: ${fault}`);
@@ -48,7 +55,10 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
   },
   "ACL.AuthMethodDelete": async (context, { AuthMethodName }) => {
     const method = context.store.view().acl.authMethod(AuthMethodName);
-    if (method === undefined) return true;
+    if (method === undefined) {
+      reportMissing(context, "auth method");
+      return true;
+    }
     // First: if the second command fails, the request can be repeated.
     await deleteOldTokens(context, method);
     valueOf(await context.apply(aclCommand.deleteAuthMethods(AuthMethodName)));
@@ -72,6 +82,8 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     const logins = await aclOf(context).logins();
     const { acl } = context.store.view();
     const checked = checkedBindingRule(context, given, logins);
+    if (checked.BindType.endsWith("policy"))
+      requireTemplateSupport(context, `Binding rules of the type ${checked.BindType}`);
     const ID = checked.ID || newId(context, (id) => acl.bindingRule(id) !== undefined);
     const rule = { ...checked, ID };
     valueOf(await context.apply(aclCommand.setBindingRule(rule)));
@@ -79,9 +91,9 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
   },
   "ACL.BindingRuleDelete": async (context, { BindingRuleID }) => {
     requireLookupId(BindingRuleID, "binding rule");
-    if (context.store.view().acl.bindingRule(BindingRuleID) !== undefined) {
-      valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
-    }
+    if (context.store.view().acl.bindingRule(BindingRuleID) === undefined)
+      reportMissing(context, "binding rule");
+    else valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
     return true;
   },
 };
@@ -107,39 +119,52 @@ async function deleteOldTokens(
 }
 
 function stubOf(method: AclAuthMethod): AclAuthMethodListStub {
-  const { Name, Type, DisplayName, Description, CreateIndex, ModifyIndex } = method;
-  return { Name, Type, DisplayName, Description, CreateIndex, ModifyIndex };
+  const {
+    Name,
+    Type,
+    DisplayName,
+    Description,
+    MaxTokenTTL,
+    TokenLocality,
+    CreateIndex,
+    ModifyIndex,
+  } = method;
+  return {
+    Name,
+    Type,
+    DisplayName,
+    Description,
+    MaxTokenTTL,
+    TokenLocality,
+    CreateIndex,
+    ModifyIndex,
+  };
 }
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
-const TTL_MIN_NS = MINUTE;
-const TTL_MAX_NS = 24 * HOUR;
 
 /** Checks everything but the settings that depend on the type. */
-function checkAuthMethod({ store }: EndpointContext, method: AclAuthMethod, logins: Logins): void {
+function checkAuthMethod(context: EndpointContext, method: AclAuthMethod, logins: Logins): void {
   const fault = (text: string): Error => refused(`Invalid Auth Method: ${text}`);
   const { Name, Type, MaxTokenTTL, TokenLocality } = method;
   if (Name === "") throw fault("no Name is set");
   if (!METHOD_NAME.test(Name)) {
     throw fault(`invalid Name. ${NAME_RULE}`);
   }
-  const known = store.view().acl.authMethod(Name);
+  const known = context.store.view().acl.authMethod(Name);
   if (known !== undefined && known.Type !== Type) {
     throw refused("the Type field of an Auth Method is immutable");
   }
   const typeFault = logins.typeFault(Type);
   if (typeFault !== undefined) throw fault(typeFault);
-  if (MaxTokenTTL !== 0) {
-    const ttl = `MaxTokenTTL ${formatDuration(MaxTokenTTL)}`;
-    if (MaxTokenTTL < TTL_MIN_NS) {
-      throw refused(`${ttl} cannot be less than ${formatDuration(TTL_MIN_NS)}`);
-    }
-    if (MaxTokenTTL > TTL_MAX_NS) {
-      throw refused(`${ttl} cannot be more than ${formatDuration(TTL_MAX_NS)}`);
-    }
+  if (MaxTokenTTL !== 0 && MaxTokenTTL < MINUTE) {
+    throw refused(`MaxTokenTTL ${formatDuration(MaxTokenTTL)} cannot be less than 1m0s`);
   }
   if (!["", "local", "global"].includes(TokenLocality)) {
     throw fault("TokenLocality should be one of 'local' or 'global'");
+  }
+  if (TokenLocality === "global" && !aclOf(context).tokens.isPrimary) {
+    throw fault("TokenLocality 'global' can only be used in the primary datacenter");
   }
 }
 

@@ -1,4 +1,5 @@
 /** IDs and names of ACL records. */
+import { RollcallError } from "../../errors/index.ts";
 import { createUuid, goQuote, validateUuid, validateUuidPrefix } from "../../model/index.ts";
 import { refused, type EndpointContext } from "./handler.ts";
 
@@ -19,6 +20,21 @@ export function newId(
 export function requireLookupId(id: string, noun: string, prefix = ""): void {
   const fault = validateUuidPrefix(id);
   if (fault !== undefined) throw refused(`${prefix}failed acl ${noun} lookup: ${fault}`);
+}
+
+/** Consul 1.8 has no such error: its reads return no record, and its deletes succeed. @throws {RollcallError} `request/forbidden` */
+export function reportMissing({ gates }: EndpointContext, noun: string): void {
+  if (!gates.isOpen("ACLs of Consul 1.16")) return;
+  throw new RollcallError("request/forbidden", `${noun} does not exist: ACL not found`);
+}
+
+/** @throws {RollcallError} `request/refused` if a server would drop them */
+export function requireTemplateSupport({ gates }: EndpointContext, what: string): void {
+  const blocker = gates.blockerOf("templated policies");
+  if (blocker === undefined) return;
+  throw refused(
+    `${what} need Rollcall or Consul 1.17 on all servers; upgrade the server ${blocker}`,
+  );
 }
 
 export const NAME_RULE = "Only alphanumeric characters, '-' and '_' are allowed";
@@ -47,7 +63,9 @@ export function findUpdated<T extends NamedRecord>(
   const noun = title.toLowerCase();
   const fault = (text: string): Error => refused(`Invalid ${title}: ${text}`);
   if (Name === "") throw fault("no Name is set");
-  if (!NAMES[title].test(Name)) throw fault(`invalid Name. ${NAME_RULE}`);
+  const rule =
+    title === "Policy" ? brokenRuleOfPolicyName(Name) : !ROLE_NAME.test(Name) && NAME_RULE;
+  if (rule !== false) throw fault(`invalid Name. ${rule}`);
   const namesake = byName(Name);
   if (ID === "") {
     if (namesake === undefined) return undefined;
@@ -62,4 +80,13 @@ export function findUpdated<T extends NamedRecord>(
   return known;
 }
 
-const NAMES = { Policy: /^[A-Za-z0-9\-_]{1,128}$/, Role: /^[A-Za-z0-9\-_]{1,256}$/ } as const;
+const ROLE_NAME = /^[\w-]{1,256}$/;
+
+function brokenRuleOfPolicyName(name: string): string | false {
+  if (name.length > 128) return "Length must be greater than 0 and less than 128";
+  if (/^(?:builtin)?\//.test(name)) return "Names cannot be prefixed with '/' or 'builtin/'";
+  return (
+    !/^[\w-]+(?:\/[\w-]*)?$/.test(name) &&
+    "Only alphanumeric characters, a single '/', '-' and '_' are allowed"
+  );
+}

@@ -10,8 +10,13 @@ import {
   type AclServiceIdentity,
 } from "../../model/index.ts";
 import type { AclView } from "../state/index.ts";
-import { NAME_RULE, requireLookupId, type NamedRecord, type RecordLookup } from "./acl-id.ts";
-import { refused } from "./handler.ts";
+import {
+  requireLookupId,
+  requireTemplateSupport,
+  type NamedRecord,
+  type RecordLookup,
+} from "./acl-id.ts";
+import { refused, type EndpointContext } from "./handler.ts";
 
 export const policyLookup = (acl: AclView): RecordLookup<AclPolicy> => ({
   byId: (id) => acl.policy(id),
@@ -36,7 +41,7 @@ export function resolveLinks(
 ): readonly AclLink[] | null {
   const resolved = new Map<string, AclLink>();
   for (const { ID, Name } of links ?? []) {
-    if (ID !== "") requireLookupId(ID, noun, `Error looking up ${noun} for id ${goQuote(ID)}: `);
+    if (ID !== "") requireLookupId(ID, noun, `Error looking up ${noun} for ID: ${goQuote(ID)}: `);
     const target = ID === "" ? find.byName(Name) : find.byId(ID);
     if (target === undefined) {
       throw refused(
@@ -59,12 +64,14 @@ type Identities = Pick<AclRole, "ServiceIdentities" | "NodeIdentities" | "Templa
  * @throws {RollcallError} `request/refused`
  */
 export function checkedIdentities(
+  context: EndpointContext,
   { ServiceIdentities, NodeIdentities, TemplatedPolicies }: Identities,
   owner: "token" | "local token" | "role",
 ): Identities {
   for (const identity of ServiceIdentities ?? []) checkServiceIdentity(identity, owner);
   for (const identity of NodeIdentities ?? []) checkNodeIdentity(identity, owner);
   for (const { TemplateName, TemplateVariables } of TemplatedPolicies ?? []) {
+    requireTemplateSupport(context, "Templated policies");
     templatedPolicy(TemplateName, TemplateVariables.Name);
   }
   return {
@@ -74,9 +81,11 @@ export function checkedIdentities(
   };
 }
 
+const NAME_RULE = "Only lowercase alphanumeric characters, '-' and '_' are allowed";
+
 function checkServiceIdentity(
   { ServiceName, Datacenters }: AclServiceIdentity,
-  owner: Parameters<typeof checkedIdentities>[1],
+  owner: Parameters<typeof checkedIdentities>[2],
 ): void {
   const on = owner === "role" ? "role" : "token";
   if (ServiceName === "") {
@@ -93,7 +102,7 @@ function checkServiceIdentity(
 
 function checkNodeIdentity(
   { NodeName, Datacenter }: AclNodeIdentity,
-  owner: Parameters<typeof checkedIdentities>[1],
+  owner: Parameters<typeof checkedIdentities>[2],
 ): void {
   const on = owner === "role" ? "role" : "token";
   if (NodeName === "") throw refused(`Node identity is missing the node name field on this ${on}`);

@@ -2,12 +2,14 @@
 import { RollcallError } from "../../errors/index.ts";
 import {
   GLOBAL_MANAGEMENT_ID,
+  goQuote,
   jsonEncoder,
   map,
   MILLISECOND,
   text,
   timeAt,
   tokenHash,
+  validateUuid,
   ZERO_TOKEN,
   type AclAuthMethod,
   type AclToken,
@@ -43,8 +45,16 @@ export const aclLoginHandlers: Pick<
             `Invalid bootstrap reset index (specified ${resetIndex}, reset index: ${lastIndex})`,
           );
     }
+    const fault = BootstrapSecret === "" ? undefined : validateUuid(BootstrapSecret);
+    if (fault !== undefined) throw refused(fault);
+    if (store.view().acl.tokenBySecret(BootstrapSecret) !== undefined) {
+      throw refused(
+        "Provided token cannot be used because a token with that secret already exists.",
+      );
+    }
     const ids = { AccessorID: "", SecretID: BootstrapSecret };
-    const token = managementToken("Bootstrap Token (Global Management)", {
+    const token = managementToken(context.gates, {
+      Description: "Bootstrap Token (Global Management)",
       ...newTokenIds(context, store.view().acl, ids),
       CreateTime: timeAt(platform.clock.wallMs()),
     });
@@ -73,7 +83,11 @@ export const aclLoginHandlers: Pick<
   },
   "ACL.Logout": async (context, { Token = "" }) => {
     const { AccessorID, AuthMethod } = callerOf(context, Token);
-    if (AuthMethod === "") throw new RollcallError("request/forbidden");
+    if (AuthMethod === "")
+      throw new RollcallError(
+        "request/forbidden",
+        "Permission denied: token wasn't created via login",
+      );
     valueOf(await context.apply(aclCommand.deleteTokens(AccessorID)));
     return true;
   },
@@ -85,9 +99,13 @@ function authMethodOf(
   { store }: EndpointContext,
   auth: { readonly AuthMethod: string } | null,
 ): AclAuthMethod {
-  const method = store.view().acl.authMethod(auth?.AuthMethod ?? "");
-  if (method === undefined) throw new RollcallError("request/forbidden", "ACL not found");
-  return method;
+  const name = auth?.AuthMethod ?? "";
+  const method = store.view().acl.authMethod(name);
+  if (method !== undefined) return method;
+  throw new RollcallError(
+    "request/forbidden",
+    `ACL not found: auth method ${goQuote(name)} not found`,
+  );
 }
 
 const encodeMeta = jsonEncoder(map(text()));
@@ -155,7 +173,7 @@ async function createLoginToken(
   const token: AclToken = {
     ...ZERO_TOKEN,
     ...newTokenIds(context, acl, ZERO_TOKEN),
-    ...checkedIdentities(identities, Local ? "local token" : "token"),
+    ...checkedIdentities(context, identities, Local ? "local token" : "token"),
     Policies: resolveLinks(policies, "policy", policyLookup(acl)),
     Roles: resolveLinks(roles, "role", roleLookup(acl)),
     Description,
@@ -169,16 +187,15 @@ async function createLoginToken(
   return context.store.view().acl.token(token.AccessorID) ?? token;
 }
 
-/** Returns a token with all permissions. Its type makes it visible in the API of Consul before 1.4. */
+/** Returns a token with all permissions. Consul 1.8 gives it a type, which makes it visible in the API of legacy tokens. */
 export function managementToken(
-  Description: string,
-  identity: Pick<AclToken, "AccessorID" | "SecretID" | "CreateTime">,
+  gates: EndpointContext["gates"],
+  identity: Pick<AclToken, "AccessorID" | "SecretID" | "CreateTime" | "Description">,
 ): AclToken {
   const token: AclToken = {
     ...ZERO_TOKEN,
     ...identity,
-    Description,
-    Type: "management",
+    Type: gates.isOpen("ACLs of Consul 1.16") ? "" : "management",
     Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: "global-management" }],
   };
   return { ...token, Hash: tokenHash(token) };

@@ -1,13 +1,13 @@
 /** ACL.Policy*: policies, which contain rules. */
 import { parsePolicy, requireShortRules } from "../../acl/index.ts";
 import {
-  GLOBAL_MANAGEMENT_ID,
+  BUILT_IN_POLICIES,
   policyHash,
   type AclPolicy,
   type AclPolicyListStub,
 } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { findUpdated, newId, requireLookupId } from "./acl-id.ts";
+import { findUpdated, newId, reportMissing, requireLookupId } from "./acl-id.ts";
 import { findAll, policyLookup } from "./acl-links.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -48,11 +48,14 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
   },
   "ACL.PolicyDelete": async (context, { PolicyID }) => {
     requireLookupId(PolicyID, "policy");
-    if (PolicyID === GLOBAL_MANAGEMENT_ID) {
-      throw refused("Delete operation not permitted on the builtin global-management policy");
-    }
     const policy = context.store.view().acl.policy(PolicyID);
-    if (policy === undefined) return "";
+    if (policy === undefined) {
+      reportMissing(context, "policy");
+      return "";
+    }
+    const name = BUILT_IN_POLICIES.get(policy.ID);
+    if (name !== undefined)
+      throw refused(`Delete operation not permitted on the builtin ${name} policy`);
     valueOf(await context.apply(aclCommand.deletePolicies(policy.ID)));
     return policy.Name;
   },
@@ -66,12 +69,12 @@ const stubOf = (policy: AclPolicy): AclPolicyListStub => {
 /** @returns the policy to update, or undefined for a new one */
 function checkPolicy({ store }: EndpointContext, policy: AclPolicy): AclPolicy | undefined {
   const known = findUpdated(policy, "Policy", policyLookup(store.view().acl));
-  if (known?.ID === GLOBAL_MANAGEMENT_ID) {
-    const hasDatacenters = (policy.Datacenters ?? []).length > 0;
-    if (hasDatacenters || policy.Rules !== known.Rules) {
-      const what = hasDatacenters ? "Datacenters of" : "Rules for";
-      throw refused(`Changing the ${what} the builtin global-management policy is not permitted`);
-    }
+  const name = BUILT_IN_POLICIES.get(policy.ID);
+  if (name !== undefined && (policy.Datacenters ?? []).length > 0) {
+    throw refused(`Changing the Datacenters of the ${name} policy is not permitted`);
+  }
+  if (name !== undefined && policy.Rules !== known?.Rules) {
+    throw refused(`Changing the Rules for the builtin ${name} policy is not permitted`);
   }
   requireShortRules(policy.Rules);
   parsePolicy(policy.Rules);

@@ -1,9 +1,9 @@
 /** Checks and completes tokens before they are written. Error texts are Consul's. */
 import {
   ANONYMOUS_ACCESSOR_ID,
+  expirationMsOf,
   formatDuration,
   goQuote,
-  HOUR,
   isExpired,
   MILLISECOND,
   MINUTE,
@@ -15,12 +15,11 @@ import {
   type AclToken,
 } from "../../model/index.ts";
 import type { AclView } from "../state/index.ts";
-import { newId, requireLookupId } from "./acl-id.ts";
+import { newId } from "./acl-id.ts";
 import { checkedIdentities, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
 import { refused, type EndpointContext } from "./handler.ts";
 
 const LIFETIME_MIN_MS = MINUTE / MILLISECOND;
-const LIFETIME_MAX_MS = (24 * HOUR) / MILLISECOND;
 
 /**
  * Returns the token to write for a request.
@@ -28,9 +27,14 @@ const LIFETIME_MAX_MS = (24 * HOUR) / MILLISECOND;
  * @param isNew whether the accessor must be unused; an empty accessor always means a new token
  * @throws {RollcallError} `request/refused`
  */
-export function tokenToWrite(context: EndpointContext, given: AclToken, isNew: boolean): AclToken {
+export function tokenToWrite(
+  context: EndpointContext,
+  request: AclToken,
+  isNew: boolean,
+): AclToken {
+  const given =
+    expirationMsOf(request) === Infinity ? { ...request, ExpirationTime: null } : request;
   const { acl } = context.store.view();
-  if (given.AccessorID !== "") requireLookupId(given.AccessorID, "token", ACCESSOR_LOOKUP);
   const token =
     isNew || given.AccessorID === "" ? newToken(context, given) : updatedToken(context, given);
   if (given.Rules !== "") throw refused("Rules cannot be specified for this token");
@@ -38,15 +42,14 @@ export function tokenToWrite(context: EndpointContext, given: AclToken, isNew: b
     Policies: resolveLinks(given.Policies, "policy", policyLookup(acl)),
     Roles: resolveLinks(given.Roles, "role", roleLookup(acl)),
   };
-  const identities = checkedIdentities(given, given.Local ? "local token" : "token");
+  const identities = checkedIdentities(context, given, given.Local ? "local token" : "token");
   const complete = { ...token, ...links, ...identities, Type: "" };
   return { ...complete, Hash: tokenHash(complete) };
 }
-const ACCESSOR_LOOKUP = "Failed acl token lookup by accessor: ";
 
 function newToken(context: EndpointContext, given: AclToken): AclToken {
   const { acl } = context.store.view();
-  if (given.AuthMethod !== "") throw refused("AuthMethod field is disallowed outside of Login");
+  if (given.AuthMethod !== "") throw refused("AuthMethod field is disallowed outside of login");
   const nowMs = context.platform.clock.wallMs();
   return {
     ...given,
@@ -65,14 +68,11 @@ export function newTokenIds(context: EndpointContext, acl: AclView, given: Token
   for (const field of ["AccessorID", "SecretID"] as const) {
     const id = given[field];
     if (id === "") continue;
-    if (validateUuid(id) !== undefined)
-      throw refused(`Invalid Token: ${field} is not a valid UUID`);
-    if (isUsed(id)) throw refused(`Invalid Token: ${field} is already in use`);
-    if (id.startsWith(RESERVED_ID_PREFIX)) {
-      throw refused(
-        `Invalid Token: UUIDs with the prefix ${goQuote(RESERVED_ID_PREFIX)} are reserved`,
-      );
-    }
+    const fault = (text: string): Error => refused(`Invalid Token: ${field} ${text}`);
+    if (id.startsWith(RESERVED_ID_PREFIX))
+      throw fault(`- UUIDs with the prefix ${goQuote(RESERVED_ID_PREFIX)} are reserved`);
+    if (validateUuid(id) !== undefined) throw fault("- not a valid UUID");
+    if (isUsed(id)) throw fault("is already in use");
   }
   return {
     AccessorID: given.AccessorID || newId(context, isUsed),
@@ -95,13 +95,9 @@ function expirationOf(
   if (expiration === null) return { ExpirationTTL: 0, ExpirationTime: null };
   const lifetimeMs = wallMsOf(expiration) - nowMs;
   if (lifetimeMs < 0) throw refused("ExpirationTime cannot be before CreateTime");
-  const limit =
-    lifetimeMs < LIFETIME_MIN_MS
-      ? `less than ${formatDuration(LIFETIME_MIN_MS * MILLISECOND)}`
-      : `more than ${formatDuration(LIFETIME_MAX_MS * MILLISECOND)}`;
-  if (lifetimeMs < LIFETIME_MIN_MS || lifetimeMs > LIFETIME_MAX_MS) {
+  if (lifetimeMs < LIFETIME_MIN_MS) {
     const lifetime = formatDuration(Math.round(lifetimeMs * MILLISECOND));
-    throw refused(`ExpirationTime cannot be ${limit} in the future (was ${lifetime})`);
+    throw refused(`ExpirationTime cannot be less than 1m0s in the future (was ${lifetime})`);
   }
   return { ExpirationTTL: 0, ExpirationTime: expiration };
 }
@@ -110,13 +106,14 @@ function expirationOf(
 function updatedToken({ store, platform }: EndpointContext, given: AclToken): AclToken {
   const known = store.view().acl.token(given.AccessorID);
   const { AccessorID } = given;
+  if (validateUuid(AccessorID) !== undefined) throw refused("AccessorID is not a valid UUID");
   if (known === undefined || isExpired(known, platform.clock.wallMs())) {
     throw refused(`Cannot find token ${goQuote(AccessorID)}`);
   }
   if (given.SecretID !== "" && given.SecretID !== known.SecretID) {
-    throw refused("Changing a tokens SecretID is not permitted");
+    throw refused("Changing a token's SecretID is not permitted");
   }
-  if (given.Local !== known.Local) throw refused(`cannot toggle local mode of ${AccessorID}`);
+  if (given.Local !== known.Local) throw refused(`Cannot toggle local mode of ${AccessorID}`);
   if (given.AuthMethod !== "" && given.AuthMethod !== known.AuthMethod) {
     throw refused(`Cannot change AuthMethod of ${AccessorID}`);
   }

@@ -1,6 +1,5 @@
 /** ACL.Token*: tokens, and the legacy tokens among them. */
-import { requireAccess } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
 import {
   isExpired,
   matchesServiceIdentity,
@@ -13,7 +12,7 @@ import {
 } from "../../model/index.ts";
 import type { TokenListQuery, TokenQuery } from "../../rpc/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { requireLookupId } from "./acl-id.ts";
+import { reportMissing, requireLookupId } from "./acl-id.ts";
 import { findAll } from "./acl-links.ts";
 import { requireDeletable, tokenToWrite } from "./acl-token-write.ts";
 import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
@@ -51,15 +50,14 @@ type BatchArgs = Parameters<Handlers<"ACL">["ACL.TokenBatchRead"]>[1];
 const listTokens = queryHandler((args: TokenListQuery) => {
   const { IncludeGlobal, IncludeLocal, Policy, Role, AuthMethod, ServiceName = "" } = args;
   if ([Policy, Role, AuthMethod, ServiceName].filter((filter) => filter !== "").length > 1) {
-    const service = ServiceName === "" ? "" : "serviceName, ";
-    throw refused(`can only filter by one of policy, role, ${service}or methodName at a time`);
+    throw refused("can only filter by one of policy, role, serviceName, or methodName at a time");
   }
   const isListed = (token: AclToken): boolean =>
-    (token.Local ? IncludeLocal : IncludeGlobal) &&
+    (IncludeLocal === IncludeGlobal || token.Local === IncludeLocal) &&
     (Policy === "" || hasLink(token.Policies, Policy)) &&
     (Role === "" || hasLink(token.Roles, Role)) &&
     matchesServiceIdentity(token, ServiceName) &&
-    (AuthMethod === "" || token.AuthMethod === AuthMethod);
+    (AuthMethod === "" || token.AuthMethod.toLowerCase() === AuthMethod.toLowerCase());
   const scope = `${IncludeGlobal} ${IncludeLocal}`;
   return {
     cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod, ServiceName),
@@ -75,6 +73,7 @@ const hasLink = (links: AclToken["Policies"], id: string): boolean =>
 function stubOf(token: AclToken): AclTokenListStub {
   return {
     AccessorID: token.AccessorID,
+    SecretID: token.SecretID,
     Description: token.Description,
     Policies: token.Policies,
     Roles: token.Roles,
@@ -108,13 +107,20 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     // The caller can have lost its permission while the query waited.
     if (isByAccessor && args.MinQueryIndex > 0) await authorize();
     const { Token } = answer.value;
-    if (Token === null) return answer;
-    if (isExpired(Token, context.platform.clock.wallMs())) {
+    if (Token === null || isExpired(Token, context.platform.clock.wallMs())) {
+      reportMissing(context, "token");
       return { ...answer, value: { ...answer.value, Token: null } };
     }
     // A client that knows the secret of a token may read that token.
-    if (args.TokenIDType === "secret" || (await maySeeSecrets(context, args.Token))) return answer;
-    return { ...answer, value: { ...answer.value, Token: redacted(Token), Redacted: true } };
+    const Redacted = isByAccessor && !(await maySeeSecrets(context, args.Token));
+    if (!Redacted && args.Expanded !== true) return answer;
+    const value = { ...answer.value, Token: Redacted ? redacted(Token) : Token, Redacted };
+    if (args.Expanded !== true) return { ...answer, value };
+    const Expansion = {
+      ...expandToken(context.store.view().acl, Token),
+      ...aclOf(context).describeResolver(),
+    };
+    return { ...answer, value: { ...value, Expansion } };
   },
   "ACL.TokenBatchRead": async (context, args, signal) => {
     const answer = await readTokens(context, args, signal);
@@ -128,9 +134,11 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     const answer = await listTokens(context, args, signal);
     const wallMs = context.platform.clock.wallMs();
     const { Tokens } = answer.value;
+    const isRedacted = !(await maySeeSecrets(context, args.Token));
     // The leader deletes expired tokens within a second.
-    if (!Tokens.some((token) => isExpired(token, wallMs))) return answer;
-    return { ...answer, value: { Tokens: Tokens.filter((token) => !isExpired(token, wallMs)) } };
+    if (!isRedacted && !Tokens.some((token) => isExpired(token, wallMs))) return answer;
+    const valid = Tokens.filter((token) => !isExpired(token, wallMs));
+    return { ...answer, value: { Tokens: isRedacted ? valid.map(redacted) : valid } };
   },
   "ACL.TokenSet": (context, { ACLToken, Create }) =>
     writeToken(context, tokenToWrite(context, ACLToken, Create)),
@@ -138,7 +146,8 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     requireLookupId(AccessorID, "token");
     const source = context.store.view().acl.token(AccessorID);
     if (source === undefined || isExpired(source, context.platform.clock.wallMs())) {
-      throw new RollcallError("request/forbidden", "ACL not found");
+      reportMissing(context, "token");
+      throw tokenNotFound();
     }
     if (source.AuthMethod !== "") {
       throw refused("Cannot clone a token created from an auth method");
@@ -165,7 +174,8 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> &
     const { accessor } = await aclOf(context).tokens.resolve(Token);
     requireDeletable(TokenID, accessor);
     const token = context.store.view().acl.token(TokenID);
-    if (token !== undefined) valueOf(await context.apply(aclCommand.deleteTokens(TokenID)));
+    if (token === undefined) reportMissing(context, "token");
+    else valueOf(await context.apply(aclCommand.deleteTokens(TokenID)));
     return TokenID;
   },
   "ACL.Get": queryHandler(({ ACL }) => ({
@@ -193,7 +203,10 @@ async function maySeeSecrets(context: EndpointContext, secret: string): Promise<
   return authorizer.allows("acl", "", "write");
 }
 
-const redacted = (token: AclToken): AclToken => ({ ...token, SecretID: REDACTED_SECRET });
+const redacted = <T extends AclToken | AclTokenListStub>(token: T): T => ({
+  ...token,
+  SecretID: REDACTED_SECRET,
+});
 
 /** Returns a token in the form of Consul before 1.4; nothing for a token that this form cannot express. */
 function legacyOf(token: AclToken): readonly LegacyAcl[] {

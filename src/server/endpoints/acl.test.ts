@@ -74,7 +74,7 @@ test("an expired token cannot be found", async () => {
   const { AccessorID, SecretID } = await createToken(acl, { ExpirationTTL: HOUR });
   const { clock } = acl.platform;
   const find = async () => [
-    (await readToken(acl, AccessorID, acl.managementSecret)).Token?.AccessorID,
+    await readToken(acl, AccessorID, acl.managementSecret).catch(String),
     ...(
       await acl.call("ACL.TokenList", {
         ...query({ IncludeLocal: true, IncludeGlobal: true, Policy: "", Role: "", AuthMethod: "" }),
@@ -85,7 +85,7 @@ test("an expired token cannot be found", async () => {
   await clock.run(3_599_999);
   expect(await find()).toHaveLength(2);
   await clock.run(1);
-  expect(await find()).toEqual([undefined]);
+  expect(await find()).toEqual([expect.stringContaining("token does not exist: ACL not found")]);
   await expect(
     acl.delegate.call("ACL.PolicyResolve", query({ PolicyIDs: [], Token: SecretID })),
   ).rejects.toThrow("ACL not found");
@@ -120,7 +120,10 @@ test("the file with the reset index allows one more bootstrap", async () => {
   const bootstrap = (BootstrapSecret = "") =>
     acl.delegate.call("ACL.BootstrapTokens", { Datacenter: "", BootstrapSecret });
   const secret = "aaaaaaaa-0000-4000-8000-000000000001";
-  expect(await bootstrap(secret)).toMatchObject({ SecretID: secret, Type: "management" });
+  expect(await bootstrap(secret)).toMatchObject({
+    SecretID: secret,
+    Policies: [{ Name: "global-management" }],
+  });
   const index = acl.store.lastIndex;
   const refusal = `ACL bootstrap no longer allowed (reset index: ${index})`;
   await expect(bootstrap()).rejects.toThrow(refusal);
@@ -245,4 +248,57 @@ test("a blocking query for a token fails if its caller has lost acl:read", async
   await acl.platform.clock.run(1);
   await acl.call("ACL.TokenSet", { ACLToken: { ...reader, Policies: null }, Create: false });
   expect(await acl.platform.clock.until(waiting)).toContain("Permission denied");
+});
+
+test("lists of tokens have their secrets only for callers with acl:write", async () => {
+  const acl = await aclUnderTest();
+  const { SecretID: Token } = await createToken(acl, {
+    Policies: [{ ID: "", Name: "builtin/global-read-only" }],
+  });
+  const args = query({
+    IncludeLocal: true,
+    IncludeGlobal: true,
+    Policy: "",
+    Role: "",
+    AuthMethod: "",
+  });
+  const secretsIn = ({ value }: { value: { Tokens: readonly { SecretID: string }[] } }) =>
+    value.Tokens.map(({ SecretID }) => SecretID);
+  expect(secretsIn(await acl.call("ACL.TokenList", args))).toContain(Token);
+  expect(secretsIn(await acl.delegate.call("ACL.TokenList", { ...args, Token }))).toEqual([
+    "<hidden>",
+    "<hidden>",
+    "<hidden>",
+  ]);
+});
+
+test("refuses templated policies while a server would drop them", async () => {
+  const acl = await aclUnderTest();
+  acl.others.consulServer = "old";
+  const TemplatedPolicies = [
+    { TemplateName: "builtin/dns", TemplateVariables: { Name: "" }, Datacenters: null },
+  ];
+  await expect(createToken(acl, { TemplatedPolicies })).rejects.toThrow("upgrade the server old");
+});
+
+test("templates and rules of later versions grant nothing, and the rest of the token works", async () => {
+  const acl = await aclUnderTest();
+  const Rules =
+    'identity "web" { policy = "write" } identity_prefix "" { policy = "write" intentions = "write" } mesh = "read"';
+  const { ID } = await acl.call("ACL.PolicySet", {
+    Policy: { ...ZERO_POLICY, Name: "team/web", Rules },
+  });
+  const token = await createToken(acl, { Policies: [{ ID, Name: "" }] });
+  const TemplatedPolicies = ["builtin/workload-identity", "builtin/api-gateway"].map(
+    (TemplateName) => ({
+      TemplateName,
+      TemplateVariables: { Name: TemplateName.slice(8, 11) },
+      Datacenters: null,
+    }),
+  );
+  acl.apply(aclCommand.setToken({ ...token, TemplatedPolicies }));
+  const { authorizer } = await acl.context.tokens.resolve(token.SecretID);
+  expect(
+    ["web", "wor", "api"].filter((name) => authorizer.allows("service", name, "write")),
+  ).toEqual(["api"]);
 });

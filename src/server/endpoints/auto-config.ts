@@ -19,7 +19,7 @@ export const autoConfigHandlers: Handlers<"AutoConfig"> = {
   "AutoConfig.InitialConfiguration": async (context, { Request }) => {
     const { autoConfig, datacenter } = context;
     if (autoConfig === undefined) throw refused("Auto Config is disabled");
-    const { Datacenter, Node, Segment, JWT, CSR } = Request;
+    const { Datacenter, Node, Segment, Partition, JWT, CSR } = Request;
     if (Datacenter !== "" && Datacenter !== datacenter) {
       throw refused(
         `invalid datacenter ${goQuote(Datacenter)} - agent auto configuration cannot target a remote datacenter`,
@@ -29,6 +29,8 @@ export const autoConfigHandlers: Handlers<"AutoConfig"> = {
     if (Segment !== "") {
       throw refused("Network segments are not supported in this version of Consul");
     }
+    if (Partition !== "" && Partition !== "default")
+      throw refused("Partitions are a Consul Enterprise feature");
     // First, since it is rate limited, and so limits the number of tokens.
     const certificate = await signFor(context, Node, CSR);
     const settings = autoConfig.settings();

@@ -115,6 +115,10 @@ export interface AclContext {
   /** The owners that records can get from commands in flight. */
   readonly pending: PendingOwners;
   /** The state of the replication from the primary datacenter, as the leader knows it. */
+  /** Returns the name and the settings of this server, for an expanded token. */
+  readonly describeResolver: () => Readonly<
+    Record<"ResolvedByAgent" | "AgentACLDefaultPolicy" | "AgentACLDownPolicy", string>
+  >;
   readonly replicationStatus: () => AclReplicationStatus;
   /** Whether `list` permission is required to read the keys under a prefix. */
   readonly requiresKeyList: boolean;

@@ -24,7 +24,7 @@ import { SERVER_RULES } from "../server-rules.ts";
 import { Store, type ApplyResult, type ReadView } from "../state/index.ts";
 import { CachedResult } from "../state/result-cache.ts";
 import { AgentTasks } from "./agent-tasks.ts";
-import type { AclContext, AutoConfigContext, CaContext } from "./handler.ts";
+import type { AclContext, AutoConfigContext, CaContext, EndpointContext } from "./handler.ts";
 import { localDelegate } from "./local-delegate.ts";
 import { LockQueues } from "./lock-queues.ts";
 
@@ -33,6 +33,7 @@ export interface EndpointsUnderTest {
   readonly delegate: Delegate;
   readonly platform: ReturnType<typeof simPlatform>;
   apply(command: Command): ApplyResult;
+  readonly gates: EndpointContext["gates"];
   /** The other servers of the cluster, and the time until they have stored a command. */
   readonly others: {
     /** The name of a server that keeps all gates closed. */
@@ -59,6 +60,10 @@ export function endpointsUnderTest(
 ): EndpointsUnderTest {
   const platform = simPlatform({ seed });
   const others: EndpointsUnderTest["others"] = { consulServer: undefined, commitMs: 0 };
+  const gates = {
+    isOpen: () => others.consulServer === undefined,
+    blockerOf: () => others.consulServer,
+  };
   const changes = new ChangeLog({ clock: platform.clock, server: "s1" });
   const versions = new KeyVersions({ maxPerKey: 20, timeOf: (index) => changes.timeOf(index) });
   store.observe(changes);
@@ -107,10 +112,7 @@ export function endpointsUnderTest(
       update: (coordinate) => void apply({ type: "CoordinateBatchUpdate", body: [coordinate] }),
     },
     lockDelayMs,
-    gates: {
-      isOpen: () => others.consulServer === undefined,
-      blockerOf: () => others.consulServer,
-    },
+    gates,
     defaultIntentionPolicy: "",
     lockFences,
     lockQueues: new LockQueues({ clock: platform.clock, store, lockDelayMs }),
@@ -120,7 +122,7 @@ export function endpointsUnderTest(
     ca: createCa?.({ platform, store }),
     autoConfig,
   });
-  return { store, delegate, platform, apply, others };
+  return { store, delegate, platform, apply, others, gates };
 }
 
 /** Evaluates every query again, even if two queries have the same cache key by mistake. */

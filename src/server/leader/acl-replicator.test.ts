@@ -189,14 +189,14 @@ test("a record that the store refuses does not prevent the others", async () => 
   const { store, clock, write, start, setToken, expectEqual } = await setUp();
   const [SecretID, AccessorID] = SECRETS;
   write(aclCommand.setToken({ ...ZERO_TOKEN, AccessorID, SecretID, Local: true }));
-  const refused = await setToken({ SecretID });
+  const refused = await setToken({ AccessorID });
   const others = await Promise.all(Array.from({ length: 20 }, () => setToken({})));
   using replicator = start();
   await clock.run(1000);
   const { acl } = store.view();
   expect(others.every((token) => acl.token(token.AccessorID) !== undefined)).toBe(true);
-  expect(acl.token(refused.AccessorID)).toBeUndefined();
-  expect(replicator.status.LastErrorMessage).toContain("AccessorID field is immutable");
+  expect(acl.tokenBySecret(refused.SecretID)).toBeUndefined();
+  expect(replicator.status.LastErrorMessage).toContain("SecretID field is immutable");
   write(aclCommand.deleteTokens(AccessorID));
   await clock.run(10_000);
   expectEqual();
@@ -209,7 +209,7 @@ test("copies no token with a replication token that cannot read secrets", async 
   replication.token = (await setToken({ Policies: link(reader.ID) })).SecretID;
   using replicator = start();
   await clock.run(1000);
-  expect(store.view().acl.policies()).toHaveLength(2);
+  expect(store.view().acl.policies()).toHaveLength(3);
   expect(store.view().acl.tokens()).toEqual([]);
   expect(replicator.status).toMatchObject({
     ReplicatedIndex: reader.ModifyIndex,
@@ -238,7 +238,7 @@ test("without token replication, copies only policies and roles", async () => {
   await setPolicy({ Name: "p" });
   using replicator = start();
   await clock.run(1000);
-  expect(store.view().acl.policies()).toHaveLength(2);
+  expect(store.view().acl.policies()).toHaveLength(3);
   expect(store.view().acl.tokens()).toEqual([]);
   expect(replicator.status).toMatchObject({ ReplicationType: "policies", ReplicatedTokenIndex: 0 });
 });

@@ -11,7 +11,8 @@ import {
   AclPolicy,
   AclRole,
   AclToken,
-  GLOBAL_MANAGEMENT_ID,
+  ANONYMOUS_ACCESSOR_ID,
+  BUILT_IN_POLICIES,
   msgpackCodec,
   sameBytes,
   timeAt,
@@ -267,12 +268,13 @@ function differences(
     );
   };
   return {
-    deleted: known
-      .filter((record) => record.id !== GLOBAL_MANAGEMENT_ID && isObsolete(record))
-      .map(({ id }) => id),
+    deleted: known.filter((record) => !isBuiltIn(record) && isObsolete(record)).map(({ id }) => id),
     changed: changed.map(({ id }) => id),
   };
 }
+/** The store refuses to delete these records. */
+const isBuiltIn = ({ id }: Summary): boolean =>
+  BUILT_IN_POLICIES.has(id) || id === ANONYMOUS_ACCESSOR_ID;
 const isSameRecord = (a: Summary, b: Summary): boolean => a.createdMs === b.createdMs;
 const NO_BYTES = new Uint8Array(0);
 

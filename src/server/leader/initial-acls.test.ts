@@ -1,23 +1,24 @@
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, GLOBAL_MANAGEMENT_ID, policyHash } from "../../model/index.ts";
+import { GLOBAL_MANAGEMENT_ID, policyHash, SYSTEM_METADATA } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { ACL_CONFIG, aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
-import { aclCommand, indexRow } from "../state/index.ts";
+import { endpointsUnderTest, type EndpointsUnderTest } from "../endpoints/testkit.ts";
+import { aclCommand, decodeSnapshot, indexRow, Store, type ReadView } from "../state/index.ts";
 import { createInitialAcls } from "./initial-acls.ts";
 
 /** Creates the initial ACLs as a new leader does. Returns the types of the commands that it writes. */
-async function initializeAgain({
-  platform,
-  store,
-  apply,
-}: Awaited<ReturnType<typeof aclUnderTest>>) {
+async function initializeAgain({ platform, store, apply, gates }: EndpointsUnderTest) {
   const written: string[] = [];
   await createInitialAcls({
     platform,
     logger: noLogger,
     store,
     config: ACL_CONFIG,
+    gates,
+    isPrimary: true,
     apply: async (command) => {
       written.push(command.type);
       const result = apply(command);
@@ -27,30 +28,70 @@ async function initializeAgain({
   return written;
 }
 
-test("the first leader creates the built-in policy and both tokens, in Consul's order", async () => {
-  const acl = await aclUnderTest();
+const consul = new Store();
+consul.restore(
+  await decodeSnapshot([readFileSync(new URL("testdata/initial-acls.bin", import.meta.url))]),
+);
+
+test("the first leader creates the same policies and tokens as Consul 1.16", async () => {
+  const { store } = await aclUnderTest();
+  const contentOf = ({ acl }: ReadView) =>
+    [...acl.policies(), ...acl.tokens()].map((record) => ({
+      ...record,
+      AccessorID: "",
+      CreateTime: "",
+      CreateIndex: 0,
+      ModifyIndex: 0,
+      Syntax: 0,
+      Type: "",
+    }));
+  expect(contentOf(store.view())).toEqual(contentOf(consul.view()));
+  expect(store.indexes.index(indexRow.aclBootstrap)).toBe(3);
+});
+
+test("beside Consul 1.8, it creates only what that version has, and keeps it afterwards", async () => {
+  const acl = endpointsUnderTest();
+  acl.others.consulServer = "old";
+  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet", "ACLBootstrap", "ACLTokenSet"]);
   const view = acl.store.view().acl;
-  expect(view.policies()).toMatchObject([{ ID: GLOBAL_MANAGEMENT_ID, CreateIndex: 1 }]);
   expect(view.tokenBySecret(MANAGEMENT_SECRET)).toMatchObject({
     Description: "Master Token",
     Type: "management",
-    Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: "global-management" }],
-    CreateIndex: 2,
   });
-  expect(view.token(ANONYMOUS_ACCESSOR_ID)).toMatchObject({
-    SecretID: "anonymous",
-    CreateIndex: 3,
-  });
-  expect(acl.store.indexes.index(indexRow.aclBootstrap)).toBe(2);
+  const policy = view.policy(GLOBAL_MANAGEMENT_ID);
+  expect(policy?.Rules).not.toContain("mesh");
+  acl.others.consulServer = undefined;
+  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet", "SystemMetadata"]);
+  expect(view.policy(GLOBAL_MANAGEMENT_ID)).toBe(policy);
 });
 
 test("later leaders write only what is missing", async () => {
   const acl = await aclUnderTest();
-  expect(await initializeAgain(acl)).toEqual([]);
+  expect(await initializeAgain(acl)).toEqual(["SystemMetadata"]);
   const { AccessorID = "" } = acl.store.view().acl.tokenBySecret(MANAGEMENT_SECRET) ?? {};
   acl.apply(aclCommand.deleteTokens(AccessorID));
   // No "ACLBootstrap": that is possible only once.
-  expect(await initializeAgain(acl)).toEqual(["ACLTokenSet"]);
+  expect(await initializeAgain(acl)).toEqual(["ACLTokenSet", "SystemMetadata"]);
+});
+
+test("the token of the servers allows everything until the next election, and cannot be read", async () => {
+  const acl = await aclUnderTest();
+  const Token = acl.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "";
+  const args = {
+    ...DEFAULT_QUERY,
+    Token,
+    IncludeLocal: true,
+    IncludeGlobal: true,
+    Policy: "",
+    Role: "",
+    AuthMethod: "",
+  };
+  const { value } = await acl.delegate.call("ACL.TokenList", args);
+  expect(value.Tokens.map(({ SecretID }) => SecretID)).toEqual([MANAGEMENT_SECRET, "anonymous"]);
+  const own = { ...DEFAULT_QUERY, Token, TokenID: Token, TokenIDType: "secret" } as const;
+  await expect(acl.delegate.call("ACL.TokenRead", own)).rejects.toThrow("ACL not found");
+  await initializeAgain(acl);
+  await expect(acl.delegate.call("ACL.TokenList", args)).rejects.toThrow("ACL not found");
 });
 
 test("restores the rules of the built-in policy, and keeps its name", async () => {
@@ -59,7 +100,7 @@ test("restores the rules of the built-in policy, and keeps its name", async () =
   if (known === undefined) throw new Error("no policy");
   const outdated = { ...known, Name: "admin", Rules: 'acl = "write"' };
   acl.apply(aclCommand.setPolicy({ ...outdated, Hash: policyHash(outdated) }));
-  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet"]);
+  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet", "SystemMetadata"]);
   expect(acl.store.view().acl.policy(GLOBAL_MANAGEMENT_ID)).toMatchObject({
     Name: "admin",
     Rules: known.Rules,
@@ -78,6 +119,7 @@ test("a record that conflicts with a snapshot does not prevent the leadership, b
       ...acl,
       logger: noLogger,
       config: ACL_CONFIG,
+      isPrimary: true,
       apply: () => Promise.reject(error),
     });
   await expect(

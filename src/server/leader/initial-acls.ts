@@ -1,43 +1,54 @@
 /**
- * The ACL records that a new cluster needs. Every new leader creates the missing ones, in Consul's order (Consul:
+ * The ACL records that a cluster needs. Every new leader creates the missing ones, and replaces the token of the servers (Consul:
  * `initializeACLs` in agent/consul/leader.go).
- *
- * `builtin/global-read-only`, which Consul has since version 1.16, is not among them: the API of Consul 1.8 refuses its name,
- * so the servers of a mixed cluster could not update it.
  */
+import { formatPolicy, globalRules } from "../../acl/index.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
+  BUILT_IN_POLICIES,
   createUuid,
   GLOBAL_MANAGEMENT_ID,
+  GLOBAL_READ_ONLY_ID,
   policyHash,
+  SYSTEM_METADATA,
   timeAt,
   tokenHash,
   validateUuid,
+  ZERO_POLICY,
   ZERO_TOKEN,
   type AclToken,
   type Command,
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import { managementToken } from "../endpoints/index.ts";
-import { aclCommand, indexRow, type Store } from "../state/index.ts";
+import type { Gates } from "../feature-gates.ts";
+import { aclCommand, indexRow, systemMetadataCommand, type Store } from "../state/index.ts";
 
 export interface InitialAclsOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
   readonly store: Store;
   readonly config: AclConfig;
+  readonly gates: Gates;
+  /** Secondary datacenters replicate the records. */
+  readonly isPrimary: boolean;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
 }
 
 /** Only logs a record that conflicts with those of a restored snapshot: without a leader, nobody could restore another one. */
 export async function createInitialAcls(options: InitialAclsOptions): Promise<void> {
-  for (const create of [createManagementPolicy, createManagementToken, createAnonymousToken]) {
+  const isLegacy = !options.gates.isOpen("ACLs of Consul 1.16");
+  const steps = [
+    ...(options.isPrimary ? [createPolicies, createManagementToken, createAnonymousToken] : []),
+    ...(isLegacy ? [] : [replaceServerToken]),
+  ];
+  for (const create of steps) {
     try {
-      await create(options);
+      await create(options, isLegacy);
     } catch (error) {
       // A refusal of Raft has a cause.
       const isConflict =
@@ -52,65 +63,79 @@ export async function createInitialAcls(options: InitialAclsOptions): Promise<vo
   }
 }
 
-/** The text that Consul 1.8 writes. Its leaders replace any other text. */
-const MANAGEMENT_RULES = `
-acl = "write"
-agent_prefix "" {
-	policy = "write"
-}
-event_prefix "" {
-	policy = "write"
-}
-key_prefix "" {
-	policy = "write"
-}
-keyring = "write"
-node_prefix "" {
-	policy = "write"
-}
-operator = "write"
-query_prefix "" {
-	policy = "write"
-}
-service_prefix "" {
-	policy = "write"
-	intentions = "write"
-}
-session_prefix "" {
-	policy = "write"
-}`;
+type BuiltInPolicy = readonly [ID: string, Description: string, Rules: string];
 
-/** An operator can change the name and the description. */
-async function createManagementPolicy({ store, logger, apply }: InitialAclsOptions): Promise<void> {
-  const known = store.view().acl.policy(GLOBAL_MANAGEMENT_ID);
-  if (known?.Rules === MANAGEMENT_RULES) return;
-  const policy = {
-    ID: GLOBAL_MANAGEMENT_ID,
-    Name: known?.Name ?? "global-management",
-    Description: known?.Description ?? "Builtin Policy that grants unlimited access",
-    Rules: MANAGEMENT_RULES,
-    Datacenters: null,
-    CreateIndex: 0,
-    ModifyIndex: 0,
-  };
-  await apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) }));
-  logger.info("Created ACL 'global-management' policy");
+const POLICIES: readonly BuiltInPolicy[] = [
+  [
+    GLOBAL_MANAGEMENT_ID,
+    "A built-in policy that grants read and write access to all Consul features",
+    formatPolicy(globalRules("write")),
+  ],
+  [
+    GLOBAL_READ_ONLY_ID,
+    "A built-in policy that grants read-only access to all Consul features",
+    formatPolicy(globalRules("read")),
+  ],
+];
+/** Servers of Consul 1.8 refuse an update with any other text. */
+const LEGACY_RULES = formatPolicy(
+  globalRules("write").filter(({ resource }) => resource !== "mesh" && resource !== "peering"),
+);
+const LEGACY_POLICIES: readonly BuiltInPolicy[] = [
+  [GLOBAL_MANAGEMENT_ID, "Builtin Policy that grants unlimited access", LEGACY_RULES],
+];
+
+/**
+ * Keeps the rules that Consul 1.8 or later wrote: they allow the same, and a change would stop the replication in datacenters of that
+ * version. An operator can change the name and the description.
+ */
+async function createPolicies(
+  { store, logger, apply }: InitialAclsOptions,
+  isLegacy: boolean,
+): Promise<void> {
+  for (const [ID, Description, Rules] of isLegacy ? LEGACY_POLICIES : POLICIES) {
+    const known = store.view().acl.policy(ID);
+    if (known !== undefined && known.Rules.length >= LEGACY_RULES.length) continue;
+    const Name = known?.Name ?? BUILT_IN_POLICIES.get(ID) ?? "";
+    const policy = {
+      ...ZERO_POLICY,
+      ID,
+      Name,
+      Description: known?.Description ?? Description,
+      Rules,
+    };
+    await apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) }));
+    logger.info(`Created ACL '${Name}' policy`);
+  }
 }
+
+/** Servers of Consul use this token to request their certificates. */
+const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<void> =>
+  apply(
+    systemMetadataCommand(SYSTEM_METADATA.managementToken, createUuid(platform.random.bytes(16))),
+  );
 
 /** The configured token also prevents a bootstrap over the API. */
-async function createManagementToken(options: InitialAclsOptions): Promise<void> {
+async function createManagementToken(
+  options: InitialAclsOptions,
+  isLegacy: boolean,
+): Promise<void> {
   const { store, logger, config, apply } = options;
   const SecretID = config.tokens.initialManagement;
   if (SecretID === "" || store.view().acl.tokenBySecret(SecretID) !== undefined) return;
   if (validateUuid(SecretID) !== undefined) {
-    logger.warn("Configuring a non-UUID master token is deprecated");
+    logger.warn("Configuring a non-UUID initial management token is deprecated");
   }
-  const Token = managementToken("Master Token", { ...newIdentity(options), SecretID });
+  const Token = managementToken(options.gates, {
+    ...newIdentity(options),
+    SecretID,
+    Description: isLegacy ? "Master Token" : "Initial Management Token",
+  });
   const isFirst = store.indexes.index(indexRow.aclBootstrap) === 0;
   await apply(
     isFirst ? aclCommand.bootstrap({ Token, ResetIndex: 0 }) : aclCommand.setToken(Token),
   );
-  logger.info("Created ACL master token from configuration");
+  logger.info("Created ACL initial management token from configuration");
 }
 
 async function createAnonymousToken(options: InitialAclsOptions): Promise<void> {

@@ -30,6 +30,7 @@ import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import type { FeatureGates } from "../feature-gates.ts";
+import { createInitialAcls } from "./initial-acls.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { toReplicationCommand, KvReplicator } from "./kv-replicator.ts";
 import { maintainVirtualIps } from "./virtual-ips.ts";
@@ -111,12 +112,24 @@ export class LeaderRoutines {
     scope.defer(() => (this.#replicators = []));
   }
 
+  async createInitialAcls(): Promise<void> {
+    const { acl, datacenter, primaryDatacenter } = this.#options.config;
+    const isPrimary = datacenter === primaryDatacenter;
+    if (acl.enabled) await createInitialAcls({ ...this.#options, config: acl, isPrimary });
+  }
+
   #startAclRoutines(scope: DisposableScope): void {
     const { platform, logger, config, tokens, store, delegate, apply } = this.#options;
     const { acl, datacenter, primaryDatacenter } = config;
     if (!acl.enabled) return;
     const isPrimary = datacenter === primaryDatacenter;
-    scope.use(new TokenMaintenance({ platform, logger, store, isPrimary, apply }));
+    scope.use(
+      new TokenMaintenance({
+        ...this.#options,
+        isPrimary,
+        createInitialAcls: () => this.createInitialAcls(),
+      }),
+    );
     if (isPrimary) return;
     this.#aclReplicator = scope.use(
       new AclReplicator({

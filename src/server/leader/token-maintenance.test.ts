@@ -19,6 +19,8 @@ async function maintained({ isPrimary = true } = {}) {
     logger: noLogger,
     store,
     isPrimary,
+    gates: acl.gates,
+    createInitialAcls: () => Promise.reject(new Error("the first leader has created them")),
     apply: async (command) => {
       written.push(command);
       const result = acl.apply(command);
@@ -47,7 +49,8 @@ test("deletes a token within a second after it expires", async () => {
 });
 
 test("gives legacy tokens an accessor, and management tokens their policy", async () => {
-  const { apply, store, platform, written, maintenance } = await maintained();
+  const { apply, store, platform, written, maintenance, others } = await maintained();
+  others.consulServer = "old";
   apply(legacy("old-client", "client", 'key "" { policy = "read" }'));
   apply(legacy("old-admin", "management", ""));
   await platform.clock.run(5000);
@@ -63,6 +66,47 @@ test("gives legacy tokens an accessor, and management tokens their policy", asyn
   expect(view.token(client.AccessorID)).toBe(client);
   expect(admin.Policies).toEqual([{ ID: GLOBAL_MANAGEMENT_ID, Name: "global-management" }]);
   expect(admin.AccessorID).not.toBe(client.AccessorID);
+  maintenance[Symbol.dispose]();
+});
+
+test("moves the rules of legacy tokens to policies once no server is Consul 1.8, with the same effect", async () => {
+  const { apply, store, platform, written, maintenance, context } = await maintained();
+  apply(
+    legacy(
+      "old-client",
+      "client",
+      'key "" { policy = "read" } key "a" { policy = "deny" } acl = "write"',
+    ),
+  );
+  apply(legacy("old-admin", "management", ""));
+  const decisions = (): Promise<boolean[][]> =>
+    Promise.all(
+      ["old-client", "old-admin"].map(async (secret) => {
+        const { authorizer } = await context.tokens.resolve(secret);
+        return [
+          authorizer.allows("key", "b", "read"),
+          authorizer.allows("key", "ab", "read"),
+          authorizer.allows("acl", "", "write"),
+        ];
+      }),
+    );
+  await platform.clock.run(5000);
+  expect(await decisions()).toEqual([
+    [true, false, false],
+    [true, true, true],
+  ]);
+  expect(written.map(({ type }) => type)).toEqual([
+    "ACLTokenSet",
+    "ACLTokenSet",
+    "ACLPolicySet",
+    "ACLTokenSet",
+  ]);
+  expect(
+    store
+      .view()
+      .acl.tokens()
+      .filter(({ Type, Rules }) => Type || Rules),
+  ).toEqual([]);
   maintenance[Symbol.dispose]();
 });
 

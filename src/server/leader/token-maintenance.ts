@@ -1,7 +1,8 @@
 /**
- * Deletes expired tokens, and upgrades legacy tokens: they get the accessor and hash that tokens have since Consul 1.4
- * (Consul: `startACLTokenReaping` and `startACLUpgrade` in agent/consul/leader.go).
+ * Deletes expired tokens, and upgrades legacy tokens: they get an accessor. Once Consul 1.8 can no longer lead, their rules become
+ * policies, because agents of Consul 1.16 ignore the rules of a token.
  */
+import { formatPolicy, parsePolicy } from "../../acl/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
@@ -9,11 +10,15 @@ import {
   createUuid,
   GLOBAL_MANAGEMENT_ID,
   isExpired,
+  policyHash,
+  SYSTEM_METADATA,
   tokenHash,
+  ZERO_POLICY,
   type AclToken,
   type Command,
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
+import type { Gates } from "../feature-gates.ts";
 import { aclCommand, type Store } from "../state/index.ts";
 
 const PERIOD_MS = 1000;
@@ -26,6 +31,9 @@ export interface TokenMaintenanceOptions {
   readonly store: Store;
   /** The primary datacenter maintains the global tokens of all. */
   readonly isPrimary: boolean;
+  readonly gates: Gates;
+  /** Runs again if the gate opens after the election. */
+  readonly createInitialAcls: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -50,9 +58,16 @@ export class TokenMaintenance implements Disposable {
   }
 
   async #run(): Promise<void> {
+    const { store, gates, isPrimary, createInitialAcls } = this.#options;
     try {
       await this.#deleteExpired();
-      if (this.#options.isPrimary) await this.#upgradeLegacy();
+      if (isPrimary) await this.#upgradeLegacy();
+      if (gates.isOpen("ACLs of Consul 1.16")) {
+        if (store.view().systemMetadata(SYSTEM_METADATA.managementToken) === undefined)
+          await createInitialAcls();
+        if (isPrimary)
+          for (const token of this.#candidates().legacy) await this.#convertLegacy(token);
+      }
     } catch (error) {
       if (!this.#isClosed) {
         this.#options.logger.error("failed to maintain ACL tokens", { error: messageOf(error) });
@@ -67,7 +82,9 @@ export class TokenMaintenance implements Disposable {
       const tokens = acl.tokens();
       return {
         expiring: tokens.filter(({ ExpirationTime }) => ExpirationTime !== null),
-        legacy: tokens.filter(({ AccessorID }) => AccessorID === ""),
+        legacy: tokens.filter(
+          ({ AccessorID, Type = "", Rules }) => AccessorID === "" || Type !== "" || Rules !== "",
+        ),
       };
     };
     const { store } = this.#options;
@@ -95,10 +112,32 @@ export class TokenMaintenance implements Disposable {
 
   async #upgradeLegacy(): Promise<void> {
     const { platform, apply } = this.#options;
-    for (const batch of batchesOf(this.#candidates().legacy)) {
+    const tokens = this.#candidates().legacy.filter(({ AccessorID }) => AccessorID === "");
+    for (const batch of batchesOf(tokens)) {
       const upgraded = batch.map((token) => upgrade(token, createUuid(platform.random.bytes(16))));
       await apply(aclCommand.upgradeTokens(upgraded));
     }
+  }
+
+  /** The policy has the token's accessor as its ID, so that a repetition creates no second one. */
+  async #convertLegacy(token: AclToken): Promise<void> {
+    const { logger, apply } = this.#options;
+    const { AccessorID: ID, Description } = token;
+    const links = [...(token.Policies ?? [])];
+    if (token.Rules !== "") {
+      const Rules = formatPolicy(parsePolicy(token.Rules, "legacy").rules);
+      const policy = { ...ZERO_POLICY, ID, Name: `legacy-${ID}`, Description, Rules };
+      await apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) }));
+      links.push({ ID, Name: policy.Name });
+      logger.info("moved the rules of a legacy token to a policy", { policy: policy.Name });
+    }
+    const converted = {
+      ...token,
+      Type: "",
+      Rules: "",
+      Policies: links.length === 0 ? null : links,
+    };
+    await apply(aclCommand.upgradeTokens([{ ...converted, Hash: tokenHash(converted) }]));
   }
 }
 

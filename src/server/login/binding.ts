@@ -18,7 +18,7 @@ const VALID_NAMES: Readonly<Record<Binding["type"], RegExp>> = {
   service: IDENTITY_NAME,
   node: IDENTITY_NAME,
   role: /^[a-z0-9\-_]{1,256}$/,
-  policy: /^[a-z0-9\-_]{1,128}$/,
+  policy: /^[a-z0-9\-_/]{1,128}$/,
   "templated-policy": /^builtin\/[a-z-]+$/,
 };
 const isBindType = (type: string): type is Binding["type"] => Object.hasOwn(VALID_NAMES, type);
@@ -103,8 +103,8 @@ export function bindingsOf(
     if (!VALID_NAMES[BindType].test(name)) throw invalid(name);
     if (BindType !== "templated-policy") return [{ type: BindType, name, variable: "" }];
     const variable = render(BindVars?.Name ?? "");
-    if (TEMPLATES.get(name)?.needsName === true && !IDENTITY_NAME.test(variable))
-      throw invalid(variable);
+    const isUsed = variable !== "" || TEMPLATES.get(name)?.needsName === true;
+    if (isUsed && !IDENTITY_NAME.test(variable)) throw invalid(variable);
     return [{ type: BindType, name, variable }];
   });
 }

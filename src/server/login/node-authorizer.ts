@@ -36,7 +36,7 @@ export function authorizationFault(authorization: NodeAuthorization): string | u
 
 function assertionFault(assertion: string): string | undefined {
   for (const { 1: variable = "", index } of assertion.matchAll(VARIABLE)) {
-    if (VARIABLES.has(variable.trim())) continue;
+    if (variable.trim() === "node" || CONSTANTS.has(variable.trim())) continue;
     return `1:${index + 3}: unknown variable accessed: ${variable}`;
   }
   const example = insertNode(assertion, EXAMPLE);
@@ -45,13 +45,17 @@ function assertionFault(assertion: string): string | undefined {
   return findSelectorFault(example, jwt);
 }
 
-/** There are no network segments, so that of every node is empty. */
-const VARIABLES: ReadonlySet<string> = new Set(["node", "segment"]);
+/** The variables besides `node`. There are no network segments, and no other partitions. */
+const CONSTANTS: ReadonlyMap<string, string> = new Map([
+  ["segment", ""],
+  ["partition", "default"],
+]);
 
 /** As in Consul, the variable is in lower case. */
 const insertNode = (assertion: string, node: string): string =>
-  assertion.replace(VARIABLE, (_, variable: string) =>
-    variable.trim() === "node" ? node.toLowerCase() : "",
+  assertion.replace(
+    VARIABLE,
+    (_, variable: string) => CONSTANTS.get(variable.trim()) ?? node.toLowerCase(),
   );
 
 export class NodeAuthorizer {

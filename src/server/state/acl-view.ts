@@ -64,9 +64,9 @@ export class AclView {
   policyByName(name: string): AclPolicy | undefined {
     return mapped(this.#table("aclPolicies").index("secondary").get(foldCase(name)), decodePolicy);
   }
-  /** Sorted by ID. */
+  /** Sorted by name. */
   policies(): AclPolicy[] {
-    return this.#table("aclPolicies").rows.values().map(decodePolicy);
+    return this.#table("aclPolicies").index("secondary").values().map(decodePolicy);
   }
 
   role(id: string): AclRole | undefined {
@@ -77,10 +77,11 @@ export class AclView {
     const record = this.#table("aclRoles").index("secondary").get(foldCase(name));
     return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
   }
-  /** Sorted by ID. */
+  /** Sorted by name. */
   roles(): AclRole[] {
     return this.#table("aclRoles")
-      .rows.values()
+      .index("secondary")
+      .values()
       .map((record) => this.#withCurrentPolicies(decodeRole(record)));
   }
 

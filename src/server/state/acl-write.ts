@@ -3,17 +3,33 @@
  * agent/consul/state/acl.go).
  *
  * Links to policies and roles are stored with their current names. A legacy token (command 4) has no accessor until a leader
- * upgrades it.
+ * upgrades it. Only Consul 1.8 writes that command.
+ *
+ * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all, so that it follows any leader.
  */
 import { refused } from "../../errors/index.ts";
-import { AclToken, goQuote, tokenHash, zeroValue, type OpaqueRecord } from "../../model/index.ts";
+import {
+  AclToken,
+  ANONYMOUS_ACCESSOR_ID,
+  BUILT_IN_POLICIES,
+  goQuote,
+  tokenHash,
+  zeroValue,
+  type OpaqueRecord,
+} from "../../model/index.ts";
 import { decodeGoText, type AnyValue } from "../../msgpack/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getIndex, getRecord, getRecords, getText, getTexts } from "./opaque-record.ts";
+import { recordDecoder } from "./record-decoder.ts";
 import { indexRow } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-const GLOBAL_MANAGEMENT = "00000000-0000-0000-0000-000000000001";
+const decodeToken = recordDecoder(AclToken);
+
+function hashText(token: AclToken): string {
+  const hash = tokenHash(token);
+  return decodeGoText(hash, 0, hash.length);
+}
 
 /** Command 4. @returns the secret for a set or a bootstrap; for `bootstrap-init` whether a bootstrap is allowed */
 export function applyLegacyAcl(tx: WriteTx, request: OpaqueRecord): string | boolean | null {
@@ -39,7 +55,7 @@ export function applyLegacyAcl(tx: WriteTx, request: OpaqueRecord): string | boo
 
 /** Converts a token of Consul before 1.4, which had no accessors and policies. */
 export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
-  const hash = tokenHash({
+  const Hash = hashText({
     ...zeroValue(AclToken),
     Description: getText(acl, "Name"),
     Type: getText(acl, "Type"),
@@ -53,7 +69,7 @@ export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
     Description: acl["Name"] ?? "",
     ExpirationTTL: 0n,
     ExpirationTime: null,
-    Hash: decodeGoText(hash, 0, hash.length),
+    Hash,
     Local: false,
     ModifyIndex: acl["ModifyIndex"] ?? 0n,
     NodeIdentities: null,
@@ -120,9 +136,9 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   if (accessor === "" && !options.isLegacy) throw refused("Missing ACL Token AccessorID");
   if (options.isReplicated && token["Local"] === true)
     throw refused("Cannot replicate local tokens");
-  const known =
-    table.get(secret) ??
-    (accessor === "" ? undefined : table.index("secondary").get(foldCase(accessor)));
+  const namesake = table.get(secret);
+  const isByLegacySecret = accessor === "" || namesake?.["AccessorID"] === "";
+  const known = isByLegacySecret ? namesake : table.index("secondary").get(foldCase(accessor));
   if (options.isCas) {
     if (getIndex(known ?? {}, "ModifyIndex") !== getIndex(token, "ModifyIndex")) return;
   }
@@ -135,13 +151,9 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
   const Roles = resolveLinks(tx, token, "Roles", options);
   // A secondary datacenter does not have the auth methods of the primary one.
   if (!options.isReplicated) requireAuthMethod(tx, getText(token, "AuthMethod"));
-  const grants = [Policies, Roles, token["ServiceIdentities"], token["NodeIdentities"]];
-  if (
-    options.requiresPrivileges &&
-    !grants.some((list) => Array.isArray(list) && list.length > 0)
-  ) {
+  requireIdentityNames(token, "Token");
+  if (options.requiresPrivileges && !hasPrivileges(tx, token))
     throw refused("Token has no privileges");
-  }
   const knownAccessor = getText(known ?? {}, "AccessorID");
   // An update through the legacy API keeps the accessor of an upgraded token.
   const AccessorID = accessor === "" ? knownAccessor : accessor;
@@ -153,7 +165,34 @@ function putToken(tx: WriteTx, token: OpaqueRecord, options: TokenWriteOptions):
       throw refused("The ACL Token SecretID field is immutable");
     }
   }
-  tx.putOpaque("aclTokens", { ...token, AccessorID, Policies, Roles });
+  // A token with the secret of another one replaces it.
+  if (known === undefined) tx.remove(table, secret);
+  const Hash = token["Hash"] ?? hashText(decodeToken(token));
+  tx.putOpaque("aclTokens", { ...token, AccessorID, Policies, Roles, Hash });
+}
+
+function hasPrivileges(tx: WriteTx, token: OpaqueRecord): boolean {
+  const hasLink = (field: keyof typeof LINKED): boolean =>
+    getRecords(token, field).some(
+      (link) => tx.tables.opaque[LINKED[field][0]].get(foldCase(getText(link, "ID"))) !== undefined,
+    );
+  const identities = ["ServiceIdentities", "NodeIdentities", "TemplatedPolicies"];
+  return (
+    hasLink("Policies") ||
+    hasLink("Roles") ||
+    identities.some((field) => getRecords(token, field).length > 0)
+  );
+}
+
+function requireIdentityNames(record: OpaqueRecord, noun: "Token" | "Role"): void {
+  for (const [list, field, name] of [
+    ["ServiceIdentities", "ServiceName", "service identity name"],
+    ["NodeIdentities", "NodeName", "node identity name"],
+    ["NodeIdentities", "Datacenter", "node identity datacenter"],
+  ] as const) {
+    if (getRecords(record, list).every((identity) => getText(identity, field) !== "")) continue;
+    throw refused(`Encountered a ${noun} with an empty ${name} in the state store`);
+  }
 }
 
 /** Whether the token uses features that legacy tokens do not have. */
@@ -177,6 +216,8 @@ function resolveLinks(
   const [name, noun] = LINKED[field];
   if ((record[field] ?? null) === null) return null;
   return getRecords(record, field).map((link) => {
+    if (getText(link, "ID") === "")
+      throw refused(`Encountered a ${noun} linked by Name in the state store`);
     const target = tx.tables.opaque[name].get(foldCase(getText(link, "ID")));
     if (target !== undefined) return { ...link, Name: getText(target, "Name") };
     if (allowsMissingLinks) return link;
@@ -195,7 +236,10 @@ export function applyTokenDelete(tx: WriteTx, request: OpaqueRecord): null {
   const table = tx.tables.opaque.aclTokens;
   for (const accessor of getTexts(request, "TokenIDs")) {
     const token = table.index("secondary").get(foldCase(accessor));
-    if (token !== undefined) tx.deleteOpaque("aclTokens", table.keyOf(token));
+    if (token === undefined) continue;
+    if (accessor === ANONYMOUS_ACCESSOR_ID)
+      throw refused("Deletion of the builtin anonymous token is not permitted");
+    tx.deleteOpaque("aclTokens", table.keyOf(token));
   }
   return null;
 }
@@ -204,16 +248,24 @@ export function applyTokenDelete(tx: WriteTx, request: OpaqueRecord): null {
 export function applyPolicySet(tx: WriteTx, request: OpaqueRecord): null {
   for (const policy of getRecords(request, "Policies")) {
     requireIdAndName(tx, "aclPolicies", policy, "Policy");
+    const name = storedBuiltInName(tx, getText(policy, "ID"));
+    if (name !== undefined && getTexts(policy, "Datacenters").length > 0) {
+      throw refused(`Changing the Datacenters of the builtin ${name} policy is not permitted`);
+    }
     tx.putOpaque("aclPolicies", policy);
   }
   return null;
 }
+
+const storedBuiltInName = (tx: WriteTx, id: string): string | undefined =>
+  tx.tables.opaque.aclPolicies.get(id) && BUILT_IN_POLICIES.get(id);
 
 /** Command 23. */
 export function applyRoleSet(tx: WriteTx, request: OpaqueRecord): null {
   const allowsMissingLinks = request["AllowMissingLinks"] === true;
   for (const role of getRecords(request, "Roles")) {
     requireIdAndName(tx, "aclRoles", role, "Role");
+    requireIdentityNames(role, "Role");
     tx.putOpaque("aclRoles", {
       ...role,
       Policies: resolveLinks(tx, role, "Policies", { allowsMissingLinks }),
@@ -240,11 +292,12 @@ function requireIdAndName(
 
 /** Command 20. */
 export function applyPolicyDelete(tx: WriteTx, request: OpaqueRecord): null {
-  const ids = getTexts(request, "PolicyIDs");
-  if (ids.includes(GLOBAL_MANAGEMENT)) {
-    throw refused("Deletion of the builtin global-management policy is not permitted");
+  for (const id of getTexts(request, "PolicyIDs")) {
+    const name = storedBuiltInName(tx, id);
+    if (name !== undefined)
+      throw refused(`Deletion of the builtin ${name} policy is not permitted`);
+    tx.deleteOpaque("aclPolicies", foldCase(id));
   }
-  for (const id of ids) tx.deleteOpaque("aclPolicies", foldCase(id));
   return null;
 }
 
@@ -259,7 +312,9 @@ export function applyBindingRuleSet(tx: WriteTx, request: OpaqueRecord): null {
   for (const rule of getRecords(request, "BindingRules")) {
     if (getText(rule, "ID") === "") throw refused("Missing ACL Binding Rule ID");
     if (getText(rule, "AuthMethod") === "") throw refused("Missing ACL Binding Rule Auth Method");
-    requireAuthMethod(tx, getText(rule, "AuthMethod"));
+    if (tx.tables.opaque.aclAuthMethods.get(foldCase(getText(rule, "AuthMethod"))) === undefined) {
+      throw refused("failed inserting acl binding rule: auth method not found");
+    }
     tx.putOpaque("aclBindingRules", rule);
   }
   return null;

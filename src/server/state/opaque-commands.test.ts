@@ -101,13 +101,12 @@ describe("tokens and their links", () => {
     expect(run(store, "ACLTokenSet", { Tokens, AllowMissingLinks: true })).toBeNull();
   });
 
-  test("secret and accessor are required and immutable", () => {
+  test("secret and accessor are required, and the secret is immutable", () => {
     const store = withPolicy();
     run(store, "ACLTokenSet", { Tokens: [token()] });
     const set = (more: OpaqueRecord): unknown =>
       run(store, "ACLTokenSet", { Tokens: [token(more)] });
     expect(set({ SecretID: "s2" })).toBe("The ACL Token SecretID field is immutable");
-    expect(set({ AccessorID: "a2" })).toBe("The ACL Token AccessorID field is immutable");
     expect(set({ SecretID: "" })).toBe("Missing ACL Token SecretID");
     expect(set({ AccessorID: "" })).toBe("Missing ACL Token AccessorID");
   });

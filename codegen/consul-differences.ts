@@ -20,6 +20,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /body: .*unknown field \\"Ports\\".* → "Validation failed/,
       /Definition\.SessionName: missing/,
       /status: 400 .*invalid config key \\"\S*(ECDHCurves|ValidateClusters|MaxRequestHeadersKB|DisableAutoHostRewrite|CaseInsensitive|Contains|IgnoreCase)\\"/,
+      /unknown field \\"(Contains|IgnoreCase)\\"/,
       /\/agent\/token\/dns.* status: 404/,
       /^only Rollcall has \w+ \/v1\/acl\/templated-/,
     ],
@@ -76,6 +77,8 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     http: [
       /with TxnOp\..* body\.Results\.\S+: (missing|""|0) →/,
       /health\/(connect|ingress)\/web with (tag|peer)=/,
+      /with TxnOp\S+\.Proxy\.\S+ .* status: 200 .* → 409 .*(upstream|expose\.paths)/,
+      /(exact\S* with Intention.\w+NS="x"|discovery-chain.* '{"None":1}'|PeerName="") .* status: 200 .* → 400 /,
       /(Namespace|Partition|SamenessGroup)="x" .* → (400 )?".*(unknown field|Consul Enterprise feature)/,
       /with (dc|datacenter)=none .* → .*(No path to datacenter|its own datacenter)/,
       /register .*EnvoyExtensions.* body\S+EnvoyExtensions: missing/,
@@ -95,12 +98,26 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
   },
   {
+    difference: "`/v1/agent/connect/authorize` denies identities of other trust domains",
+    reason: "Consul compares only the name of the service",
+    http: [/authorize with the body foreign/],
+  },
+  {
+    difference:
+      "`/v1/config/` needs a kind. Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Empty `Failover.Targets` are `null`",
+    reason: "Consul does not document these",
+    http: [
+      /^\w+ GET \/v1\/config\/ (as weak )?\|/,
+      /GET \/v1\/agent\/\S*service.* body\S*TaggedAddresses: {"consul-virtual"|Failover\.Targets: \[\] → null/,
+    ],
+  },
+  {
     difference:
       "`X-Consul-Query-Backend` is always `blocking-query`. More responses have the headers of blocking queries",
     reason: "Agents share their blocking queries, and need no streaming",
     http: [
       /GET \/v1\/health\/.* with (cached|index)=.* headers\.x-consul-query-backend/,
-      /(pem=true|\/v1\/acl\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
+      /(pem=true|\/v1\/acl\/|\/intentions\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
     ],
   },
   {
@@ -113,11 +130,11 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
   },
   {
-    difference:
-      "An invalid request can get another error text, or the error of another of its faults",
+    difference: "An invalid request can get another error text or error status",
     reason: "Clients do not depend on these texts",
     http: [
       /as weak .* status: (400|500) .* → 403 /,
+      /as (weak|anonymous) .* body\S*: "Permission denied(: token with AccessorID '' .*)?" → "Permission denied: /,
       /as weak .* body\S*: "Permission denied.*" → "(Permission denied: token with|unknown KV verb)/,
       /agent\/checks with filter=\(/,
       /catalog\/datacenters with \S+=x /,
@@ -127,6 +144,9 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /\/v1\/config with \S+\.(Name=""|Overrides\.0={}|Failover\.x={}|Failover\.x\.\w+=\S+) .* body: "/,
       /\/v1\/config with the body '\[\]'/,
       /unknown field \\"Namespace\\"" → /,
+      /\/v1\/connect\/intentions\S* with (the body '|Intention\.(\w+NS="x"|DestinationName=""|Permissions\.0\.JWT)).* (status: [45]\d\d .* → [45]|body: ")/,
+      /\/v1\/connect\/intentions\/ .* status: 40\d .* → 400 /,
+      /LastTransitionTime/,
     ],
   },
   {

@@ -1930,6 +1930,11 @@ export interface AgentExposePath {
   readonly ParsedFromCheck: boolean;
 }
 
+export interface AgentLocality {
+  readonly Region: string;
+  readonly Zone: string;
+}
+
 export interface AgentService {
   readonly Kind?: string;
   readonly ID: string;
@@ -1948,7 +1953,7 @@ export interface AgentService {
   readonly Proxy?: AgentServiceConnectProxyConfig | null;
   readonly Connect?: ServiceConnect | null;
   readonly Datacenter: string;
-  readonly Locality?: Locality | null;
+  readonly Locality?: AgentLocality | null;
   /** Role among AI workloads, and its settings */
   readonly AI?: Readonly<Record<string, unknown>> | null;
 }

@@ -80,7 +80,7 @@ test("a host without a token can do nothing if ACLs are enabled and deny by defa
   expect(await outcomes({ enabled: true, defaultPolicy: "deny" })).toEqual({
     write: expect.stringContaining("lacks permission 'key:write'") as string,
     read: expect.stringContaining("lacks permission 'key:read'") as string,
-    "list gossip keys": expect.stringContaining("Reading keyring denied by ACLs") as string,
+    "list gossip keys": expect.stringContaining("lacks permission 'keyring:read'") as string,
     "save a snapshot": expect.stringContaining("lacks permission 'acl:write'") as string,
   });
 });

@@ -8,7 +8,6 @@ import {
   int,
   isProxyKind,
   list,
-  Locality,
   ServiceAi,
   map,
   omitEmpty,
@@ -81,7 +80,7 @@ export const AgentService = struct("AgentService", {
   Proxy: omitEmpty(pointer(AgentProxy)),
   Connect: omitEmpty(pointer(ServiceConnect)),
   Datacenter: text(),
-  Locality: omitEmpty(pointer(Locality)),
+  Locality: omitEmpty(pointer(struct("AgentLocality", { Region: text(), Zone: text() }))),
   AI: omitEmpty(ServiceAi),
 });
 export type AgentService = Static<typeof AgentService>;

@@ -35,7 +35,7 @@ import {
   tokenOf,
 } from "../query-options.ts";
 import { callerOf } from "../permission.ts";
-import { indexHeaders, read, readCacheable } from "../read.ts";
+import { discoveryHeaders, indexHeaders, read, readCacheable } from "../read.ts";
 import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, type Parameters } from "../route.ts";
@@ -167,7 +167,9 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
     return [name, matches.length === 0 ? null : matches] as const;
   });
   return respond(intentionBodies(request).matches(Object.fromEntries(found)), [
-    ...indexHeaders(meta),
+    ...(request.follows("fields of intentions")
+      ? discoveryHeaders(meta, query)
+      : indexHeaders(meta)),
     ...cache,
   ]);
 }
@@ -230,10 +232,10 @@ function decide(
   if (defaultIntentionPolicy !== "") {
     return { Authorized: defaultIntentionPolicy === "allow", Reason: "Default intention policy" };
   }
-  if (!acl.enabled) {
+  if (!acl.enabled && !request.follows("fields of intentions")) {
     return { Authorized: true, Reason: "ACLs disabled, access is allowed by default" };
   }
-  const Authorized = acl.defaultPolicy === "allow";
+  const Authorized = !acl.enabled || acl.defaultPolicy === "allow";
   return { Authorized, Reason: "Default behavior configured by ACLs" };
 }
 
@@ -273,6 +275,7 @@ export const intentionRoutes = [
       summary: "List the intentions that can apply to a service",
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...CACHED_PARAMETERS, ...MATCH },
+      responseHeaders: "index and consistency",
       responses: { 200: { description: "By name; the first one decides", schema: Matches } },
       handle: matchIntentions,
     },

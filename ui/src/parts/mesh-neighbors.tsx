@@ -45,7 +45,10 @@ async function read(options: ReadOptions, { service, dc }: MeshNeighborsProps) {
   const fromService = await readIntentions(options, "source", service);
   const toService = await readIntentions(options, "destination", service);
   const listed = proxies.flatMap(({ Service }) => Service.Proxy.Upstreams ?? []);
-  const listing = (clients.value ?? []).flatMap(({ ProxyFor }) => ProxyFor ?? []);
+  // Like Consul 1.8, an agent lists only the proxies, and not their services.
+  const listing = (clients.value ?? []).flatMap(
+    ({ Name, ConnectedWithProxy, ProxyFor }) => ProxyFor ?? (ConnectedWithProxy ? [Name] : []),
+  );
   const upstreams = upstreamsOf({ service, datacenter: dc }, listed, fromService);
   return {
     ...answer,

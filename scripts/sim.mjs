@@ -7,6 +7,7 @@
  *     npm run sim -- --seeds 20000 --cores     bare Raft cores
  *     npm run sim -- --seeds 500 --datacenters datacenters of complete agents
  *     npm run sim -- --seeds 20000 --locks     datacenters whose clients write with fencing numbers
+ *     npm run sim -- --seeds 5000 --versions   servers that change between the versions 1.8 and 1.16
  *     npm run sim -- --seeds 1000 --hostile    datacenters with a hostile peer, 100 short runs each
  *     npm run sim -- --seeds 300 --certificates datacenters whose certificates expire, are replaced and removed
  *     npm run sim -- … --workers 4             number of threads; default 1
@@ -45,6 +46,7 @@ async function main() {
       from: { type: "string" },
       workers: { type: "string", default: "1" },
       cores: { type: "boolean", default: false },
+      versions: { type: "boolean", default: false },
       datacenters: { type: "boolean", default: false },
       locks: { type: "boolean", default: false },
       hostile: { type: "boolean", default: false },
@@ -63,7 +65,7 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --datacenters | --locks | --hostile | --certificates]",
+        "[--cores | --datacenters | --locks | --versions | --hostile | --certificates]",
     );
     process.exit(2);
   }
@@ -85,7 +87,7 @@ async function main() {
 
 /** @returns the selected simulation; default: "clusters" */
 function kindOf(values) {
-  const kinds = ["cores", "datacenters", "locks", "hostile", "certificates"];
+  const kinds = ["cores", "datacenters", "locks", "versions", "hostile", "certificates"];
   return kinds.find((kind) => values[kind]) ?? "clusters";
 }
 
@@ -220,6 +222,7 @@ async function work({ program, kind, from, stride, end }) {
     clusters: { simulate: runCluster, shrink: shrinkCluster },
     datacenters: { simulate: runDatacenter, shrink: shrinkDatacenter },
     locks: { simulate: runLocks },
+    versions: { simulate: simulations.runMixedVersions },
     hostile: { simulate: runHostile },
     certificates: { simulate: runCertificates },
   };

@@ -8,3 +8,4 @@ export { runHostile } from "./hostile-run.ts";
 export { WEAKNESSES } from "./hostile-weaknesses.ts";
 export { MUTANTS, violationOf } from "./mutants.ts";
 export { runCluster, shrinkCluster } from "./cluster-run.ts";
+export { runMixedVersions } from "./mixed-versions.ts";

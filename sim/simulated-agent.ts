@@ -37,6 +37,8 @@ export class SimAgent {
   host: string;
   /** Addresses for `-retry-join`. */
   peers: readonly string[] = [];
+  /** HCL configuration for the next starts, after that of the options. */
+  moreSettings = "";
   /** Number of starts. */
   startCount = 0;
   isLeader = false;
@@ -99,7 +101,7 @@ export class SimAgent {
       `-bind=${host}`,
       `-client=${host}`,
       ...this.peers.map((peer) => `-retry-join=${peer}`),
-      `-hcl=${settings}`,
+      `-hcl=${settings} ${this.moreSettings}`,
     ];
     const readConfig = (received?: ReceivedSettings) => loadConfig({ argv, platform, received });
     try {

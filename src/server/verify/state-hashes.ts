@@ -2,7 +2,7 @@
  * Hashes of a state, by table and by page of records, and the search for the first record in which two states differ.
  *
  * The hash of a record is the same whether a server has applied its commands, or restored it from a snapshot of Rollcall or Consul.
- * So it leaves out what snapshots do not keep: the order of maps, empty fields, the indexes of nodes, and the indexes for blocking queries.
+ * So it leaves out what snapshots do not keep: the order of maps, empty fields, the indexes and localities of nodes, and the indexes for blocking queries.
  * It also ignores the case of a check's node, which Consul keeps as it was written.
  */
 import { createHash } from "node:crypto";
@@ -34,7 +34,7 @@ const SHOWN_ID_CHARS = 8;
 const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
 
 const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
-  nodes: { contentOf: ([, node]) => ({ ...(node as object), CreateIndex: 0, ModifyIndex: 0 }) },
+  nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null, CreateIndex: 0, ModifyIndex: 0 }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   indexes: { contentOf: (row) => (COUNTERS.has(row[0]) ? row : undefined) },
   sessions: { nameOf: shortId },

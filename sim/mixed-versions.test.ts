@@ -1,0 +1,29 @@
+import { expect, test, vi } from "vitest";
+import { nodePlatform } from "../src/platform/node/index.ts";
+import { FeatureGates } from "../src/server/feature-gates.ts";
+import { runMixedVersions } from "./mixed-versions.ts";
+import { seedRanges } from "./seeds.ts";
+
+const TIMEOUT_MS = 3_600_000;
+
+test.each(seedRanges({ fixed: 20, fresh: 10 }, nodePlatform().random, process.env))(
+  "servers of mixed versions keep the gates: $count $name seeds",
+  { timeout: TIMEOUT_MS },
+  async ({ from, count }) => {
+    let operations = 0;
+    for (let seed = from; seed < from + count; seed += 1) {
+      const result = await runMixedVersions({ seed });
+      expect(result.violation, `repeat with SEED=${seed} SEEDS=1`).toBeUndefined();
+      operations += result.operations;
+    }
+    expect(operations).toBeGreaterThan(0);
+  },
+);
+
+test.each([
+  ["open", undefined, /beside a server of Consul 1.8/],
+  ["closed", "s1", /virtual-ips is not set/],
+])("detects gates that are always %s", { timeout: TIMEOUT_MS }, async (_, blocker, expected) => {
+  using _gates = vi.spyOn(FeatureGates.prototype, "blockerOf").mockReturnValue(blocker);
+  expect((await runMixedVersions({ seed: 1 })).violation).toMatch(expected);
+});

@@ -7,7 +7,7 @@ import type { Verification } from "../src/model/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { RandomWrites } from "./random-writes.ts";
-import { ServerFleet, type ServerSpec } from "./server-fleet.ts";
+import { fetchLeader, ServerFleet, type ServerSpec } from "./server-fleet.ts";
 import { eventually, http } from "./testkit.ts";
 
 const SEED = process.env["SEED"] ?? "1";
@@ -15,9 +15,8 @@ const SEQUENCES = Number(process.env["SEQUENCES"] ?? 200);
 const WRITES_PER_SEQUENCE = 10;
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const headers = { "X-Consul-Token": ROOT };
-/** The follower never becomes a voter, and so never the leader. */
 const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }
-  autopilot { server_stabilization_time = "24h" } limits { kv_max_value_size = 1000000 }`;
+  limits { kv_max_value_size = 1000000 }`;
 const CONSUL: ServerSpec = {
   name: "consul",
   address: "127.0.172.1",
@@ -40,12 +39,12 @@ const EQUAL = [
 
 async function startCluster(leader: ServerSpec, follower: ServerSpec): Promise<ServerFleet> {
   const fleet = new ServerFleet([SETTINGS]);
-  fleet.start(leader, ["-bootstrap"]);
-  fleet.start(follower, [`-retry-join=${leader.address}`]);
-  const isEqual = (servers: Verification["Servers"]): boolean =>
-    servers?.filter(({ Status }) => Status === "equal").length === 2;
+  const patient = "-hcl=performance { raft_multiplier = 5 }";
+  fleet.start(leader, ["-bootstrap", patient]);
+  fleet.start(follower, [`-retry-join=${leader.address}`, patient]);
   try {
-    await eventually("the follower has the state of the leader", verify, isEqual, 90_000);
+    const voters = () => http(leader.address, "/v1/status/peers").then((peers) => peers.json());
+    await eventually("both servers are voters", voters, (peers) => (peers as []).length === 2, 90_000);
     return fleet;
   } catch (error) {
     await fleet[Symbol.asyncDispose]();
@@ -67,7 +66,47 @@ describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16", () => {
         for (let count = 0; count < WRITES_PER_SEQUENCE; count += 1) await writes.next();
         expect(await verify(), `sequence ${sequence}`).toMatchObject(EQUAL);
       }
+      expect(await fetchLeader(follower.address)).toBe(leader.address);
       expect([...writes.counts].filter(([, { succeeded }]) => succeeded === 0)).toEqual([]);
+    },
+  );
+
+  test.each(["accepts", "dials"])(
+    "a peering that the Consul leader %s leaves equal states, and no imported instance in local results",
+    { timeout: 240_000, retry: 0 },
+    async (role) => {
+      await using fleet = await startCluster(CONSUL, ROLLCALL);
+      const other = { name: "other", address: "127.0.172.3", implementation: "consul-1.16" } as const;
+      fleet.start(other, ["-bootstrap"]);
+      const send = ({ address }: ServerSpec, method: string, path: string, body?: object) =>
+        eventually(
+          `${address} accepts ${path}`,
+          () => http(address, `/v1/${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) }),
+          ({ status }) => status === 200,
+          60_000,
+        );
+      const [acceptor, dialer] = role === "accepts" ? [CONSUL, other] : [other, CONSUL];
+      const Meta = { a: "1", b: "2", c: "3" };
+      const token = await send(acceptor, "POST", "peering/token", { PeerName: "p", Meta });
+      await send(dialer, "POST", "peering/establish", { PeerName: "p", ...(token.json() as object) });
+      const Service = { Service: "db", Port: 1, Connect: { Native: true } };
+      const Check = { CheckID: "c", Status: "passing", ServiceID: "db" };
+      await send(other, "PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service, Check });
+      const Services = [{ Name: "db", Consumers: [{ Peer: "p" }] }];
+      await send(other, "PUT", "config", { Kind: "exported-services", Name: "default", Services });
+      const waitFor = (path: string, length: number) =>
+        eventually(
+          `${path} has ${length} items`,
+          async () => (await send(CONSUL, "GET", path)).json() as readonly unknown[],
+          (items) => items.length === length,
+          60_000,
+        );
+      await waitFor("health/service/db?peer=p", 1);
+      expect(await verify()).toMatchObject(EQUAL);
+      expect((await send(ROLLCALL, "GET", "health/service/db?stale")).json()).toEqual([]);
+      await send(CONSUL, "DELETE", "peering/p");
+      await waitFor("peerings", 0);
+      expect(await verify()).toMatchObject(EQUAL);
     },
   );
 });

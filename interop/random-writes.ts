@@ -182,7 +182,7 @@ export class RandomWrites {
   #check(Node: string) {
     return {
       Node,
-      CheckID: this.#oneOf(...CHECKS),
+      CheckID: this.#random.chance(0.03) ? "" : this.#oneOf(...CHECKS),
       Status: this.#oneOf("passing", "passing", "passing", "warning", "critical", ""),
       ServiceID: this.#oneOf("", "", "s1", "s2"),
       Output: this.#oneOf("", "ok"),

@@ -12,12 +12,11 @@ const httpCheck = (CheckID: string, HTTP = "http://127.0.0.1:80/health") => ({
 const EXPOSING = { SidecarService: { Proxy: { Expose: { Checks: true } } } };
 
 const register = (agent: TestAgent, body: object) => agent.put("/v1/agent/service/register", body);
-const checksOf = async (agent: TestAgent, service = "web"): Promise<readonly HealthCheck[]> =>
-  (await agent.get(`/v1/health/checks/${service}`)) as readonly HealthCheck[];
 
 async function portsOf(agent: TestAgent): Promise<Record<string, number>> {
   await agent.platform.clock.settle();
-  return Object.fromEntries((await checksOf(agent)).map((one) => [one.CheckID, one.ExposedPort]));
+  const checks = (await agent.get("/v1/agent/checks")) as Record<string, HealthCheck>;
+  return Object.fromEntries(Object.values(checks).map((one) => [one.CheckID, one.ExposedPort]));
 }
 
 test("HTTP and gRPC checks without TLS connect to the proxy, until it is deregistered", async () => {

@@ -180,6 +180,7 @@ function validate(
   for (const [OpIndex, op] of ops.entries()) {
     const What =
       faultOf(context, op) ??
+      (isUpsert(op.Service) && op.Service.Service.ID === "" ? MISSING_SERVICE_ID : undefined) ??
       denied.find((error) => error.OpIndex === OpIndex)?.What ??
       // Last, because it tells the state of the key.
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
@@ -365,6 +366,9 @@ function withDefaults(op: TxnOp): TxnOp {
   }
   return op;
 }
+
+/** Consul 1.8 refuses such a service when it applies the command. Later versions store it, and nobody can deregister it. */
+const MISSING_SERVICE_ID = "failed inserting service: object missing primary index";
 
 const isUpsert = <Op extends { readonly Verb: string }>(op: Op | null): op is Op =>
   op?.Verb === "set" || op?.Verb === "cas";

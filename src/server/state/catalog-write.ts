@@ -236,6 +236,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
   if (check.ServiceID !== "" && instance === undefined) {
     throw refused("Missing service registration");
   }
+  if (check.CheckID === "") throw refused("failed inserting check: object missing primary index");
   const record: HealthCheck = {
     ...check,
     Node: node.Node,

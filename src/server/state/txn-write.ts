@@ -220,10 +220,7 @@ function applyServiceOp(
     expectedIndex: service.ModifyIndex,
     get,
     getForCas: get,
-    set: () => {
-      requireId(service.ID, "service");
-      putService(tx, node, service);
-    },
+    set: () => putService(tx, node, service),
     remove: () => deleteService(tx, node, service.ID),
   });
 }
@@ -236,10 +233,7 @@ function applyCheckOp(tx: WriteTx, { Verb, Check: check }: CheckOp): readonly He
     expectedIndex: check.ModifyIndex,
     get,
     getForCas: get,
-    set: () => {
-      requireId(check.CheckID, "check");
-      putCheck(tx, check);
-    },
+    set: () => putCheck(tx, check),
     remove: () => deleteCheck(tx, check.Node, check.CheckID),
   });
 }
@@ -294,8 +288,4 @@ function requireRecord<R extends { readonly ModifyIndex: number }>(target: Catal
   const record = target.get();
   if (record !== undefined) return record;
   throw refused(missingText(target.description));
-}
-
-function requireId(id: string, kind: string): void {
-  if (id === "") throw refused(`failed inserting ${kind}: object missing primary index`);
 }

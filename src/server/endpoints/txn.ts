@@ -180,7 +180,6 @@ function validate(
   for (const [OpIndex, op] of ops.entries()) {
     const What =
       faultOf(context, op) ??
-      (isUpsert(op.Service) && op.Service.Service.ID === "" ? MISSING_SERVICE_ID : undefined) ??
       denied.find((error) => error.OpIndex === OpIndex)?.What ??
       // Last, because it tells the state of the key.
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
@@ -350,6 +349,8 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   const fault = tooLong ?? validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return "Must provide service name with ID";
+  // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it cannot be deregistered.
+  if (Service.ID === "" && !isDeletion(Verb)) return "failed inserting service: object missing primary index";
   return ANY_ADDRESSES.has(Service.Address) ? "Invalid service address" : undefined;
 }
 
@@ -366,9 +367,6 @@ function withDefaults(op: TxnOp): TxnOp {
   }
   return op;
 }
-
-/** Consul 1.8 refuses such a service when it applies the command. Later versions store it, and nobody can deregister it. */
-const MISSING_SERVICE_ID = "failed inserting service: object missing primary index";
 
 const isUpsert = <Op extends { readonly Verb: string }>(op: Op | null): op is Op =>
   op?.Verb === "set" || op?.Verb === "cas";

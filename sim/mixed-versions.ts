@@ -8,7 +8,7 @@
  */
 import { SYSTEM_METADATA, virtualIpOf } from "../src/model/index.ts";
 import { SimRandom, type ProcessLifetime } from "../src/platform/sim/index.ts";
-import type { ReadView, Store } from "../src/server/state/index.ts";
+import { indexRow, type ReadView, type Store } from "../src/server/state/index.ts";
 import { Datacenter } from "./datacenter.ts";
 import { DatacenterNemesis } from "./datacenter-nemesis.ts";
 import { ObservedStore, StoreObserver } from "./datacenter-stores.ts";
@@ -29,10 +29,11 @@ export interface VersionsResult {
 const OLD = 'api_compatibility = "1.8"';
 /** Autopilot would remove the old server while it is down, and the gates could then open. */
 const SETTINGS = "autopilot { cleanup_dead_servers = false }";
-const PHASE_MS = 8000;
+const PHASE_MS = 4000;
 const STEP_MS = 1000;
 const RECOVERY_MS = 200_000;
 const REQUEST_TIMEOUT_MS = 1500;
+const THINK_TIME_MS = 1200;
 const SERVICES = ["a", "b", "c"];
 
 export async function runMixedVersions({ seed }: { readonly seed: number | string }): Promise<VersionsResult> {
@@ -71,7 +72,7 @@ class VersionsScenario {
       clientCount: 0,
       raftMultiplier: 1,
       faults: ["crash", "power cut", "pause", "partition"],
-      faultIntervalMs: this.#random.between(2000, 8000),
+      faultIntervalMs: this.#random.between(2000, 6000),
       faultMaxMs: 5000,
     };
     this.#swarm = swarm;
@@ -132,7 +133,7 @@ class VersionsScenario {
   #requireOldState(server: string, index: number): void {
     const view = this.#stores.get(server)?.view();
     if (!this.#hasOldServer || view === undefined) return;
-    const hasEntries = this.#stores.get(server)?.snapshot().opaque.configEntries.size !== 0;
+    const hasEntries = view.index(indexRow.configEntries) > 0;
     if (view.hasSystemMetadata() || hasEntries) {
       this.#observer.violation ??= `${server} has a record of Consul 1.16 at ${index}, beside a server of Consul 1.8`;
     }
@@ -167,7 +168,7 @@ class VersionsScenario {
         this.operations += 1;
         if (path.startsWith("connect")) this.#sources.add(source);
       }
-      await this.datacenter.sleep(random.float() * this.#swarm.thinkTimeMs * 2);
+      await this.datacenter.sleep(random.float() * THINK_TIME_MS);
     }
   }
 

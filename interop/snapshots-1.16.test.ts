@@ -22,21 +22,27 @@ const isAgent = (value: unknown): boolean => {
   const { Node } = (value ?? {}) as { readonly Node?: string | { readonly Node: string } };
   return ["s1", "c1"].includes((typeof Node === "object" ? Node.Node : Node) ?? "");
 };
+const expires = (value: unknown): boolean => Object.hasOwn(Object(value), "ExpirationTime");
+/** Consul builds these lists from maps, which have no order. */
+const UNORDERED = /^\/v1\/(acl\/(policies|roles)|catalog\/services)$/;
 /** The snapshots of Consul 1.16.4 lose the localities of nodes, and its restore the manual virtual IPs. */
 const LOST_BY_CONSUL = new Set(["Locality", "ManualVirtualIPs"]);
 
-/** Removes the records of agents, and zero values: `api-comparison/` compares the shapes of responses. */
-function comparable(value: unknown, ignored: ReadonlySet<string>): unknown {
+/** Removes the records of agents, tokens that expire, and zero values: `api-comparison/` compares the shapes of responses. */
+function comparable(value: unknown, ignored: ReadonlySet<string>, isSorted = false): unknown {
   if (typeof value !== "object" || value === null) return value || undefined;
   if (Array.isArray(value)) {
-    const items = value.filter((item) => !isAgent(item)).map((item) => comparable(item, ignored));
+    const items = value.filter((item) => !isAgent(item) && !expires(item)).map((item) => comparable(item, ignored));
+    if (isSorted) items.sort((a, b) => sortKeyOf(a).localeCompare(sortKeyOf(b)));
     return items.length === 0 ? undefined : items;
   }
   const fields = Object.entries(value)
-    .map(([name, field]) => [name, ignored.has(name) ? undefined : comparable(field, ignored)])
+    .map(([name, field]) => [name, ignored.has(name) ? undefined : comparable(field, ignored, isSorted || UNORDERED.test(name))])
     .filter(([, field]) => field !== undefined);
   return fields.length === 0 ? undefined : Object.fromEntries(fields);
 }
+
+const sortKeyOf = (item: unknown): string => (item as { ID?: string }).ID ?? String(item);
 
 async function readLists(paths: readonly string[]): Promise<Lists> {
   const lists: Record<string, unknown> = {};
@@ -44,8 +50,6 @@ async function readLists(paths: readonly string[]): Promise<Lists> {
     const response = await http(ADDRESS, path, { headers });
     lists[path] = response.status === 200 ? response.json() : { status: response.status };
   }
-  // Go's maps have no order.
-  for (const tags of Object.values(lists["/v1/catalog/services"] ?? {})) (tags as string[]).sort();
   return lists;
 }
 

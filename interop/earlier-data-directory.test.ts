@@ -24,17 +24,31 @@ test("keeps its records, converts its intentions, and assigns virtual IPs", asyn
   expect(await run(["tar", "-xzf", ARCHIVE, "-C", directory])).toMatchObject({ code: 0 });
   fleet.start(SERVER, ["-bootstrap"]);
   const hasAddress = (services: unknown): boolean => JSON.stringify(services).includes('"240.0.0.');
-  await eventually("the gateway has a virtual IP", () => get("catalog/service/exit"), hasAddress, 30_000);
+  await eventually(
+    "the gateway has a virtual IP",
+    () => get("catalog/service/exit"),
+    hasAddress,
+    30_000,
+  );
   const isConverted = (entry: unknown): boolean => "Hash" in (entry as object);
-  await eventually("the intentions are entries", () => get("config/service-intentions/late"), isConverted);
+  await eventually(
+    "the intentions are entries",
+    () => get("config/service-intentions/late"),
+    isConverted,
+  );
 
   for (const name of ["early", "late"]) {
     expect(await get(`kv/${name}`)).toMatchObject([{ Value: "dg==" }]);
     expect(await get(`acl/policy/name/${name}`)).toMatchObject({ Rules: 'mesh = "read"' });
     expect(await get(`catalog/service/${name}-proxy`)).toMatchObject([
       {
-        ServiceTaggedAddresses: { "consul-virtual": { Address: expect.stringMatching(/^240\.0\.0\./) } },
-        ServiceProxy: { TransparentProxy: { OutboundListenerPort: 15_002 }, AccessLogs: { Enabled: true } },
+        ServiceTaggedAddresses: {
+          "consul-virtual": { Address: expect.stringMatching(/^240\.0\.0\./) },
+        },
+        ServiceProxy: {
+          TransparentProxy: { OutboundListenerPort: 15_002 },
+          AccessLogs: { Enabled: true },
+        },
       },
     ]);
     const sourcesOf = async (destination: string): Promise<unknown> =>
@@ -45,8 +59,12 @@ test("keeps its records, converts its intentions, and assigns virtual IPs", asyn
       { Name: "web", Permissions: [{ Action: "allow", HTTP: { PathPrefix: "/v1" } }] },
     ]);
   }
-  expect(await get("connect/intentions/3ee07880-8fe5-48f9-9cbb-64a18777c8ab")).toMatchObject({ Meta: { a: "1" } });
-  expect(await get("config/mesh/mesh")).toMatchObject({ TransparentProxy: { MeshDestinationsOnly: true } });
+  expect(await get("connect/intentions/3ee07880-8fe5-48f9-9cbb-64a18777c8ab")).toMatchObject({
+    Meta: { a: "1" },
+  });
+  expect(await get("config/mesh/mesh")).toMatchObject({
+    TransparentProxy: { MeshDestinationsOnly: true },
+  });
   expect(await get("agent/service/local-sidecar-proxy")).toMatchObject({
     Proxy: { TransparentProxy: { OutboundListenerPort: 15_003 }, AccessLogs: { Enabled: true } },
   });

@@ -44,7 +44,15 @@ async function startCluster(leader: ServerSpec, follower: ServerSpec): Promise<S
   fleet.start(follower, [`-retry-join=${leader.address}`, patient]);
   try {
     const voters = () => http(leader.address, "/v1/status/peers").then((peers) => peers.json());
-    await eventually("both servers are voters", voters, (peers) => (peers as []).length === 2, 90_000);
+    await eventually(
+      "both servers are voters",
+      voters,
+      (peers) => (peers as []).length === 2,
+      90_000,
+    );
+    const areKnown = (servers: Verification["Servers"]): boolean =>
+      servers?.filter(({ Error }) => Error === "").length === 2;
+    await eventually("both servers have applied the log", verify, areKnown, 60_000);
     return fleet;
   } catch (error) {
     await fleet[Symbol.asyncDispose]();
@@ -76,22 +84,39 @@ describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16", () => {
     { timeout: 240_000, retry: 0 },
     async (role) => {
       await using fleet = await startCluster(CONSUL, ROLLCALL);
-      const other = { name: "other", address: "127.0.172.3", implementation: "consul-1.16" } as const;
+      const other = {
+        name: "other",
+        address: "127.0.172.3",
+        implementation: "consul-1.16",
+      } as const;
       fleet.start(other, ["-bootstrap"]);
       const send = ({ address }: ServerSpec, method: string, path: string, body?: object) =>
         eventually(
           `${address} accepts ${path}`,
-          () => http(address, `/v1/${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) }),
+          () =>
+            http(address, `/v1/${path}`, {
+              method,
+              headers,
+              ...(body && { body: JSON.stringify(body) }),
+            }),
           ({ status }) => status === 200,
           60_000,
         );
       const [acceptor, dialer] = role === "accepts" ? [CONSUL, other] : [other, CONSUL];
       const Meta = { a: "1", b: "2", c: "3" };
       const token = await send(acceptor, "POST", "peering/token", { PeerName: "p", Meta });
-      await send(dialer, "POST", "peering/establish", { PeerName: "p", ...(token.json() as object) });
+      await send(dialer, "POST", "peering/establish", {
+        PeerName: "p",
+        ...(token.json() as object),
+      });
       const Service = { Service: "db", Port: 1, Connect: { Native: true } };
       const Check = { CheckID: "c", Status: "passing", ServiceID: "db" };
-      await send(other, "PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service, Check });
+      await send(other, "PUT", "catalog/register", {
+        Node: "n",
+        Address: "10.0.0.1",
+        Service,
+        Check,
+      });
       const Services = [{ Name: "db", Consumers: [{ Peer: "p" }] }];
       await send(other, "PUT", "config", { Kind: "exported-services", Name: "default", Services });
       const waitFor = (path: string, length: number) =>

@@ -32,12 +32,17 @@ const LOST_BY_CONSUL = new Set(["Locality", "ManualVirtualIPs"]);
 function comparable(value: unknown, ignored: ReadonlySet<string>, isSorted = false): unknown {
   if (typeof value !== "object" || value === null) return value || undefined;
   if (Array.isArray(value)) {
-    const items = value.filter((item) => !isAgent(item) && !expires(item)).map((item) => comparable(item, ignored));
+    const items = value
+      .filter((item) => !isAgent(item) && !expires(item))
+      .map((item) => comparable(item, ignored));
     if (isSorted) items.sort((a, b) => sortKeyOf(a).localeCompare(sortKeyOf(b)));
     return items.length === 0 ? undefined : items;
   }
   const fields = Object.entries(value)
-    .map(([name, field]) => [name, ignored.has(name) ? undefined : comparable(field, ignored, isSorted || UNORDERED.test(name))])
+    .map(([name, field]) => [
+      name,
+      ignored.has(name) ? undefined : comparable(field, ignored, isSorted || UNORDERED.test(name)),
+    ])
     .filter(([, field]) => field !== undefined);
   return fields.length === 0 ? undefined : Object.fromEntries(fields);
 }
@@ -54,7 +59,10 @@ async function readLists(paths: readonly string[]): Promise<Lists> {
 }
 
 /** Starts a new cluster of one server. */
-async function startServer(implementation: ServerSpec["implementation"], settings: string): Promise<ServerFleet> {
+async function startServer(
+  implementation: ServerSpec["implementation"],
+  settings: string,
+): Promise<ServerFleet> {
   const fleet = new ServerFleet([`-hcl=${settings}`]);
   fleet.start({ name: "s1", address: ADDRESS, implementation }, ["-bootstrap"]);
   try {
@@ -80,15 +88,24 @@ async function restore(body: Buffer): Promise<void> {
 }
 
 const RECORDED = JSON.parse(
-  gunzipSync(readFileSync(new URL("testdata/snapshot-lists-1.16.json.gz", import.meta.url))).toString(),
+  gunzipSync(
+    readFileSync(new URL("testdata/snapshot-lists-1.16.json.gz", import.meta.url)),
+  ).toString(),
 ) as Readonly<Record<string, Lists>>;
 
-test.each(Object.keys(RECORDED))("Rollcall serves the recorded snapshot %s as Consul did", async (name) => {
-  const recorded = RECORDED[name] as Lists;
-  await using _ = await startServer("rollcall-1.16", name === "default.snap" ? "" : ACLS);
-  await restore(readFileSync(new URL(`../src/server/state/testdata/consul-1.16/${name}`, import.meta.url)));
-  expect(comparable(await readLists(Object.keys(recorded)), new Set())).toEqual(comparable(recorded, new Set()));
-});
+test.each(Object.keys(RECORDED))(
+  "Rollcall serves the recorded snapshot %s as Consul did",
+  async (name) => {
+    const recorded = RECORDED[name] as Lists;
+    await using _ = await startServer("rollcall-1.16", name === "default.snap" ? "" : ACLS);
+    await restore(
+      readFileSync(new URL(`../src/server/state/testdata/consul-1.16/${name}`, import.meta.url)),
+    );
+    expect(comparable(await readLists(Object.keys(recorded)), new Set())).toEqual(
+      comparable(recorded, new Set()),
+    );
+  },
+);
 
 const NAMES = ["a", "b", "c", "d", "e", "f", "edge", "exit"];
 const PATHS = [
@@ -109,30 +126,37 @@ describe.skipIf(CONSUL_1_16 === undefined).each(["defaults", "ACLs and TLS"])("w
   test.each([
     ["consul-1.16", "rollcall-1.16"],
     ["rollcall-1.16", "consul-1.16"],
-  ] as const)("a snapshot moves from %s to %s and back", { timeout: 300_000, retry: 0 }, async (first, second) => {
-    using certificates = new Certificates();
-    await certificates.createCa();
-    await certificates.create("server");
-    const tls = `tls { internal_rpc { ${certificates.ca} ${certificates.files("server")}
+  ] as const)(
+    "a snapshot moves from %s to %s and back",
+    { timeout: 300_000, retry: 0 },
+    async (first, second) => {
+      using certificates = new Certificates();
+      await certificates.createCa();
+      await certificates.create("server");
+      const tls = `tls { internal_rpc { ${certificates.ca} ${certificates.files("server")}
       verify_incoming = true verify_outgoing = true verify_server_hostname = true } } auto_encrypt { allow_tls = true }`;
-    const settings = mode === "defaults" ? "" : `${ACLS} ${tls}`;
-    let before: { readonly lists: unknown; readonly addresses: string } | undefined;
-    let snapshot: Buffer | undefined;
-    for (const implementation of [first, second, first]) {
-      await using _ = await startServer(implementation, settings);
-      if (snapshot === undefined) {
-        const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
-        for (let count = 0; count < 600; count += 1) await writes.next();
-        // Coordinates are written in batches, every five seconds.
-        await new Promise((resolve) => setTimeout(resolve, 6000));
-      } else await restore(snapshot);
-      await waitUntilReady();
-      const state = { lists: comparable(await readLists(PATHS), LOST_BY_CONSUL), addresses: await readVirtualIps() };
-      expect(state, implementation).toEqual(before ?? state);
-      expect(state.addresses).toContain("240.0.0.");
-      before = state;
-      const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
-      snapshot = Buffer.from(await saved.arrayBuffer());
-    }
-  });
+      const settings = mode === "defaults" ? "" : `${ACLS} ${tls}`;
+      let before: { readonly lists: unknown; readonly addresses: string } | undefined;
+      let snapshot: Buffer | undefined;
+      for (const implementation of [first, second, first]) {
+        await using _ = await startServer(implementation, settings);
+        if (snapshot === undefined) {
+          const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
+          for (let count = 0; count < 600; count += 1) await writes.next();
+          // Coordinates are written in batches, every five seconds.
+          await new Promise((resolve) => setTimeout(resolve, 6000));
+        } else await restore(snapshot);
+        await waitUntilReady();
+        const state = {
+          lists: comparable(await readLists(PATHS), LOST_BY_CONSUL),
+          addresses: await readVirtualIps(),
+        };
+        expect(state, implementation).toEqual(before ?? state);
+        expect(state.addresses).toContain("240.0.0.");
+        before = state;
+        const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
+        snapshot = Buffer.from(await saved.arrayBuffer());
+      }
+    },
+  );
 });

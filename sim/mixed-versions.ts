@@ -36,7 +36,11 @@ const REQUEST_TIMEOUT_MS = 1500;
 const THINK_TIME_MS = 1200;
 const SERVICES = ["a", "b", "c"];
 
-export async function runMixedVersions({ seed }: { readonly seed: number | string }): Promise<VersionsResult> {
+export async function runMixedVersions({
+  seed,
+}: {
+  readonly seed: number | string;
+}): Promise<VersionsResult> {
   const scenario = new VersionsScenario(String(seed));
   const { datacenter } = scenario;
   const startedMs = datacenter.clock.now();
@@ -48,7 +52,12 @@ export async function runMixedVersions({ seed }: { readonly seed: number | strin
   }
   const simulatedMs = datacenter.clock.now() - startedMs;
   await scenario.stop();
-  return { violation, simulatedMs, elections: datacenter.elections, operations: scenario.operations };
+  return {
+    violation,
+    simulatedMs,
+    elections: datacenter.elections,
+    operations: scenario.operations,
+  };
 }
 
 class VersionsScenario {
@@ -157,7 +166,11 @@ class VersionsScenario {
       const [source, name] = [`s${count}`, pick(random, SERVICES)];
       const Service = { Service: name, Connect: { Native: true } };
       const [method, path, body] = pick<readonly [string, string, object]>(random, [
-        ["POST", "connect/intentions", { SourceName: source, DestinationName: "x", Action: "allow" }],
+        [
+          "POST",
+          "connect/intentions",
+          { SourceName: source, DestinationName: "x", Action: "allow" },
+        ],
         ["PUT", `connect/intentions/exact?source=${source}&destination=y`, { Action: "allow" }],
         ["PUT", "catalog/register", { Node: `n${count % 3}`, Address: "10.1.0.1", Service }],
       ]);
@@ -201,7 +214,8 @@ function faultOfAddresses(view: ReadView): string | undefined {
   for (const { Service: instance } of view.allMeshInstances()) {
     const { Service: name } = instance;
     const address = view.virtualIp(name)?.address;
-    if (address === undefined || virtualIpOf(instance) !== address) return `${name} lacks its virtual IP`;
+    if (address === undefined || virtualIpOf(instance) !== address)
+      return `${name} lacks its virtual IP`;
     if ((owners.get(address) ?? name) !== name) return `${name} shares its virtual IP`;
     owners.set(address, name);
   }

@@ -43,6 +43,8 @@ export interface FieldSchema extends TSchema {
   "x-extra"?: boolean;
   /** See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
+  /** See `formerlyFreeForm`. */
+  "x-free-form"?: boolean;
   /** See `stored`. */
   "x-stored"?: boolean;
   /** The value of the struct if a message has nil. */

@@ -350,7 +350,8 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return "Must provide service name with ID";
   // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it cannot be deregistered.
-  if (Service.ID === "" && !isDeletion(Verb)) return "failed inserting service: object missing primary index";
+  if (Service.ID === "" && !isDeletion(Verb))
+    return "failed inserting service: object missing primary index";
   return ANY_ADDRESSES.has(Service.Address) ? "Invalid service address" : undefined;
 }
 

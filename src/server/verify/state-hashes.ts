@@ -34,7 +34,14 @@ const SHOWN_ID_CHARS = 8;
 const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
 
 const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
-  nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null, CreateIndex: 0, ModifyIndex: 0 }) },
+  nodes: {
+    contentOf: ([, node]) => ({
+      ...(node as object),
+      Locality: null,
+      CreateIndex: 0,
+      ModifyIndex: 0,
+    }),
+  },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   indexes: { contentOf: (row) => (COUNTERS.has(row[0]) ? row : undefined) },
   sessions: { nameOf: shortId },

@@ -1,8 +1,13 @@
 import { expect, test } from "vitest";
-import { SYSTEM_METADATA } from "../model/index.ts";
+import { SYSTEM_METADATA, ZERO_INTENTION } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import { FeatureGates } from "./feature-gates.ts";
-import { Store, systemMetadataCommand } from "./state/index.ts";
+import {
+  finishMigrationCommand,
+  legacyIntentionCommand,
+  Store,
+  systemMetadataCommand,
+} from "./state/index.ts";
 
 const server = (id: string, Version: string, Features = {}) =>
   ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
@@ -52,4 +57,27 @@ test("refuses a snapshot at which an old Consul server would stop", () => {
   gates.requireRestorable(snapshot.view());
   snapshot.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
   expect(() => gates.requireRestorable(snapshot.view())).toThrow("a-name with Consul 1.8.7");
+});
+
+test("intentions migrate when all servers have the tag ft_si", () => {
+  const gatesBeside = (Features: object) => {
+    const servers = () => [server("own", "1.16.4", { si: 1 }), server("a", "1.16.4", Features)];
+    const options = { ownId: "own", servers, peerIds: () => [], primaryServers: () => undefined };
+    return new FeatureGates({ ...options, store: new Store() });
+  };
+  expect(gatesBeside({ pv: 1 }).blockerOf("service-intentions")).toBe("a-name");
+  expect(gatesBeside({ si: 1 }).isOpen("service-intentions")).toBe(true);
+});
+
+test("Consul 1.16 cannot join while the intentions table has permissions", () => {
+  const { gates, store } = gatesOf([]);
+  const Permissions = [{ Action: "allow", HTTP: null, JWT: null }] as const;
+  store.apply(1, legacyIntentionCommand("create", { ...ZERO_INTENTION, ID: "a", Permissions }));
+  const missingOn = (version: string) => gates.featureMissingOn(server("a", version));
+  expect(["1.8.7", "1.16.4"].map(missingOn)).toEqual([
+    undefined,
+    "permissions in the intentions table",
+  ]);
+  store.apply(2, finishMigrationCommand());
+  expect(gates.featureMissingOn(server("a", "1.16.4", { si: 1 }))).toBeUndefined();
 });

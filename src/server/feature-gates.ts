@@ -42,6 +42,12 @@ const GATES = {
     isMetBy: ({ Features }) => Features["si"] === 1,
     openedBy: hasKey(SYSTEM_METADATA.intentionFormat),
   },
+  /** The migration of a Consul leader would replace them by `deny`. */
+  "permissions in the intentions table": {
+    isMetBy: (tags) => !since("1.9.0")(tags),
+    openedBy: ({ intentions }) =>
+      intentions.origin === "legacy" && intentions.all().some((one) => one.Permissions?.length),
+  },
   /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
   "config entries of Consul 1.16": { isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags) },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */

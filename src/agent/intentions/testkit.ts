@@ -1,8 +1,4 @@
 /** Replays the requests of a transcript, whose responses are those of Consul 1.16.4. */
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-
-export const TRANSCRIPT = fileURLToPath(new URL("testdata/consul-1.16.txt", import.meta.url));
 
 type Send = (request: {
   readonly method: string;
@@ -13,11 +9,11 @@ type Send = (request: {
 const UUID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-(?!0{12})[0-9a-f]{12}/g;
 
 /** Returns the transcript with the responses of an agent. `ID1` stands for the first ID that it has assigned. */
-export async function replayTranscript(send: Send): Promise<string> {
+export async function replayTranscript(transcript: string, send: Send): Promise<string> {
   const ids: string[] = [];
   const numberOf = (id: string): number => ids.indexOf(id) + 1 || ids.push(id);
   const lines: string[] = [];
-  for (const line of readFileSync(TRANSCRIPT, "utf8").split("\n")) {
+  for (const line of transcript.split("\n")) {
     if (!line.startsWith("<")) lines.push(line);
     const [, method, target = "", body = ""] = /^> (\S+) (\S+) ?(.*)$/.exec(line) ?? [];
     if (method === undefined) continue;

@@ -6,7 +6,6 @@ import {
   hasLocalSource,
   isLocalScope,
   unenforceableFieldsOf,
-  unknownFieldsOf,
   type IngressGateway,
   type DiscoveryTarget,
   type ServiceConfig,

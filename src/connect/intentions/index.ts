@@ -30,6 +30,7 @@ export {
   normalizeIntentions,
   validateEntry,
   validateIntentions,
+  validateSourceCount,
   validateSourceLimits,
 } from "./validate-intentions.ts";
 export { validateHttpMatch } from "./validate-permissions.ts";

@@ -2,6 +2,7 @@
 import { refused } from "../../errors/index.ts";
 import {
   goQuote,
+  sameRecord,
   validateUuidPrefix,
   ZERO_SERVICE_INTENTIONS,
   ZERO_SOURCE_INTENTION,
@@ -110,7 +111,8 @@ export function withCreateTimes(
     const conflict = conflictOf(source);
     if (conflict !== undefined) throw refused(`Sources[${at}].${conflict}`);
     const LegacyCreateTime = source.LegacyID === "" ? null : times.get(source.LegacyID);
-    return LegacyCreateTime ? { ...source, LegacyCreateTime } : source;
+    const isKept = !LegacyCreateTime || sameRecord(LegacyCreateTime, source.LegacyCreateTime ?? {});
+    return isKept ? source : { ...source, LegacyCreateTime };
   });
-  return { ...next, Sources };
+  return Sources.every((source, at) => source === next.Sources?.[at]) ? next : { ...next, Sources };
 }

@@ -50,16 +50,25 @@ const INTENTIONS_MAX_BYTES = 2_500_000;
 /** A longer name does not fit into the SNI of a connection. */
 const NAME_MAX = 256;
 
+/** Each write of a source processes its whole entry, on all servers. */
+export function validateSourceCount({
+  Name,
+  Meta,
+  Sources,
+}: ServiceIntentions): string | undefined {
+  const count = Sources?.length ?? 0;
+  return count * (INTENTION_BYTES + JSON.stringify([Name, Meta]).length) > INTENTIONS_MAX_BYTES
+    ? `The intentions for ${count} sources are larger than ${INTENTIONS_MAX_BYTES} bytes`
+    : undefined;
+}
+
 /** Returns the first error of an entry that a client writes: Consul's rules, and the limits of the leader. */
 export function validateIntentions(entry: ServiceIntentions): string | undefined {
-  const { Name, Meta } = entry;
+  const { Name } = entry;
   const sources = entry.Sources ?? [];
   if (Name.length > NAME_MAX) return `Name exceeds maximum length ${NAME_MAX}`;
-  const sizeBytes = sources.length * (INTENTION_BYTES + JSON.stringify([Name, Meta]).length);
-  if (sizeBytes > INTENTIONS_MAX_BYTES) {
-    return `The intentions for ${sources.length} sources are larger than ${INTENTIONS_MAX_BYTES} bytes`;
-  }
-  const error = validateServiceName(Name) ?? validateEntry(entry, "by name");
+  const error =
+    validateSourceCount(entry) ?? validateServiceName(Name) ?? validateEntry(entry, "by name");
   if (error !== undefined) return error;
   const names = new Set<string>();
   for (const [i, source] of sources.entries()) {

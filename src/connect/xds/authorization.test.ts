@@ -52,3 +52,16 @@ test("denies all further sources after megabytes of names, despite a wildcard", 
   expect(Object.keys(rules.policies)).toHaveLength(65);
   expect(JSON.stringify(rules).includes("not_id")).toBe(false);
 });
+
+test("matches a part of a header, in any case", () => {
+  const HTTP = { Header: [{ Name: "x", Contains: "bot", IgnoreCase: true }] };
+  const intentions = [
+    { SourceName: "a", Action: "", Permissions: [{ Action: "deny", HTTP }] },
+  ] as const;
+  const config = authorizationConfig("http", {
+    intentions,
+    isAllowedByDefault: true,
+    trustDomain: "t",
+  });
+  expect(JSON.stringify(config)).toContain('"string_match":{"contains":"bot","ignore_case":true}');
+});

@@ -6,9 +6,11 @@ import {
   sourceOf,
   validateEntry,
   validateServiceName,
+  validateSourceCount,
   validateSourceLimits,
 } from "../../connect/intentions/index.ts";
 import {
+  COMMAND_BYTES_MAX,
   configEntryHash,
   foldCase,
   goQuote,
@@ -27,7 +29,7 @@ import {
 } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
-import { configEntryCommand, intentionCommand } from "../state/index.ts";
+import { configEntryCommand, encodeCommand, intentionCommand } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { refused, valueOf, type EndpointContext } from "./handler.ts";
 
@@ -160,11 +162,9 @@ async function writeByName(
   const others = entry.Sources?.filter((one) => one.Peer !== "" || !isNamesake(one)) ?? [];
   const next = normalizeIntentions({ ...entry, Sources: Value ? [...others, Value] : others });
   const entryOp = next.Sources?.length ? "upsert" : "delete";
-  const error =
-    entryOp === "upsert"
-      ? (validateEntry(next, "by name") ?? faultBesideConsul(context.gates, next))
-      : undefined;
+  const error = entryOp === "upsert" ? validateEntry(next, "by name") : undefined;
   if (error !== undefined) throw refused(error);
+  if (Value !== null) requireWithinLimits(context, next, Value);
   const hashed = { ...next, Hash: configEntryHash(next) };
   valueOf(await context.apply(configEntryCommand(entryOp, hashed, { isValidated: false })));
 }
@@ -188,9 +188,25 @@ async function mutate(
 ): Promise<void> {
   // Keeps invalid sources out of the log.
   const next = mutateIntentions(context.store.view().intentions, op, mutation);
-  const fault =
-    next &&
-    faultBesideConsul(context.gates, { ...next, Sources: mutation.Value && [mutation.Value] });
-  if (fault !== undefined) throw refused(fault);
+  if (next !== undefined && mutation.Value !== null)
+    requireWithinLimits(context, next, mutation.Value);
   valueOf(await context.apply(intentionCommand(op, mutation)));
+}
+
+/** An entry that is beyond the limits already can be changed, but gets no further source or permissions. */
+function requireWithinLimits(
+  { gates, store }: Context,
+  next: ServiceIntentions,
+  source: SourceIntention,
+): void {
+  const countBefore = store.view().intentions.entry(next.Name)?.Sources?.length ?? 0;
+  const fault =
+    faultBesideConsul(gates, { ...next, Sources: [source] }) ??
+    ((next.Sources?.length ?? 0) > countBefore ? validateSourceCount(next) : undefined);
+  if (fault !== undefined) throw refused(fault);
+  if (!source.Permissions?.length) return;
+  // A secondary datacenter writes the entry with one command.
+  if (encodeCommand(configEntryCommand("upsert", next)).length > COMMAND_BYTES_MAX) {
+    throw refused(`The intentions for ${next.Name} are larger than ${COMMAND_BYTES_MAX} bytes`);
+  }
 }

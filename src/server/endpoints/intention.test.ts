@@ -206,3 +206,26 @@ test("an agent of Consul 1.8 creates, changes and deletes intentions by ID in an
   await apply(server, "delete", { ID });
   expect(server.store.view().intentions.all()).toMatchObject([{ SourceName: "api" }]);
 });
+
+test("single writes do not grow an entry beyond its limits, but can change and shrink a larger one", async () => {
+  const Meta = { a: "x".repeat(500) };
+  const sources = Array.from({ length: 1700 }, (_, at) => ({ Name: `s${at}`, Action: "allow" }));
+  const server = migratedServer(entryOf(sources, { Meta }));
+  await expect(apply(server, "upsert", allow("new", "db"))).rejects.toThrow(
+    "for 1701 sources are larger",
+  );
+  await apply(server, "upsert", allow("s1", "db", "deny"));
+  await apply(server, "delete", allow("s2", "db"));
+  expect(server.store.view().intentions.entry("db")?.Sources).toHaveLength(1699);
+  const HTTP = {
+    PathExact: "",
+    PathPrefix: `/${"x".repeat(9_000_000)}`,
+    PathRegex: "",
+    Header: null,
+    Methods: null,
+  };
+  const Permissions = [{ Action: "deny", HTTP, JWT: null }] as const;
+  await expect(
+    apply(server, "upsert", { ...allow("a", "b"), Action: "", Permissions }),
+  ).rejects.toThrow("The intentions for b are larger");
+});

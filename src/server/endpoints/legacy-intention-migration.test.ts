@@ -60,7 +60,12 @@ test("keeps IDs, times, metadata and hashes, and waits for the last server of Co
   expect(await list()).toEqual({ ...before, DataOrigin: "legacy" });
   others.consulServer = undefined;
   await clock.until(migrate());
-  const Intentions = before.Intentions.map(({ CreateIndex: _, ModifyIndex: __, ...one }) => one);
+  const index = expect.any(Number) as number;
+  const Intentions = before.Intentions.map((one) => ({
+    ...one,
+    CreateIndex: index,
+    ModifyIndex: index,
+  }));
   expect(await list()).toMatchObject({ Intentions, DataOrigin: "config" });
   expect(await list(true)).toEqual({ Intentions: [], DataOrigin: "legacy" });
 });

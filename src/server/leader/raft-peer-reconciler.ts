@@ -74,7 +74,9 @@ export class RaftPeerReconciler implements Disposable {
     const feature = featureMissingOn(server);
     if (feature !== undefined) {
       const text =
-        "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it.";
+        feature === "permissions in the intentions table"
+          ? "The server would remove the permissions of intentions, and is not added as a Raft peer. First run all other servers with this version of Rollcall, without api_compatibility."
+          : "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it.";
       logger.error(text, { name, version: tags.Version, feature });
       return;
     }

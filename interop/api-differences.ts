@@ -16,7 +16,7 @@ const HEADERS: ReadonlySet<string> = new Set([
 const FIELDS: ReadonlySet<string> = new Set(
   `Backend BindAddr BuildDate Datacenter ExposedPort GRPC GRPCUseTLS Interval LastIndex Mode NotModified OSService Peer PeerName
   PrimaryDatacenter ResultsFilteredByACLs RollcallVersion SamenessGroup ServiceLocality ServiceSocketPath Targets TCPUseTLS Timeout
-  TLSServerName UDP consul-version grpc_port grpc_tls_port read_replica version_metadata`.split(
+  TLSServerName UDP consul-version ft_si grpc_port grpc_tls_port read_replica version_metadata`.split(
     /\s+/,
   ),
 );

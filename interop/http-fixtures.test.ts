@@ -237,15 +237,15 @@ describe("conforms to /v1/openapi.json", () => {
       .get("a")
       ?.request("POST", "/v1/connect/intentions", intention);
     const { ID } = JSON.parse(created?.body ?? "{}") as { readonly ID?: string };
+    for (const method of ["GET", "PUT", "DELETE"]) {
+      const body = method === "PUT" ? intention : undefined;
+      await replays.current.get("a")?.request(method, `/v1/connect/intentions/${ID}`, body);
+    }
     const names = "source=api&destination=fx";
     for (const method of ["PUT", "GET", "DELETE"]) {
       const body = method === "PUT" ? { Action: "allow" } : undefined;
       const path = `/v1/connect/intentions/exact?${names}`;
       await replays.current.get("a")?.request(method, path, body);
-    }
-    for (const method of ["GET", "PUT", "DELETE"]) {
-      const body = method === "PUT" ? intention : undefined;
-      await replays.current.get("a")?.request(method, `/v1/connect/intentions/${ID}`, body);
     }
   });
 

@@ -26,6 +26,7 @@ async function send<T>(address: string, method: string, path: string, json?: obj
 }
 
 const entriesOf = (Name: string) => [
+  { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } },
   { Kind: "service-defaults", Name, Protocol: "http" },
   { Kind: "service-resolver", Name, Subsets: { v1: { OnlyPassing: true } }, ConnectTimeout: "7s" },
   {
@@ -124,6 +125,16 @@ describe.each(CLUSTERS)(
             ({ Authorized }) => !Authorized,
           );
         }
+      });
+
+      test.runIf(program === "rollcall")("an entry is deleted only with its index", async () => {
+        await send(client, "PUT", "/v1/config", { Kind: "service-defaults", Name: "gone" });
+        const path = "/v1/config/service-defaults/gone";
+        const { ModifyIndex } = await send<{ ModifyIndex: number }>(client, "GET", path);
+        expect(await send(client, "DELETE", `${path}?cas=1`)).toBe(false);
+        expect(await send(client, "GET", path)).toMatchObject({ ModifyIndex });
+        expect(await send(client, "DELETE", `${path}?cas=${ModifyIndex}`)).toBe(true);
+        expect((await http(client, path)).status).toBe(404);
       });
 
       test("config entries give the same discovery chain at all agents", async () => {

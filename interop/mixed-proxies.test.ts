@@ -164,6 +164,7 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
       for (const entry of [
         { Kind: "service-defaults", Name: "api", Protocol: "http" },
         { Kind: "service-defaults", Name: "web", UpstreamConfig: { Defaults } },
+        { Kind: "service-defaults", Name: "dialer", UpstreamConfig: { Defaults } },
         { Kind: "service-resolver", Name: "api", Subsets: { v1: { OnlyPassing: true } } },
         {
           Kind: "service-splitter",
@@ -251,6 +252,13 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
 
     test("a transparent proxy gets the virtual IPs of the services that it may reach", async () => {
       await startSidecar(CLIENT, "dialer", 5004, { Mode: "transparent" });
+      const registered = () => send<unknown[]>(CLIENT, "/v1/catalog/service/dialer-sidecar-proxy");
+      await eventually(
+        "the catalog has the proxy",
+        registered,
+        ({ length }) => length === 1,
+        LIMIT_MS,
+      );
       await putEntry({ Kind: "service-resolver", Name: "alias", Redirect: { Service: "web" } });
       const url = `http://${CLIENT}:19004/config_dump?resource=dynamic_listeners&mask=active_state`;
       for (const name of ["api", "alias"]) {

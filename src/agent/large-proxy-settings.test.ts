@@ -12,7 +12,8 @@ test("limits the large settings of all proxies together", async () => {
       Name,
       UpstreamConfig: { Defaults: { EnvoyClusterJSON } },
     });
-  const Upstreams = [1, 2, 3, 4, 5].map((i) => ({ DestinationName: `db${i}`, LocalBindPort: i }));
+  // With the upstream `*`, each proxy has five copies of the defaults.
+  const Upstreams = [1, 2, 3, 4].map((i) => ({ DestinationName: `db${i}`, LocalBindPort: i }));
   const register = (Name: string, DestinationServiceName: string) =>
     put("/v1/agent/service/register", {
       Kind: "connect-proxy",

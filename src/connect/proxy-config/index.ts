@@ -1,5 +1,5 @@
 /** The effective configuration of proxies: what config entries add to their registrations. */
-export { mergeServiceConfig } from "./merge-service-config.ts";
+export { mergeCompletely, mergeServiceConfig } from "./merge-service-config.ts";
 export {
   ingressSettings,
   isService,

@@ -8,11 +8,12 @@ import {
   type ConnectProxyConfig,
   type NodeService,
   type ServiceConfig,
+  Upstream,
+  zeroValue,
 } from "../../model/index.ts";
 import { isService, keyOfUpstream, mergeTransparent } from "./resolve-service-config.ts";
 
 type Settings = Readonly<Record<string, unknown>>;
-type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 
 /** Returns a proxy with its effective configuration. */
 export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): NodeService {
@@ -54,6 +55,48 @@ export function mergeServiceConfig(proxy: NodeService, config: ServiceConfig): N
   };
 }
 
+/**
+ * Like `mergeServiceConfig`, for a program that configures the proxy itself. Adds the settings that agents do not apply, and for a
+ * transparent proxy the upstreams that only config entries name.
+ */
+export function mergeCompletely(proxy: NodeService, config: ServiceConfig): NodeService {
+  const { Proxy } = mergeServiceConfig(proxy, config);
+  const own = new Set(
+    (Proxy.Upstreams ?? [])
+      .filter(isService)
+      .map((one) => keyOfUpstream(one.DestinationName, one.DestinationPeer)),
+  );
+  const central = (Proxy.Mode === "transparent" ? (config.UpstreamConfigs ?? []) : [])
+    .filter(
+      ({ Upstream: { Peer, ServiceName } }) => !own.has(keyOfUpstream(ServiceName.Name, Peer)),
+    )
+    .map(({ Upstream: { Peer, ServiceName }, Config }) => ({
+      ...zeroValue(Upstream),
+      DestinationNamespace: "default",
+      DestinationPartition: "default",
+      DestinationName: ServiceName.Name,
+      DestinationPeer: Peer,
+      Config,
+      MeshGateway: { Mode: gatewayModeIn(Config) },
+      CentrallyConfigured: true,
+    }));
+  return {
+    ...proxy,
+    Proxy: {
+      ...Proxy,
+      MutualTLSMode: Proxy.MutualTLSMode || config.MutualTLSMode,
+      EnvoyExtensions: config.EnvoyExtensions,
+      Upstreams: central.length === 0 ? Proxy.Upstreams : [...(Proxy.Upstreams ?? []), ...central],
+    },
+  };
+}
+
+function gatewayModeIn(settings: Settings | null): string {
+  const block = settings?.["mesh_gateway"];
+  const mode = isMap(block) ? (block["Mode"] ?? block["mode"]) : "";
+  return typeof mode === "string" ? mode : "";
+}
+
 function mergeMode(
   proxy: ConnectProxyConfig,
   { Mode, TransparentProxy: central }: ServiceConfig,
@@ -66,14 +109,14 @@ function mergeMode(
 
 function mergeUpstream(
   upstream: Upstream,
-  { mesh_gateway: gateway, ...settings }: Settings,
+  central: Settings,
   ofProxy: ConnectProxyConfig["MeshGateway"],
 ): Upstream {
-  const mode = (gateway as Partial<ConnectProxyConfig["MeshGateway"]> | undefined)?.Mode;
+  const { mesh_gateway: _gateway, ...settings } = central;
   return {
     ...upstream,
     Config: merge(upstream.Config, settings),
-    MeshGateway: { Mode: upstream.MeshGateway.Mode || mode || ofProxy.Mode },
+    MeshGateway: { Mode: upstream.MeshGateway.Mode || gatewayModeIn(central) || ofProxy.Mode },
   };
 }
 

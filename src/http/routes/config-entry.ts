@@ -25,7 +25,7 @@ import {
   type ConfigEntry,
   type ConfigEntryKind,
 } from "../../model/index.ts";
-
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import {
   CACHED_PARAMETERS,
   DC_PARAMETERS,
@@ -123,13 +123,38 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
     ModifyIndex: expectedIndex(request),
   };
   const isConditional = request.query.has("cas");
+  if (isConditional && (await hasChangedOnOldServers(request, Entry)))
+    return respond(writtenBody(false));
   const { Deleted } = await request.context.delegate.call("ConfigEntry.Delete", {
     Datacenter: request.query.get("dc"),
     Token: tokenOf(request),
     Op: isConditional ? "delete-cas" : "delete",
     Entry,
   });
-  return respond(isConditional ? writtenBody(Deleted) : EMPTY_OBJECT);
+  return respond(isConditional ? writtenBody(Deleted ?? true) : EMPTY_OBJECT);
+}
+
+/** Servers of Consul 1.8, whose entries have no hash, would delete an entry with any index. */
+async function hasChangedOnOldServers(
+  request: HttpRequest,
+  { Kind, Name, ModifyIndex }: ConfigEntry,
+): Promise<boolean> {
+  const query = {
+    ...DEFAULT_QUERY,
+    Datacenter: request.query.get("dc"),
+    Token: tokenOf(request),
+    Kind,
+    Name,
+  };
+  try {
+    const { Entry } = (await request.context.delegate.call("ConfigEntry.Get", query)).value;
+    return Entry?.Hash === 0n && Entry.ModifyIndex !== ModifyIndex;
+  } catch (error) {
+    // A token can delete the entries of gateways without the permission to read them.
+    if (request.follows("hash of a config entry") && messageOf(error).includes("Permission denied"))
+      return false;
+    throw error;
+  }
 }
 
 const Overrides = struct("discoveryChainReadRequest", {

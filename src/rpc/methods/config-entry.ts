@@ -17,6 +17,7 @@ import {
   listCodec,
   MeshGatewayConfig,
   msgpackCodec,
+  nullableBool,
   pointer,
   rawCodec,
   recordCodec,
@@ -206,14 +207,15 @@ export const CONFIG_ENTRY = {
     args: writeArgs("upsert", "upsert-cas", "delete-cas"),
     reply: unconvertedReply(msgpackCodec(bool())),
   }),
+  /** Servers of Consul 1.8 ignore the operation, and reply without `Deleted`. */
   "ConfigEntry.Delete": method<
     ConfigEntryWrite<"delete" | "delete-cas">,
-    { readonly Deleted: boolean }
+    { readonly Deleted: boolean | null }
   >({
     routing: "leader",
     args: writeArgs("delete", "delete-cas"),
     reply: unconvertedReply(
-      msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(bool()) })),
+      msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(nullableBool()) })),
     ),
   }),
   "ConfigEntry.Get": query<EntryQuery, OneEntry>({

@@ -1,7 +1,7 @@
 /** `?merge-central-config`: instances that are proxies, with the settings of config entries. */
 import type { ResolvedToken } from "../../acl/index.ts";
 import {
-  mergeServiceConfig,
+  mergeCompletely,
   resolveServiceConfig,
   serviceConfigRequest,
 } from "../../connect/proxy-config/index.ts";
@@ -51,6 +51,7 @@ export function withCentralConfig(
     const settings = resolveServiceConfig(find, request);
     // The merge also copies the settings of the registration.
     totalChars += expandedSize(settings) + expandedSize(Config);
+    totalChars += UPSTREAM_CHARS * (settings.UpstreamConfigs?.length ?? 0);
     for (const one of Upstreams ?? []) {
       totalChars += UPSTREAM_CHARS + one.DestinationName.length + expandedSize(one.Config);
     }
@@ -59,7 +60,7 @@ export function withCentralConfig(
         `the merged settings of the proxies have more than ${SETTINGS_MAX_CHARS} characters`,
       );
     }
-    return { ...record, Service: mergeServiceConfig(Service, settings) };
+    return { ...record, Service: mergeCompletely(Service, settings) };
   });
   view.copiedKilobytes += totalChars / 1024;
   return merged;

@@ -164,6 +164,28 @@ async function mergeProxies({ delegate }: ReturnType<typeof server>, settings: o
   return delegate.call("Catalog.ServiceNodes", query({ ...args, MergeCentralConfig: true }));
 }
 
+test("the merge gives a transparent proxy the upstreams that only config entries name", async () => {
+  const endpoints = server();
+  const UpstreamConfig = {
+    Defaults: { ConnectTimeoutMs: 5 },
+    Overrides: [{ Name: "db", MeshGateway: { Mode: "local" } }],
+  };
+  await put(endpoints, {
+    ...DEFAULTS,
+    Mode: "transparent",
+    MutualTLSMode: "strict",
+    UpstreamConfig,
+  });
+  const { value } = await mergeProxies(endpoints);
+  expect(value.ServiceNodes[0]?.ServiceProxy).toMatchObject({
+    MutualTLSMode: "strict",
+    Upstreams: [
+      { DestinationName: "*", CentrallyConfigured: true, Config: { connect_timeout_ms: 5 } },
+      { DestinationName: "db", CentrallyConfigured: true, MeshGateway: { Mode: "local" } },
+    ],
+  });
+});
+
 const MANY_SETTINGS = Object.fromEntries(
   Array.from({ length: 2000 }, (_, at) => [`k${at}`, "x".repeat(200)]),
 );

@@ -9,8 +9,10 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, readAny } from "../../msgpack/index.ts";
+import { decodeReply } from "../../rpc/methods/method.ts";
 import { decodeCall, serverCodecOf } from "../../rpc/methods/server-codecs.ts";
-import type { RpcHandlers } from "../../rpc/methods/table.ts";
+import { METHODS, type RpcHandlers } from "../../rpc/methods/table.ts";
+import { encodeAny } from "../../rpc/testkit.ts";
 import { caContextOf } from "../ca/testkit.ts";
 import { configEntryCommand, systemMetadataCommand } from "../state/index.ts";
 import { endpointsUnderTest, registration } from "./testkit.ts";
@@ -87,4 +89,47 @@ test.each(calls)("$method of $of", async ({ method, of, args, reply }) => {
   expect(comparable(codec.reply.decode(ours))).toEqual(comparable(codec.reply.decode(theirs)));
   // Each of these entries is a raw of its own.
   if (of !== "proxy-defaults") expect(valuesIn(ours)).toEqual(valuesIn(theirs));
+});
+
+/** Returns the reply to a request of Consul 1.8, which lacks the later fields. */
+async function replyToConsul18(method: string, args: object): Promise<unknown> {
+  const call = decodeCall(
+    serverCodecOf(method),
+    new MsgpackReader(encodeAny({ Datacenter: "dc1", ...args })),
+  );
+  const into = new MsgpackWriter();
+  (await call(server(), new AbortController().signal))(into);
+  return valuesIn(into.finish());
+}
+
+test("an agent of Consul 1.8 gets the settings of upstreams in its form", async () => {
+  const method = "ConfigEntry.ResolveServiceConfig";
+  expect(await replyToConsul18(method, { Name: "db", UpstreamIDs: [{ ID: "api" }] })).toMatchObject(
+    [{ UpstreamIDConfigs: [{ Upstream: { ID: "api" }, Config: { protocol: "http" } }] }],
+  );
+  expect(await replyToConsul18(method, { Name: "db", Upstreams: ["api"] })).toMatchObject([
+    { UpstreamConfigs: { api: { protocol: "http" } } },
+  ]);
+});
+
+test("an agent of Consul 1.8 gets chains without partitions, and no mesh gateway for a local target", async () => {
+  const reply = await replyToConsul18("DiscoveryChain.Get", { Name: "db" });
+  expect(reply).toMatchObject([{ Chain: { StartNode: "resolver:db.default.dc1" } }]);
+  expect(JSON.stringify(reply)).not.toContain("MeshGateway");
+});
+
+test("an agent reads the settings of upstreams from a server of Consul 1.8", () => {
+  const from = new MsgpackReader(
+    readFileSync(
+      new URL(
+        "../../rpc/testdata/ConfigEntry-ResolveServiceConfig-upstreams.resp.bin",
+        import.meta.url,
+      ),
+    ),
+  );
+  from.skip();
+  const { value } = decodeReply(METHODS["ConfigEntry.ResolveServiceConfig"], from, {} as never);
+  expect(value.UpstreamConfigs).toEqual([
+    { Upstream: { Peer: "", ServiceName: { Name: "t" } }, Config: { protocol: "http" } },
+  ]);
 });

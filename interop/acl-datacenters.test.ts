@@ -25,12 +25,14 @@ const sender =
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
 
-describe.each(
-  CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
+describe.each([
+  ...CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
     { primary: consul, secondary: rollcall, network: 71 },
     { primary: rollcall, secondary: consul, network: 72 },
   ]),
-)("$primary in the primary datacenter, $secondary in the others", (row) => {
+  // Open gates do not exclude datacenters of Consul 1.8.
+  { primary: "rollcall-1.16", secondary: "consul", network: 72 },
+] as const)("$primary in the primary datacenter, $secondary in the others", (row) => {
   const { primary, secondary, network } = row;
   const addresses = {
     dc1: `127.0.${network}.1`,
@@ -167,7 +169,7 @@ describe.each(
     expect(await fire("deploy?dc=replicating", withoutPermission.SecretID)).toBe(403);
     expect(await fire("other?dc=replicating", deployer.SecretID)).toBe(403);
     // The primary datacenter does not know the token. Consul returns 500 for events with such a token.
-    expect(await fire("deploy", deployer.SecretID)).toBe(primary === "consul" ? 500 : 403);
+    expect(await fire("deploy", deployer.SecretID)).toBe(primary.startsWith("consul") ? 500 : 403);
     expect(await fire("deploy?dc=replicating", deployer.SecretID)).toBe(200);
     const events = await eventually(
       "the event is listed",

@@ -7,6 +7,7 @@ interface ConsulDifference {
   readonly reason: string;
   /** Match the lines of interop/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
   readonly http?: readonly RegExp[];
+  /** Match the lines of the transcripts in src/cli/testdata that are not compared: `command => out| text`. */
   readonly commands?: readonly RegExp[];
 }
 
@@ -37,6 +38,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /(Tags\.(ft_en|ft_pv|rollcall)|Config\.(RollcallVersion|BindAddr)): missing/,
       /^only Rollcall has PUT .*transfer-leader|transfer-leader .* headers\.allow/,
     ],
+    commands: [
+      /^members .*detailed => out\| n1/,
+      /^(version|info).* => out\|\s+("?Rollcall|rollcall:|release = )/,
+    ],
   },
   {
     difference:
@@ -48,6 +53,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /check\/register .* status: 400 .*unknown field \\"CheckID\\"/,
       /(ns|[Pp]artition|Namespace)=(default|"") .* status: 400 /,
     ],
+    commands: [/^acl set-agent-token master /, /^services register native2\.hcl /],
   },
   {
     difference:
@@ -60,6 +66,11 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /^\w+ (GET|POST|DELETE) \/v1\/(peering|internal\/ui\/exported-services)/,
       /→ (400 )?".*cluster peering is not supported"$/,
       /PeerName="x" .* status: .* → 400 /,
+    ],
+    commands: [
+      /^(peering|services export)/,
+      /^config (write jwt|read -kind=jwt)/,
+      /^connect envoy -bootstrap -gateway=bogus => err/,
     ],
   },
   {
@@ -82,6 +93,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /(Namespace|Partition|SamenessGroup)="x" .* → (400 )?".*(unknown field|Consul Enterprise feature)/,
       /with (dc|datacenter)=none .* → .*(No path to datacenter|its own datacenter)/,
       /register .*EnvoyExtensions.* body\S+EnvoyExtensions: missing/,
+    ],
+    commands: [
+      /^(acl \w+ create|acl bootstrap|config (write|delete)|intention (create|delete)|operator usage instances) -datacenter=/,
+      /^(watch -token|login -token-file)=none /,
     ],
   },
   {
@@ -128,6 +143,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /\/v1\/agent\/self.* body\.(DebugConfig|Stats|xDS|Config\.BuildDate)/,
       /grpc_tls_port: "8503" →/,
     ],
+    commands: [
+      /^GET .* => out\| DebugConfig\.(AutoReloadConfig|GRPCTLSPort|Logging\.LogLevel|RaftProtocol|UIConfig|BuildDate)/,
+      /^info.* => out\| \t(goroutines = |version = go)/,
+    ],
   },
   {
     difference: "An invalid request can get another error text or error status",
@@ -148,10 +167,17 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /\/v1\/connect\/intentions\/ .* status: 40\d .* → 400 /,
       /LastTransitionTime/,
     ],
+    commands: [
+      /-(ca-file|ca-path|client-cert|token-file)=none.* => err\|.*none/,
+      /^(agent -dev -raft-protocol|operator raft transfer-leader|snapshot save missing|tls cert create -server -key=corp).* => err\|/,
+      /^connect (proxy -service=api -(upstream=db|listen=\S+|register)|envoy .*(pipe-bootstrap|binary=missing).*) => (out|err)\|/,
+      /^(acl token update .* -append-\S+ -(policy|role|service|node)-\S+|intention create (-file field\.json|a\/b\/c\/d y)) => err\|/,
+      / => err\|.*(unconvertible type|Failed to join|\/v1\/agent\/token\/|No node found with name|interval must be longer|\* (Port or Sock|Proxy.Dest))/,
+    ],
   },
   {
     difference:
-      "Rollcall does not repeat faults of Consul 1.16.4, such as certificates for callers without `service:write`, nodes without addresses after `merge-central-config`, and status 200 for disabled Prometheus metrics",
+      "Rollcall does not repeat faults of Consul 1.16.4, such as certificates for callers without `service:write`, the secret of the default token for callers without a token, identities that `acl token update -append-…` removes, nodes without addresses after `merge-central-config`, and status 200 for disabled Prometheus metrics",
     reason: "They are not intended",
     http: [
       /^acl GET \/v1\/agent\/connect\/ca\/leaf\/.* → 403 /,
@@ -165,6 +191,45 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /(body\.KnownLeader|headers\.x-consul-knownleader): "?false"? → "?true/,
       /\/v1\/txn .* body\.Index: 0/,
       /as unknown .* status: (404|500) .* → 403 "ACL not found"/,
+    ],
+    commands: [
+      /^acl token update .* -append-service-identity=web:dc2 => out\| (Node Identities| +<node)/,
+      /^acl token update .* -merge-policies -append-policy-name=p1 => out\| (\w+ Identities| +<node| +\w+ \(Datacenter)/,
+      /^acl \S+ delete .*-token=(none|4444).* => err\|/,
+      /^acl token read -id=\S+ -self => (exit|out|err\| Error)/,
+      /^acl policy delete .* => err\|.* 500 /,
+      /^(intention create -replace -allow b l7|troubleshoot ports) =>/,
+    ],
+  },
+  {
+    difference:
+      "The flags `-aws-*` of `login`, `-node-name` and `-expose-servers` of `connect envoy`, `-pprof-addr` of `connect proxy`, and `-primary-gateway` of `agent` are refused",
+    reason:
+      "AWS logins, proxies without an agent, Go's profiler and federation through mesh gateways are not implemented",
+    commands: [
+      /^(login .* -aws-|connect envoy .* -(node-name|expose-servers)|connect proxy -pprof-addr|agent .* -primary-gateway).* => (out|err)\|/,
+      /^acl auth-method create .* => err\|.*Type should be one of/,
+    ],
+  },
+  {
+    difference:
+      "Commands have their own help, advice and debug output. `config read` and Envoy's configuration have another order, and other empty or deprecated fields. `debug` writes private files, and starts no `hcdiag`",
+    reason: "Programs that read the output get the same values",
+    commands: [
+      /^troubleshoot .* => (out\| +-> |err\|.*troubleshoot upstreams)/,
+      /^acl token read .* => out\|\s+Description: (Defined at|Backstop|Defines what|Settings of|Decides)/,
+      /^connect envoy .* => out\| \.(admin\.access_log|static_resources\.clusters\.\w+\.(ignore_health|typed_extension_protocol))/,
+      /^connect envoy .* => err\|.*(is deprecated and will|\[DEBUG\])/,
+      /^connect proxy -(sidecar-for|proxy-id)=.* => out\| +Public listener/,
+      /^debug .* => new\|/,
+    ],
+  },
+  {
+    difference: "Snapshots have other sizes, and fewer records while no service uses the mesh",
+    reason: "They describe the program",
+    commands: [
+      /^snapshot inspect .* => out\| +(ID|Size|Index|Type|-+|Total|[A-Z]\w+ +\S+ +[\d.]+K?B)( |$)/,
+      /^snapshot inspect -format=json .* => out\| +("(ID|Size|Name|Sum|Count|TotalSize)"|[{}],?$)/,
     ],
   },
 ];

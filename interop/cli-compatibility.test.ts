@@ -1,120 +1,116 @@
 /**
- * Runs the commands of the transcripts in src/cli/testdata in three ways: `consul` with a Consul agent, `rollcall` with a
- * Consul agent, and `consul` with a Rollcall agent. The output must be as recorded, except for numbers and IDs.
+ * Compares every command and flag of Consul 1.16.4 with Rollcall's. The transcripts in src/cli/testdata have Consul's output
+ * and exit codes. Rollcall's commands with a Rollcall agent must give the same, except for codegen/consul-differences.ts. With
+ * `CONSUL_1_16`, the commands of each program also run with the agent of the other.
  *
- *     UPDATE=1 npx vitest run interop/cli-compatibility.test.ts
+ *     UPDATE=1 npm run test:file -- interop/cli-compatibility.test.ts -t recording
  *
  * records the transcripts again. Review the diff as you would code.
  */
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { listInvocations, printTranscript } from "../src/cli/transcript.ts";
+import { CLI_DIFFERENCES, describeDifference } from "./cli-differences.ts";
 import {
-  agentFlagsOf,
-  expectedOutcome,
-  parseTranscript,
-  printTranscript,
-  type Outcome,
-} from "../src/cli/transcript.ts";
-import { startConsulCli, replayTranscript, startRollcallCli } from "./cli-runner.ts";
+  readTranscript,
+  replayTranscript,
+  TRANSCRIPT_FOLDER,
+  TRANSCRIPTS,
+  type Replayed,
+} from "./cli-runner.ts";
+import { CONSUL_1_16 } from "./consul-1.16.ts";
+import { run } from "./testkit.ts";
 
-const folder = new URL("../src/cli/testdata/", import.meta.url);
-const transcripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
+const CONSUL = CONSUL_1_16 ?? "";
+const NAMES = TRANSCRIPTS.filter((name) => !name.startsWith("legacy-"));
 const UPDATE = process.env["UPDATE"] === "1";
-const LIMIT_MS = 90_000;
 
-/** The agent's address in transcripts. */
-const RECORDED = "127.0.0.66";
-const CONSUL_AGENT = "127.0.0.94";
-const ROLLCALL_AGENT = "127.0.0.95";
+/** The entries of the list that a comparison has needed. */
+const needed = new Set<RegExp>();
 
-/** Commands whose output differs with a Rollcall agent, with the reason. The test fails if an entry no longer differs. */
-const KNOWN_DIFFERENCES: Readonly<Record<string, string>> = {
-  info: "the agents have different internal statistics",
-  "info x": "as for info",
-  "acl auth-method create -name=m1 -type=nope": "the error lists the type oidc, too",
-  "acl token read -id=22222222-aaaa-aaaa-aaaa-000000000001 -self":
-    "Consul sends the secret of the agent's default token to requests without a token",
-};
-/** Transcripts that Rollcall agents cannot replay, with the reason. */
-const ONLY_CONSUL_AGENTS: Readonly<Record<string, string>> = {
-  "acl-legacy.txt": "legacy tokens cannot be created",
-  "acl-login.txt": "logins are not supported yet",
-};
+const findDifferences = (results: readonly Replayed[]): string =>
+  results
+    .map(({ step, outcome }) => describeDifference(step.command, [step.outcome, outcome], needed))
+    .join("");
 
-const readTranscript = (name: string) =>
-  parseTranscript(readFileSync(new URL(name, folder), "utf8"));
+/** The flags of each command, also those that Consul's help omits. */
+const FLAGS = new Map(
+  readFileSync("src/cli/flag-effects/testdata/consul-1.16-flags.txt", "utf8")
+    .split("\n")
+    .filter((line) => /^(?!environment)\w/.test(line))
+    .map((line) => {
+      const [command = "", names = ""] = line.split(":");
+      return [command, names.split(" ").slice(1)] as const;
+    }),
+);
 
-function mask(text: string): string {
-  return text
-    .replace(
-      /(?<=Permission denied): (token with AccessorID .*|anonymous token) lacks permission '[^']*'( on "[^"]*")?(\. The anonymous[^.]*\.)?/g,
-      "",
-    )
-    .replace(/\b[0-9a-f]{64}\b|[A-Za-z0-9+/]{43}=/g, "<hash>")
-    .replace(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, "<id>")
-    .replace(/\w+day, \d+-\w+-\d+/g, "<date>")
-    .replace(/\d+(\.\d+)*/g, "#")
-    .replace(/ +/g, " ");
-}
-/** Sorts the output of `maint`: Go iterates over a map, in random order. */
-function sortMaintenance(text: string): string {
-  return /^(Node|Service):\n/.test(text)
-    ? text.trimEnd().split("\n\n").toSorted().join("\n\n")
-    : text;
-}
-/** Sorts the query parameters: the order of several `node-meta` is random. */
-function maskRequest(request: string): string {
-  return mask(request).replace(/\?(\S*)/, (_, query: string) => {
-    return `?${query.split("&").toSorted().join("&")}`;
+test("the transcripts have every command with every flag", () => {
+  const lines = NAMES.flatMap((name) =>
+    readTranscript(name).flatMap((step) => (step.kind === "agent" ? [`agent ${step.flags}`] : [])),
+  );
+  for (const name of NAMES) {
+    lines.push(...listInvocations(readTranscript(name)).map(({ command }) => command));
+  }
+  const missing = [...FLAGS].flatMap(([command, names]) => {
+    const own = lines.filter((line) => `${line} `.startsWith(`${command} `));
+    const given = new Set(own.flatMap((line) => line.match(/(?<= -)[\w-]+/g) ?? []));
+    if (own.length === 0) return [command];
+    return names.filter((name) => !given.has(name)).map((name) => `${command} -${name}`);
   });
-}
-function maskOutcome({ exitCode, stdout, stderr }: Outcome): Outcome {
-  return { exitCode, stdout: sortMaintenance(mask(stdout)), stderr: mask(stderr) };
-}
+  expect(missing).toEqual([]);
+});
 
-describe.each(transcripts)("%s", (name) => {
-  test("consul with a Consul agent", { timeout: LIMIT_MS }, async () => {
-    const steps = readTranscript(name);
-    await using runner = await startConsulCli(RECORDED, "consul", {
-      records: true,
-      agentFlags: agentFlagsOf(steps),
-    });
-    await replayTranscript(steps, runner, (step, { exchanges, ...outcome }) => {
-      if (!UPDATE) {
-        expect.soft(maskOutcome(outcome), step.command).toEqual(maskOutcome(step.outcome));
-        const sent = exchanges.map(({ request }) => maskRequest(request));
-        const recorded = step.exchanges.map(({ request }) => maskRequest(request));
-        expect.soft(sent, step.command).toEqual(recorded);
-      }
-      step.outcome = outcome;
-      step.exchanges = exchanges;
-    });
-    if (UPDATE) writeFileSync(new URL(name, folder), printTranscript(steps));
+test("Rollcall's commands with its agent differ only as listed", { timeout: 300_000 }, async () => {
+  for (const name of NAMES) {
+    const programs = { commands: "rollcall", agent: "rollcall" };
+    const results = await replayTranscript(readTranscript(name), programs);
+    expect.soft(findDifferences(results), name).toBe("");
+  }
+  expect(CLI_DIFFERENCES.filter((entry) => !needed.has(entry))).toEqual([]);
+});
+
+describe.skipIf(CONSUL_1_16 === undefined)("with Consul 1.16", { timeout: 900_000 }, () => {
+  /** Returns `command` and `command -flag` for all commands in the help of a group. */
+  async function listHelp(words: readonly string[]): Promise<string[]> {
+    const { stdout, stderr } = await run([CONSUL, ...words, "-help"]);
+    const [usage = "", below] = (stdout + stderr).split(
+      /^(?:Subcommands|Available commands are):$/m,
+    );
+    const flags = (usage.match(/(?<=^ {2})-[\w-]+/gm) ?? []).map((flag) => [...words, flag]);
+    const found = [...(below === undefined ? [words] : []), ...flags].map((all) => all.join(" "));
+    for (const name of below?.match(/(?<=^ {4})\S+/gm) ?? []) {
+      found.push(...(await listHelp([...words, name])));
+    }
+    return found;
+  }
+
+  test("the list of commands and flags has all that its help names", async () => {
+    const listed = [...FLAGS].flatMap(([command, names]) => [
+      command,
+      ...names.map((name) => `${command} -${name}`),
+    ]);
+    const found = await listHelp([]);
+    expect(found).toContain("acl token create -local");
+    expect(found.filter((title) => !listed.includes(title))).toEqual([]);
   });
 
-  test("rollcall with a Consul agent", { timeout: LIMIT_MS }, async () => {
+  test.each(NAMES)("the recording %s is true", async (name) => {
     const steps = readTranscript(name);
-    await using runner = await startRollcallCli(CONSUL_AGENT, "consul", agentFlagsOf(steps));
-    await replayTranscript(steps, runner, (step, outcome) => {
-      expect.soft(maskOutcome(outcome), step.command).toEqual(maskOutcome(expectedOutcome(step)));
-    });
+    const results = await replayTranscript(steps, { commands: CONSUL, agent: CONSUL });
+    if (UPDATE) {
+      for (const { step, ...result } of results) Object.assign(step, result);
+      writeFileSync(new URL(name, TRANSCRIPT_FOLDER), printTranscript(steps));
+    }
+    expect(findDifferences(results)).toBe("");
   });
 
-  const isReplayed = ONLY_CONSUL_AGENTS[name] === undefined;
-  test.runIf(isReplayed)("consul with a Rollcall agent", { timeout: LIMIT_MS }, async () => {
-    const steps = readTranscript(name);
-    const agentFlags = agentFlagsOf(steps);
-    await using runner = await startConsulCli(ROLLCALL_AGENT, "rollcall", { agentFlags });
-    await replayTranscript(steps, runner, (step, outcome) => {
-      const actual = maskOutcome(outcome);
-      const difference = KNOWN_DIFFERENCES[step.command];
-      if (difference === undefined) {
-        expect.soft(actual, step.command).toEqual(maskOutcome(step.outcome));
-      } else {
-        expect
-          .soft(actual, `${step.command}: ${difference}`)
-          .not.toEqual(maskOutcome(step.outcome));
-      }
-    });
+  test.each(NAMES)("its commands work with a Rollcall agent: %s", async (name) => {
+    const programs = { commands: CONSUL, agent: "rollcall" };
+    expect(findDifferences(await replayTranscript(readTranscript(name), programs))).toBe("");
+  });
+
+  test.each(NAMES)("its agent works with Rollcall's commands: %s", async (name) => {
+    const programs = { commands: "rollcall", agent: CONSUL };
+    expect(findDifferences(await replayTranscript(readTranscript(name), programs))).toBe("");
   });
 });

@@ -4,12 +4,12 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startTranscriptAgent } from "./cli-runner.ts";
-import { eventually, http, ROLLCALL } from "./testkit.ts";
+import { eventually, http, ROLLCALL, run } from "./testkit.ts";
 
 const CONSUL_AGENT = "127.0.0.96";
 const ROLLCALL_AGENT = "127.0.0.97";
@@ -23,7 +23,7 @@ const agents: AsyncDisposable[] = [];
 beforeAll(async () => {
   agents.push(
     await startTranscriptAgent(CONSUL_AGENT, "consul"),
-    await startTranscriptAgent(ROLLCALL_AGENT, "rollcall program"),
+    await startTranscriptAgent(ROLLCALL_AGENT, ROLLCALL),
   );
 }, 30_000);
 afterAll(async () => {
@@ -386,4 +386,15 @@ describe.each(
     running.kill("SIGINT");
     expect(await running.end()).toMatchObject({ exitCode: 0, stderr: "" });
   });
+});
+
+test("through a link named consul, version starts with Consul's line", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "rollcall-link-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const link = join(directory, "consul");
+  symlinkSync(ROLLCALL, link);
+  expect((await run([link, "version"])).stdout).toMatch(/^Consul v1\.16\.4\nRollcall v\d/);
+  const child = [`-http-addr=${ROLLCALL_AGENT}:8500`, "named", "echo ${ROLLCALL_CALLED_AS-unset}"];
+  expect((await run([link, "lock", ...child])).stdout).toBe("unset\n");
+  expect((await run([ROLLCALL, "version"])).stdout).toMatch(/^Rollcall v\S+\nConsul v1\.16\.4\n/);
 });

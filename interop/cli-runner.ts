@@ -1,171 +1,113 @@
-/**
- * Replays the transcripts of the command line (`src/cli/transcript.ts`): runs the `consul` command or Rollcall's
- * command line against a Consul or Rollcall agent.
- */
-import { execFile } from "node:child_process";
+/** Replays the transcripts of the command line (`src/cli/transcript.ts`) with the commands of one program and the agent of another. */
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, request as httpRequest } from "node:http";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { runCli } from "../src/cli/index.ts";
+import { join } from "node:path";
 import {
+  agentFlagsOf,
+  parseTranscript,
   walkSteps,
-  withoutUsageTexts,
   type Exchange,
-  type Outcome,
   type Invocation,
+  type Outcome,
+  type Run,
   type Step,
 } from "../src/cli/transcript.ts";
-import { nodePlatform } from "../src/platform/node/index.ts";
-import { simPlatform } from "../src/platform/sim/index.ts";
-import { startAgentAt, eventually, LIKE_CONSUL_1_8, Program, ROLLCALL } from "./testkit.ts";
+import { runInvocation } from "./cli-process.ts";
+import { startAgentAt, eventually, Program } from "./testkit.ts";
 
 const NODE_ID = "11111111-2222-3333-4444-555555555555";
 const API_PORT = 8500;
 const PROXY_PORT = 8599;
+/** The agent's address in transcripts. */
+const RECORDED_ADDRESS = "127.0.0.66";
 
-const ETH0 = { name: "eth0", address: "10.0.0.5", internal: false };
+export const TRANSCRIPT_FOLDER = new URL("../src/cli/testdata/", import.meta.url);
+export const TRANSCRIPTS: readonly string[] = readdirSync(TRANSCRIPT_FOLDER);
+export const readTranscript = (name: string): Step[] =>
+  parseTranscript(readFileSync(new URL(name, TRANSCRIPT_FOLDER), "utf8"));
 
-/** An agent and a command line that is connected to it. */
-export interface CliRunner extends AsyncDisposable {
-  readonly address: string;
-  /** The port that commands connect to: the agent's, or that of the recording proxy. */
-  readonly apiPort: number;
-  run(invocation: Invocation): Promise<Outcome & { readonly exchanges: readonly Exchange[] }>;
+/** A program is a path, or "rollcall" for the code in this process. */
+export interface ReplayOptions {
+  readonly commands: string;
+  readonly agent: string;
+  readonly agentFlags?: readonly string[];
+  /** Of the agent, with as many characters as the one in transcripts. Results contain that one instead. */
+  readonly address?: string;
+}
+export interface Replayed {
+  readonly step: Run;
+  readonly outcome: Outcome;
+  readonly exchanges: readonly Exchange[];
 }
 
-/** "rollcall" runs the agent in this process, "rollcall program" in a child process. */
-export type AgentProgram = "consul" | "rollcall" | "rollcall program";
-
-/** Starts an agent for the `consul` command. With `records`, a proxy records the command's HTTP requests. */
-export async function startConsulCli(
-  address: string,
-  agentProgram: AgentProgram,
-  {
-    records = false,
-    agentFlags = [],
-  }: { readonly records?: boolean; readonly agentFlags?: readonly string[] } = {},
-): Promise<CliRunner> {
-  const agent = await startTranscriptAgent(address, agentProgram, agentFlags);
-  const proxy = records ? await startRecordingProxy(address) : undefined;
+/** Runs the steps in order, and sets the value of each `let`. @returns the result of each command */
+export async function replayTranscript(
+  steps: readonly Step[],
+  { commands, agent, agentFlags = [], address = RECORDED_ADDRESS }: ReplayOptions,
+): Promise<Replayed[]> {
+  const flags = [...agentFlags, ...agentFlagsOf(steps)];
+  await using _agent = await startTranscriptAgent(address, agent, flags);
   const directory = mkdtempSync(join(tmpdir(), "rollcall-cli-"));
-  const port = proxy === undefined ? API_PORT : PROXY_PORT;
-  return {
-    address,
-    apiPort: port,
-    async run(invocation) {
-      proxy?.exchanges.splice(0);
-      const outcome = await runConsul(invocation, directory, `${address}:${port}`);
-      return { ...outcome, exchanges: [...(proxy?.exchanges ?? [])] };
-    },
-    async [Symbol.asyncDispose]() {
-      await proxy?.[Symbol.asyncDispose]();
-      await agent[Symbol.asyncDispose]();
-      rmSync(directory, { recursive: true });
-    },
-  };
+  using _directory = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) };
+  await using proxy = await startRecordingProxy(address, directory);
+  const results: Replayed[] = [];
+  for (const next of walkSteps(steps)) {
+    if ("expression" in next) {
+      next.step.value = await evaluate(address, next.expression);
+      continue;
+    }
+    const { args, isDirect } = next.invocation;
+    const CONSUL_HTTP_ADDR = `${address}:${isDirect ? API_PORT : PROXY_PORT}`;
+    const own = translate(next.invocation, RECORDED_ADDRESS, address);
+    const invocation: Invocation = { ...own, env: { CONSUL_HTTP_ADDR, ...own.env } };
+    const outcome =
+      args[0] === "GET"
+        ? await printValues(address, args.slice(1))
+        : await runInvocation(commands, invocation, directory);
+    const result = { outcome, exchanges: proxy.exchanges.splice(0) };
+    results.push({ step: next.step, ...translate(result, address, RECORDED_ADDRESS) });
+  }
+  return results;
 }
 
-/** Starts an agent for Rollcall's command line, which runs in this process with a simulated disk and environment. */
-export async function startRollcallCli(
-  address: string,
-  agentProgram: AgentProgram,
-  agentFlags: readonly string[] = [],
-): Promise<CliRunner> {
-  const agent = await startTranscriptAgent(address, agentProgram, agentFlags);
-  return {
-    address,
-    apiPort: API_PORT,
-    async run({ args, env, files, stdin }) {
-      const simulated = simPlatform({ seed: 1 });
-      const settings = { CONSUL_HTTP_ADDR: `${address}:${API_PORT}`, ...env };
-      for (const [name, value] of Object.entries(settings)) simulated.host.setEnv(name, value);
-      for (const [path, content] of Object.entries(files)) {
-        if (path.includes("/")) await simulated.disk.makeDirectory(dirname(path));
-        await simulated.disk.replace(path, Buffer.from(content, "latin1"));
-      }
-      const real = nodePlatform();
-      // The output must not depend on the addresses of this machine.
-      const network = { ...real.network, interfaces: () => [ETH0] };
-      const output = { stdout: "", stderr: "" };
-      const exitCode = await runCli(args, {
-        platform: { ...real, network, disk: simulated.disk, host: simulated.host },
-        stdout: (text) => void (output.stdout += Buffer.from(text).toString("utf8")),
-        stderr: (text) => void (output.stderr += text),
-        program: "rollcall",
-        readLicenses: () => Promise.resolve(""),
-        readWebUi: () => Promise.resolve(undefined),
-        readStdin: () => Promise.resolve(Buffer.from(stdin, "latin1")),
-        readLine: () => Promise.resolve(""),
-        onSignal: () => ({ [Symbol.dispose]: () => {} }),
-        ignoreReader: () => {},
-        exit: () => {},
-        startChild: () => Promise.reject(new Error("transcripts start no programs")),
-      });
-      return {
-        exitCode,
-        stdout: withoutUsageTexts(output.stdout),
-        stderr: withoutUsageTexts(output.stderr),
-        exchanges: [],
-      };
-    },
-    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
-  };
+/** Replaces an address in all texts of a value. */
+function translate<T>(value: T, from: string, to: string): T {
+  if (typeof value === "string") return value.replaceAll(from, to) as T;
+  if (Array.isArray(value)) return value.map((item: unknown) => translate(item, from, to)) as T;
+  if (typeof value !== "object" || value === null || value instanceof RegExp) return value;
+  const entries = Object.entries(value).map(([key, item]) => [key, translate(item, from, to)]);
+  return Object.fromEntries(entries) as T;
 }
 
 /** Starts an agent with the node name and ID of the transcripts. */
 export async function startTranscriptAgent(
   address: string,
-  agentProgram: AgentProgram,
+  program: string,
   agentFlags: readonly string[] = [],
 ): Promise<AsyncDisposable> {
   const identity = ["-node=n1", `-node-id=${NODE_ID}`, ...agentFlags];
   const flags = ["-dev", `-bind=${address}`, `-client=${address}`, ...identity];
-  const programs = { consul: "consul", "rollcall program": ROLLCALL };
   const agent =
-    agentProgram === "rollcall"
-      ? await startAgentAt(address, [LIKE_CONSUL_1_8, ...identity])
-      : new Program([programs[agentProgram], "agent", ...flags]);
-  await eventually(
-    `the agent at ${address} is leader and in its catalog`,
-    () => send(address, "GET", "/v1/catalog/service/consul", ""),
-    ({ body }) => body.includes("n1"),
-  );
-  // The first full sync adds the node's addresses and metadata.
-  await eventually(
-    `the agent at ${address} has synced its node`,
-    () => send(address, "GET", "/v1/catalog/nodes", ""),
-    ({ body }) => body.includes("consul-network-segment"),
-  );
-  return agent;
-}
-
-/** The agent's address in transcripts. */
-const RECORDED_ADDRESS = "127.0.0.66";
-
-/** Replaces the recorded address by that of the runner's agent. */
-function withAddressOf({ address, apiPort }: CliRunner, invocation: Invocation): Invocation {
-  const translate = (text: string): string =>
-    text
-      .replaceAll(`${RECORDED_ADDRESS}:${PROXY_PORT}`, `${address}:${apiPort}`)
-      .replaceAll(RECORDED_ADDRESS, address);
-  const env = Object.entries(invocation.env).map(
-    ([name, value]) => [name, translate(value)] as const,
-  );
-  return { ...invocation, args: invocation.args.map(translate), env: Object.fromEntries(env) };
-}
-
-/** Runs the steps in order. `onResult` compares the result of a command, or records it in the step. */
-export async function replayTranscript(
-  steps: readonly Step[],
-  runner: CliRunner,
-  onResult: (step: Step & { kind: "run" }, result: Awaited<ReturnType<CliRunner["run"]>>) => void,
-): Promise<void> {
-  for (const next of walkSteps(steps)) {
-    if ("expression" in next) next.step.value = await evaluate(runner.address, next.expression);
-    else onResult(next.step, await runner.run(withAddressOf(runner, next.invocation)));
+    program === "rollcall"
+      ? await startAgentAt(address, identity)
+      : new Program([program, "agent", ...flags]);
+  const waitFor = (description: string, path: string, text: string) =>
+    eventually(
+      `the agent at ${address} ${description}`,
+      () => send(address, "GET", path, ""),
+      ({ body }) => body.includes(text),
+    );
+  try {
+    await waitFor("is leader and in its catalog", "/v1/catalog/service/consul", "n1");
+    // The first full sync adds the node's addresses and metadata.
+    await waitFor("has synced its node", "/v1/catalog/nodes", "consul-network-segment");
+  } catch (error) {
+    await agent[Symbol.asyncDispose]();
+    throw error;
   }
+  return agent;
 }
 
 /**
@@ -176,12 +118,19 @@ async function evaluate(address: string, expression: string): Promise<string> {
   const [method = "", path = "", ...rest] = expression.split(" ");
   const valuePath = rest.at(-1) ?? "-";
   const { body } = await send(address, method, path, rest.slice(0, -1).join(" "));
-  if (valuePath === "-") return "done";
-  let value = JSON.parse(body) as unknown;
-  for (const key of valuePath.split(".").filter((part) => part !== "")) {
-    value = (value as Record<string, unknown>)[key];
-  }
-  return String(value);
+  return valuePath === "-" ? "done" : String(valueAt(body, valuePath));
+}
+
+async function printValues(address: string, [path = "", ...values]: string[]): Promise<Outcome> {
+  const { body } = await send(address, "GET", path, "");
+  const lines = values.map((value) => `${value} = ${JSON.stringify(valueAt(body, value))}\n`);
+  return { exitCode: 0, stdout: lines.join(""), stderr: "", files: "" };
+}
+
+function valueAt(json: string, path: string): unknown {
+  let value: unknown = /^[[{]/.test(json) ? JSON.parse(json) : undefined;
+  for (const key of path.split(".")) value = (value as Record<string, unknown> | undefined)?.[key];
+  return value;
 }
 
 async function send(
@@ -190,22 +139,23 @@ async function send(
   path: string,
   requestBody: string,
   token?: string,
-): Promise<Exchange> {
+): Promise<Exchange & { readonly headers: IncomingHttpHeaders }> {
   return new Promise((resolve, reject) => {
     const body = Buffer.from(requestBody, "latin1");
     const headers = {
       ...(body.byteLength > 0 ? { "content-length": body.byteLength } : {}),
       ...(token === undefined ? {} : { "x-consul-token": token }),
     };
-    const request = httpRequest({ host, port: API_PORT, method, path, headers }, (response) => {
+    const options = { host, port: API_PORT, method, path, headers, agent: false };
+    const request = httpRequest(options, (response) => {
       void collect(response).then((text) => {
-        const status = response.statusCode ?? 0;
         const { location } = response.headers;
         resolve({
           request: `${method} ${path}`,
           requestBody,
-          status,
+          status: response.statusCode ?? 0,
           body: text,
+          headers: response.headers,
           ...(location === undefined ? {} : { location }),
         });
       }, reject);
@@ -221,22 +171,29 @@ async function collect(stream: AsyncIterable<Uint8Array>): Promise<string> {
   return Buffer.concat(chunks).toString("latin1");
 }
 
+/** It is also Envoy's admin interface: it responds to `/stats?filter=x` with the file `envoy/stats-x`. */
 async function startRecordingProxy(
   address: string,
+  directory: string,
 ): Promise<AsyncDisposable & { readonly exchanges: Exchange[] }> {
   const exchanges: Exchange[] = [];
   const proxy = createServer((request, response) => {
-    const { method = "", url = "", headers } = request;
-    const token = headers["x-consul-token"]?.toString();
+    const { method = "", url = "" } = request;
+    const [, page, filter] =
+      /^\/(config_dump|clusters|certs|stats)(?:.*filter=(\w+))?/.exec(url) ?? [];
+    if (page !== undefined) {
+      response.end(
+        readFileSync(join(directory, "envoy", filter === undefined ? page : `${page}-${filter}`)),
+      );
+      return;
+    }
+    const token = request.headers["x-consul-token"]?.toString();
     void collect(request)
       .then((body) => send(address, method, url, body, token))
       .then(
-        (exchange) => {
+        ({ headers, ...exchange }) => {
           exchanges.push(abridge(exchange));
-          const { location } = exchange;
-          response
-            .writeHead(exchange.status, location === undefined ? {} : { location })
-            .end(Buffer.from(exchange.body, "latin1"));
+          response.writeHead(exchange.status, headers).end(Buffer.from(exchange.body, "latin1"));
         },
         () => response.destroy(),
       );
@@ -255,40 +212,7 @@ async function startRecordingProxy(
 
 /** Removes the parts of a `/v1/agent/self` response that no command reads: it is long. */
 function abridge(exchange: Exchange): Exchange {
-  if (!exchange.request.endsWith("/v1/agent/self")) return exchange;
+  if (!exchange.request.endsWith("/v1/agent/self") || exchange.status !== 200) return exchange;
   const { Config, Stats } = JSON.parse(exchange.body) as { Config: unknown; Stats: unknown };
   return { ...exchange, body: JSON.stringify({ Config, Stats }) };
-}
-
-async function runConsul(
-  invocation: Invocation,
-  directory: string,
-  agent: string,
-): Promise<Outcome> {
-  for (const [path, content] of Object.entries(invocation.files)) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true });
-    writeFileSync(join(directory, path), Buffer.from(content, "latin1"));
-  }
-  const env = { PATH: process.env["PATH"], CONSUL_HTTP_ADDR: agent, ...invocation.env };
-  return new Promise((resolve, reject) => {
-    const child = execFile(
-      "consul",
-      invocation.args,
-      { cwd: directory, env, encoding: "utf8" },
-      (error, stdout, stderr) => {
-        const exitCode = error === null ? 0 : error.code;
-        if (typeof exitCode !== "number") {
-          reject(new Error(`consul ${invocation.command}`, { cause: error }));
-          return;
-        }
-        resolve({
-          exitCode,
-          stdout: withoutUsageTexts(stdout),
-          stderr: withoutUsageTexts(stderr),
-        });
-      },
-    );
-    child.stdin?.on("error", () => {});
-    child.stdin?.end(Buffer.from(invocation.stdin, "latin1"));
-  });
 }

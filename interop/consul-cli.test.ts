@@ -74,7 +74,7 @@ test("members lists members, and maint enables maintenance mode", async () => {
   const { stdout } = await consul("members");
   expect(stdout).toMatch(/^Node +Address +Status +Type +Build +Protocol +DC +Segment\n/);
   expect(stdout).toMatch(
-    new RegExp(`here +${ADDRESS}:8301 +alive +server +1\\.8\\.7 +2 +dc1 +<all>`),
+    new RegExp(`here +${ADDRESS}:8301 +alive +server +1\\.16\\.4 +2 +dc1 +<all>`),
   );
   expect((await consul("maint", "-enable", "-reason=work")).stdout).toBe(
     "Node maintenance is now enabled\n",

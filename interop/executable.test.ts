@@ -49,6 +49,12 @@ test("an agent serves HTTP, DNS and the web UI with nothing but libc installed",
   expect(members.stdout).toMatch(/^bare +127\.0\.35\.2:8301 +alive +server /m);
 });
 
+test("a copy named consul starts its version with Consul's line", async () => {
+  const copy = join(root, "consul");
+  writeFileSync(copy, readFileSync(EXECUTABLE), { mode: 0o755 });
+  expect((await run([copy, "version"])).stdout).toMatch(/^Consul v1\.16\.4\nRollcall v\d/);
+});
+
 test("contains the licenses of Rollcall, its packages and Node", async () => {
   const { stdout } = await run(["chroot", root, "/rollcall", "licenses"]);
   for (const title of [

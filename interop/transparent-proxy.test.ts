@@ -69,7 +69,7 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     ]);
     expect(redirected).toEqual({
       code: 0,
-      stdout: "Successfully applied traffic redirection rules\n",
+      stdout: "    Successfully applied traffic redirection rules\n",
       stderr: "",
     });
   }

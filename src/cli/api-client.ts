@@ -154,8 +154,7 @@ export class ApiClient implements Disposable {
   ): Promise<HttpResponse> {
     const bytes = Buffer.from(body ?? "");
     const headers: Record<string, string | number> = {
-      Host:
-        "path" in this.#config.remote ? "localhost" : this.#config.origin.replace(/^\w+:\/\//, ""),
+      Host: this.#config.origin.replace(/^\w+:\/\//, ""),
       "User-Agent": "rollcall",
       ...this.#config.headers,
       ...(token === undefined ? {} : { "X-Consul-Token": token }),
@@ -300,7 +299,8 @@ function failed(message: string, cause?: unknown): RollcallError {
 }
 
 export function unexpectedStatus(status: number, body: string): RollcallError {
-  return new RollcallError("request/refused", `Unexpected response code: ${status} (${body})`);
+  const text = `Unexpected response code: ${status} (${body.trim()})`;
+  return new RollcallError("request/refused", text);
 }
 
 function aborted(cause: unknown): RollcallError {

@@ -38,7 +38,7 @@ describe("addresses", () => {
     [":8500", "http://:8500", { host: "127.0.0.1", port: 8500 }, ""],
     ["[::1]:8500", "http://[::1]:8500", { host: "::1", port: 8500 }, ""],
     ["https://h:1/consul/", "https://h:1", { host: "h", port: 1 }, "/consul"],
-    ["unix:///run/a b.sock", "http://%2Frun%2Fa%20b.sock", { path: "/run/a b.sock" }, ""],
+    ["unix:///run/a b.sock", "http://localhost", { path: "/run/a b.sock" }, ""],
   ])("%s", (address, origin, remote, pathPrefix) => {
     const parsed = parseApiAddress(address, { ssl: false, tls: {} });
     expect(parsed).toEqual({
@@ -155,7 +155,7 @@ describe("settings", () => {
   });
 
   test.each([
-    [["-token-file=/pem"], "Error loading token file: read /pem: is a directory"],
+    [["-token-file=/pem"], "Error loading token file /pem : read /pem: is a directory"],
     [["-ca-file=/pem"], "Error loading CA File: read /pem: is a directory"],
     [["-ca-file=/pem/token"], "Error loading CA File: Couldn't parse PEM in: /pem/token"],
     [["-ca-path=/pem"], "Error loading CA File: Couldn't parse PEM in: /pem/blank"],

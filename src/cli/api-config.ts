@@ -6,7 +6,7 @@ import { RollcallError } from "../errors/index.ts";
 import { parseBool } from "../model/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../platform/index.ts";
 import { readNamedFile, type CommandContext } from "./command.ts";
-import { escapeHost, type Query } from "./go-url.ts";
+import type { Query } from "./go-url.ts";
 
 export interface ApiConfig {
   /** `http://127.0.0.1:8500`, as error messages show it. */
@@ -65,7 +65,7 @@ export function parseApiAddress(
   const rest = at < 0 ? address : address.slice(at + 3);
   if (givenScheme === "unix") {
     return {
-      origin: `http://${escapeHost(rest)}`,
+      origin: "http://localhost",
       pathPrefix: "",
       remote: { path: rest },
       tls: undefined,
@@ -106,7 +106,8 @@ async function readHeaders(
       ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
       : flags.text("token-file");
   if (tokenFile !== "") {
-    const text = await prefixed("Error loading token file: ", readNamedFile(tokenFile, disk));
+    const reading = readNamedFile(tokenFile, disk);
+    const text = await prefixed(`Error loading token file ${tokenFile} : `, reading);
     token = Buffer.from(text).toString("utf8").trim() || token;
   }
   if (token !== "") headers["X-Consul-Token"] = token;

@@ -80,6 +80,8 @@ export interface Command {
   /** Help text without the flags. Its first line is `Usage: rollcall <name> …`. */
   readonly usage: string;
   readonly flags: readonly CommandFlag[];
+  /** Printed before the message of a Failure, such as `==> `. */
+  readonly failurePrefix?: string;
   /**
    * @returns the exit code
    * @throws {Failure} to print an error and exit with its code

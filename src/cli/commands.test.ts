@@ -128,7 +128,7 @@ test("reports a response that is not JSON", async () => {
   });
 });
 
-test("members: shows clients, unknown roles and IPv6 addresses, sorted by name", async () => {
+test("members: shows clients, unknown roles and IPv6 addresses, and Rollcall's versions", async () => {
   const member = (Name: string, Addr: string, Status: number, Tags: object): object => ({
     Name,
     Addr,
@@ -143,17 +143,23 @@ test("members: shows clients, unknown roles and IPv6 addresses, sorted by name",
         status: 200,
         body: JSON.stringify([
           member("b", "::1", 4, { role: "node", build: "1.8.7:abc", vsn: "2", dc: "dc1" }),
-          member("a", "10.0.0.1", 2, { role: "consul", build: "1.8.7", vsn: "2", dc: "dc1" }),
+          member("a", "10.0.0.1", 2, {
+            role: "consul",
+            build: "1.8.7",
+            rollcall: "0.1.0",
+            vsn: "2",
+            dc: "dc1",
+          }),
           member("c", "10.0.0.3", 9, {}),
         ]),
       },
     ],
   });
   expect(run.stdout.split("\n")).toEqual([
-    "Node  Address        Status   Type     Build  Protocol  DC   Segment",
-    "a     10.0.0.1:8301  leaving  server   1.8.7  2         dc1  <all>",
-    "b     [::1]:8301     failed   client   1.8.7  2         dc1  <default>",
-    "c     10.0.0.3:8301  unknown  unknown                        ",
+    "Node  Address        Status   Type     Build  Protocol  DC   Partition  Segment    Rollcall",
+    "a     10.0.0.1:8301  leaving  server   1.8.7  2         dc1  default    <all>      0.1.0",
+    "b     [::1]:8301     failed   client   1.8.7  2         dc1  default    <default>  -",
+    "c     10.0.0.3:8301  unknown  unknown                                              -",
     "",
   ]);
 });

@@ -50,9 +50,10 @@ async function readEntry(path: string, context: CommandContext): Promise<ConfigE
   return await prefixErrors("Failed to decode config entry input", decoding());
 }
 
-/** The only entry of the kind `mesh` has no name in files and responses. */
+/** Kinds with only one entry. That of `mesh` has no name in files and responses. */
+const FIXED_NAMES: Readonly<Record<string, string>> = { mesh: "mesh", "proxy-defaults": "global" };
 const nameOf = ({ Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">): string =>
-  Kind === "mesh" ? Kind : Name;
+  FIXED_NAMES[Kind] ?? Name;
 
 /** Omits the empty fields that Consul 1.8 would refuse. */
 function encodeEntry(entry: ConfigEntry): string {
@@ -115,7 +116,8 @@ Usage: rollcall config read [options] -kind KIND -name NAME
     const request = api.fetch("GET", `/v1/config/${kind}/${name}`);
     const entry = await prefixErrors(`Error reading config entry ${kind}/${name}`, request);
     // Not decoded by a schema: servers of later versions have more kinds and fields.
-    stdout(`${JSON.stringify(JSON.parse(entry), undefined, 4)}\n`);
+    const { Hash: _hash, ...fields } = JSON.parse(entry) as Record<string, unknown>;
+    stdout(`${JSON.stringify(fields, undefined, 4)}\n`);
     return 0;
   },
 };
@@ -177,11 +179,14 @@ Usage: rollcall config delete [options] -kind KIND -name NAME
       throw new Failure("Cannot specify -modify-index without -cas");
     }
     const file = flags.text("filename");
-    const entry =
-      file === ""
-        ? { Kind: requireFlag(flags, "kind"), Name: requireFlag(flags, "name") }
-        : await readEntry(file, context);
-    const title = `${entry.Kind}/${nameOf(entry)}`;
+    const isNamed = flags.text("kind") !== "" || flags.text("name") !== "";
+    if (file !== "" && isNamed) throw new Failure("filename can't be used with kind or name");
+    if (file === "" && !isNamed) throw new Failure("Must specify the -kind or -filename parameter");
+    const entry = isNamed ? undefined : await readEntry(file, context);
+    const title =
+      entry === undefined
+        ? `${requireFlag(flags, "kind")}/${requireFlag(flags, "name")}`
+        : `${entry.Kind}/${nameOf(entry)}`;
     using api = await createApiClient(context);
     const request = api.fetch("DELETE", `/v1/config/${title}`, {
       query: isConditional ? [["cas", String(index)]] : [],

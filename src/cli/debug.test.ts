@@ -1,3 +1,4 @@
+import type { Duplex } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { beforeAll, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
@@ -25,28 +26,36 @@ test("writes the files of consul debug to a directory or an archive", async () =
   const { clock, disk } = fixture.platform;
   const times = ["-duration=20s", "-interval=10s"];
   const running = fixture.run("debug", ...times, "-archive=false", "-output=/out");
-  await fixture.waitFor(() => running.stdout().includes("Capture: 'agent, host, cluster, metrics"));
+  await fixture.waitFor(() => running.stdout().includes("Capture: 'metrics, logs, pprof"));
   await clock.run(21_000);
   expect([await running.exitCode, running.stderr()]).toEqual([0, ""]);
   const entries = (await disk.list("/out")) ?? [];
   const files = entries.filter(({ kind }) => kind === "file").map(({ name }) => name);
-  expect(files).toEqual(["agent.json", "cluster.json", "host.json", "index.json"]);
+  expect(files).toEqual([
+    "agent.json",
+    "consul.log",
+    "host.json",
+    "index.json",
+    "members.json",
+    "metrics.json",
+    "profile.prof",
+    "trace.out",
+  ]);
   const folders = entries.filter(({ kind }) => kind === "directory");
   expect(folders).toHaveLength(2);
   for (const { name } of folders) {
     const captured = await disk.list(`/out/${name}`);
-    expect(captured?.map((file) => file.name)).toEqual([
-      "consul.log",
-      "goroutine.prof",
-      "heap.prof",
-      "metrics.json",
-      "profile.prof",
-      "trace.out",
-    ]);
+    expect(captured?.map((file) => file.name)).toEqual(["goroutine.prof", "heap.prof"]);
   }
 
-  const packing = fixture.run("debug", ...times, "-capture=host", "-output=/packed");
-  await fixture.waitFor(() => packing.stdout().includes("Capture: 'host'"));
+  const packing = fixture.run(
+    "debug",
+    ...times,
+    "-capture=host",
+    "-capture=metrics",
+    "-output=/packed",
+  );
+  await fixture.waitFor(() => packing.stdout().includes("Capture: 'host, metrics'"));
   await clock.run(5000);
   packing.signal("SIGINT");
   expect(await packing.exitCode).toBe(0);
@@ -77,16 +86,22 @@ test("-since collects the log files that contain lines of this time", async () =
 test("keeps the recorded data if the agent stops during the recording", async () => {
   await using fixture = await startCommandFixture();
   const { clock, disk, network } = fixture.platform;
+  const connect = network.connect.bind(network);
+  const streams: Duplex[] = [];
+  network.connect = async (...args) => {
+    const stream = await connect(...args);
+    streams.push(stream);
+    return stream;
+  };
   const times = ["-duration=20s", "-interval=10s"];
-  const targets = ["-capture=agent", "-capture=logs"];
-  const running = fixture.run("debug", ...times, ...targets, "-output=/out");
-  await fixture.waitFor(() => running.stdout().includes("Capture: 'agent, logs'"));
+  const running = fixture.run("debug", ...times, "-capture=metrics", "-output=/out");
+  await fixture.waitFor(() => running.stdout().includes("Capture: 'metrics'"));
   await clock.run(5000);
   network.connect = () => Promise.reject(new RollcallError("net/dial"));
+  for (const stream of streams) stream.destroy();
   await clock.run(16_000);
   expect(await running.exitCode).toBe(0);
-  expect(running.stderr()).toMatch(/==> \d+\/consul\.log is missing: /);
-  expect(gunzipSync((await disk.read("/out.tar.gz")) ?? "").toString("latin1")).toContain(
-    "agent.json",
-  );
+  expect(running.stderr()).toMatch(/==> metrics\.json is missing: /);
+  const archive = gunzipSync((await disk.read("/out.tar.gz")) ?? "");
+  expect(archive.toString("latin1")).toContain('"Gauges"');
 });

@@ -1,10 +1,10 @@
 /**
  * `rollcall debug`: records the state, metrics and logs of an agent in an archive, for troubleshooting.
- * The layout of the archive and the messages are those of `consul debug` 1.8.7.
+ * The layout of the archive and the messages are those of `consul debug` 1.16.
  */
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, jsonDecoder, struct, text } from "../model/index.ts";
-import { listLogFiles, pause } from "../platform/index.ts";
+import { listLogFiles, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api-client.ts";
 import { clientFlags } from "./client-flags.ts";
@@ -17,20 +17,15 @@ import {
 } from "./command.ts";
 import { flag, type CommandFlags } from "./flags.ts";
 
-const TARGETS = ["agent", "host", "cluster", "metrics", "logs", "pprof"] as const;
+const TARGETS = ["metrics", "logs", "pprof", "host", "agent", "members"] as const;
 type Target = (typeof TARGETS)[number];
-/** Files of the target pprof, and their endpoints below `/debug/pprof`. */
-const PROFILES = {
-  "profile.prof": "profile",
-  "trace.out": "trace",
-  "heap.prof": "heap",
-  "goroutine.prof": "goroutine",
-} as const;
+/** The targets that are recorded over time. */
+const CHANGING: readonly Target[] = ["metrics", "logs", "pprof"];
 
-const DURATION_MS = 120_000;
+const DURATION_MS = 300_000;
 const INTERVAL_MS = 30_000;
 const MIN_MS = { duration: 10_000, interval: 5000 } as const;
-/** Maximum log size of one interval. The rest is dropped. */
+/** Maximum size of the log. The rest is dropped. */
 const LOG_MAX_BYTES = 64 * 1024 * 1024;
 const NANOSECONDS_PER_MS = 1e6;
 
@@ -58,9 +53,9 @@ Usage: rollcall debug [options]
     flag(
       "list",
       "capture",
-      "Data to record: agent, host, cluster, metrics, logs or pprof. May be repeated. Default: all. pprof needs enable_debug or ACLs.",
+      "Data to record: agent, host, members, metrics, logs or pprof. May be repeated. Default: all. pprof needs enable_debug or ACLs.",
     ),
-    flag("duration", "duration", "Duration of the recording, at least 10s. Default: 2m."),
+    flag("duration", "duration", "Duration of the recording, at least 10s. Default: 5m."),
     flag("duration", "interval", "Interval between records, at least 5s. Default: 30s."),
     flag(
       "duration",
@@ -73,6 +68,7 @@ Usage: rollcall debug [options]
       "Path of the archive without .tar.gz, or of the directory. Default: consul-debug-<time>.",
     ),
   ],
+  failurePrefix: "==> ",
   run,
 };
 
@@ -92,10 +88,14 @@ type RecordFile = (name: string, reading: Promise<string | Uint8Array>) => Promi
 async function run(context: CommandContext): Promise<number> {
   const { platform, stdout } = context;
   const { clock, disk } = platform;
+  if (context.args.length > 0) throw new Failure("debug: Too many arguments provided, expected 0");
   const plan = readPlan(context.flags, clock.wallMs());
   using api = await createApiClient(context);
   using interrupted = abortOnSignal(context);
   const version = await readVersion(api);
+  if ((await disk.list(plan.output)) !== undefined) {
+    throw invalid(`output directory already exists: ${plan.output}`);
+  }
   const outputPath = plan.isArchive ? `${plan.output}.tar.gz` : plan.output;
   const duration = formatDuration(plan.durationMs * NANOSECONDS_PER_MS);
   const interval = formatDuration(plan.intervalMs * NANOSECONDS_PER_MS);
@@ -127,10 +127,12 @@ async function run(context: CommandContext): Promise<number> {
     api.fetch("GET", path, { query: [["pretty", ""]] });
   if (plan.targets.includes("agent")) await record("agent.json", get("/v1/agent/self"));
   if (plan.targets.includes("host")) await record("host.json", get("/v1/agent/host"));
-  if (plan.targets.includes("cluster")) await record("cluster.json", get("/v1/agent/members"));
+  if (plan.targets.includes("members")) await record("members.json", get("/v1/agent/members"));
 
   if (plan.sinceMs === undefined) {
-    await recordIntervals({ context, api, plan, record, stop: interrupted.signal });
+    if (plan.targets.some((target) => CHANGING.includes(target))) {
+      await recordIntervals({ context, api, plan, record, stop: interrupted.signal });
+    }
   } else {
     if (plan.targets.includes("metrics")) await record("metrics.json", get("/v1/agent/metrics"));
     if (plan.targets.includes("logs")) await collectLogFiles(context, api, plan.sinceMs, record);
@@ -138,15 +140,13 @@ async function run(context: CommandContext): Promise<number> {
   if (plan.isArchive) {
     const packed = new Map([...files].map(([name, bytes]) => [`${plan.output}/${name}`, bytes]));
     await disk.replace(outputPath, await packFiles(packed, clock.wallMs()));
-    stdout(`Saved debug archive: ${outputPath}\n`);
-    return 0;
-  }
-  for (const [name, bytes] of files) {
-    const path = `${plan.output}/${name}`;
-    await disk.makeDirectory(path.slice(0, path.lastIndexOf("/")));
-    await disk.replace(path, bytes);
-  }
-  stdout(`Saved debug directory: ${outputPath}\n`);
+  } else
+    for (const [name, bytes] of files) {
+      const path = `${plan.output}/${name}`;
+      await disk.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+      await disk.replace(path, bytes);
+    }
+  stdout(`    Saved debug archive: ${outputPath}\n`);
   return 0;
 }
 
@@ -158,36 +158,43 @@ interface Recording {
   readonly stop: AbortSignal;
 }
 
-/** Records metrics, logs and profiles of each interval. */
+/** Records the log and the CPU profile of the whole duration, and metrics and the other profiles of each interval. */
 async function recordIntervals({ context, api, plan, record, stop }: Recording): Promise<void> {
   const { clock } = context.platform;
-  const endMs = clock.now() + plan.durationMs;
-  for (let count = 1; clock.now() < endMs && !stop.aborted; count += 1) {
-    const folder = Math.floor(clock.wallMs() / 1000);
-    const forMs = Math.min(plan.intervalMs, endMs - clock.now());
-    if (plan.targets.includes("metrics")) {
-      const metrics = api.fetch("GET", "/v1/agent/metrics", { query: [["pretty", ""]] });
-      await record(`${folder}/metrics.json`, metrics);
-    }
-    const intervalEnd = new AbortController();
-    // Handles errors immediately: the agent can stop before the interval ends.
-    const recordings = plan.targets.includes("logs")
-      ? [record(`${folder}/consul.log`, readLog(api, intervalEnd.signal))]
-      : [];
-    if (plan.targets.includes("pprof")) {
-      const query = [["seconds", String(Math.max(1, Math.floor(forMs / 1000)))]] as const;
-      for (const [name, profile] of Object.entries(PROFILES)) {
-        const path = `/debug/pprof/${profile}`;
-        const reading = api.fetchBytes({ method: "GET", path, query, signal: stop });
-        recordings.push(record(`${folder}/${name}`, reading));
-      }
-    }
-    await pause(clock, forMs, stop);
-    intervalEnd.abort();
-    await Promise.all(recordings);
-    context.stdout(`==> Capture successful (${count})\n`);
+  const { targets, durationMs, intervalMs } = plan;
+  const profile = (file: string, name: string, forMs: number): Promise<void> => {
+    if (!targets.includes("pprof")) return Promise.resolve();
+    const query = [["seconds", String(Math.max(1, Math.floor(forMs / 1000)))]] as const;
+    const path = `/debug/pprof/${name}`;
+    return record(file, api.fetchBytes({ method: "GET", path, query, signal: stop }));
+  };
+  const ended = new AbortController();
+  // Each handles its error immediately: the agent can stop before the end.
+  const recordings = [
+    profile("profile.prof", "profile", durationMs),
+    profile("trace.out", "trace", intervalMs),
+    ...(targets.includes("logs") ? [record("consul.log", readLog(api, ended.signal))] : []),
+  ];
+  let metrics = "";
+  const readMetrics = async (): Promise<string> =>
+    (metrics += `${JSON.stringify(JSON.parse(await api.fetch("GET", "/v1/agent/metrics")))}\n`);
+  const endMs = clock.now() + durationMs;
+  for (let count = 0; clock.now() < endMs && !stop.aborted; count += 1) {
+    const folder = formatFileTime(clock.wallMs());
+    const forMs = Math.min(intervalMs, endMs - clock.now());
+    const profiles = ["heap", "goroutine"].map((name) =>
+      profile(`${folder}/${name}.prof`, name, forMs),
+    );
+    if (targets.includes("metrics")) await record("metrics.json", readMetrics());
+    await Promise.all([pause(clock, forMs, stop), ...profiles]);
+    context.stdout(`==> Capture successful ${folder} (${count})\n`);
   }
+  ended.abort();
+  await Promise.all(recordings);
 }
+
+/** Returns `2026-11-23T13-22-40Z`. */
+const formatFileTime = (wallMs: number): string => secondsTimestamp(wallMs).replaceAll(":", "-");
 
 const decodeLogging = jsonDecoder(
   struct("Self", {
@@ -218,8 +225,7 @@ async function collectLogFiles(
   }
 }
 
-const invalid = (reason: string): Failure =>
-  new Failure(`==> Capture validation failed: ${reason}`);
+const invalid = (reason: string): Failure => new Failure(`Capture validation failed: ${reason}`);
 
 /** @throws {Failure} */
 function readPlan(flags: CommandFlags, nowMs: number): Plan {
@@ -231,15 +237,24 @@ function readPlan(flags: CommandFlags, nowMs: number): Plan {
   };
   const durationMs = readMs("duration", DURATION_MS);
   const intervalMs = readMs("interval", INTERVAL_MS);
-  const requested = flags.list("capture");
-  const unknown = requested.find((name) => !(TARGETS as readonly string[]).includes(name));
-  if (unknown !== undefined) throw invalid(`target not found: ${unknown}`);
+  if (durationMs < intervalMs) {
+    const [duration, interval] = [durationMs, intervalMs].map((ms) =>
+      formatDuration(ms * NANOSECONDS_PER_MS),
+    );
+    throw invalid(`duration (${duration}) must be longer than interval (${interval})`);
+  }
+  const requested = flags.list("capture").map((name) => {
+    // Consul 1.8 calls the members "cluster".
+    const target = TARGETS.find((one) => one === (name === "cluster" ? "members" : name));
+    if (target === undefined) throw invalid(`target not found: ${name}`);
+    return target;
+  });
   return {
     durationMs,
     intervalMs,
     sinceMs: flags.has("since") ? flags.durationMs("since") : undefined,
-    targets: flags.has("capture") ? TARGETS.filter((name) => requested.includes(name)) : TARGETS,
-    output: flags.text("output") || `consul-debug-${Math.floor(nowMs / 1000)}`,
+    targets: flags.has("capture") ? requested : TARGETS,
+    output: flags.text("output") || `consul-debug-${formatFileTime(nowMs)}`,
     isArchive: !flags.has("archive") || flags.bool("archive"),
   };
 }

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { escapeHost, escapePath, escapeQuery } from "./go-url.ts";
+import { escapePath, escapeQuery } from "./go-url.ts";
 
 test.each([
   ["/v1/kv/a b/c?d&e%41#é", "/v1/kv/a%20b/c%3Fd&e%2541%23%C3%A9"],
@@ -18,10 +18,6 @@ test("sorts queries by key, and keeps the order of the values of a key", () => {
     ["keys", ""],
   ] as const;
   expect(escapeQuery(query)).toBe("keys=&node-meta=b%3A2+%26&node-meta=a%3A%2F~&wan=1");
-});
-
-test("escapes the path of a socket as a host", () => {
-  expect(escapeHost("/run/a b.sock")).toBe("%2Frun%2Fa%20b.sock");
 });
 
 test("decodes to the original text", () => {

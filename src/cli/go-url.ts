@@ -14,11 +14,6 @@ export function escapeQuery(pairs: Query): string {
 }
 export type Query = readonly (readonly [key: string, value: string])[];
 
-/** Escapes the path of a Unix socket, which replaces the host name. */
-export function escapeHost(path: string): string {
-  return escape(path, UNRESERVED);
-}
-
 const UNRESERVED = /[A-Za-z0-9\-_.~]/;
 const ALLOWED_IN_PATH = /[A-Za-z0-9\-_.~$&+,/:;=@]/;
 

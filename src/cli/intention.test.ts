@@ -45,9 +45,13 @@ test("names can have the default namespace and partition", async () => {
       responses: bodies.map((body) => ({ status: 200, body: JSON.stringify(body) })),
     });
   const created = await run(["create", "-deny"], {});
-  expect(JSON.parse(created.requests[0]?.body ?? "")).toMatchObject({ ...STORED[0], ID: "" });
-  const deleted = await run(["delete"], STORED, true);
-  expect(deleted.requests[1]?.request).toBe("DELETE /v1/connect/intentions/1");
+  expect(JSON.parse(created.requests[0]?.body ?? "")).toMatchObject({
+    SourceName: "a",
+    DestinationName: "b",
+    Action: "deny",
+  });
+  const deleted = await run(["delete"], true);
+  expect(deleted.requests[0]?.request).toMatch(/\/exact\?destination=b&source=a$/);
   const explained = await run(["check", "-explain"], { Allowed: false }, { b: STORED });
   expect(explained.stdout).toContain("The intention a => b (deny) decides");
 });

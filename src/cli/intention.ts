@@ -7,20 +7,26 @@ import {
 import { refused } from "../errors/index.ts";
 import {
   bool,
-  bytes,
   formatTime,
   Intention,
   jsonDecoder,
   jsonEncoder,
   LegacyIntention,
   list,
+  int,
   map,
+  omitEmpty,
   struct,
   text,
   timeAt,
   ZERO_INTENTION,
 } from "../model/index.ts";
-import { createApiClient, type ApiClient } from "./api-client.ts";
+import {
+  createApiClient,
+  unexpectedStatus,
+  type ApiClient,
+  type ApiResponse,
+} from "./api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "./client-flags.ts";
 import {
   Failure,
@@ -35,12 +41,27 @@ import { formatTable } from "./table.ts";
 const PATH = "/v1/connect/intentions";
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
-/** Clients always send the hash. */
+/** The fields that Consul's client sends. */
 const encodeIntention = jsonEncoder(
-  struct("Intention", { ...LegacyIntention.properties, Action: text(), Hash: bytes() }),
+  struct("Intention", {
+    ID: omitEmpty(text()),
+    Description: omitEmpty(text()),
+    SourceNS: text(),
+    SourceName: text(),
+    DestinationNS: text(),
+    DestinationName: text(),
+    SourcePeer: omitEmpty(text()),
+    SourceType: text(),
+    Action: omitEmpty(text()),
+    Meta: omitEmpty(map(text())),
+    Precedence: int(),
+    CreatedAt: LegacyIntention.properties.CreatedAt,
+    UpdatedAt: LegacyIntention.properties.UpdatedAt,
+    CreateIndex: int(),
+    ModifyIndex: int(),
+  }),
 );
 const decodeIntention = jsonDecoder(Intention, { unknown: "ignore" });
-const decodeFile = jsonDecoder(Intention, { unknown: "ignore" });
 const decodeIntentions = jsonDecoder(list(Intention), { unknown: "ignore" });
 const decodeMatches = jsonDecoder(map(list(Intention)), { unknown: "ignore" });
 const decodeCheck = jsonDecoder(struct("Check", { Allowed: bool() }), { unknown: "ignore" });
@@ -65,39 +86,50 @@ const parseServices = ([source = "", destination = ""]: readonly string[]): Serv
   DestinationName: parseServiceName(destination),
 });
 
-async function findIntention(
+const exactAddress = ({ SourceName, DestinationName }: Services) =>
+  ({
+    path: `${PATH}/exact`,
+    query: [
+      ["source", SourceName],
+      ["destination", DestinationName],
+    ],
+  }) as const;
+
+const describeServices = ({ SourceName, DestinationName }: Services): string =>
+  `source "${SourceName}" and destination "${DestinationName}"`;
+
+/** Sends a request about the intention with an ID, or with a source and a destination. */
+async function sendFor(
   api: ApiClient,
-  { SourceName, DestinationName }: Services,
-): Promise<Intention | undefined> {
+  method: "GET" | "DELETE",
+  target: string | Services,
+): Promise<ApiResponse> {
+  if (typeof target === "string") return api.send({ method, path: `${PATH}/${target}` });
+  const response = await api.send({ method, ...exactAddress(target) });
+  // An agent of Consul 1.8 takes `exact` for an ID.
+  if (!response.body.includes("UUID must be 36 characters")) return response;
   const all = await listIntentions(api);
-  return all.find(
-    (other) => sourceText(other) === SourceName && other.DestinationName === DestinationName,
-  );
+  const found = all.find((other) => describeServices(other) === describeServices(target));
+  if (found !== undefined) return sendFor(api, method, found.ID);
+  return { ...response, status: 404, body: "Intention not found" };
 }
 
-/** The path and the query of one intention. Agents of Consul 1.8 know only IDs. */
-const addressOf = ({ ID, SourceName, DestinationName }: Intention) =>
-  ID === ""
-    ? ({
-        path: `${PATH}/exact`,
-        query: [
-          ["source", SourceName],
-          ["destination", DestinationName],
-        ],
-      } as const)
-    : { path: `${PATH}/${ID}`, query: [] };
+/** Returns the JSON of an intention; undefined if it does not exist. */
+async function readIntention(
+  api: ApiClient,
+  target: string | Services,
+): Promise<string | undefined> {
+  const { status, body } = await sendFor(api, "GET", target);
+  if (status !== 200 && status !== 404) throw refused(`Unexpected response ${status}: ${body}`);
+  return status === 200 ? body : undefined;
+}
 
-/** Returns the intention that the arguments denote: an ID, or source and destination. @throws {Failure} */
-async function addressFrom(args: readonly string[], api: ApiClient) {
-  if (args.length === 0 || args.length > 2) {
-    throw new Failure("Error: command requires exactly 1 or 2 arguments");
-  }
-  if (args.length === 1) return { path: `${PATH}/${args[0] ?? ""}`, query: [] };
-  const { SourceName, DestinationName } = parseServices(args);
-  const found = await prefixErrors("Error", findIntention(api, { SourceName, DestinationName }));
-  if (found !== undefined) return addressOf(found);
-  const services = `source "${SourceName}" and destination "${DestinationName}"`;
-  throw new Failure(`Error: Intention with ${services} not found.`);
+/** Returns the ID, or the source and the destination. @throws {Failure} */
+function parseTarget(args: readonly string[]): string | Services {
+  const [id] = args;
+  if (id === undefined || args.length > 2)
+    throw new Failure("command requires exactly 1 or 2 arguments");
+  return args.length === 1 ? id : parseServices(args);
 }
 
 /** Returns the intentions that the command line defines. @throws {Failure} */
@@ -109,7 +141,11 @@ async function newIntentions(context: CommandContext): Promise<readonly Intentio
   if (flags.bool("file")) {
     const read = async (path: string): Promise<Intention> => {
       const file = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
-      return toLocalIntention(decodeFile(Buffer.from(await file).toString("utf8")));
+      const intention = toLocalIntention(decodeIntention(Buffer.from(await file).toString("utf8")));
+      if ((intention.Permissions ?? []).length === 0 && intention.JWT === null) return intention;
+      throw refused(
+        `cannot create L7 intention from file "${path}" using this CLI; use 'consul config write' instead`,
+      );
     };
     return await prefixErrors("Error", Promise.all(args.map(read)));
   }
@@ -147,11 +183,11 @@ Usage: rollcall intention create [options] -file FILE...
     const intentions = await newIntentions(context);
     using api = await createApiClient(context);
     for (const intention of intentions) {
-      const services = `source "${intention.SourceName}" and destination "${intention.DestinationName}"`;
+      const services = describeServices(intention);
       const old = flags.bool("replace")
         ? await prefixErrors(
             `Error looking up intention for replacement with ${services}`,
-            findIntention(api, intention),
+            readIntention(api, intention),
           )
         : undefined;
       if (old === undefined) {
@@ -160,8 +196,10 @@ Usage: rollcall intention create [options] -file FILE...
         await prefixErrors(`Error creating intention "${describe(intention)}"`, request);
         stdout(`Created: ${describe(intention)}\n`);
       } else {
-        const body = `${encodeIntention({ ...intention, ID: old.ID })}\n`;
-        const { path, query } = addressOf(old);
+        const { ID } = decodeIntention(old);
+        const body = `${encodeIntention({ ...intention, ID })}\n`;
+        const { path, query } =
+          ID === "" ? exactAddress(intention) : { path: `${PATH}/${ID}`, query: [] };
         const request = api.fetch("PUT", path, { body, query });
         await prefixErrors(`Error replacing intention with ${services}`, request);
       }
@@ -182,25 +220,29 @@ Usage: rollcall intention get [options] ID
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const address = await addressFrom(context.args, api);
-    const read = async (): Promise<Intention> => {
-      const { status, body } = await api.send({ method: "GET", ...address });
-      if (status !== 200) throw refused(`Unexpected response ${status}: ${body}`);
-      return decodeIntention(body);
-    };
-    const intention = await prefixErrors("Error reading the intention", read());
+    const target = parseTarget(context.args);
+    const json = await prefixErrors("Error reading the intention", readIntention(api, target));
+    if (json === undefined) {
+      const given = typeof target === "string" ? `ID "${target}"` : describeServices(target);
+      throw new Failure(`Intention not found with ${given}`);
+    }
+    const intention = decodeIntention(json);
     const { Description, Meta } = intention;
     const meta = Object.entries(Meta ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
     const rows = [
       ["Source:", intention.SourceName],
       ["Destination:", intention.DestinationName],
-      ["Action:", decisionOf(intention)],
+      ...(intention.Action === "" ? [] : [["Action:", intention.Action]]),
       ...(intention.ID === "" ? [] : [["ID:", intention.ID]]),
       ...(Description === "" ? [] : [["Description:", Description]]),
       ...meta.map(([key, value]) => [`Meta[${key}]:`, value]),
       ["Created At:", formatDate(intention.CreatedAt)],
     ];
     context.stdout(`${formatTable(rows)}\n`);
+    if ((intention.Permissions ?? []).length > 0) {
+      const { Permissions } = JSON.parse(json) as { readonly Permissions: unknown };
+      context.stdout(`Permissions:\n${JSON.stringify(Permissions, undefined, 2)}\n`);
+    }
     return 0;
   },
 };
@@ -232,8 +274,10 @@ Usage: rollcall intention delete [options] ID
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const { path, query } = await addressFrom(context.args, api);
-    await prefixErrors("Error reading the intention", api.fetch("DELETE", path, { query }));
+    const deleting = sendFor(api, "DELETE", parseTarget(context.args)).then(({ status, body }) => {
+      if (status !== 200) throw unexpectedStatus(status, body);
+    });
+    await prefixErrors("Error deleting the intention", deleting);
     context.stdout("Intention deleted.\n");
     return 0;
   },
@@ -245,7 +289,7 @@ export const intentionList: Command = {
 Usage: rollcall intention list [options]
 
   Lists all intentions. Of several that apply to a connection, the one with the
-  highest precedence decides.`,
+  highest precedence decides. If there is none, the exit code is 2.`,
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
@@ -253,19 +297,10 @@ Usage: rollcall intention list [options]
       "Failed to retrieve the intentions list",
       listIntentions(api),
     );
-    if (intentions.length === 0) {
-      context.stderr("There are no intentions.\n");
-      return 0;
-    }
+    if (intentions.length === 0) throw new Failure("There are no intentions.", 2);
     const rows = intentions.map((intention) => {
       const { ID, DestinationName, Precedence } = intention;
-      return [
-        ID,
-        sourceText(intention),
-        decisionOf(intention),
-        DestinationName,
-        String(Precedence),
-      ];
+      return [ID, sourceText(intention), intention.Action, DestinationName, String(Precedence)];
     });
     const head = ["ID", "Source", "Action", "Destination", "Precedence"];
     context.stdout(`${formatTable([head, ...rows])}\n`);
@@ -361,7 +396,7 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
     }
     const parsing = prefixErrors("Error", Promise.resolve(args).then(parseServices));
     const services = await parsing.catch(failCheck);
-    using api = await createApiClient(context);
+    using api = await createApiClient(context).catch(failCheck);
     const query = [
       ["destination", services.DestinationName],
       ["source", services.SourceName],

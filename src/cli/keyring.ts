@@ -72,8 +72,8 @@ Usage: rollcall keyring [options]
     }
     if (requested.length > 1) throw new Failure("Only a single action is allowed");
     const query = readQuery(flags, action);
-    stdout(`==> ${action.announce}...\n`);
     using api = await createApiClient(context);
+    stdout(`==> ${action.announce}...\n`);
     try {
       if ("method" in action) {
         const body = `${JSON.stringify({ Key: flags.text(action.flag) })}\n`;

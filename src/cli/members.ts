@@ -1,5 +1,14 @@
 /** `rollcall members`: lists the members of the gossip pool. */
-import { jsonDecoder, int, list, map, struct, text, type Static } from "../model/index.ts";
+import {
+  jsonDecoder,
+  int,
+  list,
+  map,
+  ROLLCALL_TAG,
+  struct,
+  text,
+  type Static,
+} from "../model/index.ts";
 import { createApiClient } from "./api-client.ts";
 import { clientFlags, partitionFlag } from "./client-flags.ts";
 import { prefixErrors, type Command } from "./command.ts";
@@ -28,7 +37,9 @@ export const members: Command = {
 Usage: rollcall members [options]
 
   Lists the members of the cluster that the agent knows through gossip. If no
-  member matches, the exit code is 2.
+  member matches, the exit code is 2. "Build" is the version of Consul that a
+  member reports. If members run Rollcall, a last column has their versions,
+  unless the program is called as "consul".
 
       $ rollcall members -status='failed|left'`,
   flags: [
@@ -47,13 +58,14 @@ Usage: rollcall members [options]
   async run(context) {
     const { flags, stdout } = context;
     const matches = compileStatusPattern(flags.has("status") ? flags.text("status") : ".*");
+    const segment = flags.has("segment") ? flags.text("segment") : ALL_SEGMENTS;
     using api = await createApiClient(context);
     const all = await prefixErrors(
       "Error retrieving members",
       api
         .fetch("GET", "/v1/agent/members", {
           query: [
-            ["segment", flags.has("segment") ? flags.text("segment") : ALL_SEGMENTS],
+            ["segment", segment],
             ...(flags.bool("wan") ? ([["wan", "1"]] as const) : []),
             ...(flags.has("filter") ? ([["filter", flags.text("filter")]] as const) : []),
           ],
@@ -62,33 +74,45 @@ Usage: rollcall members [options]
     );
     const listed = (all ?? [])
       .filter((member) => matches(statusOf(member)))
-      .map(withSegment)
-      .toSorted((a, b) => compare(a.Name, b.Name) || compare(tag(a, "segment"), tag(b, "segment")));
+      .map((member) => withScope(member, segment))
+      .toSorted(
+        (a, b) =>
+          Number(isServer(b)) - Number(isServer(a)) ||
+          compare(tag(a, "segment"), tag(b, "segment")) ||
+          compare(a.Name, b.Name),
+      );
     if (listed.length === 0) return NO_MATCH;
-    stdout(`${formatTable(flags.bool("detailed") ? detailedRows(listed) : rows(listed))}\n`);
+    const showsRollcall =
+      context.isCalledAsConsul !== true && listed.some((one) => tag(one, ROLLCALL_TAG) !== "");
+    const table = flags.bool("detailed") ? detailedRows(listed) : rows(listed);
+    if (showsRollcall && !flags.bool("detailed")) {
+      const column = ["Rollcall", ...listed.map((member) => tag(member, ROLLCALL_TAG) || "-")];
+      for (const [at, cell] of column.entries()) table[at]?.push(cell);
+    }
+    stdout(`${formatTable(table)}\n`);
     return 0;
   },
 };
 
-/** Shows the segment of servers, which are in all segments, as `<all>`. */
-function withSegment(member: Member): Member {
-  if (tag(member, "role") !== "consul") return member;
-  return { ...member, Tags: { ...member.Tags, segment: "<all>" } };
+/** Sets the tags of the partition and the segment. Servers are in all segments. */
+function withScope(member: Member, requested: string): Member {
+  const isInAll = requested === ALL_SEGMENTS && isServer(member);
+  const segment = isInAll ? "<all>" : tag(member, "segment") || "<default>";
+  return { ...member, Tags: { ...member.Tags, ap: tag(member, "ap") || "default", segment } };
 }
 
 const KINDS: Readonly<Record<string, string>> = { consul: "server", node: "client" };
 
 function rows(listed: readonly Member[]): string[][] {
-  const head = ["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"];
   return [
-    head,
+    ["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Partition", "Segment"],
     ...listed.map((member) => {
       const start = [member.Name, addressOf(member), statusOf(member)];
       const kind = KINDS[tag(member, "role")];
-      if (kind === undefined) return [...start, "unknown", "", "", "", ""];
+      if (kind === undefined) return [...start, "unknown", "", "", "", "", ""];
       const build = tag(member, "build").split(":")[0] ?? "";
-      const segment = tag(member, "segment") || "<default>";
-      return [...start, kind, build, tag(member, "vsn"), tag(member, "dc"), segment];
+      const rest = ["vsn", "dc", "ap", "segment"].map((name) => tag(member, name));
+      return [...start, kind, build, ...rest];
     }),
   ];
 }
@@ -104,6 +128,7 @@ function detailedRows(listed: readonly Member[]): string[][] {
 }
 
 const tag = ({ Tags }: Member, name: string): string => Tags?.[name] ?? "";
+const isServer = (member: Member): boolean => tag(member, "role") === "consul";
 const statusOf = ({ Status }: Member): string => STATUSES[Status] ?? "unknown";
 const addressOf = ({ Addr, Port }: Member): string =>
   Addr.includes(":") ? `[${Addr}]:${Port}` : `${Addr}:${Port}`;

@@ -31,12 +31,13 @@ Usage: rollcall monitor [options]
       path: "/v1/agent/monitor",
       query: [
         ...(flags.bool("log-json") ? ([["logjson", "true"]] as const) : []),
-        ["loglevel", flags.has("log-level") ? flags.text("log-level") : "info"],
+        ["loglevel", flags.has("log-level") ? flags.text("log-level") : "INFO"],
       ],
       signal,
     });
+    const errorPrefix = `Error starting ${flags.bool("log-json") ? "JSON " : ""}monitor`;
     try {
-      for await (const piece of await prefixErrors("Error starting monitor", opened)) stdout(piece);
+      for await (const piece of await prefixErrors(errorPrefix, opened)) stdout(piece);
     } catch (error) {
       if (signal.aborted) return 0;
       if (!isConnectionError(error)) throw error;

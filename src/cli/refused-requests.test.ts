@@ -69,7 +69,7 @@ test.each([
   const next = command.startsWith("watch") ? [{ status: 200, body: "[]" }] : [];
   const { requests } = await runScripted({
     args: command.split(" "),
-    responses: [denied, ...next],
+    responses: [...next, denied, ...next],
   });
-  expect(requests[1]?.request).toBe(request);
+  expect(requests[1 + next.length]?.request).toBe(request);
 });

@@ -58,9 +58,10 @@ const FLAGS: Readonly<Record<string, string>> = {
   "config write": `${client} ${server} cas modify-index namespace partition`,
   "connect ca get-config": `${client} ${server}`,
   "connect ca set-config": `${client} ${server} config-file force-without-cross-signing`,
-  "connect envoy": `${client} ${server} address admin-access-log-path enable-config-gen-logging grpc-ca-path mesh-gateway namespace partition admin-bind bind-address bootstrap deregister-after-critical envoy-binary envoy-ready-bind-address envoy-ready-bind-port envoy-version gateway grpc-addr grpc-ca-file ignore-envoy-compatibility no-central-config omit-deprecated-tags prometheus-backend-port prometheus-scrape-path proxy-id register service sidecar-for wan-address`,
+  "connect envoy": `${client} ${server} address admin-access-log-path enable-config-gen-logging grpc-ca-path mesh-gateway namespace partition admin-bind bind-address bootstrap deregister-after-critical envoy-binary envoy-ready-bind-address envoy-ready-bind-port envoy-version gateway grpc-addr grpc-ca-file ignore-envoy-compatibility no-central-config omit-deprecated-tags prometheus-backend-port prometheus-ca-file prometheus-ca-path prometheus-cert-file prometheus-key-file prometheus-scrape-path proxy-id register service sidecar-for wan-address`,
+  "connect expose": `${client} ${server} host ingress-gateway port protocol service`,
   "connect proxy": `${client} ${server} listen log-json log-level metrics-addr proxy-id register register-id service service-addr sidecar-for upstream`,
-  "connect redirect-traffic": `${client} consul-dns-ip namespace partition consul-dns-port exclude-inbound-port exclude-outbound-cidr exclude-outbound-port exclude-uid netns proxy-id proxy-inbound-port proxy-outbound-port proxy-uid`,
+  "connect redirect-traffic": `${client} consul-dns-ip namespace partition consul-dns-port exclude-inbound-port exclude-outbound-cidr exclude-outbound-port exclude-uid netns node-name proxy-id proxy-inbound-port proxy-outbound-port proxy-uid`,
   debug: `${client} archive capture duration interval output since`,
   event: `${client} name node service tag`,
   exec: `${client} ${server} node prefix service shell tag verbose wait wait-repl`,
@@ -120,6 +121,8 @@ const FLAGS: Readonly<Record<string, string>> = {
   "tls cert create":
     "additional-dnsname additional-ipaddress ca cli client days dc domain key node server",
   "troubleshoot ports": "host ports",
+  "troubleshoot proxy": `${client} ${server} envoy-admin-endpoint upstream-envoy-id upstream-ip`,
+  "troubleshoot upstreams": `${client} ${server} envoy-admin-endpoint`,
   validate: "config-format quiet",
   version: "format",
   watch: `${client} ${server} filter key name passingonly prefix service shell state tag type`,
@@ -180,7 +183,7 @@ test("the main help lists every command or its group once, sorted", async () => 
   expect(stdout).toMatch(/^ {4}catalog {5,}Lists the datacenters/m);
 });
 
-test.each(["connect expose", "peering", "services export"])(
+test.each(["peering", "services export"])(
   "%s: says why the command is not supported",
   async (name) => {
     const message = `The command "${name}" is not supported: ${UNSUPPORTED_COMMANDS[name]}.\n`;

@@ -205,6 +205,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Runs Envoy as the proxy of a service, or as a gateway",
     load: async () => (await import("./connect/envoy.ts")).connectEnvoy,
   },
+  "connect expose": {
+    synopsis: "Makes a service reachable through an ingress gateway",
+    load: async () => (await import("./connect/expose.ts")).connectExpose,
+  },
   "connect proxy": {
     synopsis: "Encrypts and authorizes the connections of a service",
     load: async () => (await import("./connect/proxy.ts")).connectProxy,
@@ -432,7 +436,15 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   "troubleshoot ports": {
     synopsis: "Tells which TCP ports of a server accept connections",
-    load: async () => (await import("./troubleshoot-ports.ts")).troubleshootPorts,
+    load: async () => (await import("./troubleshoot/ports.ts")).troubleshootPorts,
+  },
+  "troubleshoot proxy": {
+    synopsis: "Tells whether an Envoy can reach an upstream",
+    load: async () => (await import("./troubleshoot/proxy.ts")).troubleshootProxy,
+  },
+  "troubleshoot upstreams": {
+    synopsis: "Lists the upstreams of an Envoy",
+    load: async () => (await import("./troubleshoot/upstreams.ts")).troubleshootUpstreams,
   },
   validate: {
     synopsis: "Validates configuration files and directories",
@@ -448,19 +460,15 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
 };
 
-const USE_ADMIN_INTERFACE = "see the admin interface of Envoy, by default at localhost:19000";
 const NO_PEERING = "cluster peering is not implemented";
 
 /** Commands and groups of Consul that Rollcall does not implement, with the reason. */
 export const UNSUPPORTED_COMMANDS: Readonly<Record<string, string>> = {
-  "connect expose": 'write an ingress-gateway entry with "config write" instead',
   "operator utilization": "it reports the usage of Consul Enterprise to its manufacturer",
   peering: NO_PEERING,
   resource: "it belongs to an experimental API of Consul",
   "services export": NO_PEERING,
   "services exported-services": NO_PEERING,
-  "troubleshoot proxy": USE_ADMIN_INTERFACE,
-  "troubleshoot upstreams": USE_ADMIN_INTERFACE,
 };
 
 export const GROUPS: Readonly<Record<string, Group>> = {
@@ -622,7 +630,6 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   "operator usage": {
     synopsis: "Counts the nodes, services and instances",
-    parameters: "[options]",
     usage: `
   The numbers of a datacenter, or of all datacenters.`,
   },
@@ -655,7 +662,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   troubleshoot: {
     synopsis: "Finds connection problems",
-    parameters: "<subcommand> [options]",
+    parameters: "[options]",
     usage: `
   Check from one machine whether it can reach a server:
 

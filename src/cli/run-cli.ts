@@ -158,7 +158,12 @@ async function runCommand(
     );
     return 1;
   }
-  return command.run({ ...host, ...line, argv });
+  try {
+    return await command.run({ ...host, ...line, argv });
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    throw new Failure(`${command.failurePrefix ?? ""}${error.message}`, error.exitCode);
+  }
 }
 
 const formatMainUsage = (): string =>

@@ -8,6 +8,8 @@
  *     stdin "hello"                              for the next command only
  *     file web.json "{...}"                      for all following commands
  *     env CONSUL_HTTP_TOKEN=abc                  for all following commands; an empty value unsets it
+ *     until ready$                               the next command gets SIGINT when a line of its output matches
+ *     direct                                     the requests of all following commands are not recorded
  *     $ kv put -cas -modify-index=${index} a 'b c'
  *     > PUT /v1/kv/a?cas=17 "b c"                request
  *     < 200 "true"                               response
@@ -15,9 +17,11 @@
  *     out| Success! Data written to: a
  *     err| Usage: consul kv put [options] KEY [DATA]
  *     err| ...                                   the rest of a usage text is not compared
+ *     new| backup.snap 600                       a file that the command has written
+ *     $ GET /v1/kv/a 0.Value                     prints values of a response; only after `direct`
  *
  * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8. `interop/cli-compatibility.test.ts`
- * recorded the transcripts in testdata/ from Consul 1.8.7.
+ * records the transcripts in testdata/ from Consul 1.16.4. `legacy-*.txt` has commands that only Consul 1.8.7 has.
  */
 export interface Exchange {
   readonly request: string;
@@ -30,6 +34,8 @@ export interface Exchange {
 export type Step =
   | { readonly kind: "note"; readonly text: string }
   | { readonly kind: "agent"; readonly flags: string }
+  | { readonly kind: "direct" }
+  | { readonly kind: "until"; readonly pattern: string }
   | Let
   | { readonly kind: "stdin"; readonly text: string }
   | { readonly kind: "file"; readonly path: string; readonly text: string }
@@ -51,6 +57,8 @@ export interface Outcome {
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
+  /** A line for each file that the command has written. */
+  readonly files: string;
 }
 
 const RESPONSE = /^(\d+)(?: location=(\S+))?(?: (.*))?$/;
@@ -65,12 +73,16 @@ export function parseTranscript(text: string): Step[] {
     const [word, rest] = cut(line, " ");
     const last = steps.at(-1);
     if (word === "$") {
-      run = { exchanges: [], outcome: { exitCode: 0, stdout: "", stderr: "" } };
+      run = { exchanges: [], outcome: { exitCode: 0, stdout: "", stderr: "", files: "" } };
       steps.push({ kind: "run", command: rest, ...run });
     } else if (line === "" || word === "#") {
       steps.push({ kind: "note", text: line });
     } else if (word === "agent") {
       steps.push({ kind: "agent", flags: rest });
+    } else if (word === "direct") {
+      steps.push({ kind: "direct" });
+    } else if (word === "until") {
+      steps.push({ kind: "until", pattern: rest });
     } else if (word === "let") {
       const [name, expression] = cut(rest, " = ");
       steps.push({ kind: "let", name, expression, value: "" });
@@ -103,6 +115,8 @@ export function parseTranscript(text: string): Step[] {
       run.outcome.stdout += `${rest}\n`;
     } else if (word === "err|") {
       run.outcome.stderr += `${rest}\n`;
+    } else if (word === "new|") {
+      run.outcome.files += `${rest}\n`;
     } else {
       throw new Error(`invalid line: ${line}`);
     }
@@ -120,6 +134,10 @@ function printStep(step: Step): string {
       return step.text;
     case "agent":
       return `agent ${step.flags}`;
+    case "direct":
+      return "direct";
+    case "until":
+      return `until ${step.pattern}`;
     case "let":
       return `let ${step.name} = ${step.expression}\n  is ${step.value}`;
     case "stdin":
@@ -140,15 +158,17 @@ function printRun({ command, exchanges, outcome }: Run): string {
     const redirect = location === undefined ? "" : ` location=${location}`;
     lines.push(`< ${status}${redirect}${body === "" ? "" : ` ${quote(body)}`}`);
   }
-  lines.push(`exit ${outcome.exitCode}`);
-  lines.push(...prefixed("out|", outcome.stdout), ...prefixed("err|", outcome.stderr));
-  return lines.join("\n");
+  return [...lines, printOutcome(outcome)].join("\n");
+}
+
+export function printOutcome({ exitCode, stdout, stderr, files }: Outcome): string {
+  const lines = [prefixed("out|", stdout), prefixed("err|", stderr), prefixed("new|", files)];
+  return [`exit ${exitCode}`, ...lines.flat()].join("\n");
 }
 
 function prefixed(prefix: string, text: string): string[] {
   if (text === "") return [];
-  if (!text.endsWith("\n")) throw new Error(`output does not end with a newline: ${text}`);
-  return text
+  return (text.endsWith("\n") ? text : `${text}<no newline>\n`)
     .slice(0, -1)
     .split("\n")
     .map((line) => (line === "" ? prefix : `${prefix} ${line}`));
@@ -181,6 +201,10 @@ export interface Invocation {
   readonly env: Readonly<Record<string, string>>;
   readonly files: Readonly<Record<string, string>>;
   readonly stdin: string;
+  /** Whether its requests are not recorded. */
+  readonly isDirect: boolean;
+  /** It is interrupted when its output matches. */
+  readonly until: RegExp | undefined;
 }
 
 /** Iterates over the steps. A recorder sets the value of each `let` before it continues. */
@@ -191,12 +215,20 @@ export function* walkSteps(
   const env: Record<string, string> = {};
   const files: Record<string, string> = {};
   let stdin = "";
+  let isDirect = false;
+  let until: RegExp | undefined;
   const fill = (text: string): string =>
     text.replace(/\$\{(\w+)\}/g, (whole, name: string) => values.get(name) ?? whole);
   for (const step of steps) {
     switch (step.kind) {
       case "note":
       case "agent":
+        break;
+      case "direct":
+        isDirect = true;
+        break;
+      case "until":
+        until = new RegExp(step.pattern, "m");
         break;
       case "let":
         yield { step, expression: fill(step.expression) };
@@ -213,11 +245,10 @@ export function* walkSteps(
         break;
       case "run": {
         const args = splitWords(fill(step.command));
-        yield {
-          step,
-          invocation: { command: step.command, args, env: { ...env }, files: { ...files }, stdin },
-        };
+        const input = { env: { ...env }, files: { ...files }, stdin };
+        yield { step, invocation: { command: step.command, args, ...input, isDirect, until } };
         stdin = "";
+        until = undefined;
       }
     }
   }
@@ -252,11 +283,4 @@ export function withoutUsageTexts(text: string): string {
     if (line.startsWith("Usage:")) return [...lines, "...", ""].join("\n");
   }
   return lines.join("\n");
-}
-
-/** Returns the recorded outcome with the body of a failed read of keys, which Consul prints only in later versions. */
-export function expectedOutcome({ outcome, exchanges }: Run): Outcome {
-  const reason = exchanges.at(-1)?.body;
-  const stderr = outcome.stderr.replace(/response code: \d+$/m, (text) => `${text} (${reason})`);
-  return { ...outcome, stderr };
 }

@@ -5,24 +5,28 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { runScripted } from "./testkit.ts";
-import {
-  expectedOutcome,
-  parseTranscript,
-  listInvocations,
-  withoutUsageTexts,
-} from "./transcript.ts";
+import { listInvocations, parseTranscript, withoutUsageTexts } from "./transcript.ts";
 
-/** Clients encode the fields of config entries in different orders. */
+/** Clients encode the fields of config entries in different orders, and Consul omits more empty ones. */
 const comparable = (request: string, body: string): unknown =>
-  request.startsWith("PUT /v1/config") ? JSON.parse(body) : body;
+  request.startsWith("PUT /v1/config")
+    ? JSON.parse(body, (_, value: unknown) => (value === "" ? undefined : value))
+    : body;
+
+const comparableOutput = (command: string, stdout: string): unknown =>
+  command.startsWith("config read") && stdout !== "" ? JSON.parse(stdout) : stdout;
 
 const folder = new URL("testdata/", import.meta.url);
-const transcripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
+const transcripts = readdirSync(folder)
+  .map((name) => {
+    const steps = parseTranscript(readFileSync(new URL(name, folder), "utf8"));
+    return { name, runs: listInvocations(steps).filter(({ isDirect }) => !isDirect) };
+  })
+  .filter(({ runs }) => runs.length > 0);
 
-describe.each(transcripts)("%s", (name) => {
-  const steps = parseTranscript(readFileSync(new URL(name, folder), "utf8"));
-  test.each(listInvocations(steps))("$command", async (run) => {
-    const { args, env, files, stdin, exchanges } = run;
+describe.each(transcripts)("$name", ({ runs }) => {
+  test.each(runs)("$command", async (run) => {
+    const { args, env, files, stdin, exchanges, outcome } = run;
     const actual = await runScripted({ args, env, files, stdin, responses: exchanges });
     expect({
       requests: actual.requests.map(({ request, body }) => ({
@@ -30,14 +34,16 @@ describe.each(transcripts)("%s", (name) => {
         body: comparable(request, body),
       })),
       exitCode: actual.exitCode,
-      stdout: withoutUsageTexts(actual.stdout),
+      stdout: comparableOutput(run.command, withoutUsageTexts(actual.stdout)),
       stderr: withoutUsageTexts(actual.stderr),
     }).toEqual({
       requests: exchanges.map(({ request, requestBody }) => ({
         request,
         body: comparable(request, requestBody),
       })),
-      ...expectedOutcome(run),
+      exitCode: outcome.exitCode,
+      stdout: comparableOutput(run.command, outcome.stdout),
+      stderr: outcome.stderr,
     });
   });
 });

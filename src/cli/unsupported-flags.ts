@@ -1,15 +1,10 @@
 /** The flags of Consul's commands that Rollcall refuses. */
 
-const NO_CATALOG_PROXIES = "register the proxy with an agent, and use -proxy-id alone";
-
 /** Reasons by the beginning of `command -flag`. */
 const REASONS: Readonly<Record<string, string>> = {
   "connect envoy -expose-servers": "servers do not federate through mesh gateways",
-  "connect envoy -node-name": NO_CATALOG_PROXIES,
-  "connect envoy -prometheus-c": "Envoy serves its metrics without TLS",
-  "connect envoy -prometheus-key-file": "Envoy serves its metrics without TLS",
+  "connect envoy -node-name": "register the proxy with an agent, and use -proxy-id alone",
   "connect proxy -pprof-addr": "the proxy has no profiler, but -metrics-addr serves its metrics",
-  "connect redirect-traffic -node-name": NO_CATALOG_PROXIES,
   "login -aws-": "there is no auth method for AWS identities",
 };
 

@@ -45,7 +45,7 @@ export interface ReadResult {
 /**
  * Reads files, and the files of directories in order of their names. Ignores subdirectories.
  *
- * @param format format of all files. Undefined: by extension; files with other extensions are skipped with a warning
+ * @param format format of all files. Undefined: by extension; other files in directories are skipped with a warning
  */
 export async function readPaths(
   paths: readonly string[],
@@ -57,6 +57,12 @@ export async function readPaths(
   for (const path of paths) {
     for (const file of await filesAt(path, disk)) {
       const as = format ?? formatOf(file);
+      if (as === undefined && file === path) {
+        throw new RollcallError(
+          "config/invalid",
+          `file ${file} has unknown extension; must be .hcl or .json, or config format must be set`,
+        );
+      }
       if (as === undefined) {
         warnings.push(
           `skipping file ${file}, extension must be .hcl or .json, or config format must be set`,

@@ -9,6 +9,7 @@ import {
   duration,
   int,
   list,
+  Locality,
   map,
   omitEmpty,
   pointer,
@@ -36,6 +37,7 @@ export const WatchedNode = struct("Node", {
   Meta: map(text()),
   CreateIndex: int(),
   ModifyIndex: int(),
+  Locality: omitEmpty(pointer(Locality)),
 });
 
 const ServiceAddress = struct("ServiceAddress", { Address: text(), Port: int() });
@@ -56,19 +58,27 @@ const Expose = struct("ExposeConfig", {
 });
 const Upstream = struct("Upstream", {
   DestinationType: omitEmpty(text()),
+  DestinationPartition: omitEmpty(text()),
   DestinationNamespace: omitEmpty(text()),
+  DestinationPeer: omitEmpty(text()),
   DestinationName: text(),
   Datacenter: omitEmpty(text()),
   LocalBindAddress: omitEmpty(text()),
   LocalBindPort: omitEmpty(int()),
+  LocalBindSocketPath: omitEmpty(text()),
+  LocalBindSocketMode: omitEmpty(text()),
   Config: omitEmpty(map(any())),
   MeshGateway,
+  CentrallyConfigured: omitEmpty(bool()),
 });
 const Proxy = struct("AgentServiceConnectProxyConfig", {
   DestinationServiceName: omitEmpty(text()),
   DestinationServiceID: omitEmpty(text()),
   LocalServiceAddress: omitEmpty(text()),
   LocalServicePort: omitEmpty(int()),
+  LocalServiceSocketPath: omitEmpty(text()),
+  Mode: omitEmpty(text()),
+  TransparentProxy: omitEmpty(map(any())),
   Config: omitEmpty(map(any())),
   Upstreams: omitEmpty(list(Upstream)),
   MeshGateway,
@@ -83,6 +93,7 @@ export const AgentService = struct("AgentService", {
   Meta: map(text()),
   Port: int(),
   Address: text(),
+  SocketPath: omitEmpty(text()),
   TaggedAddresses: omitEmpty(map(ServiceAddress)),
   Weights: struct("AgentWeights", { Passing: int(), Warning: int() }),
   EnableTagOverride: bool(),
@@ -91,6 +102,8 @@ export const AgentService = struct("AgentService", {
   ContentHash: omitEmpty(text()),
   Proxy: omitEmpty(pointer(Proxy)),
   Connect: omitEmpty(pointer(struct("AgentServiceConnect", { Native: omitEmpty(bool()) }))),
+  Datacenter: omitEmpty(text()),
+  Locality: omitEmpty(pointer(Locality)),
 });
 
 export const WatchedCheck = struct("HealthCheck", {
@@ -104,6 +117,7 @@ export const WatchedCheck = struct("HealthCheck", {
   ServiceName: text(),
   ServiceTags: list(text()),
   Type: text(),
+  ExposedPort: int(),
   Definition: struct("HealthCheckDefinition", {
     Interval: duration({ output: "string" }),
     Timeout: duration({ output: "string" }),
@@ -112,8 +126,14 @@ export const WatchedCheck = struct("HealthCheck", {
     Header: map(list(text())),
     Method: text(),
     Body: text(),
+    TLSServerName: text(),
     TLSSkipVerify: bool(),
     TCP: text(),
+    TCPUseTLS: bool(),
+    UDP: text(),
+    GRPC: text(),
+    OSService: text(),
+    GRPCUseTLS: bool(),
   }),
   CreateIndex: int(),
   ModifyIndex: int(),

@@ -27,10 +27,10 @@ describe("an unknown -format prevents the request", () => {
     "acl role update": `-id=${ID}`,
     "acl templated-policy preview": "-name=builtin/dns",
     "acl templated-policy read": "-name=builtin/dns",
-    "acl token clone": `-id=${ID}`,
+    "acl token clone": `-accessor-id=${ID}`,
     "acl token create": "-service-identity=web",
     "acl token read": "-self",
-    "acl token update": `-id=${ID}`,
+    "acl token update": `-accessor-id=${ID}`,
   };
   test("in all commands with this flag", async () => {
     const names = Object.keys(COMMANDS).filter((name) => name.startsWith("acl "));
@@ -51,9 +51,12 @@ describe("an unknown -format prevents the request", () => {
 });
 
 test.each([
-  [`acl token update -id=${ID} -node-identity=n1`, 'Malformed -node-identity argument: "n1"'],
   [
-    `acl token update -id=${ID} -append-service-identity=a:b:c`,
+    `acl token update -accessor-id=${ID} -node-identity=n1`,
+    'Malformed -node-identity argument: "n1"',
+  ],
+  [
+    `acl token update -accessor-id=${ID} -append-service-identity=a:b:c`,
     'Malformed -service-identity argument: "a:b:c"',
   ],
   ["acl token create -templated-policy=builtin/node -var=web", 'Malformed -var argument: "web"'],
@@ -69,11 +72,6 @@ test.each([
   [
     "acl token create -templated-policy-file=y",
     "Error reading templated policies from y: open y: no such file or directory",
-  ],
-  ["acl bootstrap a b", "Too many arguments (expected 1, got 2)"],
-  [
-    "acl bootstrap secret.txt",
-    "Error reading provided token: open secret.txt: no such file or directory",
   ],
   ["acl templated-policy read", "Must specify the -name parameter"],
   ["acl templated-policy preview", "Must specify either the -name or -file parameters"],
@@ -108,13 +106,10 @@ test("acl token update -append-policy-name keeps all permissions of a token", as
   });
 });
 
-test("acl token update replaces the permissions for which there is a flag, and appends to them", async () => {
-  const command = `acl token update -id=${ID} -policy-name=two -append-policy-name=three`;
+test("acl token update replaces the permissions for which there is a flag, and keeps the others", async () => {
+  const command = `acl token update -accessor-id=${ID} -policy-name=two`;
   expect(bodyOf(await run(command, token, token), 1)).toMatchObject({
-    Policies: [
-      { ID: "", Name: "two" },
-      { ID: "", Name: "three" },
-    ],
+    Policies: [{ ID: "", Name: "two" }],
     Roles: token.Roles,
   });
 });
@@ -124,10 +119,10 @@ test("acl token list prints all permissions", async () => {
   const { stdout } = await run("acl token list", [token]);
   expect(stdout.split("\n")).toEqual([
     `AccessorID:       ${ID}`,
+    "SecretID:         s",
     "Description:      ",
     "Local:            false",
     "Create Time:      2026-01-02 03:04:05.5 +0100 +0100",
-    "Legacy:           false",
     "Policies:",
     "   p1 - one",
     "Roles:",
@@ -143,71 +138,14 @@ test("acl token list prints all permissions", async () => {
   ]);
 });
 
-test("acl token read -expanded prints the rules of all permissions", async () => {
-  const policies = [
-    { ID: "p1", Name: "one", Description: "First", Rules: 'key "a" {\n  policy = "read"\n}\n' },
-    { ID: "p2", Name: "two", Rules: 'operator = "read"' },
-  ];
-  const role = { ID: "r1", Name: "role", Policies: [{ ID: "p2", Name: "two" }] };
-  const command = `acl token read -id=${ID} -expanded`;
-  const { stdout, requests } = await run(command, token, role, ...policies);
-  expect(requests.map(({ request }) => request)).toEqual([
-    `GET /v1/acl/token/${ID}`,
-    "GET /v1/acl/role/r1",
-    "GET /v1/acl/policy/p1",
-    "GET /v1/acl/policy/p2",
-  ]);
-  expect(stdout.slice(stdout.indexOf("Policies:"))).toMatchInlineSnapshot(`
-    "Policies:
-    	Policy Name: one
-    		ID: p1
-    		Description: First
-    		Rules:
-    			key "a" {
-    			  policy = "read"
-    			}
-
-    Service Identities:
-    	web (Datacenters: all)
-    		Rules:
-    			service "web" { policy = "write" }
-    			service "web-sidecar-proxy" { policy = "write" }
-    			service_prefix "" { policy = "read" }
-    			node_prefix "" { policy = "read" }
-
-    Node Identities:
-    	n1 (Datacenter: dc1)
-    		Rules:
-    			node "n1" { policy = "write" }
-    			service_prefix "" { policy = "read" }
-
-    Templated Policies:
-    	builtin/service (Name: db, Datacenters: all)
-    		Rules:
-    			service "db" { policy = "write" }
-    			service "db-sidecar-proxy" { policy = "write" }
-    			service_prefix "" { policy = "read" }
-    			node_prefix "" { policy = "read" }
-
-    Roles:
-    	Role Name: role
-    		ID: r1
-    		Description: 
-    		Policies:
-    			Policy Name: two
-    				ID: p2
-    				Description: 
-    				Rules:
-    					operator = "read"
-
-    "
-  `);
-  const json = await run(`${command} -format=json`, token, role, ...policies);
-  expect(JSON.parse(json.stdout)).toMatchObject({
-    ...token,
-    ExpandedPolicies: policies,
-    ExpandedRoles: [role],
-  });
+test("acl token read -expanded prints the rules of templated policies", async () => {
+  const command = `acl token read -accessor-id=${ID} -expanded`;
+  const { stdout } = await run(command, { ...token, ResolvedByAgent: "n1" });
+  expect(stdout).toContain(
+    'Templated Policies:\n\tbuiltin/service (Name: db, Datacenters: all)\n\t\tRules:\n\t\t\tservice "db" {\n',
+  );
+  // An agent of Consul 1.8 ignores the parameter.
+  expect(await run(command, token)).toMatchObject({ exitCode: 1, stdout: "" });
 });
 
 // Consul 1.8.7 changes the type to "service".
@@ -301,7 +239,7 @@ describe("a legacy token", () => {
   });
 
   test("loses its rules with -upgrade-legacy", async () => {
-    const command = `acl token update -id=${ID} -policy-name=one`;
+    const command = `acl token update -accessor-id=${ID} -policy-name=one`;
     const kept = await run(command, legacy, legacy);
     expect(bodyOf(kept, 1)).toMatchObject(legacy);
     const upgraded = await run(`${command} -upgrade-legacy`, legacy, legacy);

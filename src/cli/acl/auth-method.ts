@@ -231,10 +231,11 @@ Usage: rollcall acl auth-method update -name NAME [options]
   ],
   async run(context) {
     const { flags } = context;
-    requireSelector(authMethodKind, "update", flags);
+    requireSelector(authMethodKind, "update", context);
     using api = await openAclApi(context);
     const name = flags.text("name");
-    const current = await readRecord(api, authMethodKind, name, "name");
+    const errorPrefix = "Error when retrieving current auth method";
+    const current = await readRecord(api, authMethodKind, name, "name", errorPrefix);
     const isMerged = !flags.bool("no-merge");
     const given = newMethod(context);
     const texts = {

@@ -33,7 +33,7 @@ const formatDetails = (rule: AclBindingRule, withMetadata: boolean): readonly st
 
 const bindingRuleKind = defineKind({
   name: "binding rule",
-  idName: "rule",
+  describeUnknownId: (prefix) => `no such rule ID with prefix: ${prefix}: ACL not found`,
   path: "/v1/acl/binding-rule",
   listPath: "/v1/acl/binding-rules",
   schema: AclBindingRule,
@@ -143,7 +143,7 @@ Usage: rollcall acl binding-rule update -id ID [options]
   ],
   async run(context) {
     const { flags } = context;
-    requireSelector(bindingRuleKind, "update", flags);
+    requireSelector(bindingRuleKind, "update", context);
     const given = newRule(flags);
     using api = await openAclApi(context);
     const id = await selectedId(api, bindingRuleKind, flags);

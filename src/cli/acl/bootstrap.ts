@@ -1,6 +1,6 @@
 /** `rollcall acl bootstrap`: creates the first token. */
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { checkArgumentCount, prefixErrors, readNamedFile, type Command } from "../command.ts";
+import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
 import { formatFlag, openAclApi, printRecord } from "./record-output.ts";
 import { tokenKind } from "./token-kind.ts";
 
@@ -18,14 +18,14 @@ Usage: rollcall acl bootstrap [options] [FILE]
   flags: [...clientFlags, ...serverFlags, formatFlag],
   async run(context) {
     const { args, platform, readStdin } = context;
-    checkArgumentCount(args, 1);
+    if (args.length > 1) throw new Failure("This command takes up to one argument");
     using api = await openAclApi(context);
     const [file] = args;
     const secret =
       file === undefined
         ? undefined
         : await prefixErrors(
-            "Error reading provided token",
+            "Error reading provided token: Failed to read file",
             file === "-" ? readStdin() : readNamedFile(file, platform.disk),
           );
     const BootstrapSecret = Buffer.from(secret ?? [])

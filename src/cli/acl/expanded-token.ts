@@ -7,47 +7,53 @@ import {
   TEMPLATES,
   type NamedPolicy,
 } from "../../acl/index.ts";
-import { AclRole, jsonEncoder, list, struct, type AclLink } from "../../model/index.ts";
+import {
+  AclRole,
+  jsonDecoder,
+  jsonEncoder,
+  list,
+  struct,
+  text,
+  type AclLink,
+  type Static,
+} from "../../model/index.ts";
 import type { ApiClient } from "../api-client.ts";
+import { Failure, prefixErrors } from "../command.ts";
 import {
   formatNodeIdentity,
   formatServiceIdentity,
   formatTemplatedPolicy,
   type PermissionLinks,
 } from "./permission-links.ts";
-import { Policy, policyKind } from "./policy-kind.ts";
-import { readRecord } from "./record-kind.ts";
-import { roleKind } from "./role-kind.ts";
+import { Policy } from "./policy-kind.ts";
 import { formatTokenHead, Token } from "./token-kind.ts";
 
 /** The policies include those of the roles. */
 const ExpandedToken = struct("ACLTokenExpanded", {
   ExpandedPolicies: list(Policy),
   ExpandedRoles: list(AclRole),
+  NamespaceDefaultPolicyIDs: list(text()),
+  NamespaceDefaultRoleIDs: list(text()),
+  AgentACLDefaultPolicy: text(),
+  AgentACLDownPolicy: text(),
+  ResolvedByAgent: text(),
   ...Token.properties,
 });
-export type ExpandedToken = Token & {
-  readonly ExpandedPolicies: readonly Policy[];
-  readonly ExpandedRoles: readonly AclRole[];
-};
+type ExpandedToken = Static<typeof ExpandedToken>;
+const decodeExpanded = jsonDecoder(ExpandedToken, { unknown: "ignore" });
 export const expandedTokenToJson = jsonEncoder(ExpandedToken, "pretty");
 
-/** Reads the policies and roles of a token. This needs `acl:read`, and works with every version of Consul. */
-export async function expandToken(api: ApiClient, token: Token): Promise<ExpandedToken> {
-  const ExpandedRoles: AclRole[] = [];
-  for (const { ID } of token.Roles ?? []) {
-    ExpandedRoles.push(await readRecord(api, roleKind, ID));
-  }
-  const links = [token, ...ExpandedRoles].flatMap(({ Policies }) => Policies ?? []);
-  const ExpandedPolicies: Policy[] = [];
-  for (const id of new Set(links.map(({ ID }) => ID))) {
-    ExpandedPolicies.push(await readRecord(api, policyKind, id));
-  }
-  return { ...token, ExpandedPolicies, ExpandedRoles };
+/** @throws {Failure} */
+export async function readExpandedToken(api: ApiClient, id: string): Promise<ExpandedToken> {
+  const reading = api.fetch("GET", `/v1/acl/token/${id}`, { query: [["expanded", "true"]] });
+  const token = await prefixErrors(`Error reading token "${id}"`, reading.then(decodeExpanded));
+  if (token.ResolvedByAgent !== "") return token;
+  throw new Failure("-expanded needs an agent of Rollcall, or of Consul 1.12 or later");
 }
 
 export function formatExpandedToken(token: ExpandedToken, withMetadata: boolean): string {
-  const { ExpandedPolicies: policies, ExpandedRoles: roles } = token;
+  const policies = token.ExpandedPolicies ?? [];
+  const roles = token.ExpandedRoles ?? [];
   return [
     ...formatTokenHead(token, withMetadata),
     ...formatPermissions(token, policies),
@@ -62,6 +68,18 @@ export function formatExpandedToken(token: ExpandedToken, withMetadata: boolean)
         ]),
       ]),
     ),
+    "=== End of Authorizer Layer 0: Token ===",
+    "=== Start of Authorizer Layer 2: Agent Configuration Defaults (Inherited) ===",
+    "Description: Settings of the agent that resolved the token. Other agents can have others.",
+    `Resolved By Agent: "${token.ResolvedByAgent}"`,
+    "",
+    `Default Policy: ${token.AgentACLDefaultPolicy}`,
+    "\tDescription: Decides if no rule above matches (acl.default_policy).",
+    "",
+    `Down Policy: ${token.AgentACLDownPolicy}`,
+    "\tDescription: Decides while the token cannot be read from the servers (acl.down_policy).",
+    "",
+    "",
   ].join("\n");
 }
 
@@ -89,8 +107,8 @@ function formatPermissions(
       "Service Identities",
       (links.ServiceIdentities ?? []).flatMap((identity) =>
         withRules(
-          formatServiceIdentity(identity),
-          [],
+          `Name: ${formatServiceIdentity(identity)}`,
+          [`Description: synthetic policy for service identity "${identity.ServiceName}"`],
           rulesOf(serviceIdentityPolicy(identity.ServiceName)),
         ),
       ),
@@ -98,7 +116,11 @@ function formatPermissions(
     [
       "Node Identities",
       (links.NodeIdentities ?? []).flatMap((identity) =>
-        withRules(formatNodeIdentity(identity), [], rulesOf(nodeIdentityPolicy(identity.NodeName))),
+        withRules(
+          `Name: ${formatNodeIdentity(identity)}`,
+          [`Description: synthetic policy for node identity "${identity.NodeName}"`],
+          rulesOf(nodeIdentityPolicy(identity.NodeName)),
+        ),
       ),
     ],
     [
@@ -117,4 +139,7 @@ function formatPermissions(
     .flatMap(([title, items]) => [`${title}:`, ...tabbed(items)]);
 }
 
-const rulesOf = ({ rules }: NamedPolicy): string => rules.rules.map(formatRule).join("\n");
+const rulesOf = ({ rules }: NamedPolicy): string =>
+  rules.rules
+    .map((rule) => formatRule(rule).replace(/ \{ (policy.*) \}$/, " {\n\t$1\n}"))
+    .join("\n");

@@ -1,12 +1,15 @@
 /** ACL policies: their paths in the HTTP API, and their text. */
+import { messageOf, refused } from "../../errors/index.ts";
 import {
   AclPolicy,
   AclPolicyListStub,
+  jsonDecoder,
   list,
   struct,
   text,
   type Static,
 } from "../../model/index.ts";
+import type { ApiClient } from "../api-client.ts";
 import { defineKind } from "./record-kind.ts";
 import { formatField, formatMetadata, indent, toText } from "./record-output.ts";
 
@@ -21,6 +24,15 @@ export type Policy = Static<typeof Policy>;
 const datacentersOf = ({ Datacenters }: { readonly Datacenters: readonly string[] | null }) =>
   formatField("Datacenters", (Datacenters ?? []).join(", "));
 
+const decodePolicy = jsonDecoder(Policy, { unknown: "ignore" });
+
+export async function findPolicy(api: ApiClient, name: string): Promise<Policy | undefined> {
+  const json = await api.fetchIfFound(`/v1/acl/policy/name/${name}`).catch((error: unknown) => {
+    throw refused(`Failed to find policy with name ${name}: ${messageOf(error)}`);
+  });
+  return json === undefined ? undefined : decodePolicy(json);
+}
+
 export const policyKind = defineKind({
   name: "policy",
   path: "/v1/acl/policy",
@@ -30,7 +42,16 @@ export const policyKind = defineKind({
   selectors: ["id", "name"],
   missing: { read: MISSING, update: MISSING, delete: MISSING },
   idOf: ({ ID }) => ID,
-  nameOf: ({ Name }) => Name,
+  aliases: {
+    "global-management": "00000000-0000-0000-0000-000000000001",
+    "builtin/global-read-only": "00000000-0000-0000-0000-000000000002",
+  },
+  async findId(api, name) {
+    const policy = await findPolicy(api, name);
+    if (policy === undefined) throw refused(`No such policy with name: ${name}`);
+    return policy.ID;
+  },
+  showsNotFound: true,
   format: (policy, withMetadata) =>
     [
       formatField("ID", policy.ID),

@@ -3,11 +3,10 @@ import type { ApiClient } from "../api-client.ts";
 import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";
 import { readLegacyRules } from "./legacy-rules.ts";
-import { policyKind } from "./policy-kind.ts";
+import { findPolicy, policyKind } from "./policy-kind.ts";
 import {
   createDeleteCommand,
   createListCommand,
-  createReadCommand,
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
@@ -113,7 +112,7 @@ Usage: rollcall acl policy update [options]
   ],
   async run(context) {
     const { flags } = context;
-    requireSelector(policyKind, "update", flags);
+    requireSelector(policyKind, "update", context);
     using api = await openAclApi(context);
     const id = await selectedId(api, policyKind, flags);
     const rules = flags.has("rules")
@@ -138,7 +137,7 @@ Usage: rollcall acl policy update [options]
   },
 };
 
-export const aclPolicyRead = createReadCommand(policyKind, {
+export const aclPolicyRead: Command = {
   name: "acl policy read",
   usage: `
 Usage: rollcall acl policy read [options]
@@ -146,8 +145,22 @@ Usage: rollcall acl policy read [options]
   Prints a policy with its rules.
 
       $ rollcall acl policy read -name=web`,
-  flags: [idFlag, nameFlag],
-});
+  flags: [...requestFlags, ...outputFlags, idFlag, nameFlag],
+  async run(context) {
+    const { flags } = context;
+    requireSelector(policyKind, "read", context);
+    using api = await openAclApi(context);
+    const id = flags.text("id") === "" ? "" : await selectedId(api, policyKind, flags);
+    const name = flags.text("name");
+    const policy =
+      id === ""
+        ? await prefixErrors(`Error reading policy "name:${name}"`, findPolicy(api, name))
+        : await readRecord(api, policyKind, id, "ID", `Error reading policy "id:${id}"`);
+    if (policy === undefined) throw new Failure(`Error policy not found: ${name}`);
+    printRecord(context, policyKind, policy);
+    return 0;
+  },
+};
 
 export const aclPolicyList = createListCommand(policyKind, {
   name: "acl policy list",

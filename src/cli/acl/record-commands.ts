@@ -39,7 +39,7 @@ export function createReadCommand<T extends TSchema, S extends TSchema>(
     usage,
     flags: [...requestFlags, ...outputFlags, ...flags],
     async run(context) {
-      requireSelector(kind, "read", context.flags);
+      requireSelector(kind, "read", context);
       using api = await openAclApi(context);
       const isNamed = kind.selectors.every(
         (selector) => selector === "name" || context.flags.text(selector) === "",
@@ -88,7 +88,7 @@ export function createDeleteCommand<T extends TSchema, S extends TSchema>(
     usage,
     flags: [...requestFlags, ...flags],
     async run(context) {
-      requireSelector(kind, "delete", context.flags);
+      requireSelector(kind, "delete", context);
       using api = await createApiClient(context);
       const id = await selectedId(api, kind, context.flags);
       const deleting = api.fetch("DELETE", `${kind.path}/${id}`);

@@ -2,15 +2,15 @@
 import { refused } from "../../errors/index.ts";
 import { jsonDecoder, jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
 import type { ApiClient } from "../api-client.ts";
-import { Failure, prefixErrors } from "../command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import type { CommandFlags } from "../flags.ts";
 import type { Query } from "../go-url.ts";
 
 export interface KindDescription<T extends TSchema, S extends TSchema> {
   /** Name of the kind in messages, such as `auth method`. */
   readonly name: string;
-  /** Another name of the kind, for messages about IDs: `rule` in `No such rule ID with prefix`. Default: `name`. */
-  readonly idName?: string;
+  /** Returns the message if no ID has a prefix. Default: `No such role ID with prefix: x`. */
+  readonly describeUnknownId?: (prefix: string) => string;
   /** `/v1/acl/role`; the ID or name of a record follows. */
   readonly path: string;
   readonly listPath: string;
@@ -25,8 +25,14 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly selectors: readonly string[];
   /** The message if no selector is given. */
   readonly missing: Readonly<Record<"read" | "update" | "delete", string>>;
+  /** The warning if -id is given. */
+  readonly deprecatedId?: KindDescription<T, S>["missing"];
   readonly idOf: (entry: Static<S>) => string;
   readonly nameOf?: (entry: Static<S>) => string;
+  /** Returns the ID of the record with a name. Default: searches the list. */
+  readonly findId?: (api: ApiClient, name: string) => Promise<string>;
+  /** Whether a status 404 for an ID is reported with the agent's text. */
+  readonly showsNotFound?: boolean;
   /** Returns the text to print. `withMetadata` adds the hash and the indexes. */
   readonly format: (record: Static<T>, withMetadata: boolean) => string;
   /** Returns "" for an empty list. */
@@ -62,8 +68,10 @@ export function defineKind<T extends TSchema, S extends TSchema>(
 export function requireSelector(
   kind: RecordKind,
   action: "read" | "update" | "delete",
-  flags: CommandFlags,
+  { flags, stderr }: CommandContext,
 ): void {
+  const warning = kind.deprecatedId?.[action];
+  if (warning !== undefined && flags.has("id")) stderr(`${warning}\n`);
   if (kind.selectors.every((name) => flags.text(name) === "")) {
     throw new Failure(kind.missing[action]);
   }
@@ -74,13 +82,14 @@ export async function selectedId(
   api: ApiClient,
   kind: RecordKind,
   flags: CommandFlags,
+  errorPrefix = `Error determining ${kind.name} ID`,
 ): Promise<string> {
   const given = kind.selectors.filter((name) => name !== "name").map((name) => flags.text(name));
   const id = given.find((text) => text !== "") ?? "";
   const name = flags.text("name");
-  if (kind.nameOf === undefined && id === "") return name;
+  if ((kind.nameOf ?? kind.findId) === undefined && id === "") return name;
   const finding = id === "" ? findByName(api, kind, name) : completeId(api, kind, id);
-  return await prefixErrors(`Error determining ${kind.name} ID`, finding);
+  return await prefixErrors(errorPrefix, finding);
 }
 
 const ID_LENGTH = 36;
@@ -99,13 +108,17 @@ export async function completeId(
   if (prefix.length === ID_LENGTH) return prefix;
   const ids = (await fetchList(api, kind)).map(kind.idOf);
   const [found, other] = ids.filter((id) => id.startsWith(prefix));
-  const { idName = kind.name } = kind;
-  if (found === undefined) throw refused(`No such ${idName} ID with prefix: ${prefix}`);
-  if (other !== undefined) throw refused(`Partial ${idName} ID is not unique`);
+  if (found === undefined) {
+    throw refused(
+      kind.describeUnknownId?.(prefix) ?? `No such ${kind.name} ID with prefix: ${prefix}`,
+    );
+  }
+  if (other !== undefined) throw refused(`Partial ${kind.name} ID is not unique`);
   return found;
 }
 
 async function findByName(api: ApiClient, kind: RecordKind, name: string): Promise<string> {
+  if (kind.findId !== undefined) return kind.findId(api, name);
   const found = (await fetchList(api, kind)).find((entry) => kind.nameOf?.(entry) === name);
   if (found === undefined) throw refused(`No such ${kind.name} with name ${name}`);
   return kind.idOf(found);
@@ -129,7 +142,8 @@ export async function readRecord<T extends TSchema>(
   errorPrefix = `Error reading ${kind.name} "${key}"`,
 ): Promise<Static<T>> {
   const path = `${by === "name" ? (kind.namePath ?? kind.path) : kind.path}/${key}`;
-  const found = await prefixErrors(errorPrefix, api.fetchIfFound(path));
+  const reading = kind.showsNotFound === true ? api.fetch("GET", path) : api.fetchIfFound(path);
+  const found = await prefixErrors(errorPrefix, reading);
   if (found === undefined) {
     throw new Failure(`${capitalize(kind.name)} not found with ${by} "${key}"`);
   }

@@ -1,7 +1,7 @@
 /** `rollcall acl set-agent-token`: changes the tokens that an agent uses itself. */
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
+import { Failure, prefixErrors, readText, type Command } from "../command.ts";
 
 /** Types of tokens, with their names in the HTTP API. */
 const TOKEN_TYPES: ReadonlyMap<string, string> = new Map([
@@ -21,7 +21,7 @@ Usage: rollcall acl set-agent-token [options] TYPE TOKEN
 
   Changes a token that the agent uses itself. After a restart, the agent uses
   the token of its configuration again, except with enable_token_persistence.
-  TYPE is one of:
+  TOKEN can be @file, or - for standard input. TYPE is one of:
 
       default        for requests without a token, and in place of the others
       agent          to register the node and its coordinates
@@ -37,14 +37,18 @@ Usage: rollcall acl set-agent-token [options] TYPE TOKEN
   async run(context) {
     const [type, token, ...rest] = context.args;
     if (type === undefined) throw new Failure("Error! Missing TYPE and TOKEN arguments");
-    if (token === undefined) throw new Failure("Error! Missing TOKEN argument");
+    if (token === undefined) {
+      throw new Failure(
+        `Error! ${TOKEN_TYPES.has(type) ? "Missing TOKEN" : "MISSING TYPE"} argument`,
+      );
+    }
     if (rest.length > 0) {
       throw new Failure(`Error! Too many arguments: expected 2 got ${context.args.length}`);
     }
     const slot = TOKEN_TYPES.get(type);
     if (slot === undefined) throw new Failure("Unknown token type");
     using api = await createApiClient(context);
-    const body = `${JSON.stringify({ Token: token })}\n`;
+    const body = `${JSON.stringify({ Token: (await readText(token, context)).trim() })}\n`;
     const setting = api.fetch("PUT", `/v1/agent/token/${slot}`, { body });
     await prefixErrors(`Failed to set ACL token "${type}"`, setting);
     context.stdout(`ACL token "${type}" set successfully\n`);

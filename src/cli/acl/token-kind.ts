@@ -3,12 +3,12 @@ import {
   AclToken,
   AclTokenListStub,
   ANONYMOUS_ACCESSOR_ID,
-  bool,
   bytes,
   formatTime,
   int,
   omitEmpty,
   struct,
+  text,
   type Static,
 } from "../../model/index.ts";
 import { formatLinks } from "./permission-links.ts";
@@ -18,20 +18,22 @@ import { formatField, formatMetadata, toText } from "./record-output.ts";
 const INDEXES = { CreateIndex: int(), ModifyIndex: int() };
 const Hash = omitEmpty(bytes());
 const { Rules, ...TOKEN } = AclToken.properties;
+const { AccessorID, Legacy: _legacy, ...STUB } = AclTokenListStub.properties;
 /** The fields have the order of Consul's client, which -format=json prints. */
 export const Token = struct("ACLToken", { ...INDEXES, ...TOKEN, Hash, Rules });
 const TokenEntry = struct("ACLTokenListEntry", {
   ...INDEXES,
-  ...AclTokenListStub.properties,
+  AccessorID,
+  SecretID: text(),
+  ...STUB,
   Hash,
-  Legacy: bool(),
 });
 export type Token = Static<typeof Token>;
 
 /** Formats like Go's Time.String, in the time zone of the server. */
 function formatGoTime(time: Token["CreateTime"]): string {
-  const text = formatTime(time);
-  const [, date = "", clock = "", offset = ""] = /^(.*)T([\d:.]*)(.*)$/.exec(text) ?? [];
+  const [, date = "", clock = "", offset = ""] =
+    /^(.*)T([\d:.]*)(.*)$/.exec(formatTime(time)) ?? [];
   const zone = offset.replace(":", "");
   return `${date} ${clock} ${zone === "Z" ? "+0000 UTC" : `${zone} ${zone}`}`;
 }
@@ -42,23 +44,21 @@ const field = (label: string, value: string | boolean): string =>
 
 type Common = Pick<Token, keyof Token & keyof Static<typeof TokenEntry>>;
 
-const formatCommon = (token: Common): readonly string[] => [
+/** Returns the lines before the links. */
+export const formatTokenHead = (token: Common, withMetadata: boolean): readonly string[] => [
+  field("AccessorID", token.AccessorID),
+  field("SecretID", token.SecretID),
   field("Description", token.Description),
   field("Local", token.Local),
-  ...(token.AuthMethod === "" ? [] : [field("Auth Method", token.AuthMethod)]),
+  ...(token.AuthMethod === "" ? [] : [field("Auth Method", `${token.AuthMethod} (Namespace: )`)]),
   field("Create Time", formatGoTime(token.CreateTime)),
   ...(token.ExpirationTime === null
     ? []
     : [field("Expiration Time", formatGoTime(token.ExpirationTime))]),
-];
-
-/** Returns the lines before the links. */
-export const formatTokenHead = (token: Token, withMetadata: boolean): readonly string[] => [
-  field("AccessorID", token.AccessorID),
-  field("SecretID", token.SecretID),
-  ...formatCommon(token),
   ...(withMetadata ? formatMetadata(token, LABEL_COLUMNS) : []),
 ];
+
+const USE_ACCESSOR_ID = "Use the -accessor-id parameter to specify token by Accessor ID";
 
 export const tokenKind = defineKind({
   name: "token",
@@ -67,12 +67,18 @@ export const tokenKind = defineKind({
   schema: Token,
   entry: TokenEntry,
   aliases: { anonymous: ANONYMOUS_ACCESSOR_ID },
-  selectors: ["id", "accessor-id"],
-  missing: {
-    read: "Must specify the -id parameter",
-    update: "Cannot update a token without specifying the -id parameter",
-    delete: "Must specify the -id parameter",
+  selectors: ["accessor-id", "id"],
+  deprecatedId: {
+    read: USE_ACCESSOR_ID,
+    update: USE_ACCESSOR_ID,
+    delete: `${USE_ACCESSOR_ID}.`,
   },
+  missing: {
+    read: "Must specify the -accessor-id parameter",
+    update: "Cannot update a token without specifying the -accessor-id parameter",
+    delete: "Must specify the -accessor-id parameter",
+  },
+  showsNotFound: true,
   idOf: ({ AccessorID }) => AccessorID,
   format: (token, withMetadata) =>
     toText([
@@ -82,14 +88,6 @@ export const tokenKind = defineKind({
     ]),
   formatList: (tokens, withMetadata) =>
     tokens
-      .map((token) =>
-        toText([
-          field("AccessorID", token.AccessorID),
-          ...formatCommon(token),
-          field("Legacy", token.Legacy),
-          ...(withMetadata ? formatMetadata(token, LABEL_COLUMNS) : []),
-          ...formatLinks(token),
-        ]),
-      )
+      .map((token) => toText([...formatTokenHead(token, withMetadata), ...formatLinks(token)]))
       .join("\n"),
 });

@@ -1,8 +1,8 @@
 /** `rollcall acl token`: creates, reads, updates, clones, lists and deletes tokens. */
 import { jsonEncoder, MILLISECOND, struct, text, ZERO_TOKEN } from "../../model/index.ts";
-import { Failure, prefixErrors, type Command } from "../command.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../flags.ts";
-import { expandedTokenToJson, expandToken, formatExpandedToken } from "./expanded-token.ts";
+import { expandedTokenToJson, formatExpandedToken, readExpandedToken } from "./expanded-token.ts";
 import {
   addLinks,
   appendFlags,
@@ -77,27 +77,21 @@ Usage: rollcall acl token create [options]
   },
 };
 
-/** Flags that keep the existing links. */
-const MERGE_FLAGS = {
-  Policies: "merge-policies",
-  Roles: "merge-roles",
-  ServiceIdentities: "merge-service-identities",
-  NodeIdentities: "merge-node-identities",
-  TemplatedPolicies: "merge-policies",
-} as const;
-
 export const aclTokenUpdate: Command = {
   name: "acl token update",
   usage: `
 Usage: rollcall acl token update -accessor-id ID [options]
 
-  Replaces the permissions of a token by the given ones. Without such flags, the
-  token loses its permissions. To keep them, use the -append flags, or -merge:
+  Changes a token. Given policies and roles replace the existing ones; the
+  -append flags add to them:
 
       $ rollcall acl token update -accessor-id=<id> -append-policy-name=read-keys
-      $ rollcall acl token update -accessor-id=<id> -merge-policies \\
-          -merge-roles -merge-service-identities -merge-node-identities \\
-          -description=crawler`,
+
+  As in Consul, the token loses its service and node identities, unless they are
+  given again, or there is an -append flag, or a -merge flag for them:
+
+      $ rollcall acl token update -accessor-id=<id> -description=crawler \\
+          -merge-service-identities -merge-node-identities`,
   flags: [
     ...requestFlags,
     ...outputFlags,
@@ -115,7 +109,7 @@ Usage: rollcall acl token update -accessor-id ID [options]
   ],
   async run(context) {
     const { flags } = context;
-    requireSelector(tokenKind, "update", flags);
+    requireSelector(tokenKind, "update", context);
     const given = await readLinks(context);
     const appended = await readLinks(context, "append-");
     using api = await openAclApi(context);
@@ -125,6 +119,7 @@ Usage: rollcall acl token update -accessor-id ID [options]
     if (flags.bool("upgrade-legacy") && current.Rules === "") {
       throw new Failure("Can't use -upgrade-legacy on a non-legacy token");
     }
+    checkLinkFlags(context);
     const kept = keptLinks(flags, current, given);
     const token = {
       ...current,
@@ -141,23 +136,53 @@ Usage: rollcall acl token update -accessor-id ID [options]
   },
 };
 
-/** With an -append flag, a token also keeps the links for which there is no other flag. */
+/** The flags that replace each kind of link, and the deprecated flag that makes them add. */
+const LINK_FLAGS = [
+  { names: ["service-identity"], plural: "service identities" },
+  { names: ["node-identity"], plural: "node identities" },
+  { names: ["policy-id", "policy-name"], plural: "policies", merge: "merge-policies" },
+  { names: ["role-id", "role-name"], plural: "roles", merge: "merge-roles" },
+];
+
+/** Prints Consul's warnings. @throws {Failure} if flags both replace links and add to them */
+function checkLinkFlags({ flags, stderr }: CommandContext): void {
+  for (const { names, plural, merge } of LINK_FLAGS) {
+    const appending = names.map((name) => `append-${name}`);
+    if (merge !== undefined && flags.bool(merge)) {
+      const advice = `Use \`${appending.toReversed().join("` or `")}\` instead.`;
+      stderr(`${merge} is deprecated and will be removed in a future Consul version. ${advice}\n`);
+    } else if ([names, appending].every((group) => group.some((name) => flags.has(name)))) {
+      throw new Failure(
+        `Cannot both replace and append ${plural}: use either -${names.join(", -")} or -${appending.join(", -")}`,
+      );
+    }
+  }
+}
+
 function keptLinks(
   flags: CommandFlags,
   current: PermissionLinks,
   given: PermissionLinks,
 ): PermissionLinks {
+  const has = (links: readonly unknown[] | null): boolean => (links ?? []).length > 0;
+  const keep = <K extends keyof PermissionLinks>(kind: K, merge: string, isKept: boolean) =>
+    flags.bool(merge) || isKept ? current[kind] : null;
+  // Consul 1.16.4 removes the identities even then.
   const isAppending = appendFlags.some(({ name }) => flags.has(name));
-  const keep = <K extends keyof PermissionLinks>(kind: K): PermissionLinks[K] | null => {
-    const isReplaced = !isAppending || (given[kind] ?? []).length > 0;
-    return flags.bool(MERGE_FLAGS[kind]) || !isReplaced ? current[kind] : null;
-  };
   return {
-    Policies: keep("Policies"),
-    Roles: keep("Roles"),
-    ServiceIdentities: keep("ServiceIdentities"),
-    NodeIdentities: keep("NodeIdentities"),
-    TemplatedPolicies: keep("TemplatedPolicies"),
+    Policies: keep("Policies", "merge-policies", !has(given.Policies)),
+    Roles: keep("Roles", "merge-roles", !has(given.Roles)),
+    ServiceIdentities: keep(
+      "ServiceIdentities",
+      "merge-service-identities",
+      isAppending && !has(given.ServiceIdentities),
+    ),
+    NodeIdentities: keep(
+      "NodeIdentities",
+      "merge-node-identities",
+      isAppending && !has(given.NodeIdentities),
+    ),
+    TemplatedPolicies: keep("TemplatedPolicies", "merge-policies", !has(given.TemplatedPolicies)),
   };
 }
 
@@ -179,9 +204,11 @@ Usage: rollcall acl token clone -accessor-id ID [options]
   ],
   async run(context) {
     const { flags } = context;
-    requireSelector(tokenKind, "update", flags);
+    if (flags.has("id")) {
+      context.stderr("The -id parameter is deprecated. Use the -accessor-id parameter instead.\n");
+    } else requireSelector(tokenKind, "update", context);
     using api = await openAclApi(context);
-    const id = await selectedId(api, tokenKind, flags);
+    const id = await selectedId(api, tokenKind, flags, "Error determining token Accessor ID");
     const body = `${encodeClone({ Description: flags.text("description") })}\n`;
     const cloning = api.fetch("PUT", `${tokenKind.path}/${id}/clone`, { body });
     const clone = await prefixErrors("Error cloning token", cloning.then(tokenKind.decode));
@@ -213,16 +240,20 @@ Usage: rollcall acl token read [options]
   async run(context) {
     const { flags } = context;
     const isSelf = flags.bool("self");
-    if (!isSelf) requireSelector(tokenKind, "read", flags);
+    if (!isSelf) requireSelector(tokenKind, "read", context);
     using api = await openAclApi(context);
-    const token = isSelf
-      ? await readRecord(api, tokenKind, "self", "ID", "Error reading token")
-      : await readRecord(api, tokenKind, await selectedId(api, tokenKind, flags));
+    if (isSelf && flags.bool("expanded")) {
+      throw new Failure(
+        "Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>.",
+      );
+    }
+    const id = isSelf ? "self" : await selectedId(api, tokenKind, flags);
     if (!flags.bool("expanded")) {
-      printRecord(context, tokenKind, token);
+      const errorPrefix = isSelf ? "Error reading token" : undefined;
+      printRecord(context, tokenKind, await readRecord(api, tokenKind, id, "ID", errorPrefix));
       return 0;
     }
-    const expanded = await expandToken(api, token);
+    const expanded = await readExpandedToken(api, id);
     const output = isJson(flags)
       ? expandedTokenToJson(expanded)
       : formatExpandedToken(expanded, flags.bool("meta"));
@@ -236,7 +267,8 @@ export const aclTokenList = createListCommand(tokenKind, {
   usage: `
 Usage: rollcall acl token list [options]
 
-  Lists the tokens, without their secrets.`,
+  Lists the tokens. Their secrets are hidden unless the token of the command has
+  the permission acl:write.`,
   flags: [],
 });
 

@@ -1,15 +1,22 @@
 /** `rollcall connect ca`: the configuration of the certificate authority of the service mesh. */
-import { CaConfiguration, jsonDecoder, jsonEncoder, prettyJson } from "../../model/index.ts";
+import { CaConfiguration, jsonDecoder } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, readNamedFile, type Command } from "../command.ts";
+import { unmarshalJson } from "../unmarshal-json.ts";
 import { flag } from "../flags.ts";
 
 const PATH = "/v1/connect/ca/configuration";
 
-const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "refuse" });
-const withoutCrossSigning = (json: Uint8Array): string =>
-  jsonEncoder(CaConfiguration)({ ...decodeConfiguration(json), ForceWithoutCrossSigning: true });
+const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "ignore" });
+
+/** Returns the file's text, so that the agent reports unknown fields. @throws {RollcallError} if it is not JSON */
+async function toBody(file: Uint8Array, isForced: boolean): Promise<string> {
+  const json = Buffer.from(file).toString("utf8");
+  unmarshalJson(json, decodeConfiguration);
+  const forced = { ...(JSON.parse(json) as object), ForceWithoutCrossSigning: true };
+  return isForced ? JSON.stringify(forced) : json;
+}
 
 export const connectCaGetConfig: Command = {
   name: "connect ca get-config",
@@ -21,7 +28,7 @@ Usage: rollcall connect ca get-config [options]
   async run(context) {
     using api = await createApiClient(context);
     const json = await prefixErrors("Error querying CA configuration", api.fetch("GET", PATH));
-    context.stdout(`${prettyJson(json)}\n`);
+    context.stdout(`${JSON.stringify(JSON.parse(json), undefined, "\t")}\n`);
     return 0;
   },
 };
@@ -52,12 +59,8 @@ Usage: rollcall connect ca set-config -config-file=<path> [options]
     if (path === "") throw new Failure("The -config-file flag is required");
     const file = readNamedFile(path, context.platform.disk);
     const given = await prefixErrors("Error reading config file", file);
-    const body = context.flags.bool("force-without-cross-signing")
-      ? await prefixErrors(
-          "Error parsing config file",
-          Promise.resolve(given).then(withoutCrossSigning),
-        )
-      : given;
+    const isForced = context.flags.bool("force-without-cross-signing");
+    const body = await prefixErrors("Error parsing config file", toBody(given, isForced));
     using api = await createApiClient(context);
     await prefixErrors("Error setting CA configuration", api.fetch("PUT", PATH, { body }));
     context.stdout("Configuration updated!\n");

@@ -3,6 +3,7 @@
  * Proxy Configuration", "Bootstrap Configuration").
  */
 import { refused } from "../../errors/index.ts";
+import { listExtractedTags } from "./envoy-stats-tags.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -13,6 +14,9 @@ export interface GrpcAddress {
   /** For an agent with `verify_incoming`: PEM. */
   readonly client?: { readonly cert: string; readonly key: string };
 }
+
+/** Paths of the files with which Envoy serves its metrics over TLS. One of `caFile` and `caPath` can be empty. */
+export type MetricsTls = Readonly<Record<"cert" | "key" | "caFile" | "caPath", string>>;
 
 export interface BootstrapOptions {
   readonly proxyId: string;
@@ -26,7 +30,11 @@ export interface BootstrapOptions {
   /** Address at which Envoy reports that it is ready. */
   readonly ready?: { readonly host: string; readonly port: number };
   /** What `envoy_prometheus_bind_addr` serves. A `backendPort` of 0: the metrics of Envoy itself. */
-  readonly prometheus: { readonly path: string; readonly backendPort: number };
+  readonly prometheus: {
+    readonly path: string;
+    readonly backendPort: number;
+    readonly tls?: MetricsTls | undefined;
+  };
   readonly omitsDeprecatedTags: boolean;
   /** `Config` of the proxy. */
   readonly config: Json;
@@ -56,12 +64,14 @@ export function bootstrap(options: BootstrapOptions): string {
 function defaultBootstrap(options: BootstrapOptions): Json {
   const { config, admin, ready, service, prometheus } = options;
   const backend = { host: "127.0.0.1", port: prometheus.backendPort };
+  const metrics = scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
+    match: { path: prometheus.path },
+    cluster: backend.port === 0 ? ADMIN : BACKEND,
+    rewrite: "/stats/prometheus",
+    hasTls: prometheus.tls !== undefined,
+  });
   const listeners = [
-    ...scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
-      match: { path: prometheus.path },
-      cluster: backend.port === 0 ? ADMIN : BACKEND,
-      rewrite: "/stats/prometheus",
-    }),
+    ...metrics,
     ...scrapeListener("metrics", config, "envoy_stats_bind_addr", {
       match: { prefix: "/stats" },
       rewrite: "/stats",
@@ -90,14 +100,21 @@ function defaultBootstrap(options: BootstrapOptions): Json {
       cluster: service,
       metadata: { namespace: "default", partition: "default" },
     },
+    // The default refuses the regular expressions of many routes and intentions.
+    layered_runtime: {
+      layers: [{ name: "base", static_layer: { "re2.max_program_size.error_level": 1_048_576 } }],
+    },
     static_resources: {
       clusters: [
         agentCluster(options.grpc),
-        ...(listeners.length === 0 ? [] : [staticCluster(ADMIN, socketAddress(admin))]),
+        ...(listeners.length === (backend.port === 0 ? 0 : metrics.length)
+          ? []
+          : [staticCluster(ADMIN, socketAddress(admin))]),
         ...(backend.port === 0 ? [] : [staticCluster(BACKEND, socketAddress(backend))]),
         ...jsonList(config, "envoy_extra_static_clusters_json"),
       ],
       listeners: [...listeners, ...jsonList(config, "envoy_extra_static_listeners_json")],
+      ...(prometheus.tls && { secrets: metricsSecrets(prometheus.tls) }),
     },
     ...(sinks.length === 0 ? {} : { stats_sinks: sinks }),
     stats_config: statsConfig(options),
@@ -164,7 +181,7 @@ function agentCluster({ address, authorities, client }: GrpcAddress): Json {
 
 const staticCluster = (name: string, address: Json): Json => ({
   name,
-  connect_timeout: "1s",
+  connect_timeout: name === AGENT ? "1s" : "5s",
   type: "STATIC",
   load_assignment: {
     cluster_name: name,
@@ -172,11 +189,38 @@ const staticCluster = (name: string, address: Json): Json => ({
   },
 });
 
+const SECRETS = { own: "prometheus_cert", clients: "prometheus_validation_context" } as const;
+const METRICS_SOCKET = {
+  name: "tls",
+  typed_config: {
+    "@type": `${TLS}.DownstreamTlsContext`,
+    common_tls_context: {
+      tls_certificate_sds_secret_configs: [{ name: SECRETS.own }],
+      validation_context_sds_secret_config: { name: SECRETS.clients },
+    },
+  },
+};
+
+const metricsSecrets = ({ cert, key, caFile, caPath }: MetricsTls): readonly Json[] => [
+  {
+    name: SECRETS.own,
+    tls_certificate: { certificate_chain: { filename: cert }, private_key: { filename: key } },
+  },
+  {
+    name: SECRETS.clients,
+    validation_context:
+      caPath === ""
+        ? { trusted_ca: { filename: caFile } }
+        : { watched_directory: { path: caPath } },
+  },
+];
+
 interface AdminRoute {
   readonly match: Json;
   readonly rewrite: string;
   /** Default: the admin interface. */
   readonly cluster?: string;
+  readonly hasTls?: boolean;
 }
 
 function scrapeListener(
@@ -196,12 +240,13 @@ function scrapeListener(
 const adminListener = (
   name: string,
   address: { readonly host: string; readonly port: number },
-  { match, rewrite, cluster = ADMIN }: AdminRoute,
+  { match, rewrite, cluster = ADMIN, hasTls = false }: AdminRoute,
 ): Json => ({
   name: `envoy_${name}_listener`,
   address: socketAddress(address),
   filter_chains: [
     {
+      ...(hasTls && { transport_socket: METRICS_SOCKET }),
       filters: [
         {
           name: "envoy.filters.network.http_connection_manager",
@@ -256,19 +301,6 @@ function statsSinks({ config, env }: BootstrapOptions): readonly Json[] {
   return [...sinks, ...jsonList(config, "envoy_extra_stats_sinks_json")];
 }
 
-/** Parts of the names of upstream clusters: `[hash~][subset.]service.namespace.dc.internal.id.consul`. */
-const CLUSTER_PARTS = [
-  ["custom_hash", "(?:([^.]+)~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["service_subset", "(?:[^.]+~)?(?:([^.]+)\\.)?[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["service", "(?:[^.]+~)?(?:[^.]+\\.)?([^.]+)\\.[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["namespace", "(?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.([^.]+)\\.[^.]+\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["datacenter", "(?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.([^.]+)\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["routing_type", "(?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+\\.([^.]+)\\.[^.]+\\.consul\\."],
-  ["trust_domain", "(?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.([^.]+)\\.consul\\."],
-  ["target", "((?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+)\\.[^.]+\\.[^.]+\\.consul\\."],
-  ["full_target", "((?:[^.]+~)?(?:[^.]+\\.)?[^.]+\\.[^.]+\\.[^.]+\\.[^.]+\\.[^.]+)\\.consul\\."],
-] as const;
-
 function statsConfig({
   config,
   service,
@@ -280,25 +312,24 @@ function statsConfig({
   const given = config["envoy_stats_tags"];
   const tags = (Array.isArray(given) ? given : []).map(String).map((tag) => {
     const [name = "", ...value] = tag.split("=");
-    return { tag_name: name, fixed_value: value.join("=") };
+    return {
+      tag_name: name.toLowerCase(),
+      fixed_value: value.length === 0 ? "1" : value.join("="),
+    };
   });
   return {
     stats_tags: [
-      ...CLUSTER_PARTS.flatMap(([name, pattern]) =>
-        [`consul.destination.${name}`, ...(omitsDeprecatedTags ? [] : [`consul.${name}`])].map(
-          (tag_name) => ({
-            regex: `^cluster\\.(${pattern})`,
-            tag_name,
-          }),
-        ),
-      ),
+      ...listExtractedTags(omitsDeprecatedTags),
       ...tags,
       ...[
         ["local_cluster", service],
         ["consul.source.service", service],
         ["consul.source.namespace", "default"],
+        ["consul.source.partition", "default"],
         ["consul.source.datacenter", datacenter],
-      ].map(([tag_name, fixed_value]) => ({ tag_name, fixed_value })),
+      ]
+        .filter(([name]) => !tags.some(({ tag_name }) => tag_name === name))
+        .map(([tag_name, fixed_value]) => ({ tag_name, fixed_value })),
     ],
     use_all_default_tags: true,
   };

@@ -14,7 +14,7 @@ import {
   type Command,
 } from "../command.ts";
 import { flag } from "../flags.ts";
-import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
+import { bootstrap, type BootstrapOptions, type MetricsTls } from "./envoy-bootstrap.ts";
 import { GATEWAYS, registerGateway } from "./gateway-registration.ts";
 import { findGrpcAddress, resolveAddress } from "./grpc-address.ts";
 import { readProxySelection } from "./proxy-selection.ts";
@@ -124,6 +124,18 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "prometheus-backend-port",
       "Local port of a program that answers at envoy_prometheus_bind_addr instead of Envoy.",
     ),
+    flag("text", "prometheus-ca-file", "CA certificate file (PEM) for the clients of the metrics."),
+    flag(
+      "text",
+      "prometheus-ca-path",
+      "Directory that Envoy watches, instead of -prometheus-ca-file.",
+    ),
+    flag(
+      "text",
+      "prometheus-cert-file",
+      "Certificate file (PEM) with which Envoy serves envoy_prometheus_bind_addr over TLS.",
+    ),
+    flag("text", "prometheus-key-file", "Private key file (PEM) of -prometheus-cert-file."),
     flag(
       "text",
       "prometheus-scrape-path",
@@ -170,7 +182,9 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
   const { flags } = context;
   const { proxyId, sidecarFor } = readProxySelection(context);
   if (flags.bool("mesh-gateway") && flags.has("gateway")) {
-    throw new Failure("Use either -gateway or -mesh-gateway");
+    throw new Failure(
+      "The mesh-gateway flag is deprecated and cannot be used alongside the gateway flag",
+    );
   }
   const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
   if (gateway === "" && flags.bool("register")) {
@@ -188,11 +202,17 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
         api,
         ({ Kind }) => Kind === kind,
         `No ${kind} services registered with this agent`,
+        `Failed looking up ${kind} instances`,
       );
   } else if (sidecarFor !== "") {
     const isSidecar = ({ Kind, Proxy }: ServiceRecord): boolean =>
       Kind === "connect-proxy" && Proxy.DestinationServiceID === sidecarFor;
-    id = await findId(api, isSidecar, `No sidecar proxy registered for ${sidecarFor}`);
+    id = await findId(
+      api,
+      isSidecar,
+      `No sidecar proxy registered for ${sidecarFor}`,
+      `Failed looking up sidecar proxy info for ${sidecarFor}`,
+    );
   }
   if (id === "") {
     throw new Failure(
@@ -212,8 +232,9 @@ async function findId(
   api: ApiClient,
   matches: (service: ServiceRecord) => boolean,
   missing: string,
+  errorPrefix: string,
 ): Promise<string> {
-  const body = await prefixErrors("Error", api.fetch("GET", "/v1/agent/services"));
+  const body = await prefixErrors(errorPrefix, api.fetch("GET", "/v1/agent/services"));
   const [first, ...others] = Object.values(decodeServices(body) ?? {}).filter(matches);
   if (first === undefined) throw new Failure(missing);
   if (others.length === 0) return first.ID;
@@ -244,11 +265,28 @@ async function bootstrapOptions(
     prometheus: {
       path: flags.text("prometheus-scrape-path") || "/metrics",
       backendPort: flags.int("prometheus-backend-port"),
+      tls: readMetricsTls(context),
     },
     omitsDeprecatedTags: flags.bool("omit-deprecated-tags"),
     config: flags.bool("no-central-config") ? {} : (Proxy.Config ?? {}),
     env: (variable) => platform.host.env(variable),
   };
+}
+
+/** @throws {Failure} if only some of the flags are set */
+function readMetricsTls({ flags }: CommandContext): MetricsTls | undefined {
+  const [cert = "", key = "", caFile = "", caPath = ""] = [
+    "cert-file",
+    "key-file",
+    "ca-file",
+    "ca-path",
+  ].map((name) => flags.text(`prometheus-${name}`));
+  const given = [cert, key, caFile || caPath].filter((path) => path !== "");
+  if (given.length === 0) return undefined;
+  if (given.length === 3) return { cert, key, caFile, caPath };
+  throw new Failure(
+    "Must provide a CA (-prometheus-ca-file or -prometheus-ca-path) as well as -prometheus-cert-file and -prometheus-key-file to enable TLS for prometheus metrics",
+  );
 }
 
 /** Returns "" if the token may not read it. Envoy needs it only for the tags of metrics. */

@@ -34,6 +34,16 @@ export async function registerGateway(
     if (label === "") throw new Failure(`Invalid -bind-address ${given}: expected name=host:port`);
     return [label, parseAddress(address, 0)] as const;
   });
+  const tagged = {
+    ...(lan.Address !== "" && { lan }),
+    ...(wan !== "" && { wan: parseAddress(wan, DEFAULT_PORT) }),
+  };
+  const isOwn = (given: ServiceAddress | undefined): boolean =>
+    platform.network.interfaces().some(({ address }) => address === given?.Address);
+  const binding =
+    bound.length > 0
+      ? { envoy_gateway_bind_addresses: Object.fromEntries(bound) }
+      : isOwn(tagged.lan) && isOwn(tagged.wan) && { envoy_gateway_bind_tagged_addresses: true };
   const host = lan.Address || (platform.host.env("HOST_IP") ?? "127.0.0.1");
   const body = JSON.stringify({
     Kind: kind,
@@ -41,10 +51,8 @@ export async function registerGateway(
     Name: name,
     Address: lan.Address,
     Port: lan.Port,
-    ...(wan === "" ? {} : { TaggedAddresses: { lan, wan: parseAddress(wan, DEFAULT_PORT) } }),
-    Proxy: {
-      Config: bound.length === 0 ? {} : { envoy_gateway_bind_addresses: Object.fromEntries(bound) },
-    },
+    TaggedAddresses: tagged,
+    Proxy: { Config: binding === false ? {} : { ...binding, envoy_gateway_no_default_bind: true } },
     Check: {
       Name: `${kind} listening`,
       TCP: `${host}:${lan.Port}`,
@@ -53,7 +61,7 @@ export async function registerGateway(
     },
   });
   const registered = api.fetch("PUT", "/v1/agent/service/register", { body });
-  await prefixErrors("Error registering service", registered);
+  await prefixErrors(`Error registering service "${name}"`, registered);
   return id;
 }
 

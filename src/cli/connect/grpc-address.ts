@@ -85,7 +85,7 @@ export async function resolveAddress(
   given: string,
 ): Promise<{ readonly host: string; readonly port: number }> {
   const parsed = splitHostPort(given);
-  if (typeof parsed === "string") throw new Failure(`Invalid address ${given}: ${parsed}`);
+  if (typeof parsed === "string") throw new Failure(`Invalid Consul HTTP address: ${parsed}`);
   const name = parsed.host === "localhost" ? "127.0.0.1" : parsed.host;
   const [host] = await prefixErrors("Error", platform.network.resolve(name));
   return { host, port: Number(parsed.port) };

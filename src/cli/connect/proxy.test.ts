@@ -183,6 +183,6 @@ test.each([
   });
   expect({ exitCode, stderr }).toEqual({
     exitCode: 1,
-    stderr: `Error preparing configuration: ${text}\n`,
+    stderr: `==> Error preparing configuration: ${text}\n`,
   });
 });

@@ -27,7 +27,13 @@ import {
 } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { abortOnSignal, Failure, type Command, type CommandContext } from "../command.ts";
+import {
+  abortOnSignal,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../command.ts";
 import { flag } from "../flags.ts";
 import { readProxySelection } from "./proxy-selection.ts";
 
@@ -94,8 +100,10 @@ Usage: rollcall connect proxy [options]
       "Service to connect to, and the local port: name:port or name:address:port. May be repeated.",
     ),
   ],
+  failurePrefix: "==> ",
   async run(context) {
     const { platform, flags, stdout } = context;
+    if (context.args.length > 0) throw new Failure("Should have no non-flag arguments.");
     using interrupted = abortOnSignal(context);
     const { signal } = interrupted;
     const logger = createLogger(context);
@@ -128,7 +136,10 @@ Usage: rollcall connect proxy [options]
 function createLogger({ platform, flags, stdout }: CommandContext): Logger {
   const name = flags.text("log-level") || "info";
   const level = parseLogLevel(name);
-  if (level === undefined) throw new Failure(`Invalid log level: ${name}`);
+  if (level === undefined)
+    throw new Failure(
+      `Invalid log level: ${name}. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]`,
+    );
   return lineLogger({
     clock: platform.clock,
     level,
@@ -228,9 +239,9 @@ function withListeners(
 
 /** @throws {Error} with Consul's text unless there is exactly one */
 async function findSidecar(api: AgentApi, serviceId: string, signal: AbortSignal): Promise<string> {
-  const query = [["filter", 'Kind == "connect-proxy"']] as const;
-  const services =
-    decodeServices(await api.get({ path: "/v1/agent/services", query }, signal)) ?? {};
+  const reading = api.get({ path: "/v1/agent/services" }, signal).then(decodeServices);
+  const errorPrefix = `Failed looking up sidecar proxy info for ${serviceId}`;
+  const services = (await prefixErrors(errorPrefix, reading)) ?? {};
   const ids = Object.values(services)
     .filter(({ Proxy }) => Proxy.DestinationServiceID === serviceId)
     .map(({ ID }) => ID);

@@ -63,9 +63,9 @@ function redirectDns({
   port,
 }: NonNullable<Redirection["dns"]>): Record<"chain" | "jumps", readonly Rule[]> {
   const matches = ["udp", "tcp"].map((protocol) => [
-    ...(port === 0 ? [] : ["-d", host]),
     "-p",
     protocol,
+    ...(port === 0 ? [] : ["-d", host]),
     "--dport",
     String(DNS_PORT),
   ]);

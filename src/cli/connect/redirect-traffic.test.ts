@@ -21,7 +21,7 @@ test.each([
   ["exclude-outbound-cidr", "2001:db8::/32"],
 ])("refuses IPv6 in -%s", async (flag, value) => {
   expect(await redirect("10.0.0.1", `-${flag}=${value}`)).toBe(
-    `Transparent proxies do not support IPv6: ${value}\n`,
+    `==> Transparent proxies do not support IPv6: ${value}\n`,
   );
 });
 

@@ -3,15 +3,18 @@ import {
   any,
   DEFAULT_OUTBOUND_PORT,
   ExposeConfig,
+  goQuote,
   int,
   jsonDecoder,
+  list,
   map,
   struct,
   text,
   TransparentProxyConfig,
   portOfSetting,
+  type Static,
 } from "../../model/index.ts";
-import { createApiClient } from "../api-client.ts";
+import { createApiClient, type ApiClient } from "../api-client.ts";
 import { describeExitError, startProgram } from "../child-program.ts";
 import { clientFlags, scopeFlags } from "../client-flags.ts";
 import {
@@ -24,19 +27,20 @@ import {
 import { flag } from "../flags.ts";
 import { redirectRules, type Redirection } from "./redirect-rules.ts";
 
-const decodeProxy = jsonDecoder(
-  struct("AgentService", {
-    Kind: text(),
-    Port: int(),
-    Proxy: struct("ConnectProxyConfig", {
-      DestinationServiceID: text(),
-      Config: map(any()),
-      Expose: ExposeConfig,
-      TransparentProxy: TransparentProxyConfig,
-    }),
+const ProxyService = struct("AgentService", {
+  Kind: text(),
+  Port: int(),
+  Proxy: struct("ConnectProxyConfig", {
+    DestinationServiceID: text(),
+    Config: map(any()),
+    Expose: ExposeConfig,
+    TransparentProxy: TransparentProxyConfig,
   }),
-  { unknown: "ignore" },
-);
+});
+const decodeProxy = jsonDecoder(ProxyService, { unknown: "ignore" });
+const decodeNode = jsonDecoder(struct("NodeServiceList", { Services: list(ProxyService) }), {
+  unknown: "ignore",
+});
 const decodeChecks = jsonDecoder(
   map(struct("AgentCheck", { ServiceID: text(), ExposedPort: int() })),
   { unknown: "ignore" },
@@ -81,11 +85,13 @@ Usage: rollcall connect redirect-traffic [options]
     ),
     flag("list", "exclude-uid", "User whose connections are not redirected. May be repeated."),
     flag("text", "netns", "Path of another network namespace. Needs nsenter."),
+    flag("text", "node-name", "Node of the proxy in the catalog. Default: ask the agent."),
     flag("text", "proxy-id", "ID of the proxy, whose registration contains the ports."),
     flag("int", "proxy-inbound-port", "Port of the proxy's public listener, instead of -proxy-id."),
     flag("int", "proxy-outbound-port", "Port of the proxy's outbound listener. Default: 15001."),
     flag("text", "proxy-uid", "ID of the user that Envoy runs as. Required."),
   ],
+  failurePrefix: "==> ",
   async run(context) {
     const { flags, args, stdout } = context;
     checkArgumentCount(args, 0);
@@ -105,7 +111,7 @@ Usage: rollcall connect redirect-traffic [options]
         dns.host === "" && dns.port === 0 ? undefined : { ...dns, host: dns.host || "127.0.0.1" },
     });
     for (const rule of rules) await runIptables(context, rule);
-    stdout("Successfully applied traffic redirection rules\n");
+    stdout("    Successfully applied traffic redirection rules\n");
     return 0;
   },
 };
@@ -146,22 +152,49 @@ async function portsOf(context: CommandContext): Promise<Ports> {
   }
   if (inboundPort !== 0 || outboundPort !== DEFAULT_OUTBOUND_PORT) {
     throw new Failure(
-      "-proxy-inbound-port or -proxy-outbound-port cannot be provided together with -proxy-id",
+      "-proxy-inbound-port or -proxy-outbound-port cannot be provided together with -proxy-id. Proxy's inbound and outbound ports are retrieved from the proxy's configuration instead.",
     );
   }
   return registeredPorts(context, id);
 }
 
+const FAILED = "Failed to create configuration to apply traffic redirection rules";
+
+/** Reads the registration from the agent, or from the catalog if `node` is not empty. */
+async function readProxy(
+  api: ApiClient,
+  id: string,
+  node: string,
+): Promise<Static<typeof ProxyService>> {
+  const errorPrefix = `${FAILED}: failed to fetch proxy service from Consul`;
+  if (node === "") {
+    return decodeProxy(
+      await prefixErrors(`${errorPrefix} Agent`, api.fetch("GET", `/v1/agent/service/${id}`)),
+    );
+  }
+  const query = [
+    ["filter", `ID == ${goQuote(id)}`],
+    ["merge-central-config", ""],
+  ] as const;
+  const reading = api.fetch("GET", `/v1/catalog/node-services/${node}`, { query });
+  const [proxy] = decodeNode(await prefixErrors(errorPrefix, reading)).Services ?? [];
+  if (proxy !== undefined) return proxy;
+  throw new Failure(`${FAILED}: proxy service with ID ${goQuote(id)} not found`);
+}
+
 /** The other listeners of the proxy must stay reachable: those for metrics, exposed paths and checks. */
 async function registeredPorts(context: CommandContext, id: string): Promise<Ports> {
   using api = await createApiClient(context);
-  const fetch = (path: string) =>
-    prefixErrors("failed to fetch proxy service from Consul Agent", api.fetch("GET", path));
-  const { Kind, Port, Proxy } = decodeProxy(await fetch(`/v1/agent/service/${id}`));
-  if (Kind !== "connect-proxy") throw new Failure(`service ${id} is not a proxy service`);
-  const checks = Proxy.Expose.Checks
-    ? Object.values(decodeChecks(await fetch("/v1/agent/checks")) ?? {})
-    : [];
+  const node = context.flags.text("node-name");
+  const { Kind, Port, Proxy } = await readProxy(api, id, node);
+  if (Kind !== "connect-proxy")
+    throw new Failure(`${FAILED}: service ${id} is not a proxy service`);
+  const checks =
+    Proxy.Expose.Checks && node === ""
+      ? Object.values(
+          decodeChecks(await prefixErrors(FAILED, api.fetch("GET", "/v1/agent/checks"))) ?? {},
+        )
+      : [];
   const ofMetrics = ["envoy_prometheus_bind_addr", "envoy_stats_bind_addr"].map((key) => {
     const address = Proxy.Config?.[key];
     return typeof address === "string" ? Number(address.split(":").at(-1)) : 0;

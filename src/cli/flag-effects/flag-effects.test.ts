@@ -21,7 +21,8 @@ const LISTED = linesOf("testdata/consul-1.16-flags.txt").map((line) => {
   return { command, names: names.split(" ").filter((name) => name !== "") };
 });
 const VARIABLES = LISTED[0]?.names ?? [];
-const FLAGS = LISTED.slice(1);
+/** The flags of `agent` are configuration keys (config/key-effects). */
+const FLAGS = LISTED.slice(1).filter(({ command }) => command !== "agent");
 
 /** The commands that Rollcall has. They are loaded here, because loading takes real time. */
 const DEFINED = new Map(
@@ -37,11 +38,12 @@ const commandOf = (words: readonly string[]): string | undefined =>
 /** Patterns of `command -flag`. */
 const HARMLESS: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^intention (create -allow|match -destination)$/, "it selects the default"],
+  [/^troubleshoot (proxy|upstreams) -(?!envoy|upstream)/, "the command connects only to Envoy"],
   [/^connect envoy -envoy-version$/, "the configuration suits all supported versions"],
   [/^connect envoy -ignore-envoy-compatibility$/, "the version is never checked"],
   [/^connect envoy -enable-config-gen-logging$/, "it adds only debug output"],
   [
-    /^(acl ((auth-method|binding-rule|policy|token) create|token (clone|delete)|(auth-method|binding-rule) delete|bootstrap|set-agent-token)|config (write|delete)|connect ca set-config|intention create|kv (put|delete|import)|log(in|out)|operator raft (remove-peer|transfer-leader)|services .*|snapshot restore) -stale$/,
+    /^(acl ((auth-method|binding-rule|policy|role|token) create|token (clone|delete)|(auth-method|binding-rule) delete|bootstrap|set-agent-token)|config (write|delete)|connect ca set-config|intention (create|delete)|kv (put|delete|import)|log(in|out)|operator raft (remove-peer|transfer-leader)|services .*|snapshot restore) -stale$/,
     "the command only writes",
   ],
 ];
@@ -50,7 +52,7 @@ const isHarmless = (title: string): boolean => HARMLESS.some(([pattern]) => patt
 /** The successful commands of the transcripts. */
 const RECORDED = readdirSync(new URL("../testdata/", import.meta.url))
   .flatMap((name) => listInvocations(parseTranscript(read(`../testdata/${name}`))))
-  .filter(({ outcome }) => outcome.exitCode === 0);
+  .filter(({ outcome, isDirect }) => outcome.exitCode === 0 && !isDirect);
 
 interface Example {
   readonly preparations: readonly string[];
@@ -153,6 +155,7 @@ describe("the flags of Consul", () => {
   }
 
   async function findShownSharedFlags(command: string): Promise<string[]> {
+    if (command.startsWith("troubleshoot")) return [];
     const shown: string[] = [];
     for (const group of SHARED_EFFECTS) {
       const given = Object.entries(group).filter(([name]) => isDefined(command, name));

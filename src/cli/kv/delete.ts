@@ -33,7 +33,11 @@ Usage: rollcall kv delete [options] KEY_OR_PREFIX
     const [cas, recurse] = [flags.bool("cas"), flags.bool("recurse")];
     const index = flags.uint("modify-index");
     if (key === "" && !recurse) throw new Failure("Error! Missing KEY argument");
-    if (cas && index === 0n) throw new Failure("Must specify -modify-index with -cas!");
+    if (cas && index === 0n) {
+      throw new Failure(
+        "Cannot delete a key that does not exist. Provide a -modify-index greater than than 0.",
+      );
+    }
     if (!cas && index !== 0n) throw new Failure("Cannot specify -modify-index without -cas!");
     if (cas && recurse) throw new Failure("Cannot specify both -cas and -recurse!");
 

@@ -53,7 +53,8 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
       const bytes = Value ?? new Uint8Array();
       return flags.bool("base64") ? encodeBase64(bytes) : decodeKeyText(bytes);
     };
-    if (flags.bool("keys")) {
+    const hasValues = !flags.bool("keys");
+    if (!hasValues && !flags.bool("recurse")) {
       const separator = flags.has("separator") ? flags.text("separator") : "/";
       const keys = await prefixErrors(errorPrefix, listKeys(api, key, separator));
       for (const found of keys) print(found);
@@ -63,11 +64,11 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
       const { entries } = await prefixErrors(errorPrefix, readPrefix(api, key));
       for (const [index, entry] of entries.entries()) {
         if (!flags.bool("detailed")) {
-          print(`${entry.Key}:${valueOf(entry)}`);
+          print(hasValues ? `${entry.Key}:${valueOf(entry)}` : entry.Key);
           continue;
         }
         if (index > 0) print("");
-        print(formatDetails(entry, valueOf(entry)));
+        print(formatDetails(entry, hasValues ? valueOf(entry) : undefined));
       }
       return 0;
     }
@@ -78,7 +79,7 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
   },
 };
 
-function formatDetails(entry: DirEntry, value: string): string {
+function formatDetails(entry: DirEntry, value: string | undefined): string {
   const rows = [
     ["CreateIndex", entry.CreateIndex],
     ["Flags", entry.Flags],
@@ -86,7 +87,10 @@ function formatDetails(entry: DirEntry, value: string): string {
     ["LockIndex", entry.LockIndex],
     ["ModifyIndex", entry.ModifyIndex],
     ["Session", entry.Session === "" ? "-" : entry.Session],
-    ["Value", value],
+    ...(value === undefined ? [] : [["Value", value]]),
   ];
-  return alignTabs(rows.map(([name, field]) => `${name}\t${field}`).join("\n"));
+  return (
+    alignTabs(rows.map(([name, field]) => `${name}\t${field}`).join("\n")) +
+    (value === undefined ? "\n" : "")
+  );
 }

@@ -26,6 +26,8 @@ Usage: rollcall kv put [options] KEY [DATA]
 
       $ rollcall kv put -cas -modify-index=844 config/redis/maxconns 5
 
+  With -cas alone, the key is written only if it does not exist.
+
   Lock the key with an existing session:
 
       $ rollcall kv put -acquire -session=<id> service/leader node1`,
@@ -51,9 +53,6 @@ Usage: rollcall kv put [options] KEY [DATA]
       throw new Failure("Error! Missing -session (required with -acquire and -release)");
     }
     const cas = flags.bool("cas");
-    if (cas && flags.uint("modify-index") === 0n) {
-      throw new Failure("Must specify -modify-index with -cas!");
-    }
     using api = await createApiClient(context);
     const numbered: WriteOptions = { flags: flags.uint("flags") };
     if (cas) {
@@ -62,7 +61,9 @@ Usage: rollcall kv put [options] KEY [DATA]
         `Error! Did not write to ${key}`,
         putKey(api, key, value, write),
       );
-      if (!written) throw new Failure(`Error! Did not write to ${key}: CAS failed`);
+      const reason =
+        write.cas === 0n ? "CAS performed with index=0 and key already exists." : "CAS failed";
+      if (!written) throw new Failure(`Error! Did not write to ${key}: ${reason}`);
       stdout(`Success! Data written to: ${key}\n`);
       return 0;
     }

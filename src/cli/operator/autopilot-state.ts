@@ -8,7 +8,6 @@ import {
   jsonDecoder,
   list,
   map,
-  prettyJson,
   struct,
   text,
   type Static,
@@ -56,7 +55,7 @@ Usage: rollcall operator autopilot state [options]
     const { flags, stdout } = context;
     const format = flags.has("format") ? flags.text("format") : "pretty";
     const print = FORMATS[format];
-    if (print === undefined) throw new Failure(`Invalid format: ${format}`);
+    if (print === undefined) throw new Failure(`Unknown format: ${format}`);
     using api = await createApiClient(context);
     const request = api.fetch("GET", "/v1/operator/autopilot/state");
     stdout(`${print(await prefixErrors("Error querying Autopilot state", request))}\n`);
@@ -67,7 +66,7 @@ Usage: rollcall operator autopilot state [options]
 /** By format; each gets the body of the response. */
 const FORMATS: Readonly<Record<string, (body: string) => string>> = {
   pretty: (body) => describeState(decodeState(body)),
-  json: prettyJson,
+  json: (body) => JSON.stringify(JSON.parse(body), undefined, 4),
 };
 
 function describeState(state: Static<typeof State>): string {
@@ -80,7 +79,7 @@ function describeState(state: Static<typeof State>): string {
     "Voters:",
     ...(state.Voters ?? []).map((id) => `   ${id}`),
     "Servers:",
-    ...servers.flatMap(([id, server]) => [`   ${id}`, ...describeServer(server)]),
+    ...servers.flatMap(([id, server]) => [`   ${id}`, ...describeServer(server), ""]),
   ].join("\n");
 }
 

@@ -1,5 +1,5 @@
 /** `rollcall operator raft`: lists and changes the servers in the Raft configuration. */
-import { bool, jsonDecoder, list, struct, text } from "../../model/index.ts";
+import { bool, int, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../command.ts";
@@ -13,10 +13,13 @@ const RaftServer = struct("RaftServer", {
   Leader: bool(),
   ProtocolVersion: text(),
   Voter: bool(),
+  LastIndex: int(),
 });
 const decodePeers = jsonDecoder(struct("RaftConfiguration", { Servers: list(RaftServer) }), {
   unknown: "ignore",
 });
+
+const formatCommits = (count: number): string => `${count} commit${count === 1 ? "" : "s"}`;
 
 export const operatorRaftListPeers: Command = {
   name: "operator raft list-peers",
@@ -33,6 +36,7 @@ Usage: rollcall operator raft list-peers [options]
       "Error getting peers: Failed to retrieve raft configuration",
       request.then(decodePeers),
     );
+    const leaderIndex = Servers?.find(({ Leader }) => Leader)?.LastIndex ?? 0;
     const rows = (Servers ?? []).map((server) => [
       server.Node,
       server.ID,
@@ -40,8 +44,19 @@ Usage: rollcall operator raft list-peers [options]
       server.Leader ? "leader" : "follower",
       String(server.Voter),
       server.ProtocolVersion === "" ? "<=1" : server.ProtocolVersion,
+      String(server.LastIndex),
+      server.Leader || leaderIndex === 0 ? "-" : formatCommits(leaderIndex - server.LastIndex),
     ]);
-    const header = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
+    const header = [
+      "Node",
+      "ID",
+      "Address",
+      "State",
+      "Voter",
+      "RaftProtocol",
+      "Commit Index",
+      "Trails Leader By",
+    ];
     context.stdout(`${formatTable([header, ...rows])}\n`);
     return 0;
   },

@@ -2,7 +2,7 @@
 import { jsonDecoder, map, ServiceUsage, struct } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
-import { prefixErrors, type Command } from "../command.ts";
+import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
 import { alignTabs } from "../table.ts";
 
@@ -28,6 +28,11 @@ Usage: rollcall operator usage instances [options]
   ],
   async run(context) {
     const { flags, stdout } = context;
+    checkArgumentCount(context.args, 0);
+    const [onlyBillable, onlyMesh] = [flags.bool("billable"), flags.bool("connect")];
+    if (onlyBillable && onlyMesh) {
+      throw new Failure("Cannot specify both -billable and -connect flags");
+    }
     using api = await createApiClient(context);
     const isGlobal = flags.bool("all-datacenters");
     const request = api.fetch("GET", "/v1/operator/usage", {
@@ -38,13 +43,11 @@ Usage: rollcall operator usage instances [options]
       request.then(decodeUsage),
     );
     const datacenters = Object.entries(Usage ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
-    const [onlyBillable, onlyMesh] = [flags.bool("billable"), flags.bool("connect")];
-    const parts = [
-      ...(onlyMesh && !onlyBillable ? [] : [billableTotals(datacenters), billable(datacenters)]),
-      ...(onlyMesh || onlyBillable ? [] : [nodes(datacenters)]),
-      ...(onlyBillable && !onlyMesh ? [] : [mesh(datacenters)]),
-    ];
-    stdout(`${parts.join("\n\n")}\n`);
+    if (!onlyMesh) {
+      stdout(`${billableTotals(datacenters)}\n\n${table(billable(datacenters), isGlobal)}\n\n\n`);
+      stdout(`${nodes(datacenters)}\n\n\n`);
+    }
+    if (!onlyBillable) stdout(`${table(mesh(datacenters), isGlobal)}\n`);
     return 0;
   },
 };
@@ -64,28 +67,27 @@ function billableTotals(datacenters: readonly Datacenter[]): string {
   return [total, ...each].join("\n");
 }
 
-/** A table with a column for the datacenter and a row for the total, unless there is only one datacenter. */
-function table(
-  title: string,
-  datacenters: readonly Datacenter[],
-  { header, rows, total }: Rows,
-): string {
-  const lines =
-    datacenters.length === 1
-      ? [header, ...rows.map((row) => row.slice(1))]
-      : [["Datacenter", ...header], ...rows, total.map(() => ""), total];
-  return `${title}\n${trimLines(alignTabs(lines.map((cells) => cells.join("\t")).join("\n")))}`;
+const align = (lines: readonly (readonly string[])[]): string =>
+  alignTabs(lines.map((cells) => cells.join("\t")).join("\n"));
+
+/** With `isGlobal`, the table has a column for the datacenter and a row for the total. */
+function table({ title, header, rows, total }: Rows, isGlobal: boolean): string {
+  const lines = isGlobal
+    ? [["Datacenter", ...header], ...rows, total.map(() => ""), total]
+    : [header, ...rows.map((row) => row.slice(1))];
+  return `${title}\n${align(lines)}`;
 }
 interface Rows {
+  readonly title: string;
   readonly header: readonly string[];
   /** Each starts with the name of its datacenter. */
   readonly rows: readonly (readonly string[])[];
   readonly total: readonly string[];
 }
-const trimLines = (text: string): string => text.replaceAll(/ +$/gm, "");
 
-function billable(datacenters: readonly Datacenter[]): string {
-  return table("Billable Services", datacenters, {
+function billable(datacenters: readonly Datacenter[]): Rows {
+  return {
+    title: "Billable Services",
     header: ["Services", "Service instances"],
     rows: datacenters.map(([name, usage]) => [
       name,
@@ -97,26 +99,26 @@ function billable(datacenters: readonly Datacenter[]): string {
       String(sum(datacenters, ({ Services }) => Services)),
       String(sum(datacenters, billableOf)),
     ],
-  });
+  };
 }
 
 function nodes(datacenters: readonly Datacenter[]): string {
   const rows = datacenters.map(([name, { Nodes }]) => [name, String(Nodes)]);
   const total = ["Total", String(sum(datacenters, ({ Nodes }) => Nodes))];
-  const lines = [["Datacenter", "Count"], ...rows, ["", ""], total];
-  return `Nodes\n${trimLines(alignTabs(lines.map((cells) => cells.join("\t")).join("\n")))}`;
+  return `Nodes\n${align([["Datacenter", "Count", "", ""], ...rows, ["", ""], total])}`;
 }
 
-function mesh(datacenters: readonly Datacenter[]): string {
+function mesh(datacenters: readonly Datacenter[]): Rows {
   const rows = datacenters.flatMap(([name, { ConnectServiceInstances }]) =>
     Object.entries(ConnectServiceInstances ?? {})
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([kind, count]) => [name, kind, String(count)]),
   );
   const total = String(rows.reduce((count, row) => count + Number(row.at(-1)), 0));
-  return table("Connect Services", datacenters, {
+  return {
+    title: "Connect Services",
     header: ["Type", "Service instances"],
     rows,
     total: ["Total", "", total],
-  });
+  };
 }

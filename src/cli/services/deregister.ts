@@ -11,7 +11,7 @@ export const servicesDeregister: Command = {
 Usage: rollcall services deregister [options] [FILE...]
 
   Deregisters services from the local agent: one by its ID, or all services in
-  the given configuration files. Services that are not registered are ignored.
+  the given configuration files.
 
       $ rollcall services deregister -id=web-1
       $ rollcall services deregister web.json db.hcl`,
@@ -35,9 +35,8 @@ Usage: rollcall services deregister [options] [FILE...]
     for (const service of services) {
       const serviceId = service.ID || service.Name;
       if (serviceId === "") continue;
-      // Consul prints "registering" here too; scripts may match this text.
       await prefixErrors(
-        `Error registering service ${JSON.stringify(service.Name)}`,
+        `Error deregistering service ${JSON.stringify(service.Name)}`,
         api.fetch("PUT", `/v1/agent/service/deregister/${serviceId}`),
       );
       stdout(`Deregistered service: ${serviceId}\n`);

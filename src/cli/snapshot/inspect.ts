@@ -1,5 +1,4 @@
 /** `rollcall snapshot inspect`: verifies a snapshot file, and prints its metadata and the size of its content. */
-import { prettyJson } from "../../model/index.ts";
 import { readArchive } from "../../server/snapshot/index.ts";
 import { snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
 import {
@@ -51,8 +50,8 @@ Usage: rollcall snapshot inspect [options] FILE
     if (format === "json") {
       const StatsKV = byKey.rows.length === 0 ? null : byKey.rows;
       const sizes = { TotalSize: byType.totalBytes, TotalSizeKV: byKey.totalBytes };
-      const json = JSON.stringify({ Meta, Stats: byType.rows, StatsKV, ...sizes });
-      stdout(`${prettyJson(json)}\n`);
+      const json = JSON.stringify({ Meta, Stats: byType.rows, StatsKV, ...sizes }, null, 3);
+      stdout(`${json}\n`);
       return 0;
     }
     const lines = Object.entries(Meta).map(([name, value]) => ` ${name}\t${value}`);
@@ -115,7 +114,7 @@ export async function readSnapshot(
   const reading = readNamedFile(file, platform.disk);
   const bytes = await prefixErrors("Error opening snapshot file", reading);
   // The checksums are known only after the last record, so the records are read after the verification.
-  const meta = await prefixErrors("Error verifying snapshot", verifySnapshot(bytes));
+  const meta = await prefixErrors("Error reading snapshot", verifySnapshot(bytes));
   const records = snapshotRecords(visit);
   const write = (slice: Uint8Array): Promise<void> => {
     // The archive's buffer can change after the write.

@@ -78,6 +78,8 @@ Usage: rollcall tls cert create [options]
     const domain = flags.text("domain") || DEFAULT_DOMAIN;
     const datacenter = flags.text("dc") || "dc1";
     const defaults = authorityFiles(domain);
+    const empty = ["ca", "key"].find((name) => flags.has(name) && flags.text(name) === "");
+    if (empty !== undefined) throw new Failure(`Please provide the ${empty}`);
     const certificateFile = flags.text("ca") || defaults.certificate;
     const keyFile = flags.text("key") || defaults.privateKey;
     const authority = {

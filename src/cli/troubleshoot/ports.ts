@@ -1,7 +1,7 @@
 /** `rollcall troubleshoot ports`: tells which TCP ports of a server accept connections. */
-import { RollcallError } from "../errors/index.ts";
-import { Failure, type Command, type CommandContext } from "./command.ts";
-import { flag } from "./flags.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { Failure, type Command, type CommandContext } from "../command.ts";
+import { flag } from "../flags.ts";
 
 /** DNS, HTTP, HTTPS, gRPC, gRPC with TLS, LAN gossip, WAN gossip, and RPC. */
 const DEFAULT_PORTS = "8600,8500,8501,8502,8503,8301,8302,8300";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { AGENT_ADDRESS, runScripted } from "./testkit.ts";
+import { AGENT_ADDRESS, runScripted } from "../testkit.ts";
 
 test("troubleshoot ports: tells which ports accept connections", async () => {
   const [host = "", port = ""] = AGENT_ADDRESS.split(":");

@@ -40,6 +40,13 @@ const KINDS = [
   { kind: "log", inputs: "log entries", file: "src/server/fsm.test.ts", tests: "hostile log" },
   // Mutated calls in valid yamux frames, mutated frames, and bytes without frames.
   { kind: "rpc", inputs: "RPC connections", file: "src/rpc/fuzz.test.ts", tests: "." },
+  {
+    kind: "http2",
+    inputs: "gRPC connections",
+    file: "src/grpc/http2-connection.test.ts",
+    tests: "damaged",
+  },
+  { kind: "hpack", inputs: "HTTP/2 headers", file: "src/grpc/hpack.test.ts", tests: "any bytes" },
 ];
 
 const [count = "1000000", ...selected] = process.argv.slice(2);

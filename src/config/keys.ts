@@ -24,7 +24,7 @@ import {
 
 const NO_GATEWAYS = "traffic between datacenters does not pass mesh gateways";
 const NO_UI_METRICS = "the web UI shows no metrics";
-const NO_KEEPALIVE = "the gRPC ports send no pings";
+const NO_KEEPALIVE = "the pings of the gRPC ports have a fixed interval";
 const ENTERPRISE = "it needs Consul Enterprise";
 const INTERNAL = "Consul does not let users change it either";
 const NO_UPDATE_CHECK = "the agent never checks for updates";

@@ -2,9 +2,8 @@
 import { STATUS_CODES } from "node:http";
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import type { Duplex } from "node:stream";
-import { protectSession, type Clock } from "../platform/index.ts";
+import { every, protectSession, type Clock } from "../platform/index.ts";
 import { FrameReader, toFrames } from "./frames.ts";
-import { keepAlive } from "./keepalive.ts";
 import { errorOfHeaders, GrpcError, type Status } from "./status.ts";
 
 export interface CallRequest {
@@ -151,6 +150,22 @@ export class GrpcClient implements Disposable {
     const text = this.#isHttp2 ? "transport is closing" : "connection closed";
     return new GrpcError("unavailable", text);
   }
+}
+
+/** Consul's servers close a connection whose pings are less than 15 s apart. */
+const PING_EVERY_MS = 30_000;
+
+/** Pings the peer until the session closes. Destroys the session if a ping has no response before the next one. */
+function keepAlive(clock: Clock, session: ClientHttp2Session): void {
+  let hasResponded = true;
+  const pings = every(clock, PING_EVERY_MS, () => {
+    if (!hasResponded) session.destroy();
+    // Node sends no pings on a session that waits for its last calls.
+    if (session.closed || session.destroyed) return;
+    hasResponded = false;
+    session.ping(() => (hasResponded = true));
+  });
+  session.once("close", () => pings[Symbol.dispose]());
 }
 
 /** An error code of HTTP/2. */

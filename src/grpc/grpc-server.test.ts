@@ -34,7 +34,7 @@ beforeEach(async () => {
   });
   closedCount = 0;
   grpc = new GrpcServer({ clock, start, messageMaxBytes: 4 * 1024 * 1024, callsMax: 4 });
-  listener = createServer({ allowHalfOpen: false }, (stream) => void grpc.accept(stream));
+  listener = createServer({ allowHalfOpen: false }, (stream) => grpc.accept(stream));
   listener.listen(0, "127.0.0.1");
   await once(listener, "listening");
 });
@@ -102,7 +102,7 @@ test("a stream that was reset before it was accepted has no effect", async () =>
   // All bytes are in the buffer of the stream before the server reads them.
   await once(connection, "readable");
   connection.removeAllListeners("readable");
-  await grpc.accept(connection);
+  grpc.accept(connection);
   const stream = call();
   listener.removeAllListeners("connection");
   stream.destroy();
@@ -187,13 +187,12 @@ test("keeps no connection in memory that sent another protocol", async () => {
   const references: WeakRef<Duplex>[] = [];
   listener.removeAllListeners("connection").on("connection", (socket) => {
     references.push(new WeakRef(socket));
-    void grpc.accept(socket);
+    grpc.accept(socket);
   });
   for (let i = 0; i < 20; i += 1) {
     const socket = connectTcp((listener.address() as AddressInfo).port, "127.0.0.1");
     socket.on("error", () => {}).write("x".repeat(1500));
-    await once(socket, "data");
-    await once(socket.end(), "close");
+    await new Promise((resolve) => socket.resume().once("close", resolve));
   }
   const countReferenced = (): number => {
     collectGarbage();
@@ -206,8 +205,6 @@ test("closes a call that has ended, although the client keeps its side open", as
   const stream = call();
   stream.write(frame("refuse me"));
   expect(await trailersOf(stream)).toEqual(["7", "permission denied"]);
-  expect(closedCount).toBe(0);
-  clock.advance(2000);
   await expect.poll(() => closedCount).toBe(1);
 });
 

@@ -1,7 +1,8 @@
 /** gRPC on HTTP/2 connections of the platform: server, client and the encoding of messages. It knows no service. */
 export { toFrames, type Frames } from "./frames.ts";
 export { deadlineExceeded, GrpcClient, openSession } from "./grpc-client.ts";
-export { GrpcServer, type Call, type CallHandler } from "./grpc-server.ts";
+export { GrpcServer } from "./grpc-server.ts";
 export { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
 export { routeCalls, streamRoute, unaryRoute, type Route } from "./routes.ts";
+export type { Call, CallHandler } from "./server-call.ts";
 export { GrpcError, type Status } from "./status.ts";

@@ -1,8 +1,8 @@
 /** Selects the handler of a call by its method, and decodes the request of methods that have only one. */
 import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
-import type { Logger } from "../platform/index.ts";
+import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
 import { toFrames } from "./frames.ts";
-import type { Call, CallHandler } from "./grpc-server.ts";
+import type { Call, CallHandler } from "./server-call.ts";
 import { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
 import { GrpcError, type Status } from "./status.ts";
 
@@ -34,16 +34,18 @@ export const unaryRoute = <Request, Response>(
   });
 
 export interface RoutingOptions {
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly routes: readonly Route[];
   /** Returns why a method without a route is not served. */
   readonly refusalOf: (path: string) => string;
 }
 
-/** Returns the `start` function of a server. */
+/** Returns the `start` function of a server. Handlers start in portions, round robin by method and address. */
 export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler {
   const { logger, refusalOf } = options;
   const routes = new Map(options.routes.map((route) => [route.path, route]));
+  const scheduler = new RequestScheduler(options.clock);
   return (call) => {
     const route = routes.get(call.method);
     if (route === undefined) {
@@ -62,8 +64,12 @@ export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler
       receive: (request) => {
         if (running !== undefined) return call.end("invalidArgument", "more than one request");
         running = new AbortController();
-        call.retain(request.length);
-        route.handle(request, call, running.signal).then(() => call.end("ok", ""), fail);
+        call.retain(request.buffer.byteLength);
+        const { signal } = running;
+        scheduler
+          .waitForStart(route.path, call.from, signal)
+          .then(() => route.handle(request, call, signal))
+          .then(() => call.end("ok", ""), fail);
       },
       ended: () => {
         if (running === undefined) call.end("invalidArgument", "no request");

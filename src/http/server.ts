@@ -7,11 +7,12 @@
  * (target.ts), finds the route (route.ts), and has the dispatcher run its handler (dispatch.ts).
  */
 import { duplexPair, type Duplex } from "node:stream";
-import { FairReading, limitFrames, type IpAddress, type SocketPath } from "../platform/index.ts";
+import { FairReading, type IpAddress, type SocketPath } from "../platform/index.ts";
 import { Connections } from "./connection/connections.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { FastPath } from "./connection/fast-path.ts";
 import { closeListeners, openListeners } from "./connection/listeners.ts";
+import { limitFrames } from "./connection/frame-limit.ts";
 import { Http2Server } from "./connection/http2-server.ts";
 import { NodeHttpServer } from "./connection/node-http-server.ts";
 import { WriteSlicer } from "./connection/write-slicer.ts";

@@ -37,8 +37,13 @@ export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
 export { LinkedQueue } from "./linked-queue.ts";
 export { FairReading } from "./fair-reading.ts";
-export { limitFrames } from "./frame-limit.ts";
-export { protectSession, pauseReading, readThrough, resumeReading } from "./pause-reading.ts";
+export {
+  protectSession,
+  pauseReading,
+  readInSlices,
+  readThrough,
+  resumeReading,
+} from "./pause-reading.ts";
 export { RequestScheduler } from "./request-scheduler.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";

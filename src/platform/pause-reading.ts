@@ -28,6 +28,20 @@ export function resumeReading(connection: Duplex, owner: object): void {
   if (owners?.delete(owner) === true && owners.size === 0) connection.resume();
 }
 
+/** Passes on the data of a connection in short slices, so that a pause takes effect soon. */
+export function readInSlices(connection: Duplex, receive: (slice: Buffer) => void): void {
+  connection.on("data", (bytes: Buffer) => {
+    if (connection.destroyed) return;
+    if (bytes.length <= SLICE_BYTES) return receive(bytes);
+    const slice = bytes.subarray(0, SLICE_BYTES);
+    // Other owners can pause the connection before the rest.
+    pauseReading(connection, slice);
+    connection.unshift(bytes.subarray(SLICE_BYTES));
+    queueMicrotask(() => resumeReading(connection, slice));
+    receive(slice);
+  });
+}
+
 /**
  * Returns a stream that owns `connection`, and receives nothing while that is paused. Node's HTTP/2 would read a socket natively, and
  * ignore pauses. The stream passes on short slices and buffers none, so that a pause takes effect soon.
@@ -55,15 +69,7 @@ export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => 
   wrapper.on("resume", () => {
     if (!wrapper.isPaused()) resumeReading(connection, wrapper);
   });
-  connection.on("data", (bytes: Uint8Array) => {
-    if (wrapper.destroyed) return;
-    const slice = bytes.subarray(0, SLICE_BYTES);
-    if (slice.length < bytes.length) {
-      // Other owners can pause the connection before the rest.
-      pauseReading(connection, slice);
-      connection.unshift(bytes.subarray(SLICE_BYTES));
-      queueMicrotask(() => resumeReading(connection, slice));
-    }
+  readInSlices(connection, (slice) => {
     if (accepts(slice)) wrapper.push(slice);
     else wrapper.destroy();
   });

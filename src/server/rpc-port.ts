@@ -49,7 +49,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     const memory = server.limitMemory(stream, from);
     try {
       grpc = await (loadingGrpc ??= options.loadGrpc());
-      await grpc.accept(stream, memory);
+      grpc.accept(stream, from, memory);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });

@@ -37,7 +37,7 @@ export async function startGrpcListeners(
     server ??= loadServer(options, scope);
     stream.on("error", () => {});
     try {
-      await (await server).accept(stream);
+      (await server).accept(stream);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });

@@ -204,6 +204,7 @@ function callsUnderTest() {
     const request = { node: { id }, type_url: `type.googleapis.com/${TYPES.cluster}`, ...fields };
     startCall(context, {
       method: "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources",
+      from: "",
       header: () => "",
       accept: () => {},
       retain: () => {},

@@ -2,13 +2,13 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
-import { FrameReader } from "../../grpc/frames.ts";
-import { decode, encode, toFrames } from "../../grpc/index.ts";
+import { encode, toFrames } from "../../grpc/index.ts";
+import { readStream, requestText } from "../../http/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { TRANSFER_LEADER } from "../../rpc/index.ts";
 import { PEERING_LIST, PEERING_READ, TRUST_BUNDLE_LIST_BY_SERVICE } from "./peering-proto.ts";
 import { SUBSCRIBE, type Event } from "./subscribe-proto.ts";
-import { connectGrpc, connectTo, soon, summaryOf, type Outcome } from "./testkit.ts";
+import { connectGrpc, connectTo, eventsIn, soon, summaryOf, type Outcome } from "./testkit.ts";
 
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const SECRET = "aaaaaaaa-0000-0000-0000-000000000001";
@@ -46,16 +46,6 @@ async function serverUnderTest(hcl = "") {
 
 const recorded = (name: string): Buffer =>
   readFileSync(new URL(`testdata/${name}`, import.meta.url));
-
-function eventsIn(frames: Uint8Array): Event[] {
-  const reader = new FrameReader(Infinity);
-  reader.append(frames);
-  const events: Event[] = [];
-  for (let next = reader.next(); next instanceof Uint8Array; next = reader.next()) {
-    events.push(decode(SUBSCRIBE.response, next));
-  }
-  return events;
-}
 
 /** Returns the events in the DATA frames of an HTTP/2 stream. */
 function eventsOfStream(connection: Buffer, id: number): Event[] {
@@ -120,8 +110,7 @@ describe("Subscribe", () => {
     const stream = await connectTo(server.platform);
     let received = Buffer.alloc(0);
     stream.on("data", (chunk: Buffer) => (received = Buffer.concat([received, chunk])));
-    // The recording acknowledges pings of Consul's server, which HTTP/2 allows only after they were sent.
-    stream.write(withoutPings(recorded("c2s.bin")));
+    stream.write(recorded("c2s.bin"));
     for (let count = 4; count <= expected.length; count += 1) {
       await soon(server.platform, () => eventsOfStream(received, 1).length).toBe(count);
       for (const event of expected.slice(count, count + 1)) await apply(event);
@@ -253,16 +242,6 @@ describe("Subscribe", () => {
   });
 });
 
-function withoutPings(connection: Buffer): Buffer {
-  const parts = [connection.subarray(0, 25)];
-  for (let rest = connection.subarray(25); rest.length > 0;) {
-    const end = 9 + rest.readUIntBE(0, 3);
-    if (rest[3] !== 6) parts.push(rest.subarray(0, end));
-    rest = rest.subarray(end);
-  }
-  return Buffer.concat(parts);
-}
-
 describe("other methods", () => {
   test.each([
     ["TrustBundleListByService", "service:write", TRUST_BUNDLE_LIST_BY_SERVICE, "ok"],
@@ -284,6 +263,25 @@ describe("other methods", () => {
       );
     await server.end(call("")).toMatch(new RegExp(`^PermissionDenied .*${permission}`));
     await server.end(call(ROOT)).toContain(outcome);
+  });
+
+  test("refuses to list the peerings of a former Consul cluster, and trusts none of them", async () => {
+    await using server = await serverUnderTest();
+    const archive = readFileSync(
+      new URL("../state/testdata/consul-1.16/peering.snap", import.meta.url),
+    );
+    const { clock, network } = server.platform;
+    const { signal } = new AbortController();
+    const http = await clock.until(network.connect({ host: "127.0.0.1", port: 8500 }, { signal }));
+    const headers = { "Content-Length": String(archive.length) };
+    http.write(requestText({ method: "PUT", path: "/v1/snapshot", headers }));
+    http.write(archive);
+    expect(await clock.until(readStream(http))).toContain("200 OK");
+    await server.end(server.call(PEERING_LIST, {})).toContain("does not support cluster peering");
+    await server.end(server.call(TRUST_BUNDLE_LIST_BY_SERVICE, { ServiceName: "web" })).toBe("ok");
+    // The peer has `db` on a node with the name of a local one.
+    await server.events(server.subscribe("db")).toBe("+ext0 +ext1 +ext2 .");
+    await server.events(server.subscribe("pay")).toBe(".");
   });
 
   test("the list of trust bundles is empty, and blocks for the requested time", async () => {

@@ -2,6 +2,7 @@
 import { requireAccess, type AclAccess, type AclResource } from "../../acl/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
+  GrpcError,
   GrpcServer,
   routeCalls,
   streamRoute,
@@ -43,7 +44,7 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   ];
   return new GrpcServer({
     clock,
-    start: routeCalls({ logger, routes, refusalOf }),
+    start: routeCalls({ clock, logger, routes, refusalOf }),
     messageMaxBytes: REQUEST_MAX_BYTES,
     callsMax: ANY_NUMBER_OF_CALLS,
   });
@@ -66,8 +67,11 @@ function subscribeRoute(options: GrpcServicesOptions): Route {
 /** The index of results that never change. */
 const Index = 1;
 
-/** Responds like a server without peerings. Each sidecar of Consul waits for its list of trust bundles. */
-function peeringRoutes({ clock, config, tokens }: GrpcServicesOptions): readonly Route[] {
+/**
+ * Responds like a server without peerings. Each sidecar of Consul waits for its list of trust bundles. With an empty one it accepts
+ * no peer, which is also right for the peerings of a former Consul cluster: they are stored, but inactive.
+ */
+function peeringRoutes({ clock, config, store, tokens }: GrpcServicesOptions): readonly Route[] {
   const query = async (
     call: Call,
     signal: AbortSignal,
@@ -82,6 +86,13 @@ function peeringRoutes({ clock, config, tokens }: GrpcServicesOptions): readonly
     }
     call.sendMetadata({ index: String(Index) });
   };
+  const queryPeerings = async (Partition: string, call: Call, signal: AbortSignal) => {
+    requireLocalScope({ Partition });
+    await query(call, signal, "peering", "", "read");
+    if (store.view().peeringCount() === 0) return;
+    const text = "Rollcall does not support cluster peering, and only stores the existing peerings";
+    throw new GrpcError("unimplemented", text);
+  };
   return [
     unaryRoute(TRUST_BUNDLE_LIST_BY_SERVICE, async ({ ServiceName, ...scope }, call, signal) => {
       requireLocalScope(scope);
@@ -89,13 +100,11 @@ function peeringRoutes({ clock, config, tokens }: GrpcServicesOptions): readonly
       return { Index };
     }),
     unaryRoute(PEERING_LIST, async ({ Partition }, call, signal) => {
-      requireLocalScope({ Partition });
-      await query(call, signal, "peering", "", "read");
+      await queryPeerings(Partition, call, signal);
       return { Index };
     }),
     unaryRoute(PEERING_READ, async ({ Partition }, call, signal) => {
-      requireLocalScope({ Partition });
-      await query(call, signal, "peering", "", "read");
+      await queryPeerings(Partition, call, signal);
       return {};
     }),
   ];

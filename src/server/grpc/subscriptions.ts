@@ -3,7 +3,7 @@
  * whose rules decide about access, stale reads and other datacenters. Those are called by RPC, so they can run any version.
  */
 import { GrpcError, type Call } from "../../grpc/index.ts";
-import { ANONYMOUS_SECRET, requireLocalScope } from "../../model/index.ts";
+import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
 import { clientOfToken, EventLoopQueue, type Clock } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
 import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
@@ -51,7 +51,9 @@ export class Subscriptions implements StoreObserver {
     signal.throwIfAborted();
     if (request.Index !== 0) call.send(newSnapshotToFollow());
     const secret = args.Token || ANONYMOUS_SECRET;
-    const key = JSON.stringify([method, args.Datacenter, args.PeerName, args.ServiceName]);
+    // Otherwise, each spelling would keep a copy of the instances. A token can be denied some spellings.
+    const name = state.instances.length === 0 ? args.ServiceName : foldCase(args.ServiceName);
+    const key = JSON.stringify([method, args.Datacenter, args.PeerName, name]);
     const feeds = this.#feeds.get(secret) ?? new Map<string, HealthFeed>();
     const onEnd = (): void => {
       feeds.delete(key);

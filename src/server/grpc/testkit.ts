@@ -2,6 +2,7 @@
 import type { Duplex } from "node:stream";
 import { expect } from "vitest";
 import { messageOf } from "../../errors/index.ts";
+import { FrameReader } from "../../grpc/frames.ts";
 import { decode, encode, GrpcClient, type Encodable, type GrpcMethod } from "../../grpc/index.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import { SUBSCRIBE, type Event, type Subscription } from "./subscribe-proto.ts";
@@ -50,6 +51,16 @@ export async function connectGrpc(platform: SimPlatform, host?: string) {
   const subscribe = (Key: string, request: Encodable<Subscription> = {}) =>
     call(SUBSCRIBE, { Topic: 1, NamedSubject: { Key }, ...request });
   return { call, subscribe, [Symbol.dispose]: () => client[Symbol.dispose]() };
+}
+
+export function eventsIn(frames: Uint8Array): Event[] {
+  const reader = new FrameReader(Infinity);
+  reader.append(frames);
+  const events: Event[] = [];
+  for (let next = reader.next(); next instanceof Uint8Array; next = reader.next()) {
+    events.push(decode(SUBSCRIBE.response, next));
+  }
+  return events;
 }
 
 /** `+node`, `-node`, `[…]` for a batch, `.` for the end of a snapshot, and `new` for the start of another one. */

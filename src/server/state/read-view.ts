@@ -148,6 +148,11 @@ export class ReadView extends IndexView {
     return this.#tables.nodes.size;
   }
 
+  /** Records no dependency. */
+  peeringCount(): number {
+    return this.#tables.peerings.size;
+  }
+
   /** Returns the names of all services, sorted. */
   serviceNames(kind?: string): string[] {
     this.#dependencies.add(dependency.serviceNames());

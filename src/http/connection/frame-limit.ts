@@ -3,7 +3,7 @@
  * each DATA frame however small.
  */
 import type { Duplex } from "node:stream";
-import { readThrough } from "./pause-reading.ts";
+import { readThrough } from "../../platform/index.ts";
 
 /** RFC 9113 §3.4, §4.1 and §6. */
 const PREFACE_BYTES = 24;

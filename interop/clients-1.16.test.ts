@@ -170,6 +170,30 @@ describe.skipIf(CONSUL_1_16 === undefined).each([
     expect([response.status, response.json()]).toEqual([200, []]);
   });
 
+  test("operators get the usage, the state of autopilot and an overview of the catalog", async () => {
+    const read = async (path: string): Promise<unknown> => (await get(CLIENT, path)).json();
+    expect(await read("/v1/operator/usage?global")).toMatchObject({
+      Usage: {
+        dc1: { Services: expect.any(Number) as number },
+        dc2: { Nodes: expect.any(Number) as number },
+      },
+    });
+    const state = () => read("/v1/operator/autopilot/state") as Promise<{ Servers: object }>;
+    const servers = async () => Object.values((await state()).Servers) as readonly object[];
+    const Meta = expect.objectContaining({ "consul-version": "1.16.4" }) as object;
+    await expect
+      .poll(servers, { timeout: 20_000 })
+      .toContainEqual(expect.objectContaining({ Status: "leader", NodeStatus: "alive", Meta }));
+    // Consul's leader computes it every 10 s.
+    await expect
+      .poll(() => read("/v1/internal/ui/catalog-overview"), { timeout: 20_000 })
+      .toHaveProperty(
+        "Services",
+        expect.arrayContaining([expect.objectContaining({ Name: "consul", Total: 2 })]),
+      );
+    expect((await get(CLIENT, "/v1/internal/ui/catalog-overview", "")).status).toBe(403);
+  });
+
   test("transfers the leadership, if the token may", async () => {
     const path = "/v1/operator/raft/transfer-leader";
     const before = await fetchLeader(S1);
@@ -190,3 +214,26 @@ describe.skipIf(CONSUL_1_16 === undefined).each([
     expect(refused.body).toContain("Rollcall does not support cluster peering");
   });
 });
+
+test.skipIf(CONSUL_1_16 === undefined).each([
+  { server: "rollcall-1.16", client: "consul-1.16", net: "127.0.118" },
+  { server: "consul-1.16", client: "rollcall-1.16", net: "127.0.119" },
+] as const)(
+  "a client of $client repeats reads that a server of $server limits",
+  async ({ server, client, net }) => {
+    await using fleet = new ServerFleet([]);
+    fleet.start({ name: "s1", address: `${net}.1`, implementation: server }, [
+      "-bootstrap",
+      '-hcl=limits { request_limits { mode = "enforcing" read_rate = 5 } }',
+    ]);
+    const address = `${net}.2`;
+    fleet.startClient({ name: "client", address, implementation: client }, [
+      `-retry-join=${net}.1`,
+    ]);
+    await waitForLeader([address]);
+    // A burst has 50 reads.
+    const reads = Array.from({ length: 55 }, (_, at) => http(address, `/v1/kv/${at}`));
+    expect(new Set((await Promise.all(reads)).map(({ status }) => status))).toEqual(new Set([404]));
+    await expect.poll(() => fleet.program("client").output).toContain("rate limit exceeded");
+  },
+);

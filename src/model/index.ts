@@ -5,6 +5,7 @@ export * from "./auto-config.ts";
 export * from "./autopilot.ts";
 export * from "./backup-status.ts";
 export * from "./base64.ts";
+export { CATALOG_OVERVIEW, CatalogOverview, overviewOf } from "./catalog-overview.ts";
 export * from "./catalog-summary.ts";
 export * from "./blake2b.ts";
 export * from "./catalog.ts";

@@ -2,7 +2,7 @@
  * Errors of remote calls. They are sent as text only: `errorOfText` recovers their codes. `CallFailure` is the error
  * of a call without a reply.
  */
-import { RollcallError, type ErrorCode } from "../errors/index.ts";
+import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
 
 /** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
@@ -11,6 +11,9 @@ const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later
 const TOO_MANY_SUMMARIES = "Too many summaries of the catalog at the same time. Retry later.";
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
+
+const RATE_LIMIT_OF_SERVER = "rate limit exceeded, try again later or against a different server";
+const RATE_LIMIT_OF_LEADER = "rate limit exceeded for operation that can only be performed by";
 
 /** The prefixes of forwarding servers, and those of Consul for errors of Raft. */
 const PREFIXES =
@@ -40,8 +43,8 @@ const CODES: CodesByText = [
   ["Permission denied", "request/forbidden"],
   ["ACL not found", "request/forbidden"],
   ["Rate limit reached, try again later", "request/rate-limited"],
-  ["rate limit exceeded, try again later or against a different server", "request/rate-limited"],
-  ["rate limit exceeded for operation that can only be performed by", "request/overloaded"],
+  [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
+  [RATE_LIMIT_OF_LEADER, "request/overloaded"],
   [TOO_MANY_SUMMARIES, "request/overloaded"],
   [TOO_MANY_WAITING, "request/overloaded"],
   [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
@@ -98,6 +101,14 @@ export function isOutage(error: unknown): boolean {
 export function isLeadershipLost(error: unknown): boolean {
   return hasCause(error, "leadership lost while ");
 }
+
+/** Whether a server has refused the call because of its rate limit, and another one may accept it. */
+export const isServerRateLimited = (error: unknown): boolean =>
+  hasCause(error, RATE_LIMIT_OF_SERVER);
+
+/** Whether another server has refused a write because of its rate limit as the leader. */
+export const isLeaderRateLimited = (error: unknown): boolean =>
+  hasCause(error, RATE_LIMIT_OF_LEADER) && messageOf(error).startsWith(PREFIX);
 
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {

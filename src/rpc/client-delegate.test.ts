@@ -4,16 +4,19 @@ import { simPlatform } from "../platform/sim/index.ts";
 import { errorOfText } from "./call-failure.ts";
 import { clientDelegate, ServerList } from "./client-delegate.ts";
 
-test("uses another server if the current one does not know a leader", async () => {
+test.each([
+  "No cluster leader",
+  "rate limit exceeded, try again later or against a different server",
+])("uses another server after the error: %s", async (text) => {
   const { clock, random } = simPlatform({ seed: "client" });
   const ping = async (): Promise<void> => {};
   using servers = new ServerList({ clock, random, memberCount: () => 3, ping });
   for (const name of ["s1", "s2"]) servers.add({ name, address: `${name}:8300` });
-  const withoutLeader = servers.current?.name;
+  const refusing = servers.current?.name;
   const called: string[] = [];
   const call = async (server: { readonly name: string }): Promise<void> => {
     called.push(server.name);
-    if (server.name === withoutLeader) throw errorOfText("No cluster leader");
+    if (server.name === refusing) throw errorOfText(text);
   };
   const delegate = clientDelegate({
     clock,
@@ -27,8 +30,8 @@ test("uses another server if the current one does not know a leader", async () =
   const args = { Datacenter: "dc1", Node: "n1", ServiceID: "", CheckID: "" };
   await clock.until(delegate.call("Catalog.Deregister", args));
   await clock.until(delegate.call("Catalog.Deregister", args));
-  const other = withoutLeader === "s1" ? "s2" : "s1";
-  expect(called).toEqual([withoutLeader, other, other]);
+  const other = refusing === "s1" ? "s2" : "s1";
+  expect(called).toEqual([refusing, other, other]);
 });
 
 test("reports the missing servers that a server without a quorum names", async () => {

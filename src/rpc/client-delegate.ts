@@ -4,7 +4,7 @@
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/index.ts";
-import { isNoLeader, noServers, outcomeOf } from "./call-failure.ts";
+import { isNoLeader, isServerRateLimited, noServers, outcomeOf } from "./call-failure.ts";
 import type { RemoteServer } from "./known-server.ts";
 import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
 import type { Delegate, MethodName, Methods } from "./methods/table.ts";
@@ -26,6 +26,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
   const retries: LeaderRetryOptions = {
     ...options,
     onChange: (listener) => servers.onJoinProgress(listener),
+    isRateLimited: isServerRateLimited,
     noLeader: (failure) => {
       if (servers.count === 0) return noServers();
       // A server without a quorum names the missing ones.
@@ -45,7 +46,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
       return await pool.call(server, method, args, signal === undefined ? {} : { signal });
     } catch (error) {
       // A server without a leader responds, but another server may know the leader.
-      if (outcomeOf(error) !== undefined || isNoLeader(error)) {
+      if (outcomeOf(error) !== undefined || isNoLeader(error) || isServerRateLimited(error)) {
         const failure = { server: server.address, error: messageOf(error) };
         const limited = failures.admit(`${failure.server} ${failure.error}`);
         if (limited !== undefined)

@@ -70,7 +70,6 @@ test.each([
   [2, "unrecognized RPC byte"],
   [6, "unrecognized RPC byte"],
   [9, "unrecognized RPC byte"],
-  [0x16, "unrecognized RPC byte"],
 ])("disconnects a client that sends %i: %s", async (first, why) => {
   const { clock, dial, isOpen, logged } = await startDispatcher();
   const stream = await dial();
@@ -81,10 +80,14 @@ test.each([
 });
 
 /** The simulated network has no TLS: both sides see plaintext. */
-const tlsOf = (isRequired: boolean, isServer = true): ConnectionDispatcherOptions["tls"] => ({
+const tlsOf = (
+  isRequired: boolean,
+  isServer = true,
+  protocol = "",
+): ConnectionDispatcherOptions["tls"] => ({
   isRequired,
   logPlaintext: () => {},
-  accept: async (stream) => ({ stream, isServer }),
+  accept: async (stream) => ({ stream, isServer, protocol }),
   acceptNewClient: async (stream) => stream,
 });
 
@@ -97,6 +100,23 @@ test("after 3, performs the TLS handshake, and dispatches the connection by its 
   await clock.run(10);
   expect(seen).toEqual(["rpc multiplexed abc"]);
 });
+
+test.each([
+  ["consul/rpc-grpc", true, ["grpc 10.0.0.1 \x16a"]],
+  ["consul/rpc-multi", false, ["rpc multiplexed \x16a"]],
+  ["consul/raft", true, ["raft 10.0.0.1 \x16a"]],
+  ["consul/raft", false, []],
+  ["", true, []],
+])(
+  "dispatches a connection that starts with TLS by its protocol %j (of a server: %s)",
+  async (protocol, isServer, expected) => {
+    const { clock, dial, seen } = await startDispatcher({ tls: tlsOf(true, isServer, protocol) });
+    const stream = await dial();
+    stream.end("\x16a");
+    await clock.run(10);
+    expect(seen).toEqual(expected);
+  },
+);
 
 test("after 7, accepts only the calls of new clients", async () => {
   const { clock, dial, seen } = await startDispatcher({ tls: tlsOf(true) });

@@ -19,6 +19,16 @@ export const CONNECTION_TYPE = {
   grpc: 8,
 } as const;
 
+/** A connection can also start with TLS itself. Then the protocol that the client has negotiated (ALPN) replaces the first byte. */
+const TLS_HANDSHAKE_BYTE = 0x16;
+const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
+  ["consul/rpc-single", CONNECTION_TYPE.plain],
+  ["consul/raft", CONNECTION_TYPE.raft],
+  ["consul/rpc-multi", CONNECTION_TYPE.multiplexed],
+  ["consul/rpc-snapshot", CONNECTION_TYPE.snapshot],
+  ["consul/rpc-grpc", CONNECTION_TYPE.grpc],
+]);
+
 /** The header of a gRPC call that has the secret of its token. */
 export const TOKEN_METADATA = "x-consul-token";
 
@@ -178,6 +188,11 @@ export class ConnectionDispatcher implements Disposable {
       void this.#secure(accepted);
       return;
     }
+    if (first === TLS_HANDSHAKE_BYTE && !isSecured) {
+      stream.unshift(Uint8Array.of(first));
+      void this.#secure(accepted, [...TYPE_OF_PROTOCOL.keys()]);
+      return;
+    }
     if (first === CONNECTION_TYPE.newClient && !isSecured) {
       void tls.acceptNewClient(stream, peer).then((secured) => {
         if (secured !== undefined) rpc(secured, "new-client", peer.host, onRequest);
@@ -210,11 +225,13 @@ export class ConnectionDispatcher implements Disposable {
     stream.destroy();
   }
 
-  /** Performs the handshake. Inside TLS, the connection begins with a first byte again. */
-  async #secure(accepted: Accepted): Promise<void> {
-    const secured = await this.#options.tls.accept(accepted.stream, accepted.peer);
+  /** Performs the handshake. Without `protocols`, the connection begins with a first byte again inside TLS. */
+  async #secure(accepted: Accepted, protocols?: readonly string[]): Promise<void> {
+    const secured = await this.#options.tls.accept(accepted.stream, accepted.peer, protocols);
     if (secured === undefined) return;
     accepted.connection.stream = secured.stream;
-    this.#readType({ ...accepted, ...secured, isSecured: true });
+    const inner = { ...accepted, ...secured, isSecured: true };
+    if (protocols === undefined) this.#readType(inner);
+    else this.#dispatch(TYPE_OF_PROTOCOL.get(secured.protocol) ?? TLS_HANDSHAKE_BYTE, inner);
   }
 }

@@ -32,6 +32,7 @@ export { routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
 export {
+  isLeaderRateLimited,
   isNoLeader,
   isOutage,
   noServers,

@@ -1,7 +1,13 @@
 import { expect, test } from "vitest";
 import type { Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { errorOfText, notSent, unknownOutcome } from "./call-failure.ts";
+import {
+  errorOfText,
+  isLeaderRateLimited,
+  notSent,
+  plainErrorOfText,
+  unknownOutcome,
+} from "./call-failure.ts";
 import { callWithLeaderRetry } from "./leader-retry.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "./methods/query.ts";
 import type { MethodName } from "./methods/table.ts";
@@ -15,6 +21,7 @@ function resultOf(method: MethodName, attempt: Attempt): Promise<unknown> {
     clock,
     random,
     holdTimeoutMs: 7000,
+    isRateLimited: isLeaderRateLimited,
     isLeaving: () => false,
     onChange: () => ({ [Symbol.dispose]: () => {} }),
     noLeader: () => errorOfText("No cluster leader"),
@@ -99,3 +106,22 @@ test.each<MethodName>([
     expect(result).toContain("the write may have taken effect");
   },
 );
+
+const WRITE_LIMIT =
+  "rate limit exceeded for operation that can only be performed by the leader, try again later";
+
+test("repeats a write that the leader limits with growing pauses, unless this server is the leader", async () => {
+  const attemptsUntil = async (error: Error): Promise<number> => {
+    let attempts = 0;
+    const result = await resultOf("KVS.Apply", () => {
+      attempts += 1;
+      return Promise.reject(error);
+    });
+    expect(result).toBe(error.message);
+    return attempts;
+  };
+  expect(await attemptsUntil(plainErrorOfText(WRITE_LIMIT))).toBe(1);
+  const attempts = await attemptsUntil(errorOfText(WRITE_LIMIT));
+  expect(attempts).toBeGreaterThan(3);
+  expect(attempts).toBeLessThan(10);
+});

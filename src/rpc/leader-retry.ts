@@ -29,6 +29,8 @@ export interface LeaderRetryOptions {
   readonly onChange: (listener: () => void) => Disposable;
   /** Whether this agent is shutting down: calls must not wait. */
   readonly isLeaving: () => boolean;
+  /** Whether the error is a rate limit that this agent waits for, with pauses that double. Only one agent on the way of a call does. */
+  readonly isRateLimited: (error: unknown) => boolean;
   /** Creates the error after the timeout, from that of the last attempt, if any. */
   readonly noLeader: (failure: unknown) => RollcallError;
 }
@@ -49,6 +51,7 @@ export async function callWithLeaderRetry<M extends MethodName>(
   const isWrite = routingOf(method) === "leader";
   /** The last error after which a write may have taken effect. */
   let unknown: unknown;
+  let pauseMaxMs = holdTimeoutMs / RETRIES_PER_TIMEOUT;
   for (;;) {
     signal?.throwIfAborted();
     let failure: unknown;
@@ -57,7 +60,8 @@ export async function callWithLeaderRetry<M extends MethodName>(
       if (reply !== undefined) return await reply;
     } catch (error) {
       if (isWrite && hasUnknownEffect(error)) unknown = error;
-      if (!mayRetry(method, error)) throw error === unknown ? withUnknownEffect(error) : error;
+      if (options.isRateLimited(error)) pauseMaxMs *= 2;
+      else if (!mayRetry(method, error)) throw error === unknown ? withUnknownEffect(error) : error;
       failure = error;
       const { MinQueryIndex = 0, MaxQueryTimeMs } = args as Partial<QueryOptions>;
       const wasBlocking = MinQueryIndex > 0 && MaxQueryTimeMs !== RETURN_EARLY_MS;
@@ -72,7 +76,11 @@ export async function callWithLeaderRetry<M extends MethodName>(
       const hasNoLeader = failure === undefined || isNoLeader(failure);
       throw hasNoLeader ? noLeader(failure) : failure;
     }
-    await pauseFor(options, signal, leftMs);
+    await pauseFor(
+      options,
+      signal,
+      Math.min(leftMs, Math.max(1, options.random.float() * pauseMaxMs)),
+    );
   }
 }
 
@@ -85,13 +93,12 @@ function mayRetry(method: MethodName, error: unknown): boolean {
   return outcome === "not sent" || isRepeatable(method);
 }
 
-/** Waits until the leader may have changed, or for a random part of the timeout. */
+/** Waits until the leader may have changed, at most for `pauseMs`. */
 function pauseFor(
-  { clock, random, holdTimeoutMs, onChange }: LeaderRetryOptions,
+  { clock, onChange }: LeaderRetryOptions,
   signal: AbortSignal | undefined,
-  leftMs: number,
+  pauseMs: number,
 ): Promise<void> {
-  const jitterMs = Math.max(1, (random.float() * holdTimeoutMs) / RETRIES_PER_TIMEOUT);
   return new Promise((resolve) => {
     const done = (): void => {
       timer[Symbol.dispose]();
@@ -99,7 +106,7 @@ function pauseFor(
       signal?.removeEventListener("abort", done);
       resolve();
     };
-    const timer = clock.after(Math.min(leftMs, jitterMs), done);
+    const timer = clock.after(pauseMs, done);
     const subscription = onChange(done);
     signal?.addEventListener("abort", done);
   });

@@ -3,6 +3,8 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { ServerWithMeta } from "../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../msgpack/index.ts";
+import { errorOfText } from "./call-failure.ts";
+import { DERIVED_METHODS } from "./methods/derived.ts";
 import { decodeReply, wireNameOf, type Encoding } from "./methods/method.ts";
 import { decodeCall, serverCodecOf } from "./methods/server-codecs.ts";
 import { METHODS, type RemoteMethodName, type RpcHandlers } from "./methods/table.ts";
@@ -14,7 +16,8 @@ const methodOf = ({ request }: RecordedCall): string => request.header.ServiceMe
 /** Calls of a port for TLS without client certificates. */
 const isInsecure = (call: RecordedCall): boolean =>
   /^Auto(?:Config|Encrypt)\./.test(methodOf(call));
-const isUnsupported = (call: RecordedCall): boolean => methodOf(call) in UNSUPPORTED_METHODS;
+const isUnsupported = (call: RecordedCall): boolean =>
+  methodOf(call) in { ...UNSUPPORTED_METHODS, ...DERIVED_METHODS };
 const SUPPORTED = CALLS.filter((call) => !isInsecure(call) && !isUnsupported(call));
 const SUCCESSFUL = SUPPORTED.filter(({ response }) => response.header.Error === "");
 
@@ -24,7 +27,7 @@ test("finds all recordings", () => {
   expect({ requests, methods, supported: SUPPORTED.length }).toEqual({
     requests: 151,
     methods: 110,
-    supported: 139,
+    supported: 140,
   });
 });
 
@@ -126,6 +129,7 @@ const recorded = (method: string): RecordedCall => {
 const states = (): Promise<readonly ServerWithMeta[]> | undefined =>
   METHODS["Operator.Servers"].fallback?.(
     async (name, encoding, args) => {
+      if (name === "Operator.AutopilotState") throw errorOfText(`rpc: can't find method ${name}`);
       const { request, response } = recorded(name);
       const wire = encoding.args.toWire(args, "dc1");
       expect(hex(encoding.args.codec.encode(wire))).toBe(hex(request.body));

@@ -8,6 +8,8 @@ export interface SecuredConnection {
   readonly stream: Duplex;
   /** Whether the other side may act as a server of this datacenter. */
   readonly isServer: boolean;
+  /** The negotiated one (ALPN); "" for none. */
+  readonly protocol: string;
 }
 
 export interface RpcTls {
@@ -17,9 +19,14 @@ export interface RpcTls {
   logPlaintext(peer: IpAddress): void;
   /**
    * Performs the handshake as the server, after the byte that selects TLS.
+   * @param protocols for ALPN. As in Consul, the client then needs a certificate, whatever `verify_incoming` is
    * @returns undefined if it failed: the connection is closed and the failure logged
    */
-  accept(stream: Duplex, peer: IpAddress): Promise<SecuredConnection | undefined>;
+  accept(
+    stream: Duplex,
+    peer: IpAddress,
+    protocols?: readonly string[],
+  ): Promise<SecuredConnection | undefined>;
   /** Like `accept`, for a client agent that has no certificate yet. */
   acceptNewClient(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined>;
   /** The certificates that can sign those of the servers: PEM. */

@@ -7,6 +7,7 @@ import { RollcallError } from "../errors/index.ts";
 import { RequestScheduler, type Clock, type Random } from "../platform/index.ts";
 import {
   callWithLeaderRetry,
+  isLeaderRateLimited,
   isNoLeader,
   outcomeOf,
   sharingDelegate,
@@ -58,6 +59,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   const { clock, local, consensus, leader, callRemote, answersLocally, holdTimeoutMs } = forwarding;
   const retryOptions: LeaderRetryOptions = {
     ...forwarding,
+    isRateLimited: isLeaderRateLimited,
     onChange: (listener) =>
       consensus.subscribe(() => {
         if (consensus.leader !== undefined) listener();

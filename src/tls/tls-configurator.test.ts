@@ -2,10 +2,10 @@ import { generateKeyPairSync } from "node:crypto";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { afterEach, expect, test } from "vitest";
-import { DisposableScope, hostPort, type Network } from "../platform/index.ts";
+import { DisposableScope, hostPort, noLogger, type Network } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { createCertificateRequest } from "../connect/csr/index.ts";
-import { ipAddress } from "../rpc/index.ts";
+import { ConnectionDispatcher, ipAddress } from "../rpc/index.ts";
 import { authorityUnderTest, TRUST_DOMAIN } from "../server/ca/testkit.ts";
 import {
   configurator,
@@ -42,6 +42,43 @@ async function serveRpc(settings: Parameters<typeof tlsConfig>, network?: Networ
   );
   return { ...server, address: hostPort(listener.address) };
 }
+
+test.each([
+  ["client", "consul/rpc-grpc", "grpc hello"],
+  ["client", "consul/rpc-multi", "multiplexed hello"],
+  ["", "consul/rpc-grpc", "closed"],
+])(
+  "a connection to port 8300 that starts with TLS, with the certificate %j and the protocol %s: %s",
+  async (name, protocol, expected) => {
+    const { tls, clock } = await configurator(tlsConfig("server"));
+    const echo = (stream: Duplex, kind: string): void =>
+      void stream.once("data", (bytes: Buffer) => stream.end(`${kind} ${bytes.toString()}`));
+    const dispatcher = scope.use(
+      new ConnectionDispatcher({
+        clock,
+        logger: noLogger,
+        handshakeTimeoutMs: 5000,
+        connectionsPerClientMax: 0,
+        tls: tls.rpc,
+        rpc: echo,
+        grpc: (stream) => echo(stream, "grpc"),
+        raft: () => {},
+        snapshot: () => {},
+        sendGoAway: () => {},
+      }),
+    );
+    const { address } = scope.use(await listen((stream, peer) => dispatcher.accept(stream, peer)));
+    const context = name === "" ? {} : { cert: pem(`${name}.pem`), key: pem(`${name}.key`) };
+    const options = { signal, tls: { context, skipVerify: true, alpn: [protocol] } };
+    const reply = nodePlatform()
+      .network.connect(address, options)
+      .then(async (stream) => {
+        stream.write("hello");
+        return (await stream.toArray()).join("");
+      });
+    expect((await reply.catch(() => "")) || "closed").toBe(expected);
+  },
+);
 
 type Rpc = Parameters<typeof tlsConfig>;
 const outgoing = { verifyOutgoing: true };

@@ -80,6 +80,7 @@ interface Incoming {
   readonly stream: Duplex;
   readonly peer: IpAddress;
   readonly port: "RPC" | "HTTPS" | "gRPC";
+  readonly alpn?: readonly string[] | undefined;
 }
 
 export class TlsConfigurator {
@@ -113,7 +114,7 @@ export class TlsConfigurator {
         this.#log.add("Non-TLS connection attempted with VerifyIncoming set", "", peer.host, {
           conn: `from=${hostPort(peer)}`,
         }),
-      accept: (stream, peer) => this.#acceptRpc(stream, peer),
+      accept: (...incoming) => this.#acceptRpc(...incoming),
       acceptNewClient: (stream, peer) => this.#acceptNewClient(stream, peer),
       authorities: () => {
         const { ca } = this.#loaded.rpc.context;
@@ -196,7 +197,7 @@ export class TlsConfigurator {
   /** Performs the handshake of a connection to the HTTPS port. @returns undefined if it failed */
   async acceptHttps(stream: Duplex, peer: IpAddress): Promise<AcceptedTls | undefined> {
     const timeoutMs = this.#options.config.limits.httpsHandshakeTimeoutMs;
-    const incoming: Incoming = { stream, peer, port: "HTTPS" };
+    const incoming: Incoming = { stream, peer, port: "HTTPS", alpn: HTTP_PROTOCOLS };
     return this.#withDeadline(incoming, timeoutMs, (signal) => {
       const { https, settings } = this.#loaded;
       return this.#handshake(incoming, https, settings.https.verifyIncoming, signal);
@@ -206,7 +207,7 @@ export class TlsConfigurator {
   /** Performs the handshake of a connection to the gRPC port. @returns undefined if it failed */
   async acceptGrpc(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined> {
     const timeoutMs = this.#options.config.limits.httpsHandshakeTimeoutMs;
-    const incoming: Incoming = { stream, peer, port: "gRPC" };
+    const incoming: Incoming = { stream, peer, port: "gRPC", alpn: ["h2"] };
     const accepted = await this.#withDeadline(incoming, timeoutMs, (signal) => {
       const { grpc, settings } = this.#loaded;
       return this.#handshake(incoming, grpc, settings.grpc.verifyIncoming, signal);
@@ -221,11 +222,16 @@ export class TlsConfigurator {
     return { context: rpc.context, serverName: settings.serverName };
   }
 
-  async #acceptRpc(stream: Duplex, peer: IpAddress): Promise<SecuredConnection | undefined> {
+  async #acceptRpc(
+    stream: Duplex,
+    peer: IpAddress,
+    alpn?: readonly string[],
+  ): Promise<SecuredConnection | undefined> {
     const timeoutMs = this.#options.config.limits.rpcHandshakeTimeoutMs;
-    const incoming: Incoming = { stream, peer, port: "RPC" };
+    const incoming: Incoming = { stream, peer, port: "RPC", alpn };
     const { rpc, settings } = this.#loaded;
-    const { verifyIncoming, verifyServerHostname } = settings.rpc;
+    const { verifyServerHostname } = settings.rpc;
+    const verifyIncoming = settings.rpc.verifyIncoming || alpn !== undefined;
     const accepted = await this.#withDeadline(incoming, timeoutMs, (signal) =>
       this.#handshake(incoming, rpc, verifyIncoming, signal),
     );
@@ -240,7 +246,7 @@ export class TlsConfigurator {
     const name = this.#serverName(this.#options.config.datacenter);
     const isServer =
       !this.#isOfMesh(accepted) && (isUnverified || accepted.hasCertificateFor(name));
-    return { stream: accepted.stream, isServer };
+    return { stream: accepted.stream, isServer, protocol: accepted.protocol };
   }
 
   async #acceptNewClient(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined> {
@@ -253,7 +259,7 @@ export class TlsConfigurator {
   }
 
   async #handshake(
-    { stream, port }: Incoming,
+    { stream, alpn }: Incoming,
     { context, hasCertificate }: TlsFiles,
     requiresCertificate: boolean,
     signal: AbortSignal,
@@ -265,7 +271,7 @@ export class TlsConfigurator {
     const tls = {
       context: requiresCertificate ? this.#withMesh(context) : context,
       requiresCertificate,
-      ...(port === "RPC" ? {} : { alpn: port === "HTTPS" ? HTTP_PROTOCOLS : ["h2"] }),
+      ...(alpn === undefined ? {} : { alpn }),
     };
     const accepted = await this.#options.platform.network.secureAccepted(stream, { signal, tls });
     if (this.#isOfMesh(accepted) && !this.#isOfMesh(accepted, "agent/client/")) {

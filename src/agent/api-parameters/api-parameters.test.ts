@@ -128,7 +128,7 @@ const UNKNOWN_TOKEN = /ACL not found/;
 /** This operation gives the same error without a token. */
 const OF_OWN_TOKEN = rule("token/self", TOKEN);
 /** The agent refuses these without a token, before it looks for the datacenter. */
-const NEEDS_TOKEN = rule("logout|catalog-overview", DC);
+const NEEDS_TOKEN = rule("logout", DC);
 const withKnownToken = ({ value }: Probe): Probe =>
   anonymous(value.replace("unknown", "root"), /^(?!.*ACL not found)/s);
 const NO_LEADER = /No cluster leader|leadership lost|not the leader/;

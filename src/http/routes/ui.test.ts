@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { CheckServiceNode, NodeService } from "../../model/index.ts";
+import { overviewOf } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { aCheck, aNode, aService, META, startTestServer } from "../testkit.ts";
 
@@ -61,7 +62,7 @@ test("counts healthy and unhealthy nodes, instances and checks", async () => {
   const Dump = [info, { ...info, Checks: [check("warning", ""), check("critical", "web1")] }];
   await using server = await startTestServer({
     platform: simPlatform({ seed: 1 }),
-    handlers: { "Internal.NodeDump": () => ({ value: { Dump }, meta: META }) },
+    handlers: { "Internal.CatalogOverview": () => ({ value: overviewOf(Dump), meta: META }) },
   });
   const { body } = await server.send({ path: "/v1/internal/ui/catalog-overview" });
   expect(JSON.parse(body)).toEqual({

@@ -3,6 +3,7 @@ import { RollcallError } from "../../errors/index.ts";
 import {
   bool,
   bytes,
+  CATALOG_OVERVIEW,
   CATALOG_SUMMARY,
   CheckServiceNode,
   int,
@@ -12,12 +13,14 @@ import {
   ManualVirtualIpsResult,
   msgpackCodec,
   NodeInfo,
+  overviewOf,
   StateChange,
   struct,
   summarizeCatalog,
   text,
   time,
   timeAt,
+  type CatalogOverview,
   type CatalogSummary,
   type Static,
 } from "../../model/index.ts";
@@ -107,6 +110,15 @@ export const INTERNAL = {
     fallback: async (call, args) => {
       const { value, meta } = await call("Internal.NodeDump", nodeDump, args);
       return { value: summarizeCatalog(value.Dump), meta };
+    },
+  }),
+  /** Consul has this method since version 1.11. */
+  "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
+    args: PLAIN_QUERY_ARGS,
+    reply: answer(CATALOG_OVERVIEW, { toWire: (value) => value, fromWire: (wire) => wire }),
+    fallback: async (call, args) => {
+      const { value, meta } = await call("Internal.NodeDump", nodeDump, { ...args, Filter: "" });
+      return { value: overviewOf(value.Dump), meta };
     },
   }),
   /** `Dump` has 0 or 1 element. */

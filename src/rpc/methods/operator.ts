@@ -43,11 +43,12 @@ import {
   type GoTime,
   type ValueOf,
 } from "../../msgpack/index.ts";
+import { isUnknownMethod } from "../call-failure.ts";
 import { TRANSFER_LEADER } from "../operator-proto.ts";
 import { CATALOG } from "./catalog.ts";
 import { INTERNAL } from "./internal.ts";
 import {
-  answer,
+  answerCodec,
   conditionReply,
   DATACENTER_ARGS,
   type DatacenterArgs,
@@ -61,8 +62,9 @@ import {
   type ArgsCodec,
   type MethodAlias,
   type ReplyCodec,
+  type WireAnswer,
 } from "./method.ts";
-import type { QueryOptions, WireQuery } from "./query.ts";
+import { toMeta, type Answer, type QueryOptions } from "./query.ts";
 
 export interface RaftPeer extends DatacenterArgs {
   readonly ID: string;
@@ -101,6 +103,36 @@ const operatorHealth = codecOf(
 );
 type OperatorHealth = typeof operatorHealth.zero;
 type ServerHealth = ValueOf<typeof SERVER_HEALTH>;
+
+const autopilotState = codecOf(
+  struct({
+    Healthy: bool,
+    FailureTolerance: int64,
+    Leader: text,
+    Voters: nullable(list(text)),
+    Servers: nullable(
+      map(
+        struct({
+          Server: struct({
+            ID: text,
+            Name: text,
+            Address: text,
+            NodeStatus: text,
+            Version: text,
+            Meta: nullable(map(text)),
+            RaftVersion: int64,
+            IsLeader: bool,
+            NodeType: text,
+          }),
+          State: text,
+          Stats: struct({ LastContact: int64, LastTerm: uint64, LastIndex: uint64 }),
+          Health: struct({ Healthy: bool, StableSince: time }),
+        }),
+      ),
+    ),
+  }),
+);
+type AutopilotState = typeof autopilotState.zero;
 
 const serverStates = codecOf(
   list(
@@ -151,6 +183,32 @@ const SERVER_HEALTH_REPLY: ReplyCodec<readonly ServerState[], unknown, OperatorH
     })),
   }),
 };
+const AUTOPILOT_STATE_REPLY: ReplyCodec<readonly ServerWithMeta[], unknown, AutopilotState> = {
+  codec: autopilotState,
+  toWire: (states) => ({
+    Healthy: states.every(({ Healthy }) => Healthy),
+    FailureTolerance: failureTolerance(states),
+    Leader: states.find(({ Leader }) => Leader)?.ID ?? "",
+    Voters: states.filter(({ Voter }) => Voter).map(({ ID }) => ID),
+    Servers: Object.fromEntries(
+      states.map((state) => [
+        state.ID,
+        {
+          Server: {
+            ...state,
+            NodeStatus: state.SerfStatus,
+            RaftVersion: Number(state.RaftProtocol) || 0,
+            IsLeader: state.Leader,
+            NodeType: "voter",
+          },
+          State: state.Leader ? "leader" : state.Voter ? "voter" : "non-voter",
+          Stats: { ...state, LastContact: Math.round(state.LastContactMs * MILLISECOND) },
+          Health: { Healthy: state.Healthy, StableSince: goTime(state.StableSinceMs) },
+        },
+      ]),
+    ),
+  }),
+};
 const STATUS_NAMES: readonly string[] = MEMBER_STATUSES;
 
 const RemovePeerRequest = messageStruct(
@@ -166,6 +224,20 @@ const removePeerArgs = (ignored: "ID" | "Address"): ArgsCodec<RaftPeer> => ({
   fromWire: (wire) => ({ ...(wire as RemovePeerRequest), [ignored]: "" }),
 });
 
+const USAGE = { Usage: messageMap(ServiceUsage) };
+/** derived.ts has the side of the server. */
+export const USAGE_REPLY: ReplyCodec<
+  Answer<{ readonly Usage: ServiceUsage }>,
+  unknown,
+  WireAnswer<typeof USAGE>
+> = {
+  codec: answerCodec(USAGE),
+  fromWire: (wire) => ({
+    value: { Usage: Object.values(wire.Usage ?? {})[0] ?? usageOf(0, []) },
+    meta: toMeta(wire),
+  }),
+};
+
 export const OPERATOR = {
   /** Returns the configured servers and their health. Consul does not have this method. */
   "Operator.Servers": method<DatacenterArgs, readonly ServerWithMeta[]>({
@@ -177,23 +249,19 @@ export const OPERATOR = {
       const configuration = { args: DATACENTER_ARGS, reply: unconvertedReply(raftConfiguration) };
       const health = { args: DATACENTER_ARGS, reply: unconvertedReply(operatorHealth) };
       const raft = await call("Operator.RaftGetConfiguration", configuration, args);
-      return serverStatesOf(raft, await call("Operator.ServerHealth", health, args));
+      const states = serverStatesOf(raft, await call("Operator.ServerHealth", health, args));
+      // Only this method of Consul 1.9 has the metadata.
+      const autopilot = { args: DATACENTER_ARGS, reply: unconvertedReply(autopilotState) };
+      const { Servers } = await call("Operator.AutopilotState", autopilot, args).catch(
+        (error: unknown) => (isUnknownMethod(error) ? autopilotState.zero : Promise.reject(error)),
+      );
+      return states.map((one) => ({ ...one, Meta: Servers?.[one.ID]?.Server.Meta ?? {} }));
     },
   }),
   /** Consul has this method since version 1.14. */
   "Operator.Usage": query<QueryOptions, { readonly Usage: ServiceUsage }>({
     args: PLAIN_QUERY_ARGS,
-    reply: answer(
-      { Usage: messageMap(ServiceUsage) },
-      {
-        toWire: ({ Usage }: { readonly Usage: ServiceUsage }, { Datacenter }: WireQuery) => ({
-          Usage: { [Datacenter]: Usage },
-        }),
-        fromWire: ({ Usage }) => ({
-          Usage: Object.values(Usage ?? {})[0] ?? usageOf(0, []),
-        }),
-      },
-    ),
+    reply: USAGE_REPLY,
     fallback: async (call, args) => {
       const nodes = { ...args, NodeMetaFilters: {} };
       const { value } = await call("Catalog.ListNodes", CATALOG["Catalog.ListNodes"], nodes);
@@ -291,14 +359,19 @@ export const OPERATOR_ALIASES: Readonly<Record<string, MethodAlias<keyof typeof 
     args: DATACENTER_ARGS,
     reply: SERVER_HEALTH_REPLY,
   },
+  "Operator.AutopilotState": {
+    target: "Operator.Servers",
+    args: DATACENTER_ARGS,
+    reply: AUTOPILOT_STATE_REPLY,
+  },
 };
 
 /** Combines the replies of Consul's two methods. A server without known health is unhealthy. */
-function serverStatesOf({ Servers }: RaftConfiguration, health: OperatorHealth): ServerWithMeta[] {
+function serverStatesOf({ Servers }: RaftConfiguration, health: OperatorHealth): ServerState[] {
   const known = new Map(health.Servers?.map((server) => [server.ID, server]));
   return (Servers ?? []).map(({ ID, Node, Address, Leader, ProtocolVersion, Voter }) => {
     const server = { ID, Name: Node, Address, Leader, Voter, RaftProtocol: ProtocolVersion };
-    return { ...server, ...healthOf(known.get(ID)), Meta: {} };
+    return { ...server, ...healthOf(known.get(ID)) };
   });
 }
 

@@ -9,6 +9,7 @@ import {
   requireLocalScope,
 } from "../../model/index.ts";
 import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
+import { DERIVED_METHODS } from "./derived.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
 import { OPERATOR_ALIASES } from "./operator.ts";
@@ -44,6 +45,9 @@ const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
   ...Object.entries({ ...METHODS, ...OPERATOR_ALIASES } as Readonly<Record<string, Definition>>)
     .filter(([, { wireName }]) => wireName === undefined)
     .map(([name, definition]) => [name, serverCodec(name, definition)] as const),
+  ...Object.entries(DERIVED_METHODS).map(
+    ([name, codec]) => [name, { ...codec, requestMaxBytes: QUERY_MAX_BYTES }] as const,
+  ),
   ...Object.entries(UNSUPPORTED_METHODS),
 ]);
 const serviceOf = (method: string): string => method.slice(0, method.lastIndexOf("."));

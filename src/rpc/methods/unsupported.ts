@@ -3,7 +3,7 @@
  * or unused: lists are empty, and writes are refused.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { any, list, map, msgpackCodec, struct, text, type Codec } from "../../model/index.ts";
+import { any, list, map, msgpackCodec, type Codec } from "../../model/index.ts";
 import { answerCodec, NO_REPLY, PLAIN_QUERY_ARGS, type WireAnswer } from "./method.ts";
 import {
   fromMeta,
@@ -16,7 +16,7 @@ import {
 import type { RpcHandlers, ServerCodec } from "./table.ts";
 
 /** Removes the types of a method's arguments and reply, so that one table can contain all methods. */
-const serverCodec = <A, R>(codec: ServerCodec<A, R>): ServerCodec => codec;
+export const serverCodec = <A, R>(codec: ServerCodec<A, R>): ServerCodec => codec;
 
 const ANY_ARGS = msgpackCodec(any());
 
@@ -59,10 +59,6 @@ const QUERY_ARGS = PLAIN_QUERY_ARGS.codec as Codec<WireQuery>;
 
 const ANYTHING = list(any());
 
-const serviceNames = answerCodec({
-  Services: list(struct("ServiceName", { Name: text() })),
-});
-
 export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
   // Legacy tokens can only be read.
   ...refusedMethods("ACL support disabled", ["ACL.Apply", "ACL.Bootstrap"]),
@@ -83,15 +79,9 @@ export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
     { DatacenterNodes: {} },
   ),
 
-  // Only gateways call it.
-  "Catalog.ServiceList": serverCodec({
-    args: QUERY_ARGS,
-    reply: serviceNames,
-    respond: async (server, wire, signal) => {
-      const query = { ...toQuery(wire), NodeMetaFilters: {} };
-      const { value, meta } = await server.call("Catalog.ListServices", query, { signal });
-      const Services = Object.keys(value.Services).map((Name) => ({ Name }));
-      return { ...fromMeta(meta), Services };
-    },
-  }),
+  ...refusedMethods("cluster peering is not supported", ["Internal.ExportedServicesForPeer"]),
+  ...refusedMethods(
+    "Rollcall servers do not provide this view of Consul's UI; use the UI of a Rollcall agent",
+    ["Internal.GatewayIntentions", "Internal.ServiceTopology"],
+  ),
 };

@@ -188,6 +188,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Coordinate.ListNodes": {},
   "Coordinate.Node": NODE,
   "Internal.RecentChanges": { After: 0 },
+  "Internal.CatalogOverview": {},
   "Internal.CatalogSummary": {},
   "Internal.NodeDump": {},
   "Internal.NodeInfo": NODE,
@@ -425,6 +426,7 @@ test("a recording contains the smallest policy for each method", async () => {
     Coordinate.ListNodes: node_prefix "" read
     Coordinate.Node: node "n1" read
     Internal.RecentChanges: key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
+    Internal.CatalogOverview: operator = "read"
     Internal.CatalogSummary: node_prefix "" read; service_prefix "" read
     Internal.NodeDump: node_prefix "" read; service_prefix "" read
     Internal.NodeInfo: node "n1" read; service_prefix "" read

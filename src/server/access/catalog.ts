@@ -254,6 +254,7 @@ export const internalAccess: AccessRules<"Internal"> = {
     }));
   },
   /** The numbers of instances cannot be filtered, so they are counted again from the records that the caller may see. */
+  "Internal.CatalogOverview": (caller) => void requireAccess(caller, "operator", "", "read"),
   "Internal.CatalogSummary": (caller, _, { view, clock }) =>
     canReadCatalog(caller.authorizer)
       ? undefined

@@ -7,6 +7,7 @@ import {
   parseIp,
   type ManualVirtualIpsResult,
   oncePer,
+  overviewOf,
   statusTimes,
   type CatalogSummary,
 } from "../../model/index.ts";
@@ -90,6 +91,12 @@ export const internalHandlers: Handlers<"Internal"> = {
       weight: ({ Nodes }) => weightOfInstances(Nodes),
     };
   }),
+  "Internal.CatalogOverview": queryHandler(() => ({
+    cacheKey: cacheKeyOf("Internal.CatalogOverview"),
+    evaluate: (view) => overviewOf(nodeInfos(view)),
+    index,
+    weight: ({ Services, Checks }) => ((Services?.length ?? 0) + (Checks?.length ?? 0)) / 8,
+  })),
   "Internal.CatalogSummary": summaryHandler,
   "Internal.RecentChanges": (context, args, signal) =>
     changesHandler(context)(context, args, signal),

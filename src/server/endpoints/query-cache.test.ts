@@ -93,6 +93,7 @@ const ROWS: Rows = {
   "PreparedQuery.Get": QUERIES.map((QueryID) => ({ QueryID })),
   "PreparedQuery.List": [{}],
   "Internal.NodeDump": [{}, { Filter: 'Services.Service == "web"' }],
+  "Internal.CatalogOverview": [{}],
   "Internal.NodeInfo": ofNodes,
   "Internal.ServiceGateways": [{ ServiceName: "web", ServiceKind: "terminating-gateway" }],
   "Internal.GatewayServiceDump": [{ ServiceName: "web" }],

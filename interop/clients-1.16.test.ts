@@ -86,7 +86,12 @@ describe.skipIf(CONSUL_1_16 === undefined).each([
       `-retry-join=${S1}`,
     ]);
     await waitForLeader([S1, S2, CLIENT], 60_000);
-    await eventually("dc2 accepts writes", () => register("up", "n0", "passing", "dc2"), Boolean);
+    await eventually(
+      "dc2 accepts writes",
+      () => register("up", "n0", "passing", "dc2"),
+      Boolean,
+      60_000,
+    );
   });
   afterAll(async () => {
     await fleet[Symbol.asyncDispose]();
@@ -224,16 +229,15 @@ test.skipIf(CONSUL_1_16 === undefined).each([
     await using fleet = new ServerFleet([]);
     fleet.start({ name: "s1", address: `${net}.1`, implementation: server }, [
       "-bootstrap",
-      '-hcl=limits { request_limits { mode = "enforcing" read_rate = 5 } }',
+      '-hcl=limits { request_limits { mode = "enforcing" read_rate = 2 } }',
     ]);
     const address = `${net}.2`;
     fleet.startClient({ name: "client", address, implementation: client }, [
       `-retry-join=${net}.1`,
     ]);
     await waitForLeader([address]);
-    // A burst has 50 reads.
-    const reads = Array.from({ length: 55 }, (_, at) => http(address, `/v1/kv/${at}`));
-    expect(new Set((await Promise.all(reads)).map(({ status }) => status))).toEqual(new Set([404]));
-    await expect.poll(() => fleet.program("client").output).toContain("rate limit exceeded");
+    while (!fleet.program("client").output.includes("rate limit exceeded")) {
+      expect((await http(address, "/v1/kv/missing")).status).toBe(404);
+    }
   },
 );

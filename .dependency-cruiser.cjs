@@ -44,7 +44,7 @@ const MODULES = {
   "server/verify": ["server/snapshot", "server/state", "raft", "rpc", "model", ...BASE],
   "server/external": ["checks", "rpc", "model", ...BASE],
   "server/grpc": ["grpc", "server/access", "server/state", "acl", "rpc", "config", "model", ...BASE],
-  server: ["grpc", "server/grpc", "server/verify", "server/access", "server/backup", "server/ca", "server/endpoints", "server/login", "acl", "server/snapshot", "server/state", "rpc", "rpc/wire", "config", "raft", "raft/wal", "raft/wire", "model", "msgpack", ...BASE],
+  server: ["connect/config-entries", "connect/intentions", "grpc", "server/grpc", "server/verify", "server/access", "server/backup", "server/ca", "server/endpoints", "server/login", "acl", "server/snapshot", "server/state", "rpc", "rpc/wire", "config", "raft", "raft/wal", "raft/wire", "model", "msgpack", ...BASE],
   http: ["connect/config-entries", "connect/csr", "connect/intentions", "rpc", "acl", "config", "model", "model/filter", ...BASE],
   dns: ["rpc", "config", "model", ...BASE],
   "agent/telemetry": ["config", ...BASE],

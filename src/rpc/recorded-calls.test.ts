@@ -190,7 +190,7 @@ function normalize(value: unknown): unknown {
   const normalized = Object.fromEntries(fields) as { readonly Node?: string; readonly Ip?: string };
   return isSource(value) && normalized.Node === undefined ? {} : normalized;
 }
-const EXTRA = new Set(["StatusKept", "Excluded"]);
+const EXTRA = new Set(["StatusKept", "Excluded", "DataOrigin", "IsLegacyCaller"]);
 /** The ID of a session is in two fields, and nil weights are the default ones. */
 const isRedundant = (name: string, field: unknown): boolean =>
   (name === "Session" && typeof field === "string") ||

@@ -23,7 +23,6 @@ export {
   conflictingSourceOf,
   mutateIntentions,
   withCreateTimes,
-  type IntentionEntries,
 } from "./mutate-intentions.ts";
 export { normalizeIntention } from "./validate-intention.ts";
 export {

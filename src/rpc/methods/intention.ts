@@ -35,15 +35,17 @@ import {
   type ArgsCodec,
   type DatacenterArgs,
 } from "./method.ts";
-import { datacenterOr, toQuery, type QueryOptions } from "./query.ts";
+import { datacenterOr, emptyNodeFields, NODE_QUERY, toQuery, type QueryOptions } from "./query.ts";
 
 type Op = "create" | "update" | "upsert" | "delete";
 const ApplyRequest = struct("IntentionRequest", {
   Datacenter: text(),
   // `SourcePeer` is null if the caller does not know it.
-  Intention: pointer(struct("Intention", { ...Intention.properties, SourcePeer: any() })),
+  Intention: pointer(
+    struct("Intention", { ...Intention.properties, SourcePeer: extension(any()) }),
+  ),
   IsLegacyCaller: extension(bool()),
-  Mutation: any(),
+  Mutation: extension(any()),
   Op: text<Op>(),
   Token: text(),
 });
@@ -82,14 +84,18 @@ const applyArgs: ArgsCodec<ApplyArgs, Static<typeof ApplyRequest>> = {
   },
 };
 
-const Names = struct("IntentionMatchEntry", { Name: text(), Namespace: text(), Partition: text() });
+const Names = struct("IntentionMatchEntry", {
+  Name: text(),
+  Namespace: text(),
+  Partition: extension(text()),
+});
 const ENDS = {
   DestinationNS: text(),
   DestinationName: text(),
-  DestinationPartition: text(),
+  DestinationPartition: extension(text()),
   SourceNS: text(),
   SourceName: text(),
-  SourcePartition: text(),
+  SourcePartition: extension(text()),
 };
 const LOCAL_ENDS = {
   DestinationNS: "default",
@@ -100,15 +106,17 @@ const LOCAL_ENDS = {
 /** All queries for intentions have the same arguments in Consul. */
 const QUERY_FIELDS = {
   Check: pointer(struct("IntentionQueryCheck", { ...ENDS, SourceType: text() })),
-  Exact: pointer(
-    struct("IntentionQueryExact", { ...ENDS, SourcePeer: text(), SourceSamenessGroup: text() }),
+  Exact: extension(
+    pointer(
+      struct("IntentionQueryExact", { ...ENDS, SourcePeer: text(), SourceSamenessGroup: text() }),
+    ),
   ),
   IntentionID: text(),
   Match: pointer(
     struct("IntentionQueryMatch", {
       Entries: list(Names),
       Type: text<"source" | "destination">(),
-      WithSamenessGroups: nullableBool(),
+      WithSamenessGroups: extension(nullableBool()),
     }),
   ),
 };
@@ -185,12 +193,16 @@ export interface IntentionList extends QueryOptions {
   /** Lists the table of Consul 1.8, also after the migration. */
   readonly Legacy?: boolean;
 }
-/** Both are null in the requests of Consul 1.8. A later version sends only `PeerName` while it replicates the table. */
-const LIST_FIELDS = { Legacy: nullableBool(), PeerName: extension(any()) };
+/** `Legacy` and `PeerName` are null in the requests of Consul 1.8. A later version sends only `PeerName` while it replicates the table. */
+const LIST_FIELDS = {
+  ...NODE_QUERY,
+  Legacy: extension(nullableBool()),
+  PeerName: extension(any()),
+};
 type WireList = { readonly Legacy: boolean | null; readonly PeerName: unknown };
 
 const listArgs: ArgsCodec<IntentionList> = convertedQueryArgs(LIST_FIELDS, {
-  toWire: ({ Legacy = false }: IntentionList) => ({ Legacy, PeerName: null }),
+  toWire: ({ Legacy = false }: IntentionList) => ({ ...emptyNodeFields(), Legacy, PeerName: null }),
   fromWire: (wire) => ({ ...toQuery(wire), Legacy: wire.Legacy === true }),
 });
 
@@ -204,7 +216,7 @@ const received = (found: readonly Intention[] | null): readonly Intention[] =>
 
 const intentionsAnswer = (toWire: (value: Intentions, wireArgs: never) => Intentions) =>
   answer(
-    { Intentions: RECEIVED, DataOrigin: text() },
+    { Intentions: RECEIVED, DataOrigin: extension(text()) },
     {
       toWire,
       fromWire: (wire): Intentions => ({

@@ -105,7 +105,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     reason: "See the [security model](../SECURITY.md)",
     http: [
       /^acl GET \/v1\/agent\/(health\/)?service\/.* status: 40[34] /,
-      /→ "Permission denied.* on \\"<hidden>\\""$/,
+      /→ "Permission denied.* on \\"<hidden>\\"/,
       /^acl .* headers\.x-consul-results-filtered-by-acls: missing → "true"/,
       /^acl PUT \/v1\/txn with the body (Service get|Check get|a missing key) as .* status/,
       /^acl PUT \/v1\/txn .* body\.ResultsFilteredByACLs: true/,
@@ -119,10 +119,12 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
   },
   {
     difference:
-      "`/v1/config/` needs a kind. Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Empty `Failover.Targets` are `null`",
+      "`/v1/config/` needs a kind. Virtual IPs are only in the catalog, and not in `/v1/agent/service`. Services of an ingress gateway have no `ServiceKind`. Empty `Failover.Targets` are `null`, and a zero `ExpirationTime` is omitted",
     reason: "Consul does not document these",
     http: [
       /^\w+ GET \/v1\/config\/ (as weak )?\|/,
+      /gateway-services\/ingress.*ServiceKind: "service" → missing/,
+      /body\.ExpirationTime: "0001-/,
       /GET \/v1\/agent\/\S*service.* body\S*TaggedAddresses: {"consul-virtual"|Failover\.Targets: \[\] → null/,
     ],
   },
@@ -153,8 +155,9 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     reason: "Clients do not depend on these texts",
     http: [
       /as weak .* status: (400|500) .* → 403 /,
-      /as (weak|anonymous) .* body\S*: "Permission denied(: token with AccessorID '' .*)?" → "Permission denied: /,
-      /as weak .* body\S*: "Permission denied.*" → "(Permission denied: token with|unknown KV verb)/,
+      /^acl .* body: "Permission denied(: token with AccessorID '' .*)?" → "Permission denied: /,
+      /txn with the body KV (delete-tree|none) as weak/,
+      /unknown CA provider|Type should be one of/,
       /agent\/checks with filter=\(/,
       /catalog\/datacenters with \S+=x /,
       /force-leave\/n1 with wan=/,
@@ -186,6 +189,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /(Service|Service\.Service)={} .* status: 200 .*object missing primary index/,
       /Connect\.SidecarService={} .*SidecarService: .* → missing/,
       /MaximumRingSize=7 /,
+      /acl\/(roles|tokens) with (policy|role)=x .* status: 500/,
       /raft\/configuration.* body\.Index: 0/,
       /\| status: 0 /,
       /(body\.KnownLeader|headers\.x-consul-knownleader): "?false"? → "?true/,

@@ -29,6 +29,8 @@ test("the Go client reads what it has written", { timeout: TIMEOUT_MS }, async (
       (error: unknown) => ({ code: null, stderr: String(error) }),
     );
     if (built.code !== 0) return skip(`the Go client cannot be built: ${built.stderr}`);
+    const structs = (await run([program, "structs"])).stdout;
+    await expect(structs).toMatchFileSnapshot("api-comparison/testdata/go-structs.txt");
     await using _agent = await startAgentAt(ADDRESS, [`-hcl=${SETTINGS}`]);
     await eventually(
       "a leader",

@@ -1,11 +1,13 @@
 // Writes and reads each kind of record with the official Go client, whose address and token come from the environment.
-// Prints a line for each: its name, and what was lost or refused.
+// Prints a line for each: its name, and what was lost or refused. With the argument `structs`, see structs.go.
 package main
 
 import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,6 +69,10 @@ func eventually[T any](read func() (T, bool)) T {
 }
 
 func main() {
+	if slices.Contains(os.Args, "structs") {
+		printStructs()
+		return
+	}
 	client := must(api.NewClient(api.DefaultConfig()))
 	catalogSteps(client)
 	agentSteps(client)

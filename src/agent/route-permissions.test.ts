@@ -139,6 +139,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/coordinate/update": ["", { Node: "x", Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0] } }],
   "DELETE /v1/operator/raft/peer": ["?id=x"],
   "PUT /v1/operator/autopilot/configuration": ["", {}],
+  "POST /v1/discovery-chain/:service": ["x", {}],
   "PUT /v1/config": ["", { Kind: "service-defaults", Name: "x" }],
   "GET /v1/config/:kindAndName": ["service-defaults/x"],
   "DELETE /v1/config/:kindAndName": ["service-defaults/x"],
@@ -194,7 +195,7 @@ const OPERATIONS: readonly Named[] = ROUTES.flatMap(({ path, operations }) =>
 );
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>
-  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|exported|metrics-proxy|health\/ingress/.test(
+  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|exported|peering|metrics-proxy|health\/ingress/.test(
     name,
   );
 

@@ -7,7 +7,7 @@ import {
   withoutPrivateKey,
   type CaRoots as Roots,
 } from "../../model/index.ts";
-import { refused } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import { cacheHeaders } from "../cache-control.ts";
 import {
   blockingTimeoutMs,
@@ -64,7 +64,14 @@ async function getConfiguration(request: HttpRequest): Promise<HttpResponse> {
 async function setConfiguration(request: HttpRequest): Promise<HttpResponse> {
   const Config = await readConfiguration(request);
   const args = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Config };
-  await request.context.delegate.call("ConnectCA.ConfigurationSet", args);
+  try {
+    await request.context.delegate.call("ConnectCA.ConfigurationSet", args);
+  } catch (error) {
+    if (messageOf(error) !== "CA Provider State is read-only") throw error;
+    throw badRequest(
+      "Bad request: Provider State is read-only. It must be omitted or identical to the current value",
+    );
+  }
   return EMPTY_RESPONSE;
 }
 

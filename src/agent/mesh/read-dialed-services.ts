@@ -49,7 +49,8 @@ export function readDialedServices(
   const listed = readRequiredQuery(context, "Internal.IntentionUpstreams", query, read)?.Services;
   if (listed === undefined) return undefined;
   const virtual = new Set(listed.map(({ Name }) => Name));
-  for (const name of inCatalog) virtual.delete(name);
+  // The wildcard of a terminating gateway has a virtual IP too.
+  for (const name of [...inCatalog, "*"]) virtual.delete(name);
   const permitted = readPermittedNames(context, source, [...inCatalog, ...virtual], Token, read);
   if (permitted === undefined) return undefined;
   const explicit = new Map(

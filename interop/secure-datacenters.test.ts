@@ -2,7 +2,7 @@
  * A datacenter of Consul 1.16 and one of Rollcall, each as the primary one, with TLS only and ACLs that deny. The secondary one has a
  * server of each program, and a client of each that gets its certificate through `auto_encrypt`.
  */
-import { generateKeyPairSync, sign, X509Certificate } from "node:crypto";
+import { generateKeyPairSync, sign, type X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Certificates } from "./certificates.ts";

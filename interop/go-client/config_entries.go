@@ -2,7 +2,7 @@ package main
 
 import (
 	"fmt"
-	"strings"
+	"regexp"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -110,7 +110,9 @@ func meshSteps(client *api.Client) {
 		entry := must(api.MakeConfigEntry(kind, "a"))
 		step("refused config entry "+kind, func() []string {
 			_, _, err := configuration.Set(entry, nil)
-			return expect(strings.Contains(fmt.Sprint(err), "invalid config entry kind: "+kind), fmt.Sprint(err))
+			// The TLS of an API gateway is a field of later versions, which decoding refuses first.
+			refusal := regexp.MustCompile("(invalid config entry kind:|does not support) " + kind + `|invalid config key "TLS"`)
+			return expect(refusal.MatchString(fmt.Sprint(err)), fmt.Sprint(err))
 		})
 	}
 }

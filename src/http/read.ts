@@ -24,7 +24,7 @@ const CONSISTENCY_LEVELS = {
 } as const;
 
 /** Tells that a list has no entries that the token may not read. */
-export const FILTERED_HEADERS = ["X-Consul-Results-Filtered-By-Acls", "true"] as const;
+const FILTERED_HEADERS = ["X-Consul-Results-Filtered-By-Acls", "true"] as const;
 
 export function indexHeaders(meta: QueryMeta): string[] {
   const headers = [

@@ -18,7 +18,7 @@ import { formatField, formatMetadata, toText } from "./record-output.ts";
 const INDEXES = { CreateIndex: int(), ModifyIndex: int() };
 const Hash = omitEmpty(bytes());
 const { Rules, ...TOKEN } = AclToken.properties;
-const { AccessorID, Legacy: _legacy, ...STUB } = AclTokenListStub.properties;
+const { AccessorID, SecretID: _secret, Legacy: _legacy, ...STUB } = AclTokenListStub.properties;
 /** The fields have the order of Consul's client, which -format=json prints. */
 export const Token = struct("ACLToken", { ...INDEXES, ...TOKEN, Hash, Rules });
 const TokenEntry = struct("ACLTokenListEntry", {

@@ -23,7 +23,7 @@ import {
   foldCase,
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
-import type { ReadView } from "../state/index.ts";
+import { faultOfCheckKey, type ReadView } from "../state/index.ts";
 import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
@@ -298,7 +298,7 @@ function faultOf(context: EndpointContext, op: TxnOp): string | undefined {
   if (op.Node !== null) return nodeFault(op.Node);
   if (op.Service !== null) return serviceFault(op.Service);
   // Only logs contain other operations. They have no permissions.
-  return op.Check === null ? "no operation specified" : undefined;
+  return op.Check === null ? "no operation specified" : faultOfCheckKey(op.Check.Check);
 }
 
 const countParts = ({ KV, Node, Service, Check }: TxnOp): number =>

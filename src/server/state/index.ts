@@ -28,7 +28,7 @@ export { Store } from "./store.ts";
 export type { ApplyResult, StoreObserver } from "./store.ts";
 export { checksOfSession, indexRow, tablesOfPeer } from "./tables.ts";
 export type { ServiceRecord, Tables } from "./tables.ts";
-export { missingRecordText } from "./txn-write.ts";
+export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";
 export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
 export type { ApplyEffects, LockDelay, RecordChange } from "./write-tx.ts";
 export { systemMetadataCommand } from "./system-metadata-write.ts";

@@ -106,7 +106,8 @@ describe("a failed operation returns Consul's error text", () => {
       check("set", { Node: "n1", CheckID: "c", ServiceID: "ghost" }),
       "Missing service registration",
     ],
-    [check("set", { Node: "n1" }), "failed inserting check: object missing primary index"],
+    [check("set", { Node: "n1" }), expect.stringContaining("missing a value")],
+    [check("delete", { Node: "n1" }), expect.stringContaining("missing a value")],
     [
       check("delete-cas", { Node: "n1", CheckID: "c" }),
       `failed to delete check "c" on node "n1", index is stale`,

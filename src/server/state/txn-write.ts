@@ -225,7 +225,15 @@ function applyServiceOp(
   });
 }
 
+/** Returns the error of any operation on a check without a node or an ID. Consul 1.8 refuses only to store such a check. */
+export const faultOfCheckKey = ({ Node, CheckID }: HealthCheck): string | undefined =>
+  Node === "" || CheckID === ""
+    ? "failed health check lookup: index error: object is missing a value for this index"
+    : undefined;
+
 function applyCheckOp(tx: WriteTx, { Verb, Check: check }: CheckOp): readonly HealthCheck[] {
+  const fault = faultOfCheckKey(check);
+  if (fault !== undefined) throw refused(fault);
   const get = (): HealthCheck | undefined =>
     tx.tables.checks.get(joinKey(foldCase(check.Node), foldCase(check.CheckID)));
   return applyVerb(Verb, "Check", {

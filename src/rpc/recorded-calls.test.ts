@@ -2,14 +2,14 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { ServerWithMeta } from "../model/index.ts";
-import { MsgpackReader, MsgpackWriter } from "../msgpack/index.ts";
+import { MsgpackReader, MsgpackWriter, readAny } from "../msgpack/index.ts";
 import { errorOfText } from "./call-failure.ts";
 import { DERIVED_METHODS } from "./methods/derived.ts";
 import { decodeReply, wireNameOf, type Encoding } from "./methods/method.ts";
 import { decodeCall, serverCodecOf } from "./methods/server-codecs.ts";
 import { METHODS, type RemoteMethodName, type RpcHandlers } from "./methods/table.ts";
 import { UNSUPPORTED_METHODS } from "./methods/unsupported.ts";
-import { recordedCalls, decodeToJson, type RecordedCall } from "./testkit.ts";
+import { recordedCalls, decodeToJson, toJson, type RecordedCall } from "./testkit.ts";
 
 const CALLS = recordedCalls((file) => readFileSync(new URL(`testdata/${file}`, import.meta.url)));
 const methodOf = ({ request }: RecordedCall): string => request.header.ServiceMethod;
@@ -59,10 +59,26 @@ test.each(SUPPORTED)("$name: decodes and encodes the arguments", (call) => {
   }
 });
 
+/** These replies are one raw with msgpack in it. They have the fields of Consul 1.16 too, which must be empty. */
+const EXTENDED = new Set(["ConfigEntry.List", "ConfigEntry.ResolveServiceConfig"]);
+
+/** Returns the values of a reply that are not empty. */
+function valuesOf(call: RecordedCall, body: Uint8Array): unknown {
+  const decoded = decodeToJson(body);
+  if (!EXTENDED.has(methodOf(call))) return normalize(decoded);
+  const bytes = Buffer.from((decoded as { readonly $hex: string }).$hex, "hex");
+  const reader = new MsgpackReader(bytes);
+  const values: unknown[] = [];
+  while (reader.offset < bytes.length) values.push(toJson(readAny(reader)));
+  return normalize(values);
+}
+
 test.each(SUCCESSFUL)("$name: decodes and encodes the reply", (call) => {
   const { reply } = serverCodecOf(methodOf(call));
-  const wire = reply.decode(call.response.body);
-  expect(hex(reply.encode(wire))).toBe(hex(call.response.body));
+  const { body } = call.response;
+  const written = reply.encode(reply.decode(body));
+  if (EXTENDED.has(methodOf(call))) expect(valuesOf(call, written)).toEqual(valuesOf(call, body));
+  else expect(hex(written)).toBe(hex(body));
 });
 
 /** `Operator.Servers` combines both of these methods. */
@@ -75,7 +91,7 @@ test.each(CONVERTED)(
   "$name: keeps all values when converted to our types and back",
   async (call) => {
     const { method, args, replied } = await handle(call);
-    expect(normalize(decodeToJson(replied))).toEqual(normalize(call.response.decoded));
+    expect(valuesOf(call, replied)).toEqual(valuesOf(call, call.response.body));
     const definition = definitionOf(method);
     expect(wireNameOf(method, definition, args)).toBe(methodOf(call));
     const request = { ...(call.request.decoded as object), ...UNUSED_FIELDS.get(methodOf(call)) };
@@ -190,7 +206,13 @@ function normalize(value: unknown): unknown {
   const normalized = Object.fromEntries(fields) as { readonly Node?: string; readonly Ip?: string };
   return isSource(value) && normalized.Node === undefined ? {} : normalized;
 }
-const EXTRA = new Set(["StatusKept", "Excluded", "DataOrigin", "IsLegacyCaller"]);
+const EXTRA = new Set([
+  "StatusKept",
+  "Excluded",
+  "DataOrigin",
+  "IsLegacyCaller",
+  "UpstreamServiceNames",
+]);
 /** The ID of a session is in two fields, and nil weights are the default ones. */
 const isRedundant = (name: string, field: unknown): boolean =>
   (name === "Session" && typeof field === "string") ||

@@ -23,7 +23,7 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
 /** Returns a line for each value of a config entry or of Envoy's configuration, whose readers ignore the order and the spelling of names. */
 function listSettings(value: unknown, path: string): string[] {
   if (value === null || value === "" || /\._(create|modify)_index$/.test(path)) return [];
-  if (typeof value !== "object") return [`${path} = ${String(value)}`];
+  if (typeof value !== "object") return [`${path} = ${JSON.stringify(value)}`];
   return Object.entries(value as Record<string, { name?: string; tag_name?: string }>).flatMap(
     ([key, item]) => {
       const name = Array.isArray(value) ? (item.name ?? item.tag_name ?? key) : key;

@@ -89,10 +89,10 @@ function describeFile(path: string): string {
   if (path === "calls.log") return `${head}\n${readFileSync(path, "utf8").trimEnd()}`;
   if (!/(?<!-key)\.pem$/.test(path)) return head;
   const certificate = new X509Certificate(readFileSync(path));
-  const { subject, subjectAltName = "", keyUsage = [], validFrom, validTo } = certificate;
+  const { subject, subjectAltName = "", keyUsage, validFrom, validTo } = certificate;
   const days = Math.round((Date.parse(validTo) - Date.parse(validFrom)) / DAY_MS);
   const name = /^CN=.*/m.exec(subject)?.[0] ?? "";
-  return `${head} ${name}; ${subjectAltName}; ${keyUsage.join(" ")}; ${days} days`;
+  return `${head} ${name}; ${subjectAltName}; ${[keyUsage].flat().join(" ")}; ${days} days`;
 }
 
 async function runProgram(program: string, run: Invocation, output: Output): Promise<number> {

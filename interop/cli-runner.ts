@@ -64,7 +64,11 @@ export async function replayTranscript(
     const invocation: Invocation = { ...own, env: { CONSUL_HTTP_ADDR, ...own.env } };
     const outcome =
       args[0] === "GET"
-        ? await printValues(address, args.slice(1))
+        ? await eventually(
+            next.step.command,
+            () => printValues(address, args.slice(1)),
+            ({ stdout }) => own.until?.test(stdout) !== false,
+          )
         : await runInvocation(commands, invocation, directory);
     const result = { outcome, exchanges: proxy.exchanges.splice(0) };
     results.push({ step: next.step, ...translate(result, address, RECORDED_ADDRESS) });

@@ -18,7 +18,7 @@
  *     err| Usage: consul kv put [options] KEY [DATA]
  *     err| ...                                   the rest of a usage text is not compared
  *     new| backup.snap 600                       a file that the command has written
- *     $ GET /v1/kv/a 0.Value                     prints values of a response; only after `direct`
+ *     $ GET /v1/kv/a 0.Value                     prints values of a response, when `until` matches; only after `direct`
  *
  * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8. `interop/cli-compatibility.test.ts`
  * records the transcripts in testdata/ from Consul 1.16.4. `legacy-*.txt` has commands that only Consul 1.8.7 has.

@@ -204,7 +204,7 @@ Usage: rollcall acl token clone -accessor-id ID [options]
   ],
   async run(context) {
     const { flags } = context;
-    if (flags.has("id")) {
+    if (flags.text("id") !== "") {
       context.stderr("The -id parameter is deprecated. Use the -accessor-id parameter instead.\n");
     } else requireSelector(tokenKind, "update", context);
     using api = await openAclApi(context);

@@ -1,6 +1,6 @@
 /** `rollcall snapshot save`: saves the state of the servers to a file. */
 import { bool, jsonDecoder, list, struct, text } from "../../model/index.ts";
-import { createApiClient, readAgentSelf, type ApiClient } from "../api-client.ts";
+import { createApiClient, readAgentSelf, unexpectedStatus, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -51,7 +51,12 @@ const decodeHealth = jsonDecoder(Health, { unknown: "ignore" });
 async function namePartsOf(api: ApiClient, parts: readonly string[]): Promise<readonly string[]> {
   const values: string[] = [];
   if (parts.includes("version")) {
-    const request = api.fetch("GET", "/v1/operator/autopilot/health").then(decodeHealth);
+    const sending = api.send({ method: "GET", path: "/v1/operator/autopilot/health" });
+    const request = sending.then(({ status, body }) => {
+      // 429: a server is unhealthy.
+      if (status !== 200 && status !== 429) throw unexpectedStatus(status, body);
+      return decodeHealth(body);
+    });
     const { Servers } = await prefixErrors(
       "Error fetching version of Consul agent Leader",
       request,

@@ -7,6 +7,7 @@ import {
   splitHostPort,
   struct,
   text,
+  time,
   type Static,
   type TSchema,
 } from "../../model/index.ts";
@@ -87,7 +88,7 @@ const Clusters = struct("Clusters", {
     struct("ClusterStatus", { name: text(), host_statuses: list(HostStatus) }),
   ),
 });
-const Details = list(struct("CertificateDetails", { expiration_time: text() }));
+const Details = list(struct("CertificateDetails", { expiration_time: time() }));
 const Certificates = struct("Certificates", {
   certificates: list(struct("Certificate", { ca_cert: Details, cert_chain: Details })),
 });

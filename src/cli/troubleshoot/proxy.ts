@@ -105,7 +105,7 @@ function examineCertificates(certificates: readonly Certificate[], nowMs: number
   if (certificates.length === 0) return [{ text: "No certificates found", advice: SEE_LOG }];
   const expired = (name: string, all: Certificate["ca_cert"]): Finding[] =>
     (all ?? [])
-      .filter(({ expiration_time }) => Date.parse(expiration_time) < nowMs)
+      .filter(({ expiration_time }) => expiration_time.unixSeconds * 1000 < nowMs)
       .map(() => ({ text: `${name} is expired`, advice: SEE_LOG }));
   return certificates.flatMap(({ ca_cert, cert_chain }) => [
     ...expired("CA certificate", ca_cert),

@@ -25,7 +25,9 @@ const getPolicy =
   (by: "PolicyID" | "PolicyName") =>
   async (request: HttpRequest): Promise<HttpResponse> => {
     const missing = `Bad request: Missing policy ${by === "PolicyID" ? "ID" : "Name"}`;
-    const named = { PolicyID: "", PolicyName: "", [by]: requireParameter(request, missing) };
+    // The Go client escapes the slash of a name twice.
+    const given = requireParameter(request, missing).replace(/%2F/gi, "/");
+    const named = { PolicyID: "", PolicyName: "", [by]: given };
     const args = { ...queryOptions(request), ...named };
     const { value, meta } = await read(request, "ACL.PolicyRead", args);
     if (value.Policy === null) throw aclNotFound(request, meta, "policy");

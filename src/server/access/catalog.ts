@@ -253,8 +253,10 @@ export const internalAccess: AccessRules<"Internal"> = {
       ),
     }));
   },
+  "Internal.CatalogOverview": (caller): undefined => {
+    requireAccess(caller, "operator", "", "read");
+  },
   /** The numbers of instances cannot be filtered, so they are counted again from the records that the caller may see. */
-  "Internal.CatalogOverview": (caller) => void requireAccess(caller, "operator", "", "read"),
   "Internal.CatalogSummary": (caller, _, { view, clock }) =>
     canReadCatalog(caller.authorizer)
       ? undefined

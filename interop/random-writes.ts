@@ -149,7 +149,8 @@ export class RandomWrites {
 
   /** Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8 lacks. */
   #writeMesh(): Promise<unknown> {
-    const Name = this.#oneOf(...MESH_SERVICES);
+    // Consul compiles other chains when entries spell a name in two ways, and can then refuse what Rollcall accepts.
+    const Name = this.#oneOf(...MESH_SERVICES).toLowerCase();
     const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b")}&destination=${Name}`;
     const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/" } }];
     const rule = this.#oneOf<object>({ Action: "allow" }, { Action: "deny" }, { Permissions });
@@ -283,7 +284,7 @@ export class RandomWrites {
     const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
     const Vec = this.#list(8, 8, () => this.#random.float() / 10);
     const coordinate = { Node: this.#oneOf(...NODES), Coord: { Vec, Error: 1, Height: 0.001 } };
-    const ca = { Provider: "consul", Config: { LeafCertTTL: this.#oneOf("72h", "48h") } };
+    const ca = { Provider: "consul", Config: { IntermediateCertTTL: "8760h0m0s", LeafCertTTL: this.#oneOf("72h", "48h") } };
     return this.#oneOf<() => Promise<unknown>>(
       () => this.send("PUT", "acl/auth-method", method),
       () => this.send("PUT", "acl/auth-method", method),

@@ -13,7 +13,7 @@ const ADDRESS = "127.0.173.1";
 /** The management token of the recorded snapshots. */
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const headers = { "X-Consul-Token": ROOT };
-const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;
+const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", default = "${ROOT}" } }`;
 
 type Lists = Readonly<Record<string, unknown>>;
 
@@ -38,7 +38,9 @@ function comparable(value: unknown, ignored: ReadonlySet<string>, isSorted = fal
     if (isSorted) items.sort((a, b) => sortKeyOf(a).localeCompare(sortKeyOf(b)));
     return items.length === 0 ? undefined : items;
   }
-  const fields = Object.entries(value)
+  // A restore of Consul 1.16.4 gives this entry another hash.
+  const isRehashed = ignored.size > 0 && "Kind" in value && value.Kind === "proxy-defaults";
+  const fields = Object.entries(isRehashed ? { ...value, Hash: 0 } : value)
     .map(([name, field]) => [
       name,
       ignored.has(name) ? undefined : comparable(field, ignored, isSorted || UNORDERED.test(name)),

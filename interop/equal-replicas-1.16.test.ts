@@ -43,13 +43,14 @@ async function startCluster(leader: ServerSpec, follower: ServerSpec): Promise<S
   fleet.start(leader, ["-bootstrap", patient]);
   fleet.start(follower, [`-retry-join=${leader.address}`, patient]);
   try {
-    const voters = () => http(leader.address, "/v1/status/peers").then((peers) => peers.json());
     await eventually(
       "both servers are voters",
-      voters,
-      (peers) => (peers as []).length === 2,
+      () => http(leader.address, "/v1/operator/raft/configuration", { headers }),
+      ({ body }) => body.match(/"Voter":true/g)?.length === 2,
       90_000,
     );
+    // Consul takes no snapshot between a change of the Raft configuration and the next command.
+    await http(leader.address, "/v1/kv/started", { method: "PUT", headers });
     const areKnown = (servers: Verification["Servers"]): boolean =>
       servers?.filter(({ Error }) => Error === "").length === 2;
     await eventually("both servers have applied the log", verify, areKnown, 60_000);

@@ -19,11 +19,7 @@ export {
   precedenceOf,
   WILDCARD,
 } from "./match-intentions.ts";
-export {
-  conflictingSourceOf,
-  mutateIntentions,
-  withCreateTimes,
-} from "./mutate-intentions.ts";
+export { conflictingSourceOf, mutateIntentions, withCreateTimes } from "./mutate-intentions.ts";
 export { normalizeIntention } from "./validate-intention.ts";
 export {
   normalizeIntentions,

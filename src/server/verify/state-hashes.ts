@@ -45,7 +45,8 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.
   configEntries: {
-    contentOf: ([key, entry]) => (key.startsWith("proxy-defaults") ? { ...(entry as object), Hash: 0 } : entry),
+    contentOf: ([key, entry]) =>
+      key.startsWith("proxy-defaults") ? { ...(entry as object), Hash: 0 } : entry,
   },
   indexes: { contentOf: (row) => (COUNTERS.has(row[0]) ? row : undefined) },
   sessions: { nameOf: shortId },

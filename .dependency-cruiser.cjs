@@ -26,7 +26,7 @@ const MODULES = {
   "connect/csr": ["model", "errors"],
   "connect/ca": ["connect/csr", "model", ...BASE],
   "connect/discovery-chain": ["model", "errors"],
-  "connect/config-entries": ["connect/discovery-chain", "connect/intentions", "model", "errors"],
+  "connect/config-entries": ["connect/discovery-chain", "connect/intentions", "model", "model/filter", "errors"],
   "connect/proxy-config": ["connect/discovery-chain", "model", "errors"],
   "connect/intentions": ["model", "errors"],
   "connect/proxy": ["connect/csr", "tls", "model", ...BASE],
@@ -35,8 +35,8 @@ const MODULES = {
   discover: ["http-client", "dns", "model", ...BASE],
   checks: ["grpc", "http-client", "model", ...BASE],
   "server/snapshot": ["raft/wire", "msgpack", "errors"],
-  "server/state": ["connect/config-entries", "connect/intentions", "model", "model/filter", "msgpack", "errors"],
-  "server/access": ["server/state", "connect/config-entries", "acl", "rpc", "config", "model", ...BASE],
+  "server/state": ["connect/config-entries", "connect/discovery-chain", "connect/intentions", "model", "model/filter", "msgpack", "errors"],
+  "server/access": ["server/state", "connect/config-entries", "connect/discovery-chain", "acl", "rpc", "config", "model", ...BASE],
   "server/login": ["acl", "http-client", "model", "model/filter", ...BASE],
   "server/ca": ["server/state", "connect/ca", "connect/csr", "model", ...BASE],
   "server/endpoints": ["server/access", "server/ca", "server/login", "connect/config-entries", "connect/csr", "connect/discovery-chain", "connect/intentions", "connect/proxy-config", "server/state", "acl", "rpc", "model", "model/filter", "msgpack", ...BASE],
@@ -59,6 +59,8 @@ const MODULES = {
 };
 
 const TESTS = "\\.(test|sim)\\.ts$|/testkit\\.ts$|/testdata/";
+/** The endpoints ask the gates, which depend only on the state. */
+const GATES = "^src/server/(feature|entry)-gates\\.ts$";
 const names = Object.keys(MODULES);
 /** A path pattern for the files of a module, without those of the modules inside it. */
 const filesOf = (name) => {
@@ -73,7 +75,7 @@ module.exports = {
       severity: "error",
       comment: `${name} may import only: ${MODULES[name].join(", ") || "nothing"}`,
       from: { path: filesOf(name), pathNot: TESTS },
-      to: { path: "^src/", pathNot: [name, ...MODULES[name]].map(filesOf) },
+      to: { path: "^src/", pathNot: [...[name, ...MODULES[name]].map(filesOf), ...(name === "server/endpoints" ? [GATES] : [])] },
     })),
     ...names.map((name) => ({
       name: `${name}-is-imported-through-its-index`,
@@ -97,8 +99,8 @@ module.exports = {
     {
       name: "pure-modules",
       severity: "error",
-      comment: "These modules use no Node builtins",
-      from: { path: "^src/(errors|model|hcl|acl|server/state)/", pathNot: TESTS },
+      comment: "These modules use no Node builtins, except for one SHA-256",
+      from: { path: "^src/(errors|model|hcl|acl|server/state)/", pathNot: [TESTS, "^src/model/ca-provider-id\\.ts$"] },
       to: { dependencyTypes: ["core"] },
     },
     {

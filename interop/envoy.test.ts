@@ -608,7 +608,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
     using server = createAdsServer({ clock: platform.clock, logger, source });
     await using _listener = await platform.network.listen(
       { host: "127.0.26.9", port: 8502 },
-      (stream) => void server.accept(stream),
+      (stream) => server.accept(stream),
     );
     await put("/v1/agent/service/register", {
       Name: "a",

@@ -71,7 +71,7 @@ class VersionsScenario {
   readonly #sources = new Set<string>();
   #nemesis: DatacenterNemesis | undefined;
   #hasOldServer = true;
-  #isWriting = true;
+  readonly #writes = new AbortController();
 
   constructor(seed: string) {
     this.#random = new SimRandom(`${seed} versions`);
@@ -122,7 +122,7 @@ class VersionsScenario {
     }
     await this.#advance(PHASE_MS);
     this.#nemesis.stop();
-    this.#isWriting = false;
+    this.#writes.abort();
     await clock.until(writing);
     const deadline = clock.now() + RECOVERY_MS;
     for (let reason = this.#unfinished(); reason !== undefined; reason = this.#unfinished()) {
@@ -134,7 +134,7 @@ class VersionsScenario {
   }
 
   async stop(): Promise<void> {
-    this.#isWriting = false;
+    this.#writes.abort();
     this.#nemesis?.stop();
     await this.datacenter.stop();
   }
@@ -162,7 +162,7 @@ class VersionsScenario {
 
   async #write(send: SendHttp): Promise<void> {
     const random = this.#random.fork("writes");
-    for (let count = 0; this.#isWriting; count += 1) {
+    for (let count = 0; !this.#writes.signal.aborted; count += 1) {
       const [source, name] = [`s${count}`, pick(random, SERVICES)];
       const Service = { Service: name, Connect: { Native: true } };
       const [method, path, body] = pick<readonly [string, string, object]>(random, [

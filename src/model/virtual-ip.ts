@@ -44,7 +44,7 @@ export type ManualVirtualIpsResult = Static<typeof ManualVirtualIpsResult>;
 
 /** Returns the offset in an `IP` field. */
 export const offsetOf = (ip: Uint8Array | null): number =>
-  [...(ip ?? []).slice(-4)].reduce((sum, byte) => sum * 256 + byte, 0);
+  (ip ?? new Uint8Array()).subarray(-4).reduce((sum, byte) => sum * 256 + byte, 0);
 
 const bytesOf = (value: number): number[] => [24, 16, 8, 0].map((bits) => (value >>> bits) & 255);
 

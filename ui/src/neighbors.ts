@@ -22,7 +22,7 @@ export function upstreamsOf(
   registered: readonly Upstream[],
   intentions: readonly Intention[],
 ): readonly Neighbor[] {
-  const listed = registered.map(({ DestinationName, DestinationType, Datacenter = "" }) => ({
+  const listed = registered.map(({ DestinationName, DestinationType, Datacenter }) => ({
     name: DestinationName,
     datacenter: Datacenter === datacenter ? "" : Datacenter,
     isPreparedQuery: DestinationType === "prepared_query",

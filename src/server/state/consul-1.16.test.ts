@@ -58,7 +58,9 @@ function recordsOf(state: Uint8Array): Map<string, string[]> {
   const sink = snapshotRecords(({ type, sizeBytes, toJson }) => {
     const isPlain = type !== "ConfigEntry" && type !== "ChunkingState";
     const value = isPlain ? readAny(new MsgpackReader(state, at + 1)) : JSON.parse(toJson());
-    const content = type.startsWith("Peering") ? [...(value as string)].sort().join("") : value;
+    const content = type.startsWith("Peering")
+      ? (value as string).split("").sort().join("")
+      : value;
     const text = JSON.stringify(withoutZeros(content) ?? null, (_, one: unknown) =>
       typeof one === "bigint" ? String(one) : one,
     );
@@ -200,10 +202,7 @@ describe("fields of later versions", () => {
     const extend = (value: AnyValue): AnyValue => {
       if (Array.isArray(value)) return value.map(extend);
       if (typeof value !== "object" || value === null) return value;
-      const fields = Object.entries(value).map(([name, field]) => [
-        name,
-        extend(field as AnyValue),
-      ]);
+      const fields = Object.entries(value).map(([name, field]) => [name, extend(field)]);
       return { ...(Object.fromEntries(fields) as Fields), Later: { Is: "kept" }, Unset: zero };
     };
     const into = new MsgpackWriter();

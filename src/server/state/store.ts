@@ -260,9 +260,17 @@ function run(tx: WriteTx, command: Command): ApplyValue {
     case "ExpireKeys":
       expireKeys(tx, command.body);
       return null;
-    default:
+    case "PeeringWrite":
+    case "PeeringDelete":
+    case "PeeringTerminate":
+    case "PeeringSecretsWrite":
+    case "TrustBundleWrite":
+    case "TrustBundleDelete":
+    case "Resource":
       applyLaterCommand(tx, command);
       return null;
+    default:
+      return unreachable(command);
   }
 }
 

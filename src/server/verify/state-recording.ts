@@ -18,8 +18,10 @@ const APPLY_POLL_MS = 20;
 const CHANGES_PER_STEP = 256;
 
 type AnyTable = RecordChange["table"];
-const listTables = ({ opaque, imported: _, ...others }: Tables): readonly AnyTable[] =>
-  Object.values({ ...others, ...opaque });
+function listTables(tables: Tables): readonly AnyTable[] {
+  const { opaque, imported: _, ...others } = tables;
+  return Object.values({ ...others, ...opaque });
+}
 
 /** Yields each table of a state with the same table of a copy. */
 function* pairTables(live: Tables, copy: Tables): Generator<[AnyTable, AnyTable | undefined]> {

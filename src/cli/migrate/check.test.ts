@@ -137,7 +137,7 @@ test("names the next server, the leader last, until the move is complete", async
 test("moves a single server with a snapshot", async () => {
   const { Ready, Steps } = await reportOf({
     left: ["s2", "s3"],
-    tags: { s1: { expect: undefined } },
+    tags: { s1: { expect: undefined, bootstrap: "1" } },
   });
   expect([Ready, Steps.join()]).toEqual([
     true,
@@ -163,6 +163,7 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [{ tags: { c1: { build: "1.7.4:" } } }, "blocker version: Consul 1.7.4"],
   [{ tags: { c1: { build: "2.0.0:" } } }, "blocker version: Consul 2.0.0"],
   [{ tags: { s1: { build: "1.16.4+ent:" }, s2: { ft_ns: "1" } } }, "blocker enterprise: s1; s2"],
+  [{ tags: { s1: { bootstrap: "1" } } }, "blocker bootstrap: s1"],
   [{ tags: { s1: { wanfed: "1" } } }, "blocker wan-federation: s1"],
   [{ tags: { "*": { build: "1.22.1:" } } }, "difference untested-version: Consul 1.22.1"],
   [
@@ -284,6 +285,18 @@ describe("a snapshot file", () => {
       ),
     );
     expect(stdout).not.toMatch(/field|cannot load/);
+  });
+
+  test.each([
+    ["1.8.7", /api_compatibility/],
+    ["1.22.0", /Only Consul 1.8 and 1.16 were tested/],
+  ])("tells that a server runs Consul %s", async (version, advice) => {
+    const server = record(0, {
+      Node: "s4",
+      Service: { ID: "consul", Service: "consul", Meta: { version } },
+    });
+    expect((await run(SNAPSHOT)).stdout).not.toMatch(advice);
+    expect((await run(await snapshotWith(server))).stdout).toMatch(advice);
   });
 
   test("that is damaged is an error", async () => {

@@ -34,10 +34,14 @@ const agents =
 
 const versions =
   (matches: (version: string) => boolean) =>
-  ({ cluster }: Facts): string[] =>
-    (cluster?.agents ?? [])
-      .filter(({ isRollcall, version }) => !isRollcall && matches(version))
-      .map(({ version }) => `Consul ${version}`);
+  ({ cluster, snapshot }: Facts): string[] => {
+    const ofAgents = cluster?.agents
+      .filter(({ isRollcall }) => !isRollcall)
+      .map(({ version }) => version);
+    return (ofAgents ?? [...snapshot.serverVersions])
+      .filter(matches)
+      .map((version) => `Consul ${version}`);
+  };
 
 const isBetween = (version: string, first: string, end: string): boolean =>
   isAtLeast(version, first) && !isAtLeast(version, end);
@@ -73,6 +77,14 @@ const BLOCKERS: readonly Row[] = [
     "config-errors",
     "An agent does not start with this configuration.",
     ({ config }) => config?.errors ?? [],
+  ],
+  [
+    "bootstrap",
+    "These servers would form a new cluster after their replacement. Restart them without bootstrap or bootstrap_expect = 1.",
+    (facts) =>
+      (facts.cluster?.servers.length ?? 0) > 1
+        ? agents(({ tags }) => tags["bootstrap"] === "1")(facts)
+        : [],
   ],
   [
     "snapshot",
@@ -170,7 +182,7 @@ const WAITS: readonly Row[] = [
   ],
   [
     "servers-missing",
-    "A server is missing. Start it, or add one.",
+    "A server is missing. The move needs three, and at least as many as bootstrap_expect.",
     ({ cluster }) => {
       if (cluster === undefined || isSingleServer(cluster)) return [];
       const wanted = Math.max(3, expectedServers(cluster));
@@ -187,10 +199,14 @@ const expectedServers = ({ servers }: Cluster): number =>
 export const isSingleServer = (cluster: Cluster): boolean =>
   cluster.servers.length === 1 && expectedServers(cluster) === 1;
 
-/** Whether a server runs Consul 1.8. Without a cluster: whether the snapshot lacks the records that later versions write. */
+/** Whether a server runs Consul 1.8, or presents itself so. */
 export function runsConsul18({ cluster, snapshot }: Facts): boolean {
-  if (cluster === undefined) return !snapshot.counts.has("SystemMetadata");
-  return cluster.agents.some(({ isServer, version }) => isServer && !isAtLeast(version, "1.9.0"));
+  const ofServers = cluster?.agents
+    .filter(({ isServer }) => isServer)
+    .map(({ version }) => version);
+  return (ofServers ?? [...snapshot.serverVersions]).some(
+    (version) => !isAtLeast(version, "1.9.0"),
+  );
 }
 
 const DIFFERENCES: readonly Row[] = [

@@ -119,8 +119,11 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   };
 }
 
+/** Returns `1.16.4` for `1.16.4+ent:abc`. */
+export const versionIn = (build: string): string => /^[\d.]*/.exec(build)?.[0] ?? "";
+
 function agentOf(name: string, isAlive: boolean, tags: ClusterAgent["tags"]): ClusterAgent {
-  const version = /^[\d.]*/.exec(tags["build"] ?? "")?.[0] ?? "";
+  const version = versionIn(tags["build"] ?? "");
   // Servers of the first releases of Rollcall have only the tag for pre-votes.
   const isRollcall = ROLLCALL_TAG in tags || "ft_pv" in tags;
   return { name, isServer: tags["role"] === "consul", isAlive, isRollcall, version, tags };

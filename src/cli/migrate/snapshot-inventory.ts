@@ -29,6 +29,7 @@ import {
 import { MsgpackReader } from "../../msgpack/index.ts";
 import { decodeArchive, readArchive } from "../../server/snapshot/index.ts";
 import { decodeSnapshot, snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
+import { versionIn } from "./read-cluster.ts";
 
 export class SnapshotInventory {
   /** Numbers of records, by Consul's name of their type. */
@@ -45,6 +46,8 @@ export class SnapshotInventory {
   readonly proxies: { readonly node: string; readonly service: NodeService }[] = [];
   /** Whether the agent of a node is alive. A node without an agent has no entry. */
   readonly agents = new Map<string, boolean>();
+  /** The versions of Consul that the servers report. */
+  readonly serverVersions = new Set<string>();
   readonly sessionNodes = new Set<string>();
   readonly policies: AclPolicy[] = [];
   readonly authMethods: AclAuthMethod[] = [];
@@ -114,5 +117,7 @@ function addRegistration(inventory: SnapshotInventory, request: RegisterRequest)
   const { Node: node, Service: service, Check, PeerName } = request;
   if (PeerName) return;
   if (service !== null && service.Kind !== "") inventory.proxies.push({ node, service });
+  const version = service?.ID === "consul" ? service.Meta?.["version"] : undefined;
+  if (version !== undefined) inventory.serverVersions.add(versionIn(version));
   if (Check?.CheckID === "serfHealth") inventory.agents.set(node, Check.Status === "passing");
 }

@@ -1,0 +1,53 @@
+/**
+ * A log that leaders of Consul 1.16.4 and of Rollcall wrote in turn, between two snapshots of a Consul server. The cluster had
+ * ACLs, the mesh and log verification. `interop/move-from-1.16.test.ts` records it.
+ */
+import { readFileSync } from "node:fs";
+import { gunzipSync } from "node:zlib";
+import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
+import { createFsm } from "./fsm.ts";
+import { decodeSnapshot, Store } from "./state/index.ts";
+import { firstDifference, hashState } from "./verify/state-hashes.ts";
+
+interface Recording {
+  readonly before: string;
+  readonly entries: readonly (readonly [
+    index: number,
+    term: number,
+    data: string,
+    extensions: string,
+  ])[];
+  readonly after: string;
+}
+const file = readFileSync(new URL("state/testdata/mixed-log.json.gz", import.meta.url));
+const { before, entries, after } = JSON.parse(gunzipSync(file).toString()) as Recording;
+const bytesOf = (base64: string): Uint8Array => Uint8Array.from(Buffer.from(base64, "base64"));
+
+test("a log of both kinds of leaders leads to the state that Consul had", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const fsm = createFsm({ store: new Store(), random });
+  fsm.install(await decodeSnapshot([bytesOf(before)]));
+  const expected = await clock.until(
+    hashState((await decodeSnapshot([bytesOf(after)])).tables, clock),
+  );
+  const compare = () =>
+    clock.until(
+      hashState(fsm.content().tables, clock).then((actual) => firstDifference(expected, actual)),
+    );
+  expect(await compare()).toBeDefined();
+  for (const [index, term, data, extensions] of entries) {
+    const entry = {
+      index,
+      term,
+      type: "command",
+      data: bytesOf(data),
+      extensions: bytesOf(extensions),
+    } as const;
+    expect(fsm.stateMachine.faultOf?.(entry)).toBeUndefined();
+    fsm.stateMachine.apply(entry);
+  }
+  expect(await compare()).toBeUndefined();
+  expect(new Set(entries.map(([, term]) => term)).size).toBeGreaterThanOrEqual(3);
+  expect(entries.some(([, , , extensions]) => extensions !== "")).toBe(true);
+});

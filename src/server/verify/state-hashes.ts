@@ -3,7 +3,7 @@
  *
  * The hash of a record is the same whether a server has applied its commands, or restored it from a snapshot of Rollcall or Consul.
  * So it leaves out what snapshots do not keep: the order of maps, empty fields, the indexes and localities of nodes, and the indexes for blocking queries.
- * It also ignores the case of a check's node, which Consul keeps as it was written.
+ * It also ignores the case of the node of a check or coordinate, which Consul keeps as it was written.
  */
 import { createHash } from "node:crypto";
 import { compareKeys, type RecordHash, type TableHashes } from "../../model/index.ts";
@@ -43,6 +43,7 @@ const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> 
     }),
   },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
+  coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
   // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.
   configEntries: {
     contentOf: ([key, entry]) =>

@@ -111,7 +111,8 @@ export class RandomWrites {
     const [Service, Port] = [this.#oneOf<string>(...names), this.#random.between(1, 2)];
     const manyTags = this.#list(200, 200, (at) => `traefik.http.routers.shop-${at}.tls=true`);
     return {
-      ID: this.#oneOf("s1", "s2", "S1"),
+      // Consul 1.16 cannot deregister an instance whose check spells its ID in another way. Rollcall can.
+      ID: this.#oneOf("s1", "s2", this.#isCurrent ? "s3" : "S1"),
       Service,
       Port,
       Tags: this.#oneOf(null, [], ["v1"], ["v1", "v2"], manyTags),

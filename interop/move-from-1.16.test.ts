@@ -231,7 +231,7 @@ describe.skipIf(CONSUL_1_16 === undefined)("a cluster moves to Rollcall and back
           // Consul's write-ahead log still returns entries that it has compacted, so such a leader needs no snapshot.
           if (!isSecure)
             expect(log[0]?.index, "the log starts after a snapshot of Consul").toBeGreaterThan(1);
-          recording?.save(log);
+          recording?.save("mixed-log.json.gz", log);
         }
         firstMoved ??= next;
         report = await settle(`${next} runs ${to}`);

@@ -1,4 +1,4 @@
-/** Records two snapshots of a Consul server during a move, and the entries between them in the log of a Rollcall server. */
+/** Records two snapshots of a Consul server of a mixed cluster, and the entries between them in the log of a Rollcall server. */
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { noLogger } from "../src/platform/index.ts";
@@ -26,7 +26,7 @@ export class MoveRecording {
   readonly #snapshots: { readonly index: number; readonly state: string }[] = [];
 
   async addSnapshot(address: string): Promise<void> {
-    const response = await fetch(`http://${address}:8500/v1/snapshot`, {
+    const response = await fetch(`http://${address}:8500/v1/snapshot?stale`, {
       headers: { "X-Consul-Token": TOKEN },
     });
     const parts: Uint8Array[] = [];
@@ -35,7 +35,8 @@ export class MoveRecording {
     this.#snapshots.push({ index: Index, state: base64(Buffer.concat(parts)) });
   }
 
-  save(log: readonly Entry[]): void {
+  /** @param name of a file in `src/server/state/testdata` */
+  save(name: string, log: readonly Entry[]): void {
     const [before, after] = this.#snapshots;
     if (before === undefined || after === undefined) throw new Error("a snapshot is missing");
     const entries = log
@@ -45,7 +46,7 @@ export class MoveRecording {
       .map(({ index, term, data, extensions }) => [index, term, base64(data), base64(extensions)]);
     const json = JSON.stringify({ before: before.state, entries, after: after.state });
     writeFileSync(
-      new URL("../src/server/state/testdata/mixed-log.json.gz", import.meta.url),
+      new URL(`../src/server/state/testdata/${name}`, import.meta.url),
       gzipSync(json, { level: 9 }),
     );
   }

@@ -293,7 +293,7 @@ function banner({ config, nodeId, isGossipEncrypted }: Agent): string {
     [
       "Encrypt",
       `Gossip: ${isGossipEncrypted}, TLS-Outgoing: ${tls.rpc.verifyOutgoing}, ` +
-        `TLS-Incoming: ${tls.rpc.verifyIncoming && tls.https.verifyIncoming}, ` +
+        `TLS-Incoming: ${tls.rpc.verifyIncoming}, ` +
         `Auto-Encrypt-TLS: ${isAutoEncrypt || config.connect.signsClientAgents}`,
     ],
     ["Web UI", uiAddress(config)],

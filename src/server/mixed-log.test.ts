@@ -1,7 +1,4 @@
-/**
- * A log that leaders of Consul 1.16.4 and of Rollcall wrote in turn, between two snapshots of a Consul server. The cluster had
- * ACLs, the mesh and log verification. `interop/move-from-1.16.test.ts` records it.
- */
+/** Logs of clusters with servers of Consul 1.16.4 and of Rollcall, each between two snapshots of a Consul server. */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
@@ -20,11 +17,12 @@ interface Recording {
   ])[];
   readonly after: string;
 }
-const file = readFileSync(new URL("state/testdata/mixed-log.json.gz", import.meta.url));
-const { before, entries, after } = JSON.parse(gunzipSync(file).toString()) as Recording;
 const bytesOf = (base64: string): Uint8Array => Uint8Array.from(Buffer.from(base64, "base64"));
 
-test("a log of both kinds of leaders leads to the state that Consul had", async () => {
+/** Expects that the log leads to the state that Consul had, and returns its entries. */
+async function replay(name: string): Promise<Recording["entries"]> {
+  const file = readFileSync(new URL(`state/testdata/${name}`, import.meta.url));
+  const { before, entries, after } = JSON.parse(gunzipSync(file).toString()) as Recording;
   const { clock, random } = simPlatform({ seed: 1 });
   const fsm = createFsm({ store: new Store(), random });
   fsm.install(await decodeSnapshot([bytesOf(before)]));
@@ -48,6 +46,18 @@ test("a log of both kinds of leaders leads to the state that Consul had", async 
     fsm.stateMachine.apply(entry);
   }
   expect(await compare()).toBeUndefined();
+  return entries;
+}
+
+test.each(["consul", "rollcall"])(
+  "random writes under a %s leader lead to the state that Consul had",
+  async (leader) => {
+    expect((await replay(`${leader}-leader-log.json.gz`)).length).toBeGreaterThan(500);
+  },
+);
+
+test("a log of both kinds of leaders, with checkpoints, leads to the state that Consul had", async () => {
+  const entries = await replay("mixed-log.json.gz");
   expect(new Set(entries.map(([, term]) => term)).size).toBeGreaterThanOrEqual(3);
   expect(entries.some(([, , , extensions]) => extensions !== "")).toBe(true);
 });

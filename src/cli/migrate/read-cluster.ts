@@ -87,7 +87,10 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   const hidden = aliveNodes.find((name) => !names.has(name));
   const hasAcls = members.every(({ Tags }) => Tags?.["acls"] !== "0");
   if (hidden !== undefined && hasAcls) {
-    throw missingPermission('node_prefix "" { policy = "read" }', `list the agent ${hidden}`);
+    throw new RollcallError(
+      "request/refused",
+      `the agent ${hidden} is in the catalog, but not among the members. Let it join again; otherwise the token needs the rule node_prefix "" { policy = "read" } to list it`,
+    );
   }
   const agents = members
     .filter(({ Status }) => Status === ALIVE || Status === FAILED)

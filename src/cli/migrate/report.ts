@@ -74,7 +74,8 @@ function stepsOf(facts: Facts): readonly string[] {
   const servers = cluster === undefined ? undefined : remainingServers(cluster);
   const remaining = cluster?.agents.filter(({ isRollcall }) => !isRollcall);
   const hasStarted = cluster?.agents.some(({ isRollcall }) => isRollcall) === true;
-  const isSingle = cluster !== undefined && isSingleServer(cluster);
+  const isSingle =
+    cluster === undefined ? facts.snapshot.serverNames.size === 1 : isSingleServer(cluster);
   const hasServers = servers?.length !== 0;
   const steps: readonly (readonly [applies: boolean, text: string])[] = [
     [
@@ -88,7 +89,7 @@ function stepsOf(facts: Facts): readonly string[] {
     [!hasStarted || (isSingle && hasServers), 'Save a backup: "consul snapshot save before.snap".'],
     [
       hasServers && isSingle,
-      `Stop ${servers?.[0]}, ${REPLACE_SERVER}. Then run "rollcall snapshot restore before.snap". Later writes are lost; to avoid that, add two servers first.`,
+      `Stop ${servers?.[0] ?? "the server"}, ${REPLACE_SERVER}. Then run "rollcall snapshot restore before.snap"; with ACLs and no initial management token, use that of "rollcall acl bootstrap". Later writes are lost; to avoid that, add two servers first.`,
     ],
     [
       hasServers && !isSingle,

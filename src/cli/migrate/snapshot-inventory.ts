@@ -48,6 +48,7 @@ export class SnapshotInventory {
   readonly agents = new Map<string, boolean>();
   /** The versions of Consul that the servers report. */
   readonly serverVersions = new Set<string>();
+  readonly serverNames = new Set<string>();
   readonly sessionNodes = new Set<string>();
   readonly policies: AclPolicy[] = [];
   readonly authMethods: AclAuthMethod[] = [];
@@ -117,6 +118,7 @@ function addRegistration(inventory: SnapshotInventory, request: RegisterRequest)
   const { Node: node, Service: service, Check, PeerName } = request;
   if (PeerName) return;
   if (service !== null && service.Kind !== "") inventory.proxies.push({ node, service });
+  if (service?.ID === "consul") inventory.serverNames.add(node);
   const version = service?.ID === "consul" ? service.Meta?.["version"] : undefined;
   if (version !== undefined) inventory.serverVersions.add(versionIn(version));
   if (Check?.CheckID === "serfHealth") inventory.agents.set(node, Check.Status === "passing");

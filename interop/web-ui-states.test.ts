@@ -102,7 +102,7 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     await logIn("root");
     await page.reload();
     await heading(page, "Yes, you may write the key app/color");
-    await page.getByText("1 token may: Master Token").waitFor();
+    await page.getByText("1 token may: Initial Management Token").waitFor();
     await screenshot(page, "access check");
     faults.push(...(await accessibilityFaults(page)));
     await page.getByRole("link", { name: /^Policies/ }).click();

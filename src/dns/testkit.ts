@@ -119,6 +119,7 @@ export class FakeCatalog implements Delegate {
       throw new RollcallError("raft/no-leader");
     if (Datacenter !== "" && Datacenter !== "dc1") throw new RollcallError("dc/unknown");
     if (method === "Catalog.ListDatacenters") return ["dc1"];
+    if (method === "Catalog.VirtualIPForService") return "";
     const key = `${method} ${JSON.stringify(args)}`;
     const value = this.#values.get(key) ?? this.#read(method, args);
     this.#values.set(key, value);

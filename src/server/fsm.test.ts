@@ -148,7 +148,7 @@ describe("an entry that cannot be applied", () => {
   const set = encodeCommand(kvs("set", "key", {}));
   test.each<[what: string, data: Uint8Array, extensions?: Uint8Array]>([
     ["without a command", new Uint8Array()],
-    ["of an unknown type", Uint8Array.of(31, 0x80)],
+    ["of an unknown type", Uint8Array.of(44, 0x80)],
     ["with a truncated command", set.subarray(0, -3)],
     ["with a field of another type", Buffer.concat([set.subarray(0, 1), ANY.encode({ Op: 1n })])],
     [
@@ -179,14 +179,14 @@ describe("an entry that cannot be applied", () => {
   test("is logged a limited number of times", () => {
     let count = 0;
     const { apply } = start({ ...noLogger, error: () => (count += 1) });
-    for (let index = 1; index <= 1000; index += 1) apply(entryOf(index, Uint8Array.of(31)));
+    for (let index = 1; index <= 1000; index += 1) apply(entryOf(index, Uint8Array.of(44)));
     expect(count).toBe(100);
   });
 });
 
 test("unknown types that Consul marks as optional are stored and ignored", () => {
   const { apply, faultOf } = start();
-  const entry = entryOf(1, Uint8Array.of(31 | 0x80, 0xc1));
+  const entry = entryOf(1, Uint8Array.of(44 | 0x80, 0xc1));
   expect(faultOf?.(entry)).toBeUndefined();
   expect(apply(entry).kind).toBe("done");
 });

@@ -16,7 +16,8 @@ const register = (agent: TestAgent, body: object) => agent.put("/v1/agent/servic
 async function portsOf(agent: TestAgent): Promise<Record<string, number>> {
   await agent.platform.clock.settle();
   const checks = (await agent.get("/v1/agent/checks")) as Record<string, HealthCheck>;
-  return Object.fromEntries(Object.values(checks).map((one) => [one.CheckID, one.ExposedPort]));
+  const ofWeb = Object.values(checks).filter(({ ServiceName }) => ServiceName === "web");
+  return Object.fromEntries(ofWeb.map((one) => [one.CheckID, one.ExposedPort]));
 }
 
 test("HTTP and gRPC checks without TLS connect to the proxy, until it is deregistered", async () => {

@@ -206,6 +206,8 @@ export const CATALOG = {
     routing: "by-consistency",
     args: queryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
+    // Servers of Consul 1.8 assign none.
+    fallback: () => Promise.resolve(""),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
     args: queryArgs({ Node: text() }),

@@ -86,7 +86,9 @@ test("list-peers prints the same as Consul's command, for every server, with and
       const args = ["operator", "raft", "list-peers", httpAddr(address), ...flags];
       const expected = await run(["consul", ...args]);
       const actual = await run([ROLLCALL, ...args]);
-      expect([address, actual]).toEqual([address, expected]);
+      // Later versions of Consul print two more columns.
+      const stdout = actual.stdout.replace(/ +(Commit Index.*|\d+ +-)$/gm, "");
+      expect([address, { ...actual, stdout }]).toEqual([address, expected]);
       expect(actual.stdout.split("\n")).toHaveLength(NAMES.length + 2);
     }
   }
@@ -116,7 +118,7 @@ test("prints the state of Autopilot and the number of instances", async () => {
   expect(state.stdout).toMatch(/^Healthy: {22}true\nFailure Tolerance: {12}1\n/);
   expect(state.stdout.match(/^ {6}Node Status: {5}alive$/gm)).toHaveLength(NAMES.length);
   const usage = await run([ROLLCALL, "operator", "usage", "instances", httpAddr(S2)]);
-  expect(usage.stdout).toContain("Nodes\nDatacenter      Count\ndc1             3\n");
+  expect(usage.stdout).toMatch(/^Nodes\nDatacenter +Count *\ndc1 +3$/m);
 });
 
 test("transfers leadership to a given server or, over HTTP without an ID, to any other", async () => {

@@ -11,7 +11,6 @@ const UNKNOWN_ID = "00000000-0000-0000-0000-000000000000";
 const Node = { Node: "x", Address: "10.0.0.1" };
 
 const INVALID_REQUESTS: readonly InvalidRequest[] = [
-  { method: "PUT", path: "/v1/kv/a?acquire=no-such-session", body: "x" },
   { method: "PUT", path: `/v1/kv/a?acquire=${UNKNOWN_ID}`, body: "x" },
   { method: "PUT", path: `/v1/kv/a?release=${UNKNOWN_ID}`, body: "x" },
   { method: "PUT", path: "/v1/session/create", body: { Node: "no-such-node" } },

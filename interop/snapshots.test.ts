@@ -5,7 +5,15 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readArchive } from "../src/server/snapshot/index.ts";
 import { decodeSnapshot } from "../src/server/state/index.ts";
-import { eventually, http, Program, ROLLCALL, run, type CommandResult } from "./testkit.ts";
+import {
+  eventually,
+  http,
+  LIKE_CONSUL_1_8,
+  Program,
+  ROLLCALL,
+  run,
+  type CommandResult,
+} from "./testkit.ts";
 
 const CONSUL = "127.0.33.11";
 const ROLLCALL_SERVER = "127.0.33.12";
@@ -27,7 +35,7 @@ beforeAll(async () => {
     "-log-level=warn",
   ];
   programs.push(new Program(["consul", ...agent(CONSUL, "consul")]));
-  programs.push(new Program([ROLLCALL, ...agent(ROLLCALL_SERVER, "rollcall")]));
+  programs.push(new Program([ROLLCALL, ...agent(ROLLCALL_SERVER, "rollcall"), LIKE_CONSUL_1_8]));
   for (const address of [CONSUL, ROLLCALL_SERVER]) {
     const leader = () => http(address, "/v1/catalog/node/consul").then(({ status }) => status);
     await eventually(`${address} is the leader`, leader, (status) => status === 200, 30_000);

@@ -25,5 +25,10 @@ test.each([
   ["closed", "s1", /virtual-ips is not set/],
 ])("detects gates that are always %s", { timeout: TIMEOUT_MS }, async (_, blocker, expected) => {
   using _gates = vi.spyOn(FeatureGates.prototype, "blockerOf").mockReturnValue(blocker);
-  expect((await runMixedVersions({ seed: 1 })).violation).toMatch(expected);
+  // In some runs the old server leads until it is upgraded.
+  let violation: string | undefined;
+  for (let seed = 1; seed <= 20 && violation === undefined; seed += 1) {
+    ({ violation } = await runMixedVersions({ seed }));
+  }
+  expect(violation).toMatch(expected);
 });

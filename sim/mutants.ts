@@ -24,32 +24,32 @@ export const MUTANTS: readonly Mutant[] = [
   withRule("half of the voters are a majority", 1, {
     quorumSize: (voterCount) => Math.max(1, Math.floor(voterCount / 2)),
   }),
-  withRule("nonvoters count for the majority", 2, { countsForMajority: () => true }),
+  withRule("nonvoters count for the majority", 48, { countsForMajority: () => true }),
   withRule("votes twice in a term", 2, { mayVoteFor: () => true }),
   withRule("votes for candidates with missing entries", 2, { isUpToDate: () => true }),
   withRule("does not compare the previous entry", 1, { matchesPrevious: () => true }),
   withRule("truncates the log at every request", 1, { conflicts: () => true }),
-  withRule("commits entries that the leader has not verified", 40, {
+  withRule("commits entries that the leader has not verified", 75, {
     followerCommit: (leaderCommit, _lastVerified, lastIndex) => Math.min(leaderCommit, lastIndex),
     // The bug has no effect if the leader only sends commit indexes that the follower has verified.
     commitToSend: (commitIndex) => commitIndex,
   }),
-  withRule("commits an earlier term's entry by counting", 414, { mayCommit: () => true }),
+  withRule("commits an earlier term's entry by counting", 145, { mayCommit: () => true }),
   withRule("changes members before the last change is committed", 37, {
     mayChangeConfiguration: () => true,
   }),
-  withRule("changes members before an entry of its term is committed", 868, {
+  withRule("changes members before an entry of its term is committed", 1665, {
     mayChangeConfiguration: (latestChange, commitIndex) => latestChange <= commitIndex,
   }),
   withRule("reads before an entry of its term is committed", 5, { knowsCommitIndex: () => true }),
   withRule("reads without confirming leadership", 1, { isRoundConfirmed: () => true }),
-  withRule("the lease never expires", 15, { isLeaseValid: () => true }),
+  withRule("the lease never expires", 35, { isLeaseValid: () => true }),
   withRule("the lease is valid after a transfer", 1, { keepsLeaseAfterTransfer: () => true }),
-  withRule("votes while there is a leader", 44, { refusesVotes: () => false }),
-  withRule("votes at once after a restart", 166, { refusesVotesAfterRestart: () => false }),
-  inCores("acknowledges before the sync", 21, { reports: "early" }),
+  withRule("votes while there is a leader", 85, { refusesVotes: () => false }),
+  withRule("votes at once after a restart", 1, { refusesVotesAfterRestart: () => false }),
+  inCores("acknowledges before the sync", 2, { reports: "early" }),
   inCores("loses term and vote", 38, { persisted: losesTermAndVote }),
-  inCores("loses the vote", 38, { persisted: losesVote }),
+  inCores("loses the vote", 102, { persisted: losesVote }),
   inClusters("the log acknowledges before the sync", 1, { wal: acknowledgesEarly }),
   inClusters("the disk ignores syncs", 3, { disk: unsyncedDisk }),
   inClusters("the log loses term and vote", 10, {

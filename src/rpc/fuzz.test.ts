@@ -252,7 +252,7 @@ fuzz("damaged replies", () => {
   expect(seen.read).toBeGreaterThan(0);
 });
 const NAMES = Object.keys(METHODS) as RemoteMethodName[];
-const ARGS = { Status: "passing", Op: "set", CAS: true };
+const ARGS = { Status: "passing", Op: "set", CAS: true, ACLToken: {}, Role: {} };
 
 fuzz("encodes a decoded damaged request to the same value", () => {
   const draw = new RandomBytes("requests", SEED);

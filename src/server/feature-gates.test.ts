@@ -17,7 +17,7 @@ function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []
   const store = new Store();
   const servers = () => [ROLLCALL, ...others];
   const options = { store, ownId: "own", servers, peerIds: () => peerIds };
-  return { store, gates: new FeatureGates({ ...options, primaryServers: () => undefined }) };
+  return { store, gates: new FeatureGates(options) };
 }
 
 test.each([
@@ -62,7 +62,7 @@ test("refuses a snapshot at which an old Consul server would stop", () => {
 test("intentions migrate when all servers have the tag ft_si", () => {
   const gatesBeside = (Features: object) => {
     const servers = () => [server("own", "1.16.4", { si: 1 }), server("a", "1.16.4", Features)];
-    const options = { ownId: "own", servers, peerIds: () => [], primaryServers: () => undefined };
+    const options = { ownId: "own", servers, peerIds: () => [] };
     return new FeatureGates({ ...options, store: new Store() });
   };
   expect(gatesBeside({ pv: 1 }).blockerOf("service-intentions")).toBe("a-name");

@@ -13,8 +13,6 @@ type ServerTags = KnownServer["tags"];
 
 interface Gate {
   readonly isMetBy: (server: ServerTags) => boolean;
-  /** The servers of the primary datacenter must meet it too. */
-  readonly includesPrimary?: boolean;
   /** Returns whether the state has records that need the feature. */
   readonly openedBy?: (view: ReadView) => boolean;
 }
@@ -80,8 +78,6 @@ export interface FeatureGatesOptions {
   readonly servers: () => readonly KnownServer[];
   /** The IDs of the Raft configuration. A server that gossip does not know may have any version. */
   readonly peerIds: () => readonly string[];
-  /** The alive and failed servers of the primary datacenter; undefined if this is the primary one. */
-  readonly primaryServers: () => readonly KnownServer[] | undefined;
 }
 
 export class FeatureGates implements Gates {
@@ -96,17 +92,15 @@ export class FeatureGates implements Gates {
   }
 
   blockerOf(name: GateName): string | undefined {
-    const { store, ownId, servers, peerIds, primaryServers } = this.#options;
+    const { store, ownId, servers, peerIds } = this.#options;
     const gate: Gate = GATES[name];
     if (gate.openedBy?.(store.view()) === true) return undefined;
-    const primary = gate.includesPrimary === true ? primaryServers() : undefined;
-    if (primary?.length === 0) return "of the primary datacenter";
     const known = servers();
     // A development agent does not advertise pre-votes.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
       id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
     return (
-      [...known, ...(primary ?? [])].find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
+      known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
       [ownId, ...peerIds()].find((id) => !known.some((server) => server.id === id))
     );
   }

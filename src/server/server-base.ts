@@ -11,14 +11,12 @@ import {
 } from "../platform/index.ts";
 import type { Peer } from "../raft/index.ts";
 import {
-  knownServer,
   plaintextRpc,
   RpcPool,
   type Delegate,
   type EventFire,
   type KeyringRequest,
   type KeyringResponse,
-  type KnownServer,
   type RemoteServer,
   type RpcTls,
   type Snapshots,
@@ -138,8 +136,6 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
       ownId: nodeId,
       servers: () => lookup.all,
       peerIds: () => later.consensus.members.map(({ id }) => id),
-      primaryServers: () =>
-        datacenter === primaryDatacenter ? undefined : serversOf(pool.wan, primaryDatacenter),
     }),
     metrics,
     rules,
@@ -167,14 +163,6 @@ export function openStore(serverOptions: ServerOptions, scope: DisposableScope) 
     later,
   };
 }
-
-/** Returns the alive and failed servers of a datacenter. */
-const serversOf = (wan: ServerPool["wan"], datacenter: string): readonly KnownServer[] =>
-  wan
-    .members()
-    .filter(({ status }) => status === "alive" || status === "failed")
-    .flatMap((member) => knownServer(member) ?? [])
-    .filter((server) => server.datacenter === datacenter);
 
 export type Wan = ReturnType<typeof connectDatacenters>;
 

@@ -6,12 +6,13 @@ import { start } from "./testkit.ts";
 async function reportOf(os: string, program: string, run: SimProgram) {
   const platform = simPlatform({ seed: 1 });
   platform.processes.register(program, run);
-  const { hostname, pid, arch, cpuCount } = platform.host;
+  const { hostname, pid, arch, cpuCount, memoryLimitBytes } = platform.host;
   const host = {
     hostname,
     pid,
     arch,
     cpuCount,
+    memoryLimitBytes,
     os,
     env: () => undefined,
     zoneOffsetMinutes: () => 0,

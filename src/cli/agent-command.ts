@@ -135,6 +135,7 @@ async function runLogged(
     log.warn("systemd notification is not supported; set Type=exec in the unit file");
   }
   output.print("==> Starting Rollcall agent...");
+  log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
   try {
     const onLeave = (): void => stopRequest.send("leave request");
     const onFailure = (message: string): void => {

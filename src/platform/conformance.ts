@@ -32,6 +32,7 @@ export function platformConformance(name: string, make: () => Promise<Subject>):
       expect(usage.residentBytes).toBeGreaterThan(0);
       expect(usage.cpus.length).toBeGreaterThan(0);
       expect(host.cpuCount).toBeGreaterThan(0);
+      expect(host.memoryLimitBytes).toBeGreaterThan(usage.heapUsedBytes);
       expect(host.env("ROLLCALL_NO_SUCH_VARIABLE")).toBeUndefined();
       expect(Math.abs(host.zoneOffsetMinutes(1_767_225_600_000))).toBeLessThanOrEqual(14 * 60);
     });

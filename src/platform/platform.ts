@@ -319,6 +319,8 @@ export interface Host {
   readonly os: string;
   readonly arch: string;
   readonly cpuCount: number;
+  /** The smaller of V8's heap limit and the memory of the container or machine. */
+  readonly memoryLimitBytes: number;
   usage(): HostUsage;
   env(name: string): string | undefined;
   /** Returns the offset of local time from UTC at that time, for display only. */

@@ -70,6 +70,18 @@ function usage(): HostUsage {
   };
 }
 
+let knownLimitBytes: number | undefined;
+
+/** See `Host.memoryLimitBytes`. Computed at the first call: most commands do not need `node:v8`. */
+function memoryLimitBytes(): number {
+  return (knownLimitBytes ??= Math.min(
+    process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
+    // Without a limit of the container, Node returns 0 or a huge number.
+    process.constrainedMemory() || Infinity,
+    totalmem(),
+  ));
+}
+
 export function nodeHost(): Host {
   return {
     hostname: hostname(),
@@ -77,6 +89,9 @@ export function nodeHost(): Host {
     os: GO_OS[platform()] ?? platform(),
     arch: GO_ARCH[arch()] ?? arch(),
     cpuCount: availableParallelism(),
+    get memoryLimitBytes() {
+      return memoryLimitBytes();
+    },
     usage,
     env: (name) => process.env[name],
     zoneOffsetMinutes: (wallMs) => -new Date(wallMs).getTimezoneOffset(),

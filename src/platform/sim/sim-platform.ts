@@ -67,6 +67,8 @@ export class SimHost implements Host {
   readonly os = "linux";
   readonly arch = "amd64";
   readonly cpuCount = 1;
+  /** A test can change it before it starts an agent. */
+  memoryLimitBytes = 2 ** 32;
   readonly #env = new Map<string, string>();
 
   constructor(hostname: string) {

@@ -9,7 +9,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { listInvocations, printTranscript } from "../src/cli/transcript.ts";
+import { listInvocations, printTranscript } from "../src/cli/transcript.testkit.ts";
 import { CLI_DIFFERENCES, describeDifference } from "./cli-differences.ts";
 import {
   readTranscript,

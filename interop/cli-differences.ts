@@ -1,6 +1,6 @@
 /** Compares the outcomes of commands. The accepted differences are in codegen/consul-differences.ts. */
 import { CONSUL_DIFFERENCES } from "../codegen/consul-differences.ts";
-import { printOutcome, type Outcome } from "../src/cli/transcript.ts";
+import { printOutcome, type Outcome } from "../src/cli/transcript.testkit.ts";
 
 /** Each matches `command => line`, with a line of a transcript that is not compared. */
 export const CLI_DIFFERENCES: readonly RegExp[] = CONSUL_DIFFERENCES.flatMap(

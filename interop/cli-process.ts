@@ -5,7 +5,7 @@ import { EventEmitter, once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { runCli, type Child, type ChildEnd, type ChildRequest } from "../src/cli/index.ts";
-import { withoutUsageTexts, type Invocation, type Outcome } from "../src/cli/transcript.ts";
+import { withoutUsageTexts, type Invocation, type Outcome } from "../src/cli/transcript.testkit.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
 
 const PLATFORM = nodePlatform();

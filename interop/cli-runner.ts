@@ -1,4 +1,4 @@
-/** Replays the transcripts of the command line (`src/cli/transcript.ts`) with the commands of one program and the agent of another. */
+/** Replays the transcripts of the command line (`src/cli/transcript.testkit.ts`) with the commands of one program and the agent of another. */
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
@@ -13,7 +13,7 @@ import {
   type Outcome,
   type Run,
   type Step,
-} from "../src/cli/transcript.ts";
+} from "../src/cli/transcript.testkit.ts";
 import { runInvocation } from "./cli-process.ts";
 import { startAgentAt, eventually, Program } from "./testkit.ts";
 

@@ -3,7 +3,7 @@
  * commands with its agent. Where Consul 1.8.7 and 1.16.4 differ, Rollcall's commands follow 1.16.4 (cli-compatibility.test.ts).
  */
 import { expect, test } from "vitest";
-import { printOutcome, type Outcome, type Step } from "../src/cli/transcript.ts";
+import { printOutcome, type Outcome, type Step } from "../src/cli/transcript.testkit.ts";
 import { readTranscript, replayTranscript, TRANSCRIPTS, type ReplayOptions } from "./cli-runner.ts";
 import { LIKE_CONSUL_1_8 } from "./testkit.ts";
 

@@ -14,7 +14,8 @@ import { PerformanceObserver } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { loadServer, startAgent } from "../dist/agent/index.js";
 import { loadConfig } from "../dist/config/index.js";
-import { hostToBytes, retransmitLimit, TransmitQueue } from "../dist/gossip/index.js";
+import { parseIp } from "../dist/go/index.js";
+import { retransmitLimit, TransmitQueue } from "../dist/gossip/index.js";
 import { encodeTags } from "../dist/gossip/serf/wire/index.js";
 import {
   hostAt,
@@ -55,7 +56,7 @@ const members = Array.from({ length: AGENTS }, (_, at) => {
     Build: "1.8.7:",
     Acls: "disabled",
   });
-  const addr = hostToBytes(hostAt(at));
+  const addr = parseIp(hostAt(at));
   return {
     name: `n${at}`,
     addr,

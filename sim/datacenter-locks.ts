@@ -17,7 +17,8 @@ import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import type { DatacenterSwarm } from "./datacenter-swarm.ts";
 import { pick } from "./seeds.ts";
-import { MILLISECOND, type TxnRequest, type TxnResponse } from "../src/model/index.ts";
+import { MILLISECOND } from "../src/go/index.ts";
+import type { TxnRequest, TxnResponse } from "../src/model/index.ts";
 import type { Applied, StoreInstance } from "./datacenter-stores.ts";
 import { Violation } from "./invariants.ts";
 

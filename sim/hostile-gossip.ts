@@ -12,7 +12,7 @@ import {
   type PushPullNode,
   type StreamMessage,
 } from "../src/gossip/wire/index.ts";
-import { hostToBytes } from "../src/gossip/ip-address.ts";
+import { parseZonedIp } from "../src/go/index.ts";
 import {
   encodeCoordinate,
   encodeFilter,
@@ -409,5 +409,5 @@ function agentTags(NodeID: string) {
 }
 
 function addressBytes(host: string): Uint8Array {
-  return hostToBytes(host) ?? NO_BYTES;
+  return parseZonedIp(host) ?? NO_BYTES;
 }

@@ -1,6 +1,6 @@
 /** The host of a hostile peer: sends messages to the agents of a simulated datacenter, and responds to theirs wrongly. */
 import type { Duplex } from "node:stream";
-import { hostToBytes } from "../src/gossip/ip-address.ts";
+import { parseZonedIp } from "../src/go/index.ts";
 import { unwrapPacket, type GossipKey } from "../src/gossip/wire/index.ts";
 import type { DatagramSocket, IpAddress } from "../src/platform/index.ts";
 import type { SimPlatform, SimRandom } from "../src/platform/sim/index.ts";
@@ -154,7 +154,7 @@ export class HostileHost {
       const SeqNo = random.chance(0.95) ? body.SeqNo : drawUint32(random, body.SeqNo);
       const Payload = random.chance(0.5) ? null : this.#gossip.ackPayload();
       const to = this.#options.targets.find(({ host }) => {
-        return Buffer.compare(hostToBytes(host) ?? bytes, body.SourceAddr) === 0;
+        return Buffer.compare(parseZonedIp(host) ?? bytes, body.SourceAddr) === 0;
       });
       if (to === undefined || to.host === self.host) continue;
       const ack = this.#gossip.validPacket({ kind: "ack", body: { SeqNo, Payload } });

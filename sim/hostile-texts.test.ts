@@ -9,7 +9,8 @@ import { parseQuery } from "../src/http/query-string.ts";
 import { parseCacheControl } from "../src/http/cache-control.ts";
 import { parseTarget } from "../src/http/target.ts";
 import { compileFilter, regexMatcher } from "../src/model/filter/index.ts";
-import { HealthCheck, parseDuration, parseInt64, parseIp } from "../src/model/index.ts";
+import { parseDuration, parseInt64, parseIp } from "../src/go/index.ts";
+import { HealthCheck } from "../src/model/index.ts";
 import { startCpuTimer } from "../src/platform/testkit.ts";
 import { parseTemplate } from "../src/server/state/template-expression.ts";
 

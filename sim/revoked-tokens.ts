@@ -7,7 +7,7 @@
  *      deletion and the last fault. During a partition they may, as in Consul: the agent cannot know of the deletion.
  *   3. After its expiration time, no agent accepts a token, whatever the faults.
  */
-import { parseTime, wallMsOf } from "../src/model/index.ts";
+import { parseTime, wallMsOf } from "../src/go/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import { Datacenter } from "./datacenter.ts";
 import { DatacenterNemesis } from "./datacenter-nemesis.ts";

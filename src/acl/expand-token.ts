@@ -1,6 +1,6 @@
 /** The policies and roles of a token, as `?expanded` shows them: identities and templated policies become policies too. */
+import { goQuote } from "../go/index.ts";
 import {
-  goQuote,
   policyHash,
   ZERO_POLICY,
   type AclPolicy,

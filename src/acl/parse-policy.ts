@@ -9,7 +9,7 @@
  */
 import { refused, RollcallError } from "../errors/index.ts";
 import { parseHcl, type MapValue, type Value } from "../hcl/index.ts";
-import { goQuote } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
 import {
   CLUSTER_RESOURCES,
   NAMED_RESOURCES,

@@ -1,6 +1,7 @@
 /** The token of a request, and the errors for permissions that it lacks, on servers and on client agents. */
 import { RollcallError } from "../errors/index.ts";
-import { ANONYMOUS_ACCESSOR_ID, goQuote, REDACTED_SECRET } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
+import { ANONYMOUS_ACCESSOR_ID, REDACTED_SECRET } from "../model/index.ts";
 import type { AccessRecorder } from "./access-recorder.ts";
 import type { ResolvedToken } from "./authorizer.ts";
 import { CLUSTER_RESOURCES, type AclAccess, type AclResource } from "./policy-rules.ts";

@@ -1,7 +1,7 @@
 /** The merged rules of one resource, and the search for the one that decides about a name. */
+import { commonLengthOf } from "../go/index.ts";
 import {
   countWhile,
-  commonLengthOf,
   foldCase,
   intervalOfKey,
   intervalOfPrefix,

@@ -21,21 +21,21 @@ import {
 import type { Delegate } from "../rpc/index.ts";
 import { openAuditLog } from "./audit-log.ts";
 import type { AutoConfig, CertificateRenewal, NewClientOptions } from "./auto-config/index.ts";
-import type { CaRootsCache } from "./ca-roots.ts";
+import type { CaRootsCache } from "./mesh/ca-roots.ts";
 import { checkDnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
 import { readGauges } from "./gauges.ts";
-import type { PoolName } from "./gossip-pool.ts";
+import type { PoolName } from "./pools/gossip-pool.ts";
 import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
 import { FILE_FORMATS } from "./local/registration-codec.ts";
 import { openRegistrationStore } from "./local/registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
-import { serverAddresses } from "./members.ts";
+import { serverAddresses } from "./pools/members.ts";
 import { loadNodeId } from "./node-info.ts";
-import { PoolJoiner } from "./pool-joiner.ts";
-import { Pools } from "./pools.ts";
+import { PoolJoiner } from "./pools/pool-joiner.ts";
+import { Pools } from "./pools/pools.ts";
 import { loadServer, startRole, type Role } from "./role.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
@@ -52,7 +52,7 @@ import {
   type StartAgentOptions,
 } from "./core.ts";
 import { createLocalAgent } from "./create-local-agent.ts";
-import { createUserEvents, handlePoolEvents } from "./pool-events.ts";
+import { createUserEvents, handlePoolEvents } from "./pools/pool-events.ts";
 import { reloadConfig } from "./reload-config.ts";
 
 export interface Agent extends AsyncDisposable {

@@ -6,7 +6,8 @@
 import { dirname } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { AuditedRequest, AuditLog } from "../http/index.ts";
-import { createUuid, formatTime, timeAt } from "../model/index.ts";
+import { formatTime, timeAt } from "../go/index.ts";
+import { createUuid } from "../model/index.ts";
 import type { DisposableScope } from "../platform/index.ts";
 import { openLogFile, type LogFile, type Logger, type Platform } from "../platform/index.ts";
 

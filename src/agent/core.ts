@@ -7,12 +7,12 @@ import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../
 import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
 import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
-import { CaRootsCache } from "./ca-roots.ts";
+import { CaRootsCache } from "./mesh/ca-roots.ts";
 import { describeToken, type DescribeToken } from "./describe-token.ts";
-import { LeafCertificates } from "./leaf-certificates.ts";
+import { LeafCertificates } from "./mesh/leaf-certificates.ts";
 import { withRestrictionLog } from "./mesh/unsupported-restrictions.ts";
 import { toNodeInfo, type NodeInfo } from "./node-info.ts";
-import type { Pools } from "./pools.ts";
+import type { Pools } from "./pools/pools.ts";
 import type { Role, ServerModule } from "./role.ts";
 import type { TlsConfigurator } from "../tls/index.ts";
 import { withRecoveryToken } from "./tokens.ts";

@@ -3,7 +3,7 @@
  * effect are included, as in Consul.
  */
 import { withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";
-import { formatDuration, MILLISECOND, SECOND } from "../model/index.ts";
+import { formatDuration, MILLISECOND, SECOND } from "../go/index.ts";
 import { hostPort } from "../platform/index.ts";
 
 /** Consul's internal name, and the configuration key. */

@@ -1,6 +1,6 @@
 /** The gauges of an agent: its process, its memberships, and on a server those of server/gauges.ts. */
 import type { Gauge, Host } from "../platform/index.ts";
-import type { Pools } from "./pools.ts";
+import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 
 /** They are read when metrics are reported. @param version of Consul, as the agent reports it */

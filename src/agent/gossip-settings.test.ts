@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
-import { poolProfile } from "./gossip-pool.ts";
+import { poolProfile } from "./pools/gossip-pool.ts";
 import { startTestAgent, type TestAgent } from "./testkit.ts";
 
 const KEY = Buffer.alloc(16, 1).toString("base64");

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { formatDuration, MILLISECOND } from "../model/index.ts";
+import { formatDuration, MILLISECOND } from "../go/index.ts";
 import { every, type Logger, type Platform } from "../platform/index.ts";
 
 const INTERVAL_MS = 3_600_000;

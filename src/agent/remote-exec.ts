@@ -5,10 +5,10 @@
  * Anyone who can write keys and fire events can start jobs. All constants below limit what one of them can use.
  */
 import { messageOf } from "../errors/index.ts";
+import { MILLISECOND } from "../go/index.ts";
 import {
   createUuid,
   jsonDecoder,
-  MILLISECOND,
   RemoteExecEvent,
   RemoteExecJob,
   remoteExecKey,

@@ -1,6 +1,7 @@
 /** The role of an agent in its datacenter: server or client. */
 import type { RuntimeConfig } from "../config/index.ts";
-import { AGENT_TASK_QUERY, encodeBase64 } from "../model/index.ts";
+import { encodeBase64 } from "../go/index.ts";
+import { AGENT_TASK_QUERY } from "../model/index.ts";
 import type { Logger, Meter, Platform } from "../platform/index.ts";
 import type { RpcTls } from "../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent } from "../rpc/wire/index.ts";
@@ -8,9 +9,9 @@ import type * as external from "../server/external/index.ts";
 import type * as server from "../server/index.ts";
 import type { Server, ServerRules, ServerPool } from "../server/index.ts";
 import { startClient, type Client } from "./client.ts";
-import { poolNodeName } from "./gossip-pool.ts";
-import { serverGossipAddresses, toPoolMember } from "./members.ts";
-import type { Pools } from "./pools.ts";
+import { poolNodeName } from "./pools/gossip-pool.ts";
+import { serverGossipAddresses, toPoolMember } from "./pools/members.ts";
+import type { Pools } from "./pools/pools.ts";
 
 export type Role = Server | Client;
 

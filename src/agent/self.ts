@@ -1,13 +1,14 @@
 /** The body of `/v1/agent/self`: identity, configuration and statistics of this agent. */
 import type { LoadedConfig, RuntimeConfig } from "../config/index.ts";
-import { BUILD_DATE, consulVersionOf, formatLastContact, VERSION } from "../model/index.ts";
+import { formatLastContact } from "../go/index.ts";
+import { BUILD_DATE, consulVersionOf, VERSION } from "../model/index.ts";
 import { secondsTimestamp, type Platform } from "../platform/index.ts";
 import type { Consensus } from "../server/index.ts";
 import type { CertificateInfo } from "../tls/index.ts";
 import { effectiveConfig, sortedByKey } from "./debug-config.ts";
-import { toApiMember } from "./members.ts";
+import { toApiMember } from "./pools/members.ts";
 import { toNodeInfo } from "./node-info.ts";
-import type { Pools } from "./pools.ts";
+import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 
 /** Those that the tests run. */

@@ -7,8 +7,8 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import type { DescribeToken } from "./describe-token.ts";
-import { SEGMENT } from "./gossip-pool.ts";
-import type { Pools } from "./pools.ts";
+import { SEGMENT } from "./pools/gossip-pool.ts";
+import type { Pools } from "./pools/pools.ts";
 
 const INTERVAL_MIN_MS = 15_000;
 const UPDATES_PER_SECOND_MAX = 64;

@@ -11,7 +11,7 @@ import {
 } from "../acl/index.ts";
 import { withTokens, type RuntimeConfig, type TokenSlots } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { goQuote } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
 import type { Disk, Logger } from "../platform/index.ts";
 
 type Slot = keyof TokenSlots;

@@ -1,6 +1,7 @@
 /** Tests the common part of active checks with script checks. */
 import { describe, expect, test } from "vitest";
-import { MILLISECOND, SECOND, type CheckDefinition } from "../model/index.ts";
+import { MILLISECOND, SECOND } from "../go/index.ts";
+import type { CheckDefinition } from "../model/index.ts";
 import type { TlsOptions } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { start } from "./testkit.ts";

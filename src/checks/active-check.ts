@@ -3,7 +3,8 @@
  * log messages. Each check type adds a probe.
  */
 import { messageOf } from "../errors/index.ts";
-import { formatDuration, MILLISECOND, type CheckDefinition } from "../model/index.ts";
+import { formatDuration, MILLISECOND } from "../go/index.ts";
+import type { CheckDefinition } from "../model/index.ts";
 import type { TlsOptions } from "../platform/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { capturedHead } from "./output.ts";

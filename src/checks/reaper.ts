@@ -4,7 +4,8 @@
  *
  * The time starts again when the agent restarts, so that its own downtime does not count.
  */
-import { MILLISECOND, type CheckDefinition, type CheckStatus } from "../model/index.ts";
+import { MILLISECOND } from "../go/index.ts";
+import type { CheckDefinition, CheckStatus } from "../model/index.ts";
 import type { Instant } from "../platform/index.ts";
 
 export const REAP_INTERVAL_MS = 30_000;

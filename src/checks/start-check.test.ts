@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { SECOND, type CheckDefinition } from "../model/index.ts";
+import { SECOND } from "../go/index.ts";
+import type { CheckDefinition } from "../model/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { start } from "./testkit.ts";
 

@@ -1,10 +1,10 @@
 /** Starts a check with a partial definition, and records its reports and logs. Has targets for HTTP checks. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
+import { SECOND } from "../go/index.ts";
 import {
   CheckDefinition as CheckSchema,
   jsonDecoder,
-  SECOND,
   type CheckDefinition,
 } from "../model/index.ts";
 import { noLogger, type LogFields, type Logger, type Platform } from "../platform/index.ts";

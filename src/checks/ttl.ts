@@ -2,7 +2,7 @@
  * TTL check: the application reports the status through the API, and must do so again within the TTL. Otherwise the
  * check becomes critical until the next report. Its start period, if it is longer than the TTL, delays the first expiry.
  */
-import { MILLISECOND } from "../model/index.ts";
+import { MILLISECOND } from "../go/index.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { capturedHead } from "./output.ts";
 

@@ -3,7 +3,7 @@
  * overrides the defaults.
  */
 import { RollcallError } from "../errors/index.ts";
-import { parseBool } from "../model/index.ts";
+import { parseBool } from "../go/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../platform/index.ts";
 import { readNamedFile, type CommandContext } from "./command.ts";
 import type { Query } from "./go-url.ts";

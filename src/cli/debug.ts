@@ -3,7 +3,8 @@
  * The layout of the archive and the messages are those of `consul debug` 1.16.
  */
 import { messageOf } from "../errors/index.ts";
-import { formatDuration, jsonDecoder, struct, text } from "../model/index.ts";
+import { formatDuration } from "../go/index.ts";
+import { jsonDecoder, struct, text } from "../model/index.ts";
 import { listLogFiles, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api-client.ts";

@@ -1,11 +1,10 @@
 /** `rollcall exec`: runs a command on other nodes, and prints their output. `model/remote-exec.ts` describes the protocol. */
 import { RollcallError } from "../errors/index.ts";
+import { encodeKeyText, MILLISECOND } from "../go/index.ts";
 import {
-  encodeKeyText,
   jsonDecoder,
   jsonEncoder,
   list,
-  MILLISECOND,
   REMOTE_EXEC_EVENT,
   RemoteExecEvent,
   RemoteExecJob,

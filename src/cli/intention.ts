@@ -5,9 +5,9 @@ import {
   toLocalIntention,
 } from "../connect/intentions/index.ts";
 import { refused } from "../errors/index.ts";
+import { formatTime, timeAt } from "../go/index.ts";
 import {
   bool,
-  formatTime,
   Intention,
   jsonDecoder,
   jsonEncoder,
@@ -18,7 +18,6 @@ import {
   omitEmpty,
   struct,
   text,
-  timeAt,
   ZERO_INTENTION,
 } from "../model/index.ts";
 import {

@@ -5,7 +5,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { runScripted } from "./testkit.ts";
-import { listInvocations, parseTranscript, withoutUsageTexts } from "./transcript.ts";
+import { listInvocations, parseTranscript, withoutUsageTexts } from "./transcript.testkit.ts";
 
 /** Clients encode the fields of config entries in different orders, and Consul omits more empty ones. */
 const comparable = (request: string, body: string): unknown =>

@@ -6,7 +6,7 @@
  * go-sockaddr uses the interface of the default route.
  */
 import { RollcallError } from "../errors/index.ts";
-import { goQuote } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
 import type { NetworkInterface } from "../platform/index.ts";
 import { cidrContains, isForwardable, isIpv4, isIpv6, isRfc1918, isSpecial } from "./ip.ts";
 

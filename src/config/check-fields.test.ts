@@ -1,6 +1,7 @@
 /** Checks and services in a configuration file and in a registration request result in the same definitions. */
 import { expect, test } from "vitest";
-import { CheckDefinition, jsonDecoder, SECOND, ServiceDefinition } from "../model/index.ts";
+import { SECOND } from "../go/index.ts";
+import { CheckDefinition, jsonDecoder, ServiceDefinition } from "../model/index.ts";
 import { loadConfig } from "./load-config.ts";
 import { platformWithFiles } from "./testkit.ts";
 

@@ -4,9 +4,9 @@
  * such as a check without an interval, are reported at the registration.
  */
 import { RollcallError } from "../errors/index.ts";
+import { goQuote } from "../go/index.ts";
 import {
   checksOfService,
-  goQuote,
   sidecarDefinition,
   validateServiceDefinition,
   type CheckDefinition,

@@ -1,5 +1,5 @@
 /** Derives the settings of the audit log from `audit.*`, whose keys are those of Consul Enterprise. */
-import { goQuote } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
 import type { Plain, PlainMap } from "../hcl/index.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";

@@ -1,11 +1,6 @@
 /** Derives the agent's configuration from merged settings. The effect of each key (keys.ts) says whether it is copied. */
-import {
-  goQuote,
-  SECOND,
-  type CheckDefinition,
-  type KvReplication,
-  type ServiceDefinition,
-} from "../model/index.ts";
+import { goQuote, SECOND } from "../go/index.ts";
+import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
 import { deriveAddresses, deriveRecursors } from "./addresses.ts";
 import { combineErrors } from "./decode.ts";

@@ -14,7 +14,7 @@ import {
   parseDuration,
   parseInt64,
   parseUint64,
-} from "../model/index.ts";
+} from "../go/index.ts";
 
 export interface FlagSpec {
   readonly name: string;

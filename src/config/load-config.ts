@@ -3,7 +3,8 @@
  * flags, files, other flags, `-hcl` fragments.
  */
 import { RollcallError, messageOf } from "../errors/index.ts";
-import { goQuote, type CheckDefinition, type ServiceDefinition } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
+import type { CheckDefinition, ServiceDefinition } from "../model/index.ts";
 import type { Disk, Platform } from "../platform/index.ts";
 import { agentFlags, CONFIG_PATHS } from "./agent-flags.ts";
 import { combineErrors } from "./decode.ts";

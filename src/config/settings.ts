@@ -3,7 +3,7 @@
  * lists, and merge maps by key. `service` and `check` are added to `services` and `checks` of the same source.
  */
 import { strict as assert } from "node:assert";
-import { formatDuration, parseDuration } from "../model/index.ts";
+import { formatDuration, parseDuration } from "../go/index.ts";
 import type { KeyRow } from "./key-row.ts";
 import { KEYS, keyRow } from "./keys.ts";
 import { plainMap, type Plain, type PlainMap } from "../hcl/index.ts";

@@ -1,6 +1,7 @@
 /** Validates the whole configuration with Consul's error texts. Only the first error is reported, like in Consul. */
 import { formatErrorList, messageOf } from "../errors/index.ts";
-import { goQuote, unsupportedFieldOf, validateUuid, validateMetadata } from "../model/index.ts";
+import { goQuote } from "../go/index.ts";
+import { unsupportedFieldOf, validateUuid, validateMetadata } from "../model/index.ts";
 import { isSocket } from "./addresses.ts";
 import { parseBackupLocation } from "./backup-location.ts";
 import { parseLogLevel } from "./derive-config.ts";

@@ -4,7 +4,7 @@
  */
 import { encodeName, isWithin, readName, textOf } from "../dns/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { ipText, parseDuration, MILLISECOND } from "../model/index.ts";
+import { ipText, parseDuration, MILLISECOND } from "../go/index.ts";
 import { DisposableScope, hostPort, pause } from "../platform/index.ts";
 import { flagOf, type FindAddresses } from "./cloud.ts";
 

@@ -3,15 +3,14 @@
  * type and on `translate_wan_addrs`.
  */
 import type { RuntimeConfig } from "../config/index.ts";
+import { parseIp, type IpBytes } from "../go/index.ts";
 import {
-  parseIp,
   portNamed,
   taggedNodeAddress,
   taggedServiceAddress,
   wanPort,
   type AddressPreference,
   type CheckServiceNode,
-  type IpBytes,
   type Node,
 } from "../model/index.ts";
 import type { Name } from "./names.ts";

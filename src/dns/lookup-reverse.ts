@@ -4,7 +4,7 @@
  * Servers can filter services by address, but not nodes, so the list of all nodes is read first, as in Consul.
  */
 import type { DnsConfig } from "../config/index.ts";
-import { ipText, parseIp, type IpBytes } from "../model/index.ts";
+import { ipText, parseIp, type IpBytes } from "../go/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { hexOf } from "./choose-address.ts";
 import { allNodesQuery, instancesAtQuery } from "./catalog-reads.ts";

@@ -4,13 +4,8 @@
  * A reply contains all instances, up to `ANSWERS_MAX`; truncate.ts selects some of them for each query. Unless other names had to be
  * resolved, a reply depends only on the catalog value, the question and the configuration, and can be cached.
  */
-import {
-  parseDuration,
-  parseIp,
-  portNamed,
-  SECOND,
-  type CheckServiceNode,
-} from "../model/index.ts";
+import { parseDuration, parseIp, SECOND } from "../go/index.ts";
+import { portNamed, type CheckServiceNode } from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
 import {
   addressRecord,

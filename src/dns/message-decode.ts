@@ -10,7 +10,7 @@
  * Responses and packets that are not DNS messages are ignored, because replying to them would enable reflection attacks.
  */
 import { RollcallError } from "../errors/index.ts";
-import { ipText } from "../model/index.ts";
+import { ipText } from "../go/index.ts";
 import { malformed, readName, type Name } from "./names.ts";
 import { QUERY_TYPES, QUESTION_OFFSET } from "./records.ts";
 

@@ -9,7 +9,12 @@ import type { Command } from "../model/index.ts";
 import { noLogger, noMeter, type Clock } from "../platform/index.ts";
 import { SimRandom } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
-import { NODES, QUERIES, randomCommand, SERVICES } from "../server/endpoints/random-commands.ts";
+import {
+  NODES,
+  QUERIES,
+  randomCommand,
+  SERVICES,
+} from "../server/endpoints/random-commands.testkit.ts";
 import { endpointsUnderTest, registration, uncachedDelegate } from "../server/endpoints/testkit.ts";
 import { createHandler, type Handle } from "./handler.ts";
 import { query, showMessage, testConfig, testRecursors, type ShownMessage } from "./testkit.ts";

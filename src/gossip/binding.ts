@@ -8,7 +8,7 @@ import type {
   Receive,
   StreamListener,
 } from "../platform/index.ts";
-import { isWildcard } from "./ip-address.ts";
+import { parseZonedIp } from "../go/index.ts";
 
 /** With port 0 the system picks a free TCP port, which may be taken for UDP. */
 const TRIES_MAX = 10;
@@ -55,7 +55,8 @@ export function advertisedAddress(
 ): IpAddress {
   const { bind, advertise = bind } = options;
   const port = advertise.port === 0 ? boundPort : advertise.port;
-  if (!isWildcard(advertise.host)) return { host: advertise.host, port };
+  const isWildcard = parseZonedIp(advertise.host)?.every((byte) => byte === 0) ?? false;
+  if (!isWildcard) return { host: advertise.host, port };
   const addresses = network.interfaces().filter(({ address }) => !address.includes(":"));
   const external = addresses.find(({ internal }) => !internal);
   return { host: external?.address ?? addresses[0]?.address ?? "127.0.0.1", port };

@@ -17,7 +17,7 @@ import { advertisedAddress, bindUdpAndTcp, type Binding } from "./binding.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { deadlineSignal, Streams, type StreamResponse } from "./streams.ts";
 import type { Gossip, GossipOptions } from "./gossip-options.ts";
-import { hostToBytes } from "./ip-address.ts";
+import { parseZonedIp } from "../go/index.ts";
 import { GossipRounds } from "./gossip-rounds.ts";
 import { joinAll } from "./join.ts";
 import { LoopLag } from "./loop-lag.ts";
@@ -107,7 +107,7 @@ class GossipNode implements Gossip {
     this.#clock = clock;
     this.#logger = logger;
     this.address = advertisedAddress(network, options, binding.port);
-    const addr = hostToBytes(this.address.host);
+    const addr = parseZonedIp(this.address.host);
     if (addr === undefined) throw new RollcallError("config/invalid", "advertise an IP address");
 
     const { probeTimeoutMs, probeIntervalMs, tcpTimeoutMs } = profile;

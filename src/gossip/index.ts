@@ -5,7 +5,6 @@
 export { startGossip, validateMemberName } from "./gossip.ts";
 export { LAN_PROFILE, LOCAL_PROFILE, WAN_PROFILE } from "./gossip-options.ts";
 export type { Gossip, GossipDelegate, GossipOptions, GossipProfile } from "./gossip-options.ts";
-export { bytesToHost, formatAddress, hostToBytes } from "./ip-address.ts";
 export { parseJoinAddress } from "./join.ts";
 export { Keyring } from "./keyring.ts";
 export { addressOf, NAME_MAX_CHARS } from "./member.ts";

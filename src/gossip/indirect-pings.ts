@@ -7,7 +7,7 @@
  */
 import type { IpAddress } from "../platform/index.ts";
 import type { IndirectPing } from "./wire/index.ts";
-import { bytesToHost, hostToBytes } from "./ip-address.ts";
+import { ipText, parseZonedIp } from "../go/index.ts";
 import type { LoopLag } from "./loop-lag.ts";
 import type { Packets } from "./packets.ts";
 
@@ -95,7 +95,7 @@ export class IndirectPings implements Disposable {
       timer[Symbol.dispose]();
       this.#timers.delete(timer);
     };
-    const target = { host: bytesToHost(request.Target), port: request.Port };
+    const target = { host: ipText(request.Target), port: request.Port };
     packets.send(target, { kind: "ping", body: { SeqNo: number, Node, ...source } });
   }
 }
@@ -107,12 +107,12 @@ export function replyAddress(
 ): IpAddress {
   const { SourceAddr, SourcePort } = ping;
   const hasSource = (SourceAddr.length === 4 || SourceAddr.length === 16) && SourcePort > 0;
-  return hasSource ? { host: bytesToHost(SourceAddr), port: SourcePort } : { ...from };
+  return hasSource ? { host: ipText(SourceAddr), port: SourcePort } : { ...from };
 }
 
 /** @throws {TypeError} if the host is not an IP address: a bug in the caller */
 export function pingSourceOf(name: string, { host, port }: IpAddress): PingSource {
-  const SourceAddr = hostToBytes(host);
+  const SourceAddr = parseZonedIp(host);
   if (SourceAddr === undefined) throw new TypeError(`not an IP address: ${host}`);
   return { SourceAddr, SourcePort: port, SourceNode: name };
 }

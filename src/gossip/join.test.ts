@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { formatAddress } from "./ip-address.ts";
+import { hostPort } from "../platform/index.ts";
 import { parseJoinAddress } from "./join.ts";
 
 test.each([
@@ -11,7 +11,7 @@ test.each([
   ["[fe80::1]", "[fe80::1]:8301"],
   ["fe80::1", "[fe80::1]:8301"],
 ])("parses %s as %s", (text, address) => {
-  expect(formatAddress(parseJoinAddress(text, 8301))).toBe(address);
+  expect(hostPort(parseJoinAddress(text, 8301))).toBe(address);
 });
 
 test.each(["", ":7946", "10.0.0.1:", "10.0.0.1:x", "10.0.0.1:65536", "10.0.0.1:0", "node/"])(

@@ -2,7 +2,7 @@
 import type { Instant, IpAddress } from "../platform/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import type { NodeState } from "./wire/index.ts";
-import { bytesToHost } from "./ip-address.ts";
+import { ipText } from "../go/index.ts";
 
 /** Immutable: each change creates a new object. */
 export interface GossipMember {
@@ -35,7 +35,7 @@ export const NAME_MAX_CHARS = 512;
 export const VSN_BYTES = 6;
 
 export function addressOf({ addr, port }: Pick<GossipMember, "addr" | "port">): IpAddress {
-  return { host: bytesToHost(addr), port };
+  return { host: ipText(addr), port };
 }
 
 export function hasOtherAddress(

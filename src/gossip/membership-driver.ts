@@ -1,10 +1,9 @@
 /** Performs the effects of membership.ts, and marks suspects dead when their timeout expires. */
 import { messageOf, unreachable } from "../errors/index.ts";
-import type { Clock, Logger, Meter } from "../platform/index.ts";
+import { hostPort, type Clock, type Logger, type Meter } from "../platform/index.ts";
 import type { Awareness } from "./awareness.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { GossipDelegate } from "./gossip-options.ts";
-import { formatAddress } from "./ip-address.ts";
 import type { MemberMessage } from "./wire/index.ts";
 import type { LoopLag } from "./loop-lag.ts";
 import { addressOf, type GossipMember } from "./member.ts";
@@ -131,8 +130,8 @@ export function admissionCheck(
 
 function describeConflict(conflict: { existing: GossipMember; other: GossipMember }): string {
   const { existing, other } = conflict;
-  const existingAddress = formatAddress(addressOf(existing));
-  const otherAddress = formatAddress(addressOf(other));
+  const existingAddress = hostPort(addressOf(existing));
+  const otherAddress = hostPort(addressOf(other));
   return `Conflicting address for ${existing.name}. Mine: ${existingAddress} Theirs: ${otherAddress} Old state: ${existing.state}`;
 }
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { GossipMember } from "./member.ts";
-import { bytesToHost } from "./ip-address.ts";
+import { ipText } from "../go/index.ts";
 import { MovedMembers } from "./moved-members.ts";
 import { compound, encodeGossipMessage } from "./wire/index.ts";
 import { aliveMessage, hostAt, PEER_HOST, PORT, SimCluster } from "./testkit.ts";
@@ -31,7 +31,7 @@ async function separateAll(cluster: SimCluster, incarnation = INCARNATION): Prom
 
 const hostsOf = (cluster: SimCluster): readonly string[] =>
   cluster.nodes.flatMap(({ gossip }) =>
-    gossip.members().map(({ name, addr }: GossipMember) => `${name} ${bytesToHost(addr)}`),
+    gossip.members().map(({ name, addr }: GossipMember) => `${name} ${ipText(addr)}`),
   );
 
 test.each([3, 10])(
@@ -66,7 +66,7 @@ test("a node that really moved stays at its new address", async () => {
   socket.send(encodeGossipMessage(alive), { host: hostAt(0), port: PORT });
   await cluster.world.clock.run(1000);
   const known = observer.gossip.member(moving.name);
-  expect(known && bytesToHost(known.addr)).toBe(PEER_HOST);
+  expect(known && ipText(known.addr)).toBe(PEER_HOST);
 });
 
 test("hundreds of moved members cause only four concurrent push/pulls", async () => {

@@ -3,7 +3,13 @@
  * recovered and a healed partition converges (memberlist: `pushPullNode`, `mergeRemoteState`).
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, IpAddress, Logger, Meter } from "../platform/index.ts";
+import {
+  hostPort,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Meter,
+} from "../platform/index.ts";
 import {
   NODE_STATES,
   type MemberMessage,
@@ -12,7 +18,6 @@ import {
   type PushPullNode,
 } from "./wire/index.ts";
 import type { GossipDelegate } from "./gossip-options.ts";
-import { formatAddress } from "./ip-address.ts";
 import { addressOf, verifyProtocol, type GossipMember } from "./member.ts";
 import type { Membership } from "./membership.ts";
 import type { MembershipDriver } from "./membership-driver.ts";
@@ -50,7 +55,7 @@ export class PushPulls {
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<void> {
     const { streams, clock, meter, logger } = this.#options;
-    logger.debug(`memberlist: Initiating push/pull sync with: ${formatAddress(to)}`);
+    logger.debug(`memberlist: Initiating push/pull sync with: ${hostPort(to)}`);
     const startedAt = clock.now();
     const body = this.#localState(purpose);
     const reply = await streams.exchange(to, { kind: "pushPull", body }, options);

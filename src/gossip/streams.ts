@@ -3,13 +3,13 @@ import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 import {
   EventLoopQueue,
+  hostPort,
   type Clock,
   type IpAddress,
   type Logger,
   type Meter,
   type Network,
 } from "../platform/index.ts";
-import { formatAddress } from "./ip-address.ts";
 import {
   encodeStreamMessage,
   NO_KEY_TEXT,
@@ -96,7 +96,7 @@ export class Streams {
     if (lacksKey(reply.message) && reply.key !== undefined && reply.key !== key) {
       logger.warn(
         "memberlist: A member does not have the primary key, using another: install the key on all members",
-        { member: formatAddress(to) },
+        { member: hostPort(to) },
       );
       wrapPolicy.useOtherKey(to, reply.key);
       reply = await this.#exchangeOnce(to, message, reply.key, signal);

@@ -16,7 +16,7 @@ import {
   type GossipProfile,
 } from "./gossip-options.ts";
 import { startGossip } from "./gossip.ts";
-import { hostToBytes } from "./ip-address.ts";
+import { parseZonedIp } from "../go/index.ts";
 import type { Entry, GossipMember } from "./member.ts";
 import {
   compound,
@@ -277,7 +277,7 @@ export class SimCluster implements AsyncDisposable {
 
 /** The member as announced by a node that has just started. */
 function memberAt(name: string, host: string): GossipMember {
-  const addr = hostToBytes(host) ?? NO_BYTES;
+  const addr = parseZonedIp(host) ?? NO_BYTES;
   return { name, addr, port: PORT, meta: NO_BYTES, vsn: VSN, state: "alive", incarnation: 1 };
 }
 

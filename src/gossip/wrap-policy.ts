@@ -4,7 +4,7 @@
  * Messages are encrypted with the primary key, or with another one for a member that does not have it. memberlist uses
  * only the primary key, so that the pool splits if a key is used before all members have it.
  */
-import type { Instant, IpAddress, Random } from "../platform/index.ts";
+import { hostPort, type Instant, type IpAddress, type Random } from "../platform/index.ts";
 import {
   ENCRYPTION_BYTES_MAX,
   NONCE_BYTES,
@@ -13,7 +13,6 @@ import {
   type WrapOptions,
 } from "./wire/index.ts";
 import type { GossipOptions } from "./gossip-options.ts";
-import { formatAddress } from "./ip-address.ts";
 
 const LABEL_HEADER_BYTES = 2;
 /** Version 1, which memberlist 0.2 and later can decrypt. */
@@ -69,7 +68,7 @@ export class WrapPolicy {
   keyFor(to: IpAddress): GossipKey | undefined {
     const { primary } = this;
     if (this.#otherKeys.size === 0) return primary;
-    const address = formatAddress(to);
+    const address = hostPort(to);
     const other = this.#otherKeys.get(address);
     if (other === undefined) return primary;
     const { keyring, platform } = this.#options;
@@ -86,7 +85,7 @@ export class WrapPolicy {
   useOtherKey(to: IpAddress, key: GossipKey): void {
     if (this.#otherKeys.size >= OTHER_KEYS_MAX) this.#otherKeys.clear();
     const since = this.#options.platform.clock.now();
-    this.#otherKeys.set(formatAddress(to), { key, primary: this.primary, since });
+    this.#otherKeys.set(hostPort(to), { key, primary: this.primary, since });
   }
 
   /** Undefined if outgoing messages are not encrypted. */

@@ -1,5 +1,5 @@
 /** Converts HCL literals to values: strings, heredocs and numbers. */
-import { goQuote, parseInt64 } from "../model/index.ts";
+import { goQuote, parseInt64 } from "../go/index.ts";
 import type { Value } from "./value.ts";
 
 const ONE_LETTER_ESCAPES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 /** Addresses of this machine that other machines cannot reach. */
-import { networkContains, parseCidr, parseIp, type Cidr } from "../model/index.ts";
+import { networkContains, parseCidr, parseIp, type Cidr } from "../go/index.ts";
 import type { Network } from "../platform/index.ts";
 
 /** Connections to the unspecified address (`0.0.0.0`, `::`) reach this machine too. */

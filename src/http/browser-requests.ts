@@ -10,7 +10,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { goQuote, parseIp } from "../model/index.ts";
+import { goQuote, parseIp } from "../go/index.ts";
 
 /** Names of the host's loopback interface in containers of Docker and Podman. */
 const CONTAINER_HOST_NAMES = ["host.docker.internal", "host.containers.internal"];

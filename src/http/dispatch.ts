@@ -11,7 +11,7 @@ import {
   parseCidr,
   parseIp,
   type Cidr,
-} from "../model/index.ts";
+} from "../go/index.ts";
 import {
   AfterBurst,
   clientMessageOf,

@@ -2,7 +2,7 @@
  * Query strings, parsed as by url.ParseQuery of Go 1.14: pairs end at `&` or `;`, `+` is a space, a name without `=`
  * has an empty value, and names can repeat. Use `has` for flags (`?stale`).
  */
-import { percentDecodeKey } from "../model/index.ts";
+import { percentDecodeKey } from "../go/index.ts";
 
 /** Queries with more pairs are rejected. Real clients send less than a hundredth of this. */
 const MAX_PAIRS = 10_000;

@@ -1,6 +1,7 @@
 /** Reads from the servers, and the response headers that describe their results. */
 import { RollcallError } from "../errors/index.ts";
-import { bool, int, MILLISECOND, text } from "../model/index.ts";
+import { MILLISECOND } from "../go/index.ts";
+import { bool, int, text } from "../model/index.ts";
 import type {
   Answer,
   Delegate,

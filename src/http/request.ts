@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { decodeKeyText } from "../go/index.ts";
 import {
   HASHED_CHARS_MAX,
   hasLongKey,
@@ -10,7 +11,6 @@ import {
   LIST_MAX,
   refuseLargeCollections,
   refuseLongNames,
-  decodeKeyText,
   hasMoreValues,
   jsonDecoder,
   type DecodeOptions,

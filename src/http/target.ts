@@ -3,10 +3,10 @@
  * double slashes are redirected to the clean path, and a route with a parameter is redirected to its form with a slash.
  * Requests without a valid target get their response here.
  *
- * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path (model/key-text.ts).
+ * Keys can contain any bytes: a byte that is not UTF-8 becomes a lone surrogate in the path (go/key-text.ts).
  */
 import type { RuntimeConfig } from "../config/index.ts";
-import { encodeKeyText, percentDecodeKey } from "../model/index.ts";
+import { encodeKeyText, percentDecodeKey } from "../go/index.ts";
 import type { ApiGeneration } from "./api-changes.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { partOf } from "./query-string.ts";

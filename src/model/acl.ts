@@ -17,7 +17,7 @@ import {
   time,
   type Static,
 } from "./schema.ts";
-import { wallMsOf } from "./time.ts";
+import { wallMsOf } from "../go/index.ts";
 import { zeroValue } from "./zero-value.ts";
 
 /** Built-in policy with all permissions. */

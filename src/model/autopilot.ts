@@ -1,6 +1,6 @@
 /** Autopilot configuration and server health (Consul HTTP API, "Operator: Autopilot"). */
 import { bool, duration, int, stored, struct, text, uint64, type Static } from "./schema.ts";
-import { MILLISECOND, SECOND } from "./duration.ts";
+import { MILLISECOND, SECOND } from "../go/index.ts";
 
 export const AutopilotConfig = stored(
   struct("AutopilotConfiguration", {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { statusTimes, summarizeCatalog, type CatalogSummary } from "./catalog-summary.ts";
 import { HealthCheck, NodeInfo, NodeService } from "./catalog.ts";
-import { timeAt } from "./time.ts";
+import { timeAt } from "../go/index.ts";
 import { zeroValue } from "./zero-value.ts";
 
 /** `a: web web db | serfHealth critical, http warning web2`: a node, its services with numbers as IDs, and its checks. */

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { CaConfiguration, CaRoots, IssuedCertificate } from "./connect-ca.ts";
-import { jsonDecoder } from "./json-decode.ts";
-import { jsonEncoder } from "./json-encode.ts";
+import { jsonDecoder } from "./json/decode.ts";
+import { jsonEncoder } from "./json/encode.ts";
 import type { TSchema } from "./schema.ts";
 
 /** Bodies of Consul's responses, by schema. */

@@ -6,7 +6,7 @@ import { blake2b256 } from "./blake2b.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
 import { expandedSize } from "./expanded-size.ts";
 import { foldCase } from "./fold-case.ts";
-import { compareKeys, encodeKeyText } from "./key-text.ts";
+import { compareKeys, encodeKeyText } from "../go/index.ts";
 import { oncePer } from "./repeated-inputs.ts";
 import {
   bool,

@@ -1,5 +1,5 @@
 /** Sets of KV keys as intervals in the order of `compareKeys`. A read can then skip all other keys without visiting them. */
-import { compareKeys, decodeKeyText, encodeKeyText } from "./key-text.ts";
+import { compareKeys, decodeKeyText, encodeKeyText } from "../go/index.ts";
 
 export interface KeyInterval {
   readonly first: string;

@@ -2,7 +2,7 @@
 import { blake2b256 } from "./blake2b.ts";
 import { enforceableIntention, enforceableIntentions } from "./enforceable-intentions.ts";
 import { foldedNamesOf, Intention, withIntentionHash } from "./intention.ts";
-import { encodeKeyText } from "./key-text.ts";
+import { encodeKeyText } from "../go/index.ts";
 import { oncePer } from "./repeated-inputs.ts";
 import { int, map, struct, text, time } from "./schema.ts";
 import { createUuid } from "./uuid.ts";

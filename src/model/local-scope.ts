@@ -3,7 +3,7 @@
  * a request with such a field would read or change another record than the one that it names.
  */
 import { RollcallError } from "../errors/index.ts";
-import { goQuote } from "./go-strconv.ts";
+import { goQuote } from "../go/index.ts";
 
 /** Why each scope is refused. The first two texts are Consul's. */
 export const SCOPE_REASONS = {

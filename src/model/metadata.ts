@@ -2,7 +2,7 @@
  * Validates the metadata of nodes and services (Consul docs: "node_meta", "Services"). Consul's error texts say "node"
  * for services too.
  */
-import { compareKeys } from "./key-text.ts";
+import { compareKeys } from "../go/index.ts";
 
 const MAX_PAIRS = 64;
 const MAX_KEY_LENGTH = 128;

@@ -4,7 +4,7 @@ import { arbitraryOf } from "../msgpack/testkit.ts";
 import { any, codecOf } from "../msgpack/index.ts";
 import { DEFAULT_SERVICE } from "./catalog.ts";
 import { NodeService, RegisterRequest } from "./catalog.ts";
-import { jsonEncoder } from "./json-encode.ts";
+import { jsonEncoder } from "./json/encode.ts";
 import { DirEntry } from "./kv.ts";
 import { msgpackCodec } from "./msgpack-codec.ts";
 

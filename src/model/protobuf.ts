@@ -7,7 +7,7 @@
  * Fields with a zero value are omitted, and unknown fields are kept and written back.
  */
 import { malformed } from "../msgpack/index.ts";
-import { formatTime, parseTime } from "./time.ts";
+import { formatTime, parseTime } from "../go/index.ts";
 
 const VARINT = 0;
 const BYTES = 2;

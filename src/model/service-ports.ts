@@ -5,7 +5,7 @@
  */
 import { formatErrorList } from "../errors/index.ts";
 import type { NodeService, ServicePort } from "./catalog.ts";
-import { goQuote } from "./go-strconv.ts";
+import { goQuote } from "../go/index.ts";
 
 type PortFields = Pick<NodeService, "Kind" | "Port" | "Ports">;
 

@@ -4,7 +4,7 @@
  */
 import { ZERO_PROXY, type ConnectProxyConfig, type NodeService } from "./catalog.ts";
 import { CheckDefinition, type ServiceDefinition } from "./definitions.ts";
-import { SECOND } from "./duration.ts";
+import { SECOND } from "../go/index.ts";
 import { zeroValue } from "./zero-value.ts";
 
 export const sidecarId = (serviceId: string): string => `${serviceId}-sidecar-proxy`;

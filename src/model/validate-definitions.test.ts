@@ -5,7 +5,7 @@ import {
   type CheckDefinition,
   type ServiceDefinition,
 } from "./definitions.ts";
-import { jsonDecoder } from "./json-decode.ts";
+import { jsonDecoder } from "./json/decode.ts";
 import {
   checksOfService,
   checkTypeOf,

@@ -1,6 +1,6 @@
 /** Validates the upstreams and exposed paths of a sidecar, with Consul's error texts. */
 import type { ConnectProxyConfig, Upstream } from "./catalog.ts";
-import { goQuote } from "./go-strconv.ts";
+import { goQuote } from "../go/index.ts";
 
 /** Yields at most one error text for each upstream. */
 export function* upstreamProblems(upstreams: readonly Upstream[]): Iterable<string> {

@@ -6,7 +6,7 @@ export {
   intervalTimestamp,
   standardDeviation,
   noMeter,
-} from "./metrics.ts";
+} from "./metrics/metrics.ts";
 export type {
   Aggregate,
   Gauge,
@@ -16,10 +16,10 @@ export type {
   Meter,
   MetricsNaming,
   SampleAggregate,
-} from "./metrics.ts";
-export { processText, PROMETHEUS_TYPE, prometheusText } from "./prometheus-text.ts";
-export { listLogFiles, openLogFile, type LogFile, type LogFileSettings } from "./log-file.ts";
-export { lineLogger, noLogger, parseLogLevel } from "./logger.ts";
+} from "./metrics/metrics.ts";
+export { processText, PROMETHEUS_TYPE, prometheusText } from "./metrics/prometheus-text.ts";
+export { listLogFiles, openLogFile, type LogFile, type LogFileSettings } from "./log/log-file.ts";
+export { lineLogger, noLogger, parseLogLevel } from "./log/logger.ts";
 export type {
   LineLogger,
   LineLoggerOptions,
@@ -27,8 +27,8 @@ export type {
   Logger,
   LogLevel,
   LogSink,
-} from "./logger.ts";
-export { secondsTimestamp } from "./log-timestamp.ts";
+} from "./log/logger.ts";
+export { secondsTimestamp } from "./log/log-timestamp.ts";
 export { Deadline } from "./deadline.ts";
 export { DisposableScope } from "./disposable-scope.ts";
 export { overlayDisk } from "./overlay-disk.ts";
@@ -49,6 +49,6 @@ export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
-export { RepeatLimit } from "./repeat-limit.ts";
+export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken } from "./round-robin.ts";
 export { disableParserPool } from "./disable-parser-pool.ts";

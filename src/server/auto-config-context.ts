@@ -1,7 +1,7 @@
 /** Creates what the handler of `AutoConfig.InitialConfiguration` uses, from the server's configuration. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { formatDuration, MILLISECOND } from "../model/index.ts";
+import { formatDuration, MILLISECOND } from "../go/index.ts";
 import type { RpcTls } from "../rpc/index.ts";
 import type { AclContext, AutoConfigContext } from "./endpoints/index.ts";
 import type { ServerPool } from "./server-pool.ts";

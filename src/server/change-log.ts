@@ -2,7 +2,8 @@
  * The recent changes of the cluster, with their times. Every server records them while it applies commands, so that a new
  * leader has them too. Commands have no time: those that a server missed, and applies later, are not recorded.
  */
-import { timeAt, type StateChange } from "../model/index.ts";
+import { timeAt } from "../go/index.ts";
+import type { StateChange } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
 import type { RecentChanges } from "../rpc/index.ts";
 import {

@@ -3,7 +3,8 @@
  * implements it (raft-consensus.ts); a development agent uses `inMemoryConsensus`.
  */
 import { RollcallError } from "../errors/index.ts";
-import { formatLastContact, type Command } from "../model/index.ts";
+import { formatLastContact } from "../go/index.ts";
+import type { Command } from "../model/index.ts";
 import type { Change, Peer } from "../raft/index.ts";
 import type { RaftStats } from "../rpc/index.ts";
 import type { ApplyResult, Store } from "./state/index.ts";

@@ -11,7 +11,7 @@ import { RandomBytes } from "../msgpack/testkit.ts";
 import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Entry } from "../raft/index.ts";
-import { randomCommand } from "./endpoints/random-commands.ts";
+import { randomCommand } from "./endpoints/random-commands.testkit.ts";
 import { kvs, registration } from "./endpoints/testkit.ts";
 import { createFsm } from "./fsm.ts";
 import { timeCommands } from "./server-metrics.ts";

@@ -30,14 +30,14 @@ import {
   DatacenterRouter,
   forwardKeyringRequest,
   forwardToDatacenter,
-} from "./datacenter-router.ts";
+} from "./routing/datacenter-router.ts";
 import { FeatureGates } from "./feature-gates.ts";
 import { LockFences } from "./endpoints/index.ts";
 import type { LeaderLoop } from "./leader/leader-loop.ts";
 import type { LeaderRoutines } from "./leader/leader-routines.ts";
 import { LockDelays } from "./leader/session-timers.ts";
 import { PendingInvalidations } from "./pending-invalidations.ts";
-import { ServerLookup } from "./server-lookup.ts";
+import { ServerLookup } from "./routing/server-lookup.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import type { ServerPool } from "./server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";

@@ -15,7 +15,7 @@ import {
 import { loadLogins } from "./acl-context.ts";
 import { createAutoConfigContext } from "./auto-config-context.ts";
 import type { Consensus } from "./consensus.ts";
-import { datacenterForwardingDelegate, forwardToDatacenter } from "./datacenter-router.ts";
+import { datacenterForwardingDelegate, forwardToDatacenter } from "./routing/datacenter-router.ts";
 import {
   createBootstrapEntries,
   AgentTasks,
@@ -23,15 +23,15 @@ import {
   LockQueues,
   migrateIntentions,
 } from "./endpoints/index.ts";
-import { forwardingDelegate } from "./forwarding.ts";
+import { forwardingDelegate } from "./routing/forwarding.ts";
 import { createCaContext } from "./ca-context.ts";
 import type { CaContext } from "./endpoints/index.ts";
 import { CoordinateBatches } from "./leader/coordinate-batches.ts";
-import { limitRequests } from "./request-limits.ts";
-import { secondaryDelegate } from "./primary-datacenter.ts";
+import { limitRequests } from "./routing/request-limits.ts";
+import { secondaryDelegate } from "./routing/primary-datacenter.ts";
 import { remoteLeader, type Base, type Wan } from "./server-base.ts";
 import { runsConsul } from "./feature-gates.ts";
-import { noLeaderText } from "./server-lookup.ts";
+import { noLeaderText } from "./routing/server-lookup.ts";
 import { withAppliedPermissions } from "./token-catch-up.ts";
 
 export interface Apply {

@@ -1,13 +1,13 @@
 /** The phases of a server's start that create Raft, port 8300, snapshots and the leader loop. `start` in server.ts runs them. */
 import { join } from "node:path";
 import { requireAccess } from "../acl/index.ts";
-import { MILLISECOND } from "../model/index.ts";
+import { MILLISECOND } from "../go/index.ts";
 import { StreamTransport } from "../raft/index.ts";
 import { dialServer, requestSnapshot, type RpcHandlers } from "../rpc/index.ts";
 import { BackupSchedule } from "./backup/index.ts";
 import { BootstrapExpect } from "./bootstrap-expect.ts";
 import { raftStatsOf, type Consensus } from "./consensus.ts";
-import { datacenterMaps, forwardToDatacenter } from "./datacenter-router.ts";
+import { datacenterMaps, forwardToDatacenter } from "./routing/datacenter-router.ts";
 import { createFsm, type Fsm } from "./fsm.ts";
 import { signClientAgent } from "./sign-client-agent.ts";
 import type { CaContext } from "./endpoints/index.ts";

@@ -15,7 +15,7 @@ import type {
   Snapshots,
 } from "../rpc/index.ts";
 import { inMemoryConsensus, type Consensus } from "./consensus.ts";
-import { datacenterMaps } from "./datacenter-router.ts";
+import { datacenterMaps } from "./routing/datacenter-router.ts";
 import { serverGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";

@@ -5,7 +5,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { parseTime } from "../model/index.ts";
+import { parseTime } from "../go/index.ts";
 import type { Disk, TlsContext, TlsVersion } from "../platform/index.ts";
 
 /** A certificate in use, for the log and metrics. */

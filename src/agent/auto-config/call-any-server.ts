@@ -4,7 +4,7 @@ import { RollcallError } from "../../errors/index.ts";
 import type { Logger, Random } from "../../platform/index.ts";
 import { callAsNewClient, type NewClientMethod, type RemoteMethods } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
-import type { DiscoveryPlatform } from "../discover-addresses.ts";
+import type { DiscoveryPlatform } from "../pools/discover-addresses.ts";
 import { configuredServerAddresses } from "./server-addresses.ts";
 
 export interface NewClientOptions {

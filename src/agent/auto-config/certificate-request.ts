@@ -3,7 +3,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:cry
 import type { RuntimeConfig } from "../../config/index.ts";
 import { createCertificateRequest, spiffeUri } from "../../connect/csr/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { parseIp } from "../../model/index.ts";
+import { parseIp } from "../../go/index.ts";
 import type { Logger } from "../../platform/index.ts";
 
 /** The servers replace it by their own. */

@@ -3,7 +3,7 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { parseJoinAddress } from "../../gossip/index.ts";
 import { hostPort, type Logger } from "../../platform/index.ts";
-import { discoverAddresses, type DiscoveryPlatform } from "../discover-addresses.ts";
+import { discoverAddresses, type DiscoveryPlatform } from "../pools/discover-addresses.ts";
 
 type Settings = Pick<RuntimeConfig, "gossip" | "ports" | "autoConfig">;
 

@@ -3,14 +3,8 @@
  * (https://gliderlabs.github.io/registrator, "Container Overrides"): `SERVICE_NAME`, `SERVICE_TAGS`, `SERVICE_CHECK_HTTP`, …
  * With a port between (`SERVICE_8080_NAME`), a label concerns only that port of the container.
  */
-import {
-  CheckDefinition,
-  SECOND,
-  ServiceDefinition,
-  formatDuration,
-  parseDuration,
-  zeroValue,
-} from "../../model/index.ts";
+import { SECOND, formatDuration, parseDuration } from "../../go/index.ts";
+import { CheckDefinition, ServiceDefinition, zeroValue } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 
 /** A container in the answer to `GET /containers/json` of the Docker Engine API. */

@@ -5,13 +5,12 @@
  */
 import { MIN_DEREGISTER_AFTER_MS, deregisterAfterMs } from "../../checks/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { MILLISECOND, formatDuration } from "../../go/index.ts";
 import {
   ZERO_CHECK,
-  MILLISECOND,
   NODE_MAINTENANCE,
   SERVICE_MAINTENANCE_PREFIX,
   checkTypeOf,
-  formatDuration,
   sameRecord,
   sidecarDefinition,
   sidecarId,

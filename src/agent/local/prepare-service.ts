@@ -1,11 +1,10 @@
 /** Validates a service definition, and converts it into the catalog's record and its checks. */
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote, ipVersion } from "../../go/index.ts";
 import {
   ZERO_PROXY,
   DEFAULT_SERVICE,
   checksOfService,
-  goQuote,
-  ipVersion,
   validateCheckDefinition,
   validateServiceDefinition,
   withDefaultPort,

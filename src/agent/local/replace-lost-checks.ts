@@ -5,10 +5,10 @@
  * The name of a damaged file is a hash of the check's ID. So only the IDs that the agent assigns itself can be found.
  */
 import { RollcallError } from "../../errors/index.ts";
+import { MINUTE } from "../../go/index.ts";
 import {
   CheckDefinition,
   defaultSidecarChecks,
-  MINUTE,
   NODE_MAINTENANCE,
   SERVICE_MAINTENANCE_PREFIX,
   zeroValue,

@@ -17,8 +17,8 @@ import {
   type Methods,
   type QueryOptions,
 } from "../../rpc/index.ts";
-import type { CaRootsCache } from "../ca-roots.ts";
-import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
+import type { CaRootsCache } from "./ca-roots.ts";
+import type { LeafCertificates, LeafRequest } from "./leaf-certificates.ts";
 import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
 import { requiredExtensionsOf } from "./unsupported-restrictions.ts";
 

@@ -1,14 +1,8 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import {
-  memoryUpTo,
-  MILLISECOND,
-  SECOND,
-  DiscoveryChain,
-  DiscoveryTarget,
-  zeroValue,
-} from "../../model/index.ts";
+import { MILLISECOND, SECOND } from "../../go/index.ts";
+import { memoryUpTo, DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,

@@ -3,7 +3,7 @@ import { allowsConnectionsByDefault } from "../../config/index.ts";
 import type { Access, ProxySnapshot } from "../../connect/xds/index.ts";
 import { enforceableIntentions, type Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
-import type { LeafRequest } from "../leaf-certificates.ts";
+import type { LeafRequest } from "./leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
 import {

@@ -1,8 +1,8 @@
 /** Reads how proxies reach a service: its discovery chain, and the instances of all targets. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
 import {
-  MILLISECOND,
   oncePer,
   type CheckServiceNode,
   type DiscoveryChain,

@@ -10,8 +10,8 @@ import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../
 import { authorityUnderTest } from "../../server/ca/testkit.ts";
 import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
 import { configEntryCommand } from "../../server/state/index.ts";
-import { CaRootsCache } from "../ca-roots.ts";
-import type { LeafCertificates, LeafRequest } from "../leaf-certificates.ts";
+import { CaRootsCache } from "./ca-roots.ts";
+import type { LeafCertificates, LeafRequest } from "./leaf-certificates.ts";
 import { LocalState } from "../local/local-state.ts";
 import { ProxyConfigurations } from "./proxy-configurations.ts";
 

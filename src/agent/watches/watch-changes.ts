@@ -1,6 +1,6 @@
 /** Polls the HTTP API of an agent with blocking queries, and yields each changed result. Retries after failures. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { formatDuration } from "../../model/index.ts";
+import { formatDuration } from "../../go/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { WatchPlan } from "./watch-plan.ts";
 

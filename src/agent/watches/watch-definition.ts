@@ -1,6 +1,6 @@
 /** Parses an entry of `watches` in a configuration file. */
 import { RollcallError, messageOf } from "../../errors/index.ts";
-import { durationError, MILLISECOND, parseDuration } from "../../model/index.ts";
+import { durationError, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { planWatch, type WatchParameter, type WatchPlan } from "./watch-plan.ts";
 
 export interface WatchDefinition {

@@ -5,7 +5,7 @@
 import type { Duplex } from "node:stream";
 import { hideSecrets, withoutSecretParts, type RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { encodeKeyText } from "../../model/index.ts";
+import { encodeKeyText } from "../../go/index.ts";
 import type { Logger, Platform, ProcessResult } from "../../platform/index.ts";
 import { sendHttpRequest } from "./http-request.ts";
 import { watchChanges, type WatchResponse, type WatchChange } from "./watch-changes.ts";

@@ -1,4 +1,5 @@
 /** `rollcall acl auth-method`: creates, reads, updates, lists and deletes auth methods, which verify logins. */
+import { MILLISECOND, formatDuration } from "../../go/index.ts";
 import {
   AclAuthMethod,
   AclAuthMethodListStub,
@@ -6,8 +7,6 @@ import {
   jsonDecoder,
   jsonEncoder,
   map,
-  MILLISECOND,
-  formatDuration,
 } from "../../model/index.ts";
 import { Failure, prefixErrors, readText, type Command, type CommandContext } from "../command.ts";
 import { flag, type CommandFlag } from "../flags.ts";

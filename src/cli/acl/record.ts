@@ -1,7 +1,8 @@
 /** `rollcall acl record`: records what a token uses, and prints the smallest policy for it. */
 import { parsePolicy, UsedPermissions } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { AclRecording, formatDuration, jsonDecoder, MILLISECOND } from "../../model/index.ts";
+import { formatDuration, MILLISECOND } from "../../go/index.ts";
+import { AclRecording, jsonDecoder } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";

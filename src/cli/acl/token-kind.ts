@@ -1,10 +1,10 @@
 /** ACL tokens: their paths in the HTTP API, and their text. */
+import { formatTime } from "../../go/index.ts";
 import {
   AclToken,
   AclTokenListStub,
   ANONYMOUS_ACCESSOR_ID,
   bytes,
-  formatTime,
   int,
   omitEmpty,
   struct,

@@ -1,5 +1,5 @@
 /** Registers a gateway with the agent, for `rollcall connect envoy -gateway=… -register`. */
-import { splitHostPort } from "../../model/index.ts";
+import { splitHostPort } from "../../go/index.ts";
 import type { ApiClient } from "../api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { readProxySelection } from "./proxy-selection.ts";

@@ -1,5 +1,6 @@
 /** Finds the gRPC port of the agent, from which Envoy gets its configuration. */
-import { jsonDecoder, list, splitHostPort, struct, text } from "../../model/index.ts";
+import { splitHostPort } from "../../go/index.ts";
+import { jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { readSelfIfAllowed, type ApiClient } from "../api-client.ts";
 import { readApiConfig, readAuthorities } from "../api-config.ts";

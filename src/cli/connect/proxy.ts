@@ -14,7 +14,8 @@ import {
   type UpstreamSettings,
 } from "../../connect/proxy/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { goQuote, jsonDecoder, map, splitHostPort, struct, text } from "../../model/index.ts";
+import { goQuote, splitHostPort } from "../../go/index.ts";
+import { jsonDecoder, map, struct, text } from "../../model/index.ts";
 import {
   hostPort,
   lineLogger,

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { COMMANDS } from "../registry.ts";
 import { runScripted } from "../testkit.ts";
-import { listInvocations, parseTranscript } from "../transcript.ts";
+import { listInvocations, parseTranscript } from "../transcript.testkit.ts";
 import { startCommandLab, type CommandLab, type Input } from "./testkit.ts";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");

@@ -1,5 +1,6 @@
 /** `rollcall kv diff`: compares the keys under two prefixes. */
-import { compareKeys, encodeKeyText, sameBytes, type DirEntry } from "../../model/index.ts";
+import { compareKeys, encodeKeyText } from "../../go/index.ts";
+import { sameBytes, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../command.ts";

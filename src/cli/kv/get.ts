@@ -1,5 +1,6 @@
 /** `rollcall kv get`: prints a value, its metadata, or the keys and values under a prefix. */
-import { decodeKeyText, encodeBase64, encodeKeyText, type DirEntry } from "../../model/index.ts";
+import { decodeKeyText, encodeBase64, encodeKeyText } from "../../go/index.ts";
+import type { DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, checkArgumentCount, type Command } from "../command.ts";

@@ -1,14 +1,7 @@
 /** `rollcall kv import`: writes the entries that `rollcall kv export` printed. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import {
-  decodeBase64,
-  jsonDecoder,
-  list,
-  struct,
-  text,
-  uint64,
-  type Static,
-} from "../../model/index.ts";
+import { decodeBase64 } from "../../go/index.ts";
+import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../command.ts";

@@ -1,5 +1,6 @@
 /** `rollcall kv restore`: writes an earlier version of a key again. */
-import { formatTime, type KeyVersion } from "../../model/index.ts";
+import { formatTime } from "../../go/index.ts";
+import type { KeyVersion } from "../../model/index.ts";
 import { createApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../command.ts";

@@ -1,9 +1,8 @@
 /** `rollcall operator autopilot state`: prints what Autopilot knows about the servers. */
+import { formatDuration, goQuote } from "../../go/index.ts";
 import {
   bool,
   duration,
-  formatDuration,
-  goQuote,
   int,
   jsonDecoder,
   list,

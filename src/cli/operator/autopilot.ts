@@ -1,11 +1,6 @@
 /** `rollcall operator autopilot`: prints and changes the Autopilot configuration. */
-import {
-  AutopilotConfig,
-  formatDuration,
-  goQuote,
-  jsonDecoder,
-  jsonEncoder,
-} from "../../model/index.ts";
+import { formatDuration, goQuote } from "../../go/index.ts";
+import { AutopilotConfig, jsonDecoder, jsonEncoder } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api-client.ts";
 import { clientFlags, serverFlags } from "../client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../command.ts";

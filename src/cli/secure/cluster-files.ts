@@ -14,7 +14,8 @@ import {
   createAgentCertificate,
   type KeyPair,
 } from "../../connect/ca/index.ts";
-import { createUuid, encodeBase64, parseIp } from "../../model/index.ts";
+import { encodeBase64, parseIp } from "../../go/index.ts";
+import { createUuid } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
 
 export interface ClusterOptions {

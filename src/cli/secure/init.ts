@@ -1,5 +1,5 @@
 /** `rollcall secure init`: writes the configuration, certificates and keys of a new or an existing cluster. */
-import { parseIp } from "../../model/index.ts";
+import { parseIp } from "../../go/index.ts";
 import { clientFlags } from "../client-flags.ts";
 import { Failure, type Command, type CommandContext } from "../command.ts";
 import { flag } from "../flags.ts";

@@ -1,10 +1,10 @@
 /** Reads the configuration and the state of an Envoy from its admin interface. */
+import { splitHostPort } from "../../go/index.ts";
 import {
   bool,
   int,
   jsonDecoder,
   list,
-  splitHostPort,
   struct,
   text,
   time,

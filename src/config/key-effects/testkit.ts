@@ -147,7 +147,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     "audit",
     "enabled sink sink.*.path sink.*.rotate_bytes sink.*.rotate_duration sink.*.rotate_max_files",
   ),
-  "src/server/primary-datacenter.test.ts": words(
+  "src/server/routing/primary-datacenter.test.ts": words(
     "acl.enable_token_replication enable_acl_replication",
   ),
   "src/rpc/acl-client.test.ts": words(`acl.enabled acl.default_policy acl.down_policy acl.token_ttl

@@ -10,7 +10,7 @@ import {
   type KeyObject,
 } from "node:crypto";
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { formatTime, ipText, parseIp, timeAt } from "../../model/index.ts";
+import { formatTime, ipText, parseIp, timeAt } from "../../go/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import {
   COMMON_NAME,

@@ -3,6 +3,7 @@
  * are converted. An unknown field is an error, since an entry without it could permit more than its author intended.
  */
 import { formatErrorList, RollcallError } from "../../errors/index.ts";
+import { parseDuration, parseTime } from "../../go/index.ts";
 import {
   CONFIG_ENTRIES,
   fieldKind,
@@ -11,9 +12,7 @@ import {
   JsonNumber,
   mapFromEntries,
   oncePer,
-  parseDuration,
   parseJson,
-  parseTime,
   valuesOf,
   zeroFactory,
   type ConfigEntry,

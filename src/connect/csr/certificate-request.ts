@@ -6,7 +6,8 @@
  */
 import { createPublicKey, sign, verify, type KeyObject } from "node:crypto";
 import { refused, RollcallError } from "../../errors/index.ts";
-import { hasUsableSize, ipText, parseIp } from "../../model/index.ts";
+import { ipText, parseIp } from "../../go/index.ts";
+import { hasUsableSize } from "../../model/index.ts";
 import { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
 import { EC_ALGORITHMS, RSA_ALGORITHM } from "./private-key.ts";
 

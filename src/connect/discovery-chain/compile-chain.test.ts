@@ -2,7 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { withoutNewFields } from "../../http/api-changes.ts";
-import { DiscoveryChain, jsonEncoder, parseDuration } from "../../model/index.ts";
+import { parseDuration } from "../../go/index.ts";
+import { DiscoveryChain, jsonEncoder } from "../../model/index.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "./compile-chain.ts";
 

@@ -5,9 +5,9 @@
  * redirects and default subsets, and has further targets for failover.
  */
 import { LimitError, refused } from "../../errors/index.ts";
+import { SECOND } from "../../go/index.ts";
 import {
   hasKeys,
-  SECOND,
   type ServiceRoute,
   type DiscoveryChain,
   type DiscoveryNode,

@@ -1,6 +1,7 @@
 /** The names of services in intentions, which clients can write as `[[partition/]namespace/]name` or `peer:peer/name`. */
 import { refused, RollcallError } from "../../errors/index.ts";
-import { goQuote, requireLocalScope, type Intention } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { requireLocalScope, type Intention } from "../../model/index.ts";
 
 const PEER_PREFIX = "peer:";
 

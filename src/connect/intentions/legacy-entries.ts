@@ -2,8 +2,8 @@
  * Converts between the intentions table of Consul 1.8 and `service-intentions` entries: for reads and writes of entries before the
  * migration, and for the migration.
  */
+import { compareKeys } from "../../go/index.ts";
 import {
-  compareKeys,
   configEntryHash,
   foldCase,
   foldedNamesOf,

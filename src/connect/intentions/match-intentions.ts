@@ -1,6 +1,6 @@
 /** Selects the intentions that apply to connections. */
+import { compareKeys } from "../../go/index.ts";
 import {
-  compareKeys,
   enforceableIntentions,
   foldCase,
   foldedNamesOf,

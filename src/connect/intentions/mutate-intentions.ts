@@ -1,7 +1,7 @@
 /** The changes of single sources in a `service-intentions` entry, with Consul's results and errors (agent/consul/state/intention.go). */
 import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
-  goQuote,
   sameRecord,
   validateUuidPrefix,
   ZERO_SERVICE_INTENTIONS,

@@ -1,9 +1,8 @@
 /** Normalizes and validates `service-intentions`: the sources of a destination, and what each may request. */
 import { formatErrorList } from "../../errors/index.ts";
+import { encodeKeyText, goQuote } from "../../go/index.ts";
 import {
-  encodeKeyText,
   foldCase,
-  goQuote,
   PERMISSIONS_SIZE_MAX,
   permissionsSize,
   type JwtRequirement,

@@ -1,10 +1,10 @@
 /** Collects the settings of a service's proxies from config entries (Consul: agent/configentry/resolve.go). */
 import { refused } from "../../errors/index.ts";
+import { formatDuration } from "../../go/index.ts";
 import {
   AccessLogsConfig,
   DestinationConfig,
   foldCase,
-  formatDuration,
   type IngressLimits,
   type NodeService,
   type ServiceConfig,

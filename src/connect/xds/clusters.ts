@@ -1,6 +1,7 @@
 /** Clusters: to which instances a proxy connects, and how. */
 import { spiffeUri } from "../csr/index.ts";
-import { ipVersion, oncePer, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
+import { ipVersion } from "../../go/index.ts";
+import { oncePer, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
 import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
 import {
   settingsIn,

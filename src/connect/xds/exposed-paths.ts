@@ -2,7 +2,7 @@
  * Paths of a service that its proxy serves without TLS and authorization, for checks and metrics (Consul docs: "Expose Paths").
  * Paths with the same port share a listener.
  */
-import { ipVersion } from "../../model/index.ts";
+import { ipVersion } from "../../go/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import {
   addressRange,

@@ -2,11 +2,10 @@
  * The listener of a transparent proxy, to which iptables redirects all connections of the service. The address that the service has
  * dialed selects the upstream (Consul docs: "Transparent Proxy").
  */
+import { ipText, parseIp } from "../../go/index.ts";
 import {
   DEFAULT_OUTBOUND_PORT,
-  ipText,
   isVirtualIp,
-  parseIp,
   portOfSetting,
   virtualIpFor,
   type CheckServiceNode,

@@ -2,7 +2,8 @@
  * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy Configuration"). Numbers can be
  * texts, as in Consul. Values of another type are ignored.
  */
-import { oncePer, parseDuration } from "../../model/index.ts";
+import { parseDuration } from "../../go/index.ts";
+import { oncePer } from "../../model/index.ts";
 
 type Config = Readonly<Record<string, unknown>> | null | undefined;
 

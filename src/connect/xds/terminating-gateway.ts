@@ -3,12 +3,8 @@
  * handshake, and the gateway answers with the certificate and the intentions of that service.
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
-import {
-  ipVersion,
-  MILLISECOND,
-  type CheckServiceNode,
-  type DiscoveryTarget,
-} from "../../model/index.ts";
+import { ipVersion, MILLISECOND } from "../../go/index.ts";
+import type { CheckServiceNode, DiscoveryTarget } from "../../model/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";

@@ -1,6 +1,6 @@
 /** Creates and connects the components of a Serf node. */
-import { addressOf, formatAddress, type Gossip } from "../index.ts";
-import { noMeter } from "../../platform/index.ts";
+import { hostPort, noMeter } from "../../platform/index.ts";
+import { addressOf, type Gossip } from "../index.ts";
 import type { Tags } from "./wire/index.ts";
 import { QueryResponder, RESPONSE_BYTES_MAX } from "./incoming-query.ts";
 import { BroadcastQueues } from "./broadcast-queues.ts";
@@ -87,7 +87,7 @@ export function createComponents(
     reconnectTimeoutMsOf: options.reconnectTimeoutMsOf,
     tombstoneTimeoutMs: options.tombstoneTimeoutMs,
     onChange: ({ kind, member }: MemberChange) => {
-      if (kind === "join") snapshot?.recordAlive(member.name, formatAddress(addressOf(member)));
+      if (kind === "join") snapshot?.recordAlive(member.name, hostPort(addressOf(member)));
       if (kind === "leave" || kind === "failed") snapshot?.recordNotAlive(member.name);
       if (kind === "reap") coordinates?.remove(member.name);
       emit({ kind, members: [member] });

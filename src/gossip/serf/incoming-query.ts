@@ -1,7 +1,7 @@
 /** Queries from other members, and the responses to them. */
 import { RollcallError } from "../../errors/index.ts";
 import type { Clock, Instant, IpAddress, Logger, Random } from "../../platform/index.ts";
-import { bytesToHost } from "../index.ts";
+import { ipText } from "../../go/index.ts";
 import { encodeSerfMessage, type Query, type QueryResponse, type Relay } from "./wire/index.ts";
 import type { SerfMember } from "./member.ts";
 
@@ -89,7 +89,7 @@ export class QueryResponder {
 
   send(source: QuerySource, response: QueryResponse): void {
     const bytes = encodeSerfMessage({ kind: "queryResponse", body: response });
-    this.#options.send({ host: bytesToHost(source.Addr), port: source.Port }, bytes);
+    this.#options.send({ host: ipText(source.Addr), port: source.Port }, bytes);
     if (source.RelayFactor > 0) this.#sendViaRelays(source, bytes);
   }
 
@@ -97,7 +97,7 @@ export class QueryResponder {
   relay({ DestAddr: { IP, Port }, inner }: Relay): void {
     const isAddress = (IP.length === 4 || IP.length === 16) && Port > 0 && Port <= 0xffff;
     if (!isAddress) throw new RollcallError("wire/malformed", "invalid relay destination");
-    this.#options.send({ host: bytesToHost(IP), port: Port }, inner);
+    this.#options.send({ host: ipText(IP), port: Port }, inner);
   }
 
   #sendViaRelays({ Addr, Port, SourceNode, RelayFactor }: QuerySource, inner: Uint8Array): void {
@@ -118,7 +118,7 @@ export class QueryResponder {
         status === "alive" && protocolMax >= RELAY_PROTOCOL && name !== self,
     );
     for (const { addr, port } of pickRandom(relays, RelayFactor, random)) {
-      this.#options.send({ host: bytesToHost(addr), port }, bytes);
+      this.#options.send({ host: ipText(addr), port }, bytes);
     }
   }
 }

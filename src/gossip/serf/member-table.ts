@@ -11,8 +11,8 @@
  * Pure: takes the current time, and returns changes for the caller to report. An intent counts only if its Lamport
  * time is higher than that of the last one that counted.
  */
-import type { Instant } from "../../platform/index.ts";
-import { addressOf, formatAddress, NAME_MAX_CHARS, type GossipMember } from "../index.ts";
+import { hostPort, type Instant } from "../../platform/index.ts";
+import { addressOf, NAME_MAX_CHARS, type GossipMember } from "../index.ts";
 import type { JoinIntent, LeaveIntent } from "./wire/index.ts";
 import { memberOf, type SerfMember } from "./member.ts";
 import type { MemberChange } from "./events.ts";
@@ -237,7 +237,7 @@ function cancelLeave(entry: Entry): MemberChange {
 }
 
 function textOf(member: SerfMember): string {
-  return formatAddress(addressOf(member));
+  return hostPort(addressOf(member));
 }
 
 const INTENT_TTL_MS = 5 * 60_000;

@@ -3,7 +3,8 @@
  * (serf: serf.go). memberlist detects nodes that join and leave; Serf spreads intents.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { bytesToHost, type GossipMember } from "../index.ts";
+import { ipText } from "../../go/index.ts";
+import type { GossipMember } from "../index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
 import { encodeSerfMessage, type JoinIntent, type LeaveIntent, type Tags } from "./wire/index.ts";
 import type { BroadcastQueues } from "./broadcast-queues.ts";
@@ -194,7 +195,7 @@ export class SerfMembership implements Disposable {
     if (change === undefined) return;
     const { logger, metrics, onChange } = this.#options;
     const { kind, member } = change;
-    logger.info(`serf: ${EVENT_NAMES[kind].log}: ${member.name} ${bytesToHost(member.addr)}`);
+    logger.info(`serf: ${EVENT_NAMES[kind].log}: ${member.name} ${ipText(member.addr)}`);
     metrics.count(EVENT_NAMES[kind].metric);
     onChange(change);
   }

@@ -3,7 +3,8 @@
  * knows, and the node without a majority stops (serf: serf.go).
  */
 import { messageOf } from "../../errors/index.ts";
-import { bytesToHost, type GossipMember } from "../index.ts";
+import { ipText } from "../../go/index.ts";
+import type { GossipMember } from "../index.ts";
 import type { Logger } from "../../platform/index.ts";
 import { decodeSerfMessage, type Member } from "./wire/index.ts";
 import { INTERNAL_QUERIES } from "./internal-queries.ts";
@@ -34,13 +35,13 @@ export class NameConflicts {
   /** @param existing this node, if the conflict is about its name */
   handleConflict(existing: Claim, other: Claim): void {
     const { name, resolution, logger } = this.#options;
-    const both = `${bytesToHost(existing.addr)}:${existing.port} and ${bytesToHost(other.addr)}:${other.port}`;
+    const both = `${ipText(existing.addr)}:${existing.port} and ${ipText(other.addr)}:${other.port}`;
     if (existing.name !== name) {
       logger.warn(`serf: Name conflict for '${existing.name}' both ${both} are claiming`);
       return;
     }
     if (this.#isVoting) return;
-    const otherAddress = `${bytesToHost(other.addr)}:${other.port}`;
+    const otherAddress = `${ipText(other.addr)}:${other.port}`;
     const resolutionText = `(Resolution enabled: ${resolution === "vote"})`;
     logger.error(
       `serf: Node name conflicts with another node at ${otherAddress}. Names must be unique! ${resolutionText}`,
@@ -73,7 +74,7 @@ export class NameConflicts {
         continue;
       }
       responses += 1;
-      if (known?.Port === port && bytesToHost(known.Addr) === bytesToHost(addr)) matching += 1;
+      if (known?.Port === port && ipText(known.Addr) === ipText(addr)) matching += 1;
     }
     const tally = `[${matching} / ${responses}]`;
     if (matching >= Math.floor(responses / 2) + 1) {

@@ -1,6 +1,6 @@
 /** Received and local queries. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { bytesToHost } from "../index.ts";
+import { ipText } from "../../go/index.ts";
 import { noMeter, type IpAddress } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { decodeSerfMessage, encodeFilter, type Query, type SerfMessage } from "./wire/index.ts";
@@ -98,7 +98,7 @@ describe("a received query", () => {
     queries.handleQuery(query({ Flags: 1 }));
     expect(sent).toEqual([
       {
-        to: { host: bytesToHost(ASKER), port: 7946 },
+        to: { host: ipText(ASKER), port: 7946 },
         message: {
           kind: "queryResponse",
           body: { LTime: 4, ID: 77, From: "self", Flags: 1, Payload: null },

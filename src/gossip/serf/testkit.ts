@@ -1,5 +1,6 @@
 /** Test fixtures: memberlist members, and pools of simulated Serf nodes in virtual time. */
-import { hostToBytes, LAN_PROFILE, type GossipMember } from "../index.ts";
+import { parseZonedIp } from "../../go/index.ts";
+import { LAN_PROFILE, type GossipMember } from "../index.ts";
 import { noLogger, type LogFields, type Logger } from "../../platform/index.ts";
 import { HostClock, simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { encodeTags, type Tags } from "./wire/index.ts";
@@ -173,7 +174,7 @@ export class Pool implements AsyncDisposable {
     const known = this.#platforms.get(name);
     if (known !== undefined) return known;
     const { clock, network } = this.world;
-    if (hostToBytes(host) === undefined) throw new Error(`not an address: ${host}`);
+    if (parseZonedIp(host) === undefined) throw new Error(`not an address: ${host}`);
     const platform = {
       ...simPlatform({ seed: name, hostname: name, beside: this.world }),
       network: network.at(host),

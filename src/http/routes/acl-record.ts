@@ -5,13 +5,8 @@
  * know the decisions of other client agents.
  */
 import { parsePolicy, UsedPermissions } from "../../acl/index.ts";
-import {
-  AclRecording,
-  durationError,
-  MILLISECOND,
-  parseDuration,
-  type AclRecording as Recording,
-} from "../../model/index.ts";
+import { durationError, MILLISECOND, parseDuration } from "../../go/index.ts";
+import { AclRecording, type AclRecording as Recording } from "../../model/index.ts";
 import { DC_PARAMETERS, queryOptions, requireParameter } from "../query-options.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";

@@ -1,12 +1,12 @@
 /** `/v1/acl/token` (Consul HTTP API, "ACL Tokens"). */
 import { expandToken } from "../../acl/index.ts";
+import { parseBool } from "../../go/index.ts";
 import {
   AclPolicy,
   AclRole,
   AclToken,
   AclTokenListStub,
   list,
-  parseBool,
   struct,
   text,
   ZERO_TOKEN,

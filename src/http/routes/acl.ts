@@ -9,13 +9,13 @@ import {
   translateLegacyRules,
 } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { decodeKeyText } from "../../go/index.ts";
 import {
   AclAuthorizationRequest,
   AclAuthorizationResponse,
   AclPolicy,
   AclReplicationStatus,
   AclToken,
-  decodeKeyText,
   extension,
   LegacyAcl,
   list,

@@ -5,11 +5,11 @@
  */
 import { requireAccess, requireAccessToStored, type ResolvedToken } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
   checksOfService,
   CONSUL_SERVICE,
   foldCase,
-  goQuote,
   isCheckOfNode,
   serviceOfMaintenance,
   sidecarDefinition,

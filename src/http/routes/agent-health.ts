@@ -4,10 +4,10 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { encodeKeyText } from "../../go/index.ts";
 import {
   bool,
   duration,
-  encodeKeyText,
   HealthCheck,
   list,
   map,

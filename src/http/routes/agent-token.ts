@@ -1,7 +1,8 @@
 /** `/v1/agent/token`: replaces the tokens that the agent itself uses. */
 import type { TokenSlots } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { goQuote, struct, text } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { struct, text } from "../../model/index.ts";
 import { ownNode } from "../permission.ts";
 import { TOKEN_PARAMETERS } from "../query-options.ts";
 import { jsonBodyReader, type HttpRequest } from "../request.ts";

@@ -1,14 +1,13 @@
 /** `/v1/agent`: the agent itself, its members and its log. Services, checks and metrics have files of their own. */
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote, parseBool } from "../../go/index.ts";
 import {
   any,
   BUILD_DATE,
   consulVersionOf,
-  goQuote,
   int,
   list,
   map,
-  parseBool,
   struct,
   text,
 } from "../../model/index.ts";

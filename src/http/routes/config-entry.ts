@@ -1,6 +1,7 @@
 /** `/v1/config` and `/v1/discovery-chain` (Consul HTTP API, "Config", "Discovery Chain"). */
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { goQuote, parseUint } from "../../go/index.ts";
 import {
   alias,
   any,
@@ -9,12 +10,10 @@ import {
   DiscoveryChain,
   duration,
   ENTRY_JSON,
-  goQuote,
   isConfigEntryKind,
   list,
   map,
   MeshGatewayConfig,
-  parseUint,
   refuseLargeCollections,
   refuseLongNames,
   struct,

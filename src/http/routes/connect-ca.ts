@@ -1,9 +1,9 @@
 /** `/v1/connect/ca` and `/v1/agent/connect/ca` (Consul HTTP API, "Certificate Authority - Connect", "Connect - Agent"). */
+import { parseBool } from "../../go/index.ts";
 import {
   CaConfiguration,
   CaRoots,
   IssuedCertificate,
-  parseBool,
   withoutPrivateKey,
   type CaRoots as Roots,
 } from "../../model/index.ts";

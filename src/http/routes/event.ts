@@ -1,7 +1,8 @@
 /** `/v1/event` (Consul HTTP API, "Events"). */
 import { createHash } from "node:crypto";
 import { requireAccess } from "../../acl/index.ts";
-import { list, parseUint, UserEvent } from "../../model/index.ts";
+import { parseUint } from "../../go/index.ts";
+import { list, UserEvent } from "../../model/index.ts";
 import { callerOf } from "../permission.ts";
 import {
   blockingOf,

@@ -2,6 +2,7 @@
  * `/v1/health` (Consul HTTP API, "Health"). Rollcall's `?explain` also lists the excluded instances and the reasons.
  */
 import { RollcallError } from "../../errors/index.ts";
+import { parseBool } from "../../go/index.ts";
 import {
   any,
   CheckServiceNode,
@@ -9,7 +10,6 @@ import {
   HealthCheck,
   list,
   oncePer,
-  parseBool,
   struct,
   text,
   type NodeService,

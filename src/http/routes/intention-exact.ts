@@ -1,7 +1,8 @@
 /** `/v1/connect/intentions/exact` (Consul HTTP API, "Intentions - Connect"): intentions by their source and destination. */
 import { parseServiceName, parseSourceName } from "../../connect/intentions/index.ts";
 import { refused } from "../../errors/index.ts";
-import { bool, goQuote, Intention, ZERO_INTENTION } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { bool, Intention, ZERO_INTENTION } from "../../model/index.ts";
 import { DC_PARAMETERS, queryOptions, READ_PARAMETERS } from "../query-options.ts";
 import { sendRead } from "../read.ts";
 import type { HttpRequest } from "../request.ts";

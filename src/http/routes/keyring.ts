@@ -1,17 +1,7 @@
 /** `/v1/operator/keyring`: the gossip encryption keys of all members in all pools. */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import {
-  atoi,
-  bool,
-  decodeBase64,
-  int,
-  list,
-  map,
-  omitEmpty,
-  parseBool,
-  struct,
-  text,
-} from "../../model/index.ts";
+import { atoi, decodeBase64, parseBool } from "../../go/index.ts";
+import { bool, int, list, map, omitEmpty, struct, text } from "../../model/index.ts";
 import type { KeyringResponse } from "../../rpc/index.ts";
 import type { KeyringRequest } from "../local-agent.ts";
 import { TOKEN_PARAMETERS, tokenOf } from "../query-options.ts";

@@ -1,15 +1,12 @@
 /** `/v1/kv` (Consul HTTP API, "KV Store"). */
 import { RollcallError } from "../../errors/index.ts";
+import { compareKeys, MILLISECOND, parseDuration, parseUint } from "../../go/index.ts";
 import {
   bool,
-  compareKeys,
   DirEntry,
   int,
   KeyVersion,
   list,
-  MILLISECOND,
-  parseDuration,
-  parseUint,
   searchKeys,
   text,
   type KvsOp,

@@ -1,4 +1,5 @@
 /** `/v1/operator` (Consul HTTP API, "Operator"). The keyring is in keyring.ts. */
+import { MILLISECOND, parseUint } from "../../go/index.ts";
 import {
   AutopilotConfig,
   DEFAULT_AUTOPILOT,
@@ -11,10 +12,8 @@ import {
   KvReplicationState,
   list,
   map,
-  MILLISECOND,
   NO_BACKUPS,
   omitEmpty,
-  parseUint,
   pointer,
   struct,
   text,

@@ -1,12 +1,10 @@
 /** `/v1/query` (Consul HTTP API, "Prepared Queries"). */
 import { RollcallError } from "../../errors/index.ts";
+import { atoi, ipVersion, parseBool } from "../../go/index.ts";
 import {
-  atoi,
   CheckServiceNode,
   int,
-  ipVersion,
   list,
-  parseBool,
   PreparedQuery,
   QueryDnsOptions,
   struct,

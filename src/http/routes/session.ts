@@ -1,9 +1,9 @@
 /** `/v1/session` (Consul HTTP API, "Sessions"). */
 import { refused, RollcallError } from "../../errors/index.ts";
+import { SECOND } from "../../go/index.ts";
 import {
   bool,
   list,
-  SECOND,
   SERF_HEALTH,
   Session,
   struct,

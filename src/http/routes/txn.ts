@@ -1,9 +1,9 @@
 /** `/v1/txn` (Consul HTTP API, "Transactions"). */
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
   ApiTxnOps,
   DEFAULT_SERVICE,
-  goQuote,
   isTxnWrite,
   requireLocalScope,
   TxnResponse,

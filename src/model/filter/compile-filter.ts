@@ -10,16 +10,13 @@
  *   3. Selectors are always validated, even if no record needs them.
  */
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote, parseBool, parseInt64, type Parsed } from "../../go/index.ts";
 import {
   fieldKind,
-  goQuote,
   hasKeys,
   indexOfText,
-  parseBool,
-  parseInt64,
   valuesOf,
   type FieldSchema,
-  type Parsed,
   type TSchema,
 } from "../index.ts";
 import {

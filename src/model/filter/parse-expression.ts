@@ -11,7 +11,7 @@
  * go-bexpr.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { decodeKeyText } from "../index.ts";
+import { decodeKeyText } from "../../go/index.ts";
 import { Cursor } from "./cursor.ts";
 
 export const MATCH_OPERATORS = [

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { textTimestamp } from "../log-timestamp.ts";
+import { textTimestamp } from "../log/log-timestamp.ts";
 import { nodeHost } from "./host.ts";
 
 test("log timestamps are the same as those of Date", () => {

@@ -5,12 +5,12 @@
  * recognizes them by a missing field, and converts the reply.
  */
 import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
   any,
   bool,
   extension,
   fromLegacyIntention,
-  goQuote,
   Intention,
   list,
   msgpackCodec,

@@ -1,5 +1,6 @@
 /** Internal: dumps of the catalog for the web UI, user events, and the gossip keyring. */
 import { RollcallError } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
 import {
   bool,
   bytes,
@@ -19,7 +20,6 @@ import {
   summarizeCatalog,
   text,
   time,
-  timeAt,
   type CatalogOverview,
   type CatalogSummary,
   type Static,

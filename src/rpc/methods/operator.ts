@@ -6,6 +6,7 @@
  */
 import { refused } from "../../errors/index.ts";
 import { MEMBER_STATUSES } from "../../gossip/serf/wire/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
 import {
   AutopilotConfig,
   AutopilotRequest,
@@ -14,7 +15,6 @@ import {
   KvReplicationState,
   map as messageMap,
   CONNECT_NATIVE,
-  MILLISECOND,
   msgpackCodec,
   NO_BACKUPS,
   struct as messageStruct,

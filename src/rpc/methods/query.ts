@@ -1,11 +1,11 @@
 /** Options and metadata of queries, and their fields in Consul's structs (`QueryOptions`, `QueryMeta`). */
+import { MILLISECOND } from "../../go/index.ts";
 import {
   bool,
   duration,
   extension,
   int,
   map,
-  MILLISECOND,
   struct,
   text,
   type Static,

@@ -7,7 +7,8 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { parseBackupLocation } from "../../config/index.ts";
-import { MILLISECOND, type BackupStatus } from "../../model/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
+import type { BackupStatus } from "../../model/index.ts";
 import { Deadline, type Gauge, type Logger } from "../../platform/index.ts";
 import { joinSlices, restoreToScratch } from "./archive-bytes.ts";
 import {

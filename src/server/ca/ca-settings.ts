@@ -1,14 +1,8 @@
 /** The settings of the built-in certificate authority (`connect.ca_config`), with Consul's names, defaults and error texts. */
 import type { KeySettings } from "../../connect/ca/index.ts";
 import { refused } from "../../errors/index.ts";
-import {
-  formatDuration,
-  HOUR,
-  MILLISECOND,
-  parseBool,
-  parseDuration,
-  type CaConfiguration,
-} from "../../model/index.ts";
+import { formatDuration, HOUR, MILLISECOND, parseBool, parseDuration } from "../../go/index.ts";
+import type { CaConfiguration } from "../../model/index.ts";
 
 export interface CaSettings {
   readonly leafLifetimeMs: number;

@@ -10,9 +10,9 @@ import {
   type SpiffeId,
 } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
 import {
   REDACTED_SECRET,
-  timeAt,
   ZERO_ISSUED_CERTIFICATE,
   type CaConfiguration,
   type IssuedCertificate,

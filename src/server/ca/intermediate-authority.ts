@@ -6,13 +6,8 @@ import { createPrivateKey } from "node:crypto";
 import { authorityName, createAuthorityKey, readRoot } from "../../connect/ca/index.ts";
 import { authorityUri, createCertificateRequest, trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
-import {
-  timeAt,
-  type CaConfiguration,
-  type CaProviderState,
-  type CaRoot,
-  type CaRoots,
-} from "../../model/index.ts";
+import { timeAt } from "../../go/index.ts";
+import type { CaConfiguration, CaProviderState, CaRoot, CaRoots } from "../../model/index.ts";
 import type { AuthorityState, DatacenterAuthority, DatacenterOptions } from "./authority-state.ts";
 import { parseCaSettings, type CaSettings } from "./ca-settings.ts";
 

@@ -12,10 +12,9 @@ import {
 } from "../../connect/ca/index.ts";
 import { NO_SUPPORTED_KEY, readPrivateKey, trustDomainOf } from "../../connect/csr/index.ts";
 import { refused } from "../../errors/index.ts";
+import { timeAt, wallMsOf } from "../../go/index.ts";
 import {
   providerIdOf,
-  timeAt,
-  wallMsOf,
   ZERO_CA_ROOT,
   type CaConfiguration,
   type CaProviderState,

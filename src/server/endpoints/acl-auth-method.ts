@@ -1,8 +1,6 @@
 /** ACL.AuthMethod* and ACL.BindingRule*: which logins create tokens, with which permissions. */
+import { formatDuration, goQuote, MINUTE } from "../../go/index.ts";
 import {
-  formatDuration,
-  goQuote,
-  MINUTE,
   validateUuid,
   type AclAuthMethod,
   type AclAuthMethodListStub,

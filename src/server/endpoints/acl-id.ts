@@ -1,6 +1,7 @@
 /** IDs and names of ACL records. */
 import { RollcallError } from "../../errors/index.ts";
-import { createUuid, goQuote, validateUuid, validateUuidPrefix } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { createUuid, validateUuid, validateUuidPrefix } from "../../model/index.ts";
 import { refused, type EndpointContext } from "./handler.ts";
 
 export function newId(

@@ -1,7 +1,7 @@
 /** The parts that tokens and roles have in common: links to policies, identities and templated policies. */
 import { templatedPolicy } from "../../acl/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
-  goQuote,
   IDENTITY_NAME,
   type AclLink,
   type AclNodeIdentity,

@@ -1,13 +1,11 @@
 /** Methods that create or delete a token without `acl:write`: bootstrap, login and logout. */
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote, MILLISECOND, timeAt } from "../../go/index.ts";
 import {
   GLOBAL_MANAGEMENT_ID,
-  goQuote,
   jsonEncoder,
   map,
-  MILLISECOND,
   text,
-  timeAt,
   tokenHash,
   validateUuid,
   ZERO_TOKEN,

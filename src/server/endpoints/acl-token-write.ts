@@ -1,17 +1,12 @@
 /** Checks and completes tokens before they are written. Error texts are Consul's. */
+import { formatDuration, goQuote, MILLISECOND, MINUTE, timeAt, wallMsOf } from "../../go/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   expirationMsOf,
-  formatDuration,
-  goQuote,
   isExpired,
-  MILLISECOND,
-  MINUTE,
   RESERVED_ID_PREFIX,
-  timeAt,
   tokenHash,
   validateUuid,
-  wallMsOf,
   type AclToken,
 } from "../../model/index.ts";
 import type { AclView } from "../state/index.ts";

@@ -1,13 +1,13 @@
 /** ACL methods whose behavior the recorded HTTP requests (interop/acl-fixtures.test.ts) do not show. */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
+import { HOUR } from "../../go/index.ts";
 import {
   AclAuthMethod,
   AclBindingRule,
   AclRole,
   ANONYMOUS_ACCESSOR_ID,
   GLOBAL_MANAGEMENT_ID,
-  HOUR,
   REDACTED_SECRET,
   ZERO_POLICY,
   ZERO_TOKEN,

@@ -3,8 +3,8 @@
  * certificate and a token (Consul: agent/consul/auto_config_endpoint.go).
  */
 import type { SpiffeId } from "../../connect/csr/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
-  goQuote,
   toCertificateMessage,
   toRootsMessage,
   ZERO_TOKEN,

@@ -1,5 +1,6 @@
 /** Catalog: registers and lists nodes, services and checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
   catalogCheckType,
   COMMAND_BYTES_MAX,
@@ -14,7 +15,6 @@ import {
   validateNodeLengths,
   validatePorts,
   validateServiceLengths,
-  goQuote,
   validateUuid,
   withDefaultPort,
   withoutMetadata,

@@ -1,8 +1,8 @@
 /** The services of ingress and terminating gateways. Consul keeps them in a table; here they follow from config entries and the catalog. */
 import { protocolOf } from "../../connect/discovery-chain/index.ts";
 import { refused } from "../../errors/index.ts";
+import { compareKeys } from "../../go/index.ts";
 import {
-  compareKeys,
   CONSUL_SERVICE,
   foldCase,
   GatewayService,

@@ -3,7 +3,8 @@
  * apply the log, so it is replaced by operations that they know: `get` if the key exists, otherwise `check-not-exists`. Both
  * fail if another write changes that before the transaction is applied.
  */
-import { startsWith, type TxnOp } from "../../model/index.ts";
+import { startsWith } from "../../go/index.ts";
+import type { TxnOp } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
 export const GET_OR_EMPTY = "get-or-empty";

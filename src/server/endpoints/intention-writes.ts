@@ -9,17 +9,16 @@ import {
   validateSourceCount,
   validateSourceLimits,
 } from "../../connect/intentions/index.ts";
+import { goQuote, timeAt } from "../../go/index.ts";
 import {
   COMMAND_BYTES_MAX,
   configEntryHash,
   foldCase,
-  goQuote,
   hasKeys,
   legacyIdOf,
   requireLocalScope,
   requiresJwt,
   sameRecord,
-  timeAt,
   unknownFieldsOf,
   validateUuidPrefix,
   type Intention,

@@ -1,10 +1,9 @@
 /** Internal: dumps of the catalog for the web UI. */
 import { refused } from "../../errors/index.ts";
+import { goQuote, parseIp } from "../../go/index.ts";
 import {
   CheckServiceNode,
-  goQuote,
   NodeInfo,
-  parseIp,
   type ManualVirtualIpsResult,
   oncePer,
   overviewOf,

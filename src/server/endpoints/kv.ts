@@ -1,8 +1,8 @@
 /** KVS: keys, values and locks. */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { goQuote, startsWith } from "../../go/index.ts";
 import {
-  goQuote,
   isKvWrite,
   keyCutter,
   searchKeys,
@@ -12,7 +12,6 @@ import {
   type TxnOp,
   type TxnResponse,
   KEY_MAX_CHARS,
-  startsWith,
 } from "../../model/index.ts";
 import type { LockReply, Methods } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";

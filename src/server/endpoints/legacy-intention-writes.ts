@@ -12,9 +12,9 @@ import {
   tableChangeOf,
   validateIntentions,
 } from "../../connect/intentions/index.ts";
+import { timeAt } from "../../go/index.ts";
 import {
   foldedNamesOf,
-  timeAt,
   unenforceableFieldsOf,
   validateUuidPrefix,
   withIntentionHash,

@@ -4,13 +4,12 @@
  */
 import { requireAccessToStored } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { durationError, parseDuration } from "../../go/index.ts";
 import {
   foldCase,
   createUuid,
-  durationError,
   memoryUpTo,
   oncePer,
-  parseDuration,
   requireLocalScope,
   validateMetadata,
   validateUuidPrefix,

@@ -17,7 +17,7 @@ import {
   SERVICES,
   SESSIONS,
   STATUSES,
-} from "./random-commands.ts";
+} from "./random-commands.testkit.ts";
 import { endpointsUnderTest, query, uncachedDelegate } from "./testkit.ts";
 
 type ReadName = {

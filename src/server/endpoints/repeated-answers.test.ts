@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { MINUTE, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";
+import { MINUTE } from "../../go/index.ts";
+import { ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";
 import { ACL_CONFIG, aclUnderTest, type AclUnderTest } from "../access/testkit.ts";
 import { Store } from "../state/index.ts";
 import { endpointsUnderTest, kvs, query, registration } from "./testkit.ts";

@@ -1,14 +1,8 @@
 /** The time of a request does not grow with the product of two sizes that a client chooses. */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
-import {
-  DEFAULT_SERVICE,
-  Node,
-  parseIp,
-  ZERO_CHECK,
-  ZERO_POLICY,
-  ZERO_TOKEN,
-} from "../../model/index.ts";
+import { parseIp } from "../../go/index.ts";
+import { DEFAULT_SERVICE, Node, ZERO_CHECK, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { aclUnderTest } from "../access/testkit.ts";

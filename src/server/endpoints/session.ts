@@ -1,15 +1,6 @@
 /** Session: sessions, which hold locks. */
-import {
-  createUuid,
-  durationError,
-  formatDuration,
-  HOUR,
-  MILLISECOND,
-  parseDuration,
-  validateUuidPrefix,
-  ZERO_SESSION,
-  type Session,
-} from "../../model/index.ts";
+import { durationError, formatDuration, HOUR, MILLISECOND, parseDuration } from "../../go/index.ts";
+import { createUuid, validateUuidPrefix, ZERO_SESSION, type Session } from "../../model/index.ts";
 import { checksOfSession, indexRow, type IndexView } from "../state/index.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";

@@ -3,9 +3,8 @@
  * applied.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
 import {
-  compareKeys,
-  goQuote,
   isTxnWrite,
   memoryUpTo,
   validateMeshFields,
@@ -18,7 +17,6 @@ import {
   type TxnError,
   type TxnOp,
   type TxnResponse,
-  startsWith,
   stringifyFreeForm,
   foldCase,
 } from "../../model/index.ts";

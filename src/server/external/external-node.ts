@@ -10,6 +10,7 @@ import {
   type RunningCheck,
   type Timetable,
 } from "../../checks/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
 import {
   EXTERNAL_NODE_HEALTH,
   ZERO_CHECK,
@@ -17,7 +18,6 @@ import {
   CheckDefinition,
   checkTypeOf,
   jsonDecoder,
-  MILLISECOND,
   sameRecord,
   type HealthCheck,
   type HealthCheckDefinition,

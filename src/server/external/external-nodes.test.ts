@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { endpointsUnderTest, kvs, registration } from "../endpoints/testkit.ts";
-import { ZERO_CHECK_DEFINITION, SECOND, type HealthCheckDefinition } from "../../model/index.ts";
+import { SECOND } from "../../go/index.ts";
+import { ZERO_CHECK_DEFINITION, type HealthCheckDefinition } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { ExternalNodes, responsibleServer } from "./external-nodes.ts";
 

@@ -1,6 +1,7 @@
 /** Converts an instance with its node and checks to its protobuf message. Most fields have the same name and type in both. */
 import type { Encodable } from "../../grpc/index.ts";
-import { SECOND, type CheckServiceNode, type HealthCheck } from "../../model/index.ts";
+import { SECOND } from "../../go/index.ts";
+import type { CheckServiceNode, HealthCheck } from "../../model/index.ts";
 import type * as proto from "./subscribe-proto.ts";
 
 export function instanceMessage(instance: CheckServiceNode): Encodable<proto.Instance> {

@@ -10,7 +10,8 @@ import {
   type Call,
   type Route,
 } from "../../grpc/index.ts";
-import { MILLISECOND, parseDuration, requireLocalScope } from "../../model/index.ts";
+import { MILLISECOND, parseDuration } from "../../go/index.ts";
+import { requireLocalScope } from "../../model/index.ts";
 import { pause, type DisposableScope, type Logger } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";

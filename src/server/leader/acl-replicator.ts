@@ -7,6 +7,7 @@
  * the records that differ are read and written. So a new leader needs no state of the previous one.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { timeAt, wallMsOf } from "../../go/index.ts";
 import {
   AclPolicy,
   AclRole,
@@ -15,8 +16,6 @@ import {
   BUILT_IN_POLICIES,
   msgpackCodec,
   sameBytes,
-  timeAt,
-  wallMsOf,
   ZERO_REPLICATION_STATUS,
   type AclReplicationStatus,
   type AclTokenListStub,

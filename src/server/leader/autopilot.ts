@@ -4,12 +4,8 @@
  * and it had recent contact to the leader.
  */
 import { messageOf } from "../../errors/index.ts";
-import {
-  type AutopilotConfig,
-  parseLastContact,
-  MILLISECOND,
-  type ServerState,
-} from "../../model/index.ts";
+import { parseLastContact, MILLISECOND } from "../../go/index.ts";
+import type { AutopilotConfig, ServerState } from "../../model/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import type { Peer } from "../../raft/index.ts";

@@ -5,6 +5,7 @@
 import { formatPolicy, globalRules } from "../../acl/index.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -14,7 +15,6 @@ import {
   GLOBAL_READ_ONLY_ID,
   policyHash,
   SYSTEM_METADATA,
-  timeAt,
   tokenHash,
   validateUuid,
   ZERO_POLICY,

@@ -9,9 +9,8 @@
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { goQuote, MILLISECOND } from "../../go/index.ts";
 import {
-  goQuote,
-  MILLISECOND,
   sameBytes,
   type Command,
   type DirEntry,

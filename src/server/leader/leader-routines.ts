@@ -4,9 +4,9 @@
  */
 import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
 import {
   DEFAULT_AUTOPILOT,
-  MILLISECOND,
   ZERO_REPLICATION_STATUS,
   type AclReplicationStatus,
   type AutopilotConfig,
@@ -37,7 +37,7 @@ import { maintainVirtualIps } from "./virtual-ips.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
-import type { ServerLookup } from "../server-lookup.ts";
+import type { ServerLookup } from "../routing/server-lookup.ts";
 import type { ServerPool } from "../server-pool.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
 import type { Verifier } from "../verify/index.ts";

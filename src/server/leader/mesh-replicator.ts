@@ -4,9 +4,9 @@
  */
 import { migratedEntriesOf } from "../../connect/intentions/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
+import { MILLISECOND } from "../../go/index.ts";
 import {
   CONFIG_ENTRIES,
-  MILLISECOND,
   type Command,
   type ConfigEntry,
   type KvReplicationState,

@@ -1,11 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  GLOBAL_MANAGEMENT_ID,
-  MINUTE,
-  tokenHash,
-  ZERO_TOKEN,
-  type Command,
-} from "../../model/index.ts";
+import { MINUTE } from "../../go/index.ts";
+import { GLOBAL_MANAGEMENT_ID, tokenHash, ZERO_TOKEN, type Command } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";

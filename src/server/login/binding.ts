@@ -1,7 +1,8 @@
 /** Binding rules: their selectors filter identities, and their names are computed from the variables of an identity. */
 import { templatedPolicy, TEMPLATES } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
-import { goQuote, IDENTITY_NAME, type AclBindingRule } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { IDENTITY_NAME, type AclBindingRule } from "../../model/index.ts";
 import { compileFilter, FILTER_ERROR_PREFIX } from "../../model/filter/index.ts";
 import type { AuthMethodType, Identity } from "./auth-method-type.ts";
 import type { Settings } from "./settings.ts";

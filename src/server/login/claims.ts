@@ -1,6 +1,6 @@
 /** The claims of a JSON Web Token (RFC 7519): their types, the rules for their times, and the variables made from them. */
 import { refused } from "../../errors/index.ts";
-import { goQuote, SECOND } from "../../model/index.ts";
+import { goQuote, SECOND } from "../../go/index.ts";
 import type { Identity } from "./auth-method-type.ts";
 import { isRecord, tryParseJson } from "./jws.ts";
 import { mappingsOf, textOf, type Settings } from "./settings.ts";

@@ -6,7 +6,8 @@
  */
 import { createPublicKey, X509Certificate, type JsonWebKey, type KeyObject } from "node:crypto";
 import { messageOf, refused } from "../../errors/index.ts";
-import { goQuote, hasUsableSize } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { hasUsableSize } from "../../model/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
 import { isRecord, isSignedBy, type Jws, type VerificationKey } from "./jws.ts";
 import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";

@@ -1,5 +1,5 @@
 /** Reads the settings of auth methods. Their types are not strict: a text can be in place of a list, a number of a text. */
-import { goQuote } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
 
 export type Settings = Readonly<Record<string, unknown>>;
 

@@ -8,11 +8,11 @@
  * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all, so that it follows any leader.
  */
 import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
   AclToken,
   ANONYMOUS_ACCESSOR_ID,
   BUILT_IN_POLICIES,
-  goQuote,
   tokenHash,
   zeroValue,
   type OpaqueRecord,

@@ -1,11 +1,6 @@
 /** Pages of lists of keys: the part after a key, up to a number of names. */
-import {
-  compareKeys,
-  keyCutter,
-  keyMatcher,
-  type DirEntry,
-  type KeyInterval,
-} from "../../model/index.ts";
+import { compareKeys } from "../../go/index.ts";
+import { keyCutter, keyMatcher, type DirEntry, type KeyInterval } from "../../model/index.ts";
 import type { ReadView } from "./read-view.ts";
 
 export interface KeyPageOptions {

@@ -47,4 +47,4 @@ export const shortNodeKeyOf = (node: string): string => {
 };
 const hashOfName = cacheRecentTexts((name) => shortenKey(`${name} `));
 
-export { commonLengthOf, foldCase, startsWith } from "../../model/index.ts";
+export { commonLengthOf, foldCase, startsWith } from "../../go/index.ts";

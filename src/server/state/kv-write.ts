@@ -1,7 +1,7 @@
 /** Log commands 2 KVS and 5 Tombstone (Consul: agent/consul/state/kvs.go), and 120 ExpireKeys. */
 import { refused } from "../../errors/index.ts";
+import { compareKeys } from "../../go/index.ts";
 import {
-  compareKeys,
   sameBytes,
   type DirEntry,
   type ExpireKeysRequest,

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
-import { randomCommand } from "../endpoints/random-commands.ts";
+import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { any, jsonDecoder, struct, type Command } from "../../model/index.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { decodeSnapshot } from "./snapshot-decode.ts";

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { KeyComparator, compareKeys } from "../../model/index.ts";
+import { KeyComparator, compareKeys } from "../../go/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { OrderedMap, OrderedSet } from "./ordered-map.ts";
 

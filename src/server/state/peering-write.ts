@@ -3,8 +3,8 @@
  * agent/consul/state/peering.go, internal/storage/inmem). Only Consul leaders propose them.
  */
 import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
 import {
-  goQuote,
   Peering,
   PEERING_STATE,
   PeeringSecrets,

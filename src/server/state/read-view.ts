@@ -3,10 +3,10 @@
  * changes, and no endpoint lists dependencies by hand.
  */
 import { refused } from "../../errors/index.ts";
+import { compareKeys } from "../../go/index.ts";
 import {
   addressOfVirtualIp,
   clipIntervals,
-  compareKeys,
   DistinctTags,
   scanIntervals,
   SYSTEM_METADATA,

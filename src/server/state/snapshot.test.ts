@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { randomCommand } from "../endpoints/random-commands.ts";
+import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { registration } from "../endpoints/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { CONFIG_ENTRY_REQUEST, ZERO_CHECK, type Command } from "../../model/index.ts";

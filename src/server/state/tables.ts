@@ -2,9 +2,9 @@
  * The tables of the state store, and the index table with the Raft index at which each last changed. KV keys sort by
  * their bytes, all others by UTF-16 code units.
  */
+import { KeyComparator } from "../../go/index.ts";
 import {
   CONNECT_NATIVE,
-  KeyComparator,
   type AutopilotConfig,
   type DirEntry,
   type FreeVirtualIp,

@@ -3,7 +3,7 @@
  * operand that is a number determines the type of a calculation.
  */
 import { refused } from "../../errors/index.ts";
-import { parseInt64 } from "../../model/index.ts";
+import { parseInt64 } from "../../go/index.ts";
 
 export type Value =
   | Readonly<{ kind: "int"; value: bigint }>

@@ -6,18 +6,18 @@
  * all changes are rolled back.
  */
 import { RollcallError, refused } from "../../errors/index.ts";
-import {
-  goQuote,
-  type DirEntry,
-  type HealthCheck,
-  type KvsOp,
-  type Node,
-  type NodeService,
-  type OpaqueRecord,
-  type TxnError,
-  type TxnOp,
-  type TxnResponse,
-  type TxnResult,
+import { goQuote } from "../../go/index.ts";
+import type {
+  DirEntry,
+  HealthCheck,
+  KvsOp,
+  Node,
+  NodeService,
+  OpaqueRecord,
+  TxnError,
+  TxnOp,
+  TxnResponse,
+  TxnResult,
 } from "../../model/index.ts";
 import {
   deleteCheck,

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { randomCommand } from "../endpoints/random-commands.ts";
+import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
 import { decodeSnapshot, encodeSnapshot, Store, type Tables } from "../state/index.ts";
 import { firstDifference, hashState } from "./state-hashes.ts";

@@ -6,7 +6,8 @@
  * It also ignores the case of the node of a check or coordinate, which Consul keeps as it was written.
  */
 import { createHash } from "node:crypto";
-import { compareKeys, type RecordHash, type TableHashes } from "../../model/index.ts";
+import { compareKeys } from "../../go/index.ts";
+import type { RecordHash, TableHashes } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import { nonBlocking } from "../../raft/index.ts";
 import { indexRow, type Tables } from "../state/index.ts";

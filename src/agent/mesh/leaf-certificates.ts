@@ -1,0 +1,217 @@
+/**
+ * The certificates of this agent's services in the mesh (Consul: agent/cache-types/connect_ca_leaf.go).
+ *
+ * The agent creates the private key, and a server signs the certificate. Both are kept in memory for the token that requested
+ * them, until the certificate is renewed: after 60 to 90 % of its lifetime, or within 30 seconds after a rotation of the root.
+ */
+import { generateKeyPair } from "node:crypto";
+import { promisify } from "node:util";
+import { createCertificateRequest, spiffeUri, type ServiceId } from "../../connect/csr/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
+import { wallMsOf } from "../../go/index.ts";
+import type { IssuedCertificate } from "../../model/index.ts";
+import { Deadline, type Platform } from "../../platform/index.ts";
+import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
+import type { BlockingOptions, CaRootsCache } from "./ca-roots.ts";
+
+/** Renewals are spread over this share of the lifetime, and over this time after a rotation. */
+const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
+const ROTATION_SPREAD_MS = 30_000;
+/** A certificate that cannot be renewed is used until it expires. */
+const RETRY_MS = 30_000;
+const CERTIFICATES_MAX = 8192;
+/** Limit of the cache key: a token and the names of a certificate. The servers would refuse a request with longer names. */
+const NAMES_MAX_CHARS = 12_288;
+/**
+ * A server refuses requests that would wait half a second for `csr_max_per_second`. This many wait less, down to 16 certificates a
+ * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
+ */
+const SIGNING_MAX = 8;
+/** Certificates that are being issued. Their requests continue after the client has disconnected. */
+const PENDING_MAX = { ofToken: 2048, total: 8192 } as const;
+
+export interface LeafCertificatesOptions {
+  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly delegate: Delegate;
+  readonly datacenter: string;
+  readonly roots: CaRootsCache;
+}
+export interface LeafRequest extends BlockingOptions {
+  readonly service: string;
+  readonly token: string;
+  /** Names for clients outside of the mesh. */
+  readonly dnsNames?: readonly string[];
+}
+export interface LeafAnswer {
+  readonly certificate: IssuedCertificate;
+  /** Undefined if it was issued for this request. */
+  readonly ageMs: number | undefined;
+}
+
+interface Leaf {
+  readonly certificate: IssuedCertificate;
+  readonly issuedAt: number;
+  readonly rootId: string;
+  renewal: Deadline;
+}
+interface Entry {
+  leaf: Leaf | undefined;
+  issuing: Promise<Leaf> | undefined;
+  /** Called when the time of the renewal changes. */
+  readonly waiters: Set<() => void>;
+}
+
+export class LeafCertificates implements Disposable {
+  readonly #options: LeafCertificatesOptions;
+  readonly #subscription: Disposable;
+  /** By token and service. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #pendingCountByToken = new Map<string, number>();
+  #pendingCount = 0;
+  #signingCount = 0;
+  /** Requests that wait until a running one has ended, oldest first. */
+  readonly #queued: { resolve: () => void; reject: (error: unknown) => void }[] = [];
+
+  constructor(options: LeafCertificatesOptions) {
+    this.#options = options;
+    this.#subscription = options.roots.subscribe(({ ActiveRootID }) => this.#rotate(ActiveRootID));
+  }
+
+  /** @throws {RollcallError} the error of the servers; the signal's reason */
+  async get(request: LeafRequest, signal: AbortSignal): Promise<LeafAnswer> {
+    const { clock } = this.#options.platform;
+    const entry = this.#entryOf(request);
+    const endMs = clock.now() + request.waitMs;
+    for (;;) {
+      const known = entry.leaf;
+      const leaf = this.#isCurrent(known) ? known : await this.#renew(entry, request);
+      const leftMs = endMs - clock.now();
+      if (leaf.certificate.ModifyIndex > request.minIndex || leftMs <= 0) {
+        const ageMs = leaf === known ? clock.now() - leaf.issuedAt : undefined;
+        return { certificate: leaf.certificate, ageMs };
+      }
+      const changed = new AbortController();
+      const wake = (): void => changed.abort();
+      entry.waiters.add(wake);
+      await leaf.renewal.wait(AbortSignal.any([signal, changed.signal]), leftMs);
+      entry.waiters.delete(wake);
+      signal.throwIfAborted();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription[Symbol.dispose]();
+  }
+
+  #entryOf({ token, service, dnsNames = [] }: LeafRequest): Entry {
+    const key = JSON.stringify([token, service, dnsNames]);
+    if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
+    const known = this.#entries.get(key);
+    if (known !== undefined) return known;
+    if (this.#entries.size >= CERTIFICATES_MAX) this.#removeUnused();
+    const entry: Entry = { leaf: undefined, issuing: undefined, waiters: new Set() };
+    this.#entries.set(key, entry);
+    return entry;
+  }
+
+  /** Removes the certificates that nobody has requested since they were due, or else the oldest one. */
+  #removeUnused(): void {
+    const [oldest = ""] = this.#entries.keys();
+    const { size } = this.#entries;
+    for (const [key, { leaf, issuing, waiters }] of this.#entries) {
+      const isUsed = issuing !== undefined || waiters.size > 0 || this.#isCurrent(leaf);
+      if (!isUsed) this.#entries.delete(key);
+    }
+    if (this.#entries.size === size) this.#entries.delete(oldest);
+  }
+
+  #isCurrent(leaf: Leaf | undefined): leaf is Leaf {
+    return leaf !== undefined && leaf.renewal.leftMs > 0;
+  }
+
+  /** Concurrent requests share one renewal. */
+  async #renew(entry: Entry, request: LeafRequest): Promise<Leaf> {
+    const { clock, random } = this.#options.platform;
+    entry.issuing ??= this.#issueWithinLimits(request).finally(() => (entry.issuing = undefined));
+    try {
+      return (entry.leaf = await entry.issuing);
+    } catch (error) {
+      const { leaf } = entry;
+      const isDenied = error instanceof RollcallError && error.code === "request/forbidden";
+      const validMs = leaf ? wallMsOf(leaf.certificate.ValidBefore) - clock.wallMs() : 0;
+      if (isDenied || leaf === undefined || validMs <= 0) {
+        if (isDenied) entry.leaf = undefined;
+        throw error;
+      }
+      leaf.renewal = new Deadline(clock, Math.min(validMs, RETRY_MS * (0.5 + random.float())));
+      return leaf;
+    }
+  }
+
+  async #issueWithinLimits(request: LeafRequest): Promise<Leaf> {
+    const { token } = request;
+    const counts = this.#pendingCountByToken;
+    const addCount = (step: 1 | -1): void => {
+      this.#pendingCount += step;
+      counts.set(token, (counts.get(token) ?? 0) + step);
+      if (counts.get(token) === 0) counts.delete(token);
+    };
+    if (counts.get(token) === PENDING_MAX.ofToken || this.#pendingCount === PENDING_MAX.total) {
+      throw new RollcallError(
+        "request/rate-limited",
+        "Too many pending certificate requests: try again later",
+      );
+    }
+    addCount(1);
+    return this.#issue(request).finally(() => addCount(-1));
+  }
+
+  async #issue({ service, token, dnsNames = [] }: LeafRequest): Promise<Leaf> {
+    const { platform, datacenter, roots } = this.#options;
+    const { TrustDomain: trustDomain, ActiveRootID: rootId } = (await roots.get()).value;
+    if (rootId === "") throw refused("internal error: CA root is nil");
+    const id: ServiceId = { kind: "service", trustDomain, datacenter, service };
+    const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
+    const CSR = createCertificateRequest({ uris: [spiffeUri(id)], dnsNames }, privateKey);
+    const args = { Datacenter: datacenter, Token: token, CSR };
+    const issued = await this.#sign(args);
+    const PrivateKeyPEM = privateKey.export({ type: "sec1", format: "pem" }).toString();
+    const issuedAt = platform.clock.now();
+    const lifetimeMs = wallMsOf(issued.ValidBefore) - platform.clock.wallMs();
+    const share = RENEWAL.earliest + platform.random.float() * (RENEWAL.latest - RENEWAL.earliest);
+    return {
+      certificate: { ...issued, PrivateKeyPEM },
+      issuedAt,
+      rootId,
+      renewal: new Deadline(platform.clock, Math.max(RETRY_MS, lifetimeMs * share)),
+    };
+  }
+
+  async #sign(
+    args: Methods["ConnectCA.Sign"]["args"],
+  ): Promise<Methods["ConnectCA.Sign"]["reply"]> {
+    if (this.#signingCount < SIGNING_MAX) this.#signingCount += 1;
+    else await new Promise<void>((resolve, reject) => this.#queued.push({ resolve, reject }));
+    try {
+      return await this.#options.delegate.call("ConnectCA.Sign", args);
+    } catch (error) {
+      // Otherwise, each queued request would wait for the timeouts of all before it.
+      if (isOutage(error)) for (const { reject } of this.#queued.splice(0)) reject(error);
+      throw error;
+    } finally {
+      const next = this.#queued.shift();
+      if (next === undefined) this.#signingCount -= 1;
+      else next.resolve();
+    }
+  }
+
+  #rotate(activeRootId: string): void {
+    const { clock, random } = this.#options.platform;
+    for (const { leaf, waiters } of this.#entries.values()) {
+      if (leaf === undefined || leaf.rootId === activeRootId) continue;
+      const delayMs = Math.min(leaf.renewal.leftMs, random.float() * ROTATION_SPREAD_MS);
+      leaf.renewal = new Deadline(clock, delayMs);
+      for (const wake of waiters) wake();
+    }
+  }
+}

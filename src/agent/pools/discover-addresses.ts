@@ -1,0 +1,64 @@
+/**
+ * Finds the agents behind the entries of `retry_join` and `auto_config.server_addresses` that name a provider, such as
+ * `provider=aws tag_key=…`. The code for this is loaded only if there is one.
+ */
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { Logger, Platform } from "../../platform/index.ts";
+
+export type DiscoveryPlatform = Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
+
+/** Consul's condition. */
+const isDiscovery = (entry: string): boolean => entry.includes("provider=");
+
+/** @throws {RollcallError} `config/invalid` for an unknown provider or argument; contains no credentials */
+export async function validateDiscoveries({
+  gossip,
+  autoConfig,
+}: Pick<RuntimeConfig, "gossip" | "autoConfig">): Promise<void> {
+  const entries = {
+    retry_join: gossip.lan.retryJoin,
+    retry_join_wan: gossip.wan.retryJoin,
+    "auto_config.server_addresses": autoConfig.serverAddresses,
+  };
+  for (const [key, texts] of Object.entries(entries)) {
+    for (const text of texts.filter(isDiscovery)) {
+      const { parseDiscovery } = await import("../../discover/index.ts");
+      try {
+        parseDiscovery(text);
+      } catch (error) {
+        throw new RollcallError("config/invalid", `${key}: ${messageOf(error)}`);
+      }
+    }
+  }
+}
+
+/**
+ * Replaces the entries with a provider by the addresses that it returns. If it returns none, the reason is logged, and the other
+ * entries remain. Returns none if the signal aborts.
+ */
+export async function discoverAddresses(
+  entries: readonly string[],
+  { platform, logger }: { readonly platform: DiscoveryPlatform; readonly logger: Logger },
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  if (!entries.some(isDiscovery)) return entries;
+  const { discover } = await import("../../discover/index.ts");
+  const found: string[] = [];
+  for (const entry of entries) {
+    if (!isDiscovery(entry)) {
+      found.push(entry);
+      continue;
+    }
+    try {
+      const servers = await discover({ platform, signal }, entry);
+      logger.info("Discovered servers", { servers: servers.join(" ") });
+      found.push(...servers);
+    } catch (error) {
+      if (signal.aborted) return [];
+      // Without the entry, which can contain credentials.
+      logger.error("Cannot discover address", { error: messageOf(error) });
+    }
+  }
+  return found;
+}

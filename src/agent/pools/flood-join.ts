@@ -1,0 +1,86 @@
+/**
+ * Joins all servers of this datacenter to the WAN pool, so that only one of them has to be joined to another
+ * datacenter (Consul: agent/router/serf_flooder.go).
+ */
+import { messageOf } from "../../errors/index.ts";
+import type { Clock, Logger } from "../../platform/index.ts";
+import { knownServer, type KnownServer } from "../../rpc/index.ts";
+import { toPoolMember } from "./members.ts";
+import type { Pools } from "./pools.ts";
+
+const INTERVAL_MS = 30_000;
+const JOIN_TIMEOUT_MS = 10_000;
+
+export interface FloodJoinOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly datacenter: string;
+  readonly pools: Pools;
+}
+
+export class FloodJoin implements Disposable {
+  readonly #options: FloodJoinOptions;
+  readonly #abort = new AbortController();
+  #timer: Disposable | undefined;
+  #isRunning = false;
+  #isStale = false;
+
+  constructor(options: FloodJoinOptions) {
+    this.#options = options;
+    this.update();
+  }
+
+  /** Joins missing servers. Called after each change of a server in the LAN pool. */
+  update(): void {
+    if (this.#options.pools.wan === undefined || this.#abort.signal.aborted) return;
+    this.#isStale = true;
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    void this.#run();
+  }
+
+  [Symbol.dispose](): void {
+    this.#abort.abort();
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  async #run(): Promise<void> {
+    while (this.#isStale && !this.#abort.signal.aborted) {
+      this.#isStale = false;
+      for (const server of this.#missingServers()) await this.#join(server);
+    }
+    this.#isRunning = false;
+    if (this.#abort.signal.aborted) return;
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = this.#options.clock.after(INTERVAL_MS, () => this.update());
+  }
+
+  /** Returns the servers of this datacenter that are not alive in the WAN pool. */
+  #missingServers(): readonly KnownServer[] {
+    const { pools, datacenter } = this.#options;
+    const { lan, wan } = pools;
+    return lan.members().flatMap((member) => {
+      const server = knownServer(toPoolMember(member));
+      if (server === undefined || server.tags.Datacenter !== datacenter) return [];
+      if (server.status !== "alive" || server.tags.WanJoinPort === 0) return [];
+      const isInWan = wan?.member(`${server.name}.${datacenter}`)?.status === "alive";
+      return isInWan ? [] : [server];
+    });
+  }
+
+  async #join({ name, address, tags }: KnownServer): Promise<void> {
+    const { pools, logger, datacenter, clock } = this.#options;
+    const host = address.slice(0, address.lastIndexOf(":"));
+    const timeout = new AbortController();
+    using _timer = clock.after(JOIN_TIMEOUT_MS, () => timeout.abort());
+    const signal = AbortSignal.any([this.#abort.signal, timeout.signal]);
+    try {
+      await pools.join([`${host}:${tags.WanJoinPort}`], "wan", signal);
+      logger.debug("Successfully performed flood-join for server at address", {
+        server: `${name}.${datacenter}`,
+      });
+    } catch (error) {
+      logger.debug("Failed to flood-join server at address", { name, error: messageOf(error) });
+    }
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Joins this agent to a gossip pool: the settings, tags, admission rules and encryption keys of Consul on top of
+ * Serf. Every agent is in the LAN pool of its datacenter. Servers are also in the WAN pool, which spans all
+ * datacenters.
+ */
+import { join } from "node:path";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { LAN_PROFILE, WAN_PROFILE, type GossipProfile } from "../../gossip/index.ts";
+import { startSerf, type Serf } from "../../gossip/serf/index.ts";
+import type { Tags } from "../../gossip/serf/wire/index.ts";
+import { regexMatcher } from "../../model/filter/index.ts";
+import { formatDuration, MILLISECOND, parseDuration } from "../../go/index.ts";
+import { consulVersionOf, ROLLCALL_TAG, VERSION } from "../../model/index.ts";
+import type { Logger, Metrics, Platform } from "../../platform/index.ts";
+import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../../rpc/wire/index.ts";
+import { openKeyring } from "./keyring-file.ts";
+import { admitAddresses, admitToLan, admitToWan, NodeIds } from "./pool-admission.ts";
+
+export interface PoolOptions {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly config: RuntimeConfig;
+  /** Returns the configuration since the last reload. */
+  readonly currentConfig: () => RuntimeConfig;
+  readonly nodeId: string;
+}
+
+/** Serf protocol version of all Consul releases since 0.4. */
+const SERF_PROTOCOL = 4;
+const DEAD_NODE_RECLAIM_MS = 30_000;
+const LEAVE_PROPAGATE_MS = 3000;
+const QUEUE_DEPTH_MIN = 4096;
+const SNAPSHOTS: Readonly<Record<PoolName, string>> = {
+  lan: "local.snapshot",
+  wan: "remote.snapshot",
+};
+
+/**
+ * @param onOtherMember called for each event about another member
+ * @throws {RollcallError} `net/bind`, or `config/invalid` for an invalid key
+ */
+export async function startPool(
+  options: PoolOptions,
+  pool: PoolName,
+  onOtherMember: () => void,
+): Promise<Serf> {
+  const { platform, metrics, config, currentConfig, nodeId } = options;
+  const { gossip, nodeName, datacenter } = config;
+  const logger = options.logger.named(`serf.${pool}`);
+  const keys = await openKeyring(platform.disk, logger, config, pool);
+  const settings = gossip[pool];
+  const port = pool === "lan" ? config.ports.serfLan : config.ports.serfWan;
+  const advertised = pool === "lan" ? config.advertiseAddr : config.advertiseAddrWan;
+  const isPersistent = !config.devMode && config.dataDir !== "";
+  if (isPersistent) await platform.disk.makeDirectory(join(config.dataDir, "serf"));
+  const nodeIds = new NodeIds();
+  const own = {
+    nodeName,
+    nodeId,
+    datacenter,
+    segment: SEGMENT,
+    nodeWithId: (id: string) => {
+      // The index also returns members that are leaving, which do not count as alive.
+      const name = nodeIds.nameOf(id);
+      return name !== undefined && own.hasId(name, id) ? name : undefined;
+    },
+    hasId: (name: string, id: string): boolean => {
+      const member = serf?.member(name);
+      return member?.status === "alive" && member.tags["id"] === id;
+    },
+  };
+  let serf: Serf | undefined;
+  serf = await startSerf({
+    platform,
+    logger,
+    metrics,
+    name: poolNodeName(config, pool),
+    bind: { host: settings.bindAddr, port },
+    advertise: { host: advertised, port },
+    protocol: SERF_PROTOCOL,
+    tags: poolTags(config, nodeId, pool),
+    profile: poolProfile(config, pool),
+    ...keys,
+    verification: () => currentConfig().gossip,
+    ...(isPersistent ? { snapshotPath: join(config.dataDir, "serf", SNAPSHOTS[pool]) } : {}),
+    rejoinAfterLeave: gossip.rejoinAfterLeave,
+    reconnectTimeoutMs: settings.reconnectTimeoutMs,
+    reconnectTimeoutMsOf,
+    leavePropagateDelayMs: LEAVE_PROPAGATE_MS,
+    queueDepthMin: QUEUE_DEPTH_MIN,
+    // Consul's clients resolve conflicts by a vote. A client that restarted with another address before it was marked
+    // as failed would lose the vote against its old address, and stay out of the pool until a restart. Here it waits
+    // instead, and gets its name 30 s after the old address was marked as dead.
+    resolveNameConflicts: false,
+    disableCoordinates: config.disableCoordinates,
+    compilePattern: regexMatcher,
+    listener: (event) => {
+      for (const member of "members" in event ? event.members : []) {
+        nodeIds.update(member);
+        if (member.name !== poolNodeName(config, pool)) onOtherMember();
+      }
+    },
+    checkMerge: (members) => {
+      const ownName = poolNodeName(config, pool);
+      admitAddresses(members, { ownName, allowed: settings.allowedCidrs });
+      if (pool === "lan") admitToLan(members, own);
+      else admitToWan(members);
+    },
+  });
+  return serf;
+}
+
+const PROFILES: Readonly<Record<PoolName, GossipProfile>> = { lan: LAN_PROFILE, wan: WAN_PROFILE };
+
+/** Returns memberlist's profile for LAN or WAN, with the values of Consul and of the configuration. */
+export function poolProfile({ gossip }: RuntimeConfig, pool: PoolName): GossipProfile {
+  const settings = gossip[pool];
+  return {
+    ...PROFILES[pool],
+    deadNodeReclaimMs: DEAD_NODE_RECLAIM_MS,
+    gossipIntervalMs: settings.gossipIntervalMs,
+    gossipNodes: settings.gossipNodes,
+    probeIntervalMs: settings.probeIntervalMs,
+    probeTimeoutMs: settings.probeTimeoutMs,
+    retransmitMult: settings.retransmitMult,
+    suspicionMult: settings.suspicionMult,
+  };
+}
+
+export type PoolName = "lan" | "wan";
+
+/** Returns the pools that an agent is in, in the order in which it starts them. */
+export function poolsOf({ server, ports }: RuntimeConfig): readonly PoolName[] {
+  return server && ports.serfWan > 0 ? ["wan", "lan"] : ["lan"];
+}
+
+/** The default network segment. */
+export const SEGMENT = "";
+
+export function poolNodeName({ nodeName, datacenter }: RuntimeConfig, pool: PoolName): string {
+  return pool === "lan" ? nodeName : `${nodeName}.${datacenter}`;
+}
+
+function reconnectTimeoutTag({ gossip }: RuntimeConfig): Tags {
+  const ms = gossip.advertiseReconnectTimeoutMs;
+  return ms > 0 ? { [RECONNECT_TIMEOUT_TAG]: formatDuration(ms * MILLISECOND) } : {};
+}
+
+/** Returns the reconnect timeout that a member advertises; undefined if it is missing or invalid. */
+export function reconnectTimeoutMsOf(tags: Tags): number | undefined {
+  const ns = parseDuration(tags[RECONNECT_TIMEOUT_TAG] ?? "");
+  return ns === undefined || ns <= 0 ? undefined : ns / MILLISECOND;
+}
+
+export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName): Tags {
+  const { grpc, grpcTls } = config.ports;
+  const isCurrent = config.http.apiCompatibility === "current";
+  const own = { [ROLLCALL_TAG]: VERSION };
+  const agent = {
+    Datacenter: config.datacenter,
+    Segment: SEGMENT,
+    NodeID: nodeId,
+    Build: `${consulVersionOf(config.http.apiCompatibility)}:`,
+    Acls: config.acl.enabled ? "enabled" : "disabled",
+  } as const;
+  if (!config.server) {
+    const client = clientTags(isCurrent ? { ...agent, Acls: "unknown" } : agent);
+    return { ...client, ...reconnectTimeoutTag(config), ...own };
+  }
+  const server = {
+    ...agent,
+    Port: config.ports.server,
+    WanJoinPort: Math.max(config.ports.serfWan, 0),
+    ...(isCurrent && grpc > 0 && { GrpcPort: grpc }),
+    ...(isCurrent && grpcTls > 0 && { GrpcTlsPort: grpcTls }),
+    RaftVersion: 3,
+    Bootstrap: config.bootstrap,
+    Expect: config.bootstrapExpect,
+    NonVoter: false,
+    // Consul before 1.8 calls only servers with this tag with TLS.
+    UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
+    // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv: Raft pre-vote.
+    Features: {
+      fs: 1,
+      ...(config.http.apiCompatibility === "current" && { si: 1 }),
+      ...(!config.devMode && { ...(!config.disableExternalChecks && { en: 1 }), pv: 1 }),
+    },
+  };
+  return { ...serverTags(server, pool), ...own };
+}

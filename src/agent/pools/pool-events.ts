@@ -1,0 +1,106 @@
+/** Starts the components that depend on the members and events of the LAN pool. */
+import { DEFAULT_QUERY } from "../../rpc/index.ts";
+import { NEW_LEADER_EVENT, serfNameOfEvent, serverOf } from "../../rpc/wire/index.ts";
+import { AgentTasks } from "../agent-tasks.ts";
+import { FloodJoin } from "./flood-join.ts";
+import type { LocalState } from "../local/local-state.ts";
+import type { Registrations } from "../local/registrations.ts";
+import { externalNodeServers, toPoolMember } from "./members.ts";
+import { RemoteExec } from "../remote-exec.ts";
+import { UserEvents } from "../user-events.ts";
+import type { Core } from "../core.ts";
+
+export function createUserEvents(core: Core, state: LocalState) {
+  const { scope, platform, logger, config, pools, role } = core;
+  const { nodeName, datacenter, disableRemoteExec } = config();
+  const remoteExec = disableRemoteExec
+    ? undefined
+    : scope.use(
+        new RemoteExec({ platform, logger, nodeName, datacenter, delegate: core.agentDelegate }),
+      );
+  return new UserEvents({
+    clock: platform.clock,
+    random: platform.random,
+    logger,
+    nodeName,
+    services: () => [...state.services.values()].map(({ service }) => service),
+    send: async (Name, Payload, { datacenter: Datacenter, token: Token }) => {
+      if (Datacenter === "" || Datacenter === datacenter) {
+        pools.lan.fireEvent(serfNameOfEvent(Name), Payload);
+      } else await role.fireEvent({ ...DEFAULT_QUERY, Datacenter, Name, Payload, Token });
+    },
+    startRemoteExec: remoteExec && ((event) => remoteExec.start(event)),
+  });
+}
+
+/** Passes the events of the LAN pool to the components that depend on its members. */
+export function handlePoolEvents(
+  core: Core,
+  registrations: Registrations,
+  userEvents: UserEvents,
+): void {
+  const { scope, platform, logger, pools, role, agentDelegate: delegate } = core;
+  const { antiEntropy } = registrations;
+  const tasks = scope.use(new AgentTasks({ ...core, ...registrations, delegate }));
+  const { datacenter } = core.config();
+  const external = startExternalNodes(core);
+  // Thousands of servers can be reaped together.
+  let rebalancing: Disposable | undefined;
+  const rebalance = (): void => {
+    rebalancing = undefined;
+    external?.rebalance();
+  };
+  scope.use({ [Symbol.dispose]: () => rebalancing?.[Symbol.dispose]() });
+  const floodJoin = scope.use(new FloodJoin({ clock: platform.clock, logger, datacenter, pools }));
+  scope.use(
+    pools.lan.subscribe((event) => {
+      if (event.kind === "query") return tasks.notify(event.query);
+      if (event.kind !== "user") {
+        for (const member of event.members) role.memberChanged(toPoolMember(member, event.kind));
+        const hasServers = event.members.some(({ tags }) => serverOf(tags));
+        if (hasServers && event.kind === "join") antiEntropy.serversChanged();
+        if (!hasServers) return;
+        floodJoin.update();
+        if (external !== undefined) rebalancing ??= platform.clock.after(0, rebalance);
+      } else if (event.name === NEW_LEADER_EVENT) {
+        logger.info("New leader elected", { payload: new TextDecoder().decode(event.payload) });
+        antiEntropy.serversChanged();
+      } else userEvents.receive(event);
+    }),
+  );
+  // Members that rejoined from the Serf snapshot may have joined before the subscription.
+  for (const member of pools.lan.members()) role.memberChanged(toPoolMember(member));
+}
+
+/** Starts the monitoring of external nodes, on servers only. */
+function startExternalNodes({
+  scope,
+  platform,
+  logger,
+  config,
+  pools,
+  serverModule,
+  agentDelegate: delegate,
+}: Core) {
+  if (serverModule === undefined || config().disableExternalChecks) return undefined;
+  const {
+    datacenter,
+    nodeName: ownName,
+    checkOutputMaxSizeBytes,
+    checkUpdateIntervalMs,
+    ports,
+  } = config();
+  return scope.use(
+    new serverModule.ExternalNodes({
+      platform,
+      logger,
+      delegate,
+      datacenter,
+      ownName,
+      servers: () => externalNodeServers(pools.lan.members(), { datacenter, ownName }),
+      outputMaxBytes: checkOutputMaxSizeBytes,
+      apiPorts: [ports.http, ports.https],
+      checkUpdateIntervalMs,
+    }),
+  );
+}

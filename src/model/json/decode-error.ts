@@ -1,0 +1,157 @@
+/** Errors of the JSON decoder with Go's texts, which quote the names of Go's types. */
+import { JsonNumber, type JsonValue } from "./parse.ts";
+import { fieldKind, valuesOf, type FieldSchema } from "../schema.ts";
+
+/** An error before it is formatted: outer structs can still change `field`. */
+export type DecodeError =
+  | Readonly<{ kind: "text"; text: string }>
+  | Readonly<{ kind: "type"; found: string; goType: string; field: string | undefined }>;
+
+export function formatDecodeError(error: DecodeError): string {
+  if (error.kind === "text") return error.text;
+  const { found, goType, field } = error;
+  const into = field === undefined ? "value" : `struct field ${field}`;
+  return `json: cannot unmarshal ${found} into Go ${into} of type ${goType}`;
+}
+
+/** Stops decoding. Only json-decode.ts catches it. */
+export class Abort extends Error {
+  readonly error: DecodeError;
+  constructor(error: DecodeError) {
+    super(formatDecodeError(error));
+    this.name = "Abort";
+    this.error = error;
+  }
+}
+
+export interface DecodeContext {
+  /** The first error. */
+  error: DecodeError | undefined;
+  /** `Struct.Path.To.Field`: the innermost struct and the path from the outermost one. Undefined at the top level. */
+  field: string | undefined;
+  /** `.Path.To.Field`, or empty. */
+  path: string;
+}
+
+export function newContext(): DecodeContext {
+  return { error: undefined, field: undefined, path: "" };
+}
+
+export function decodeField<T>(
+  context: DecodeContext,
+  struct: string,
+  name: string,
+  decode: () => T,
+): T {
+  const { field, path } = context;
+  context.path = `${path}.${name}`;
+  context.field = struct + context.path;
+  try {
+    return decode();
+  } finally {
+    context.path = path;
+    context.field = field;
+  }
+}
+
+/** Records a value of the wrong type. Go's text has more than the kind in `found` for some types. */
+export function addTypeError(
+  context: DecodeContext,
+  value: JsonValue,
+  goType: string,
+  found: string = kindOf(value),
+): undefined {
+  context.error ??= { kind: "type", found, goType, field: context.field };
+}
+
+function kindOf(value: JsonValue): string {
+  if (value === null) return "null";
+  if (typeof value === "boolean") return "bool";
+  if (typeof value === "string") return "string";
+  if (typeof value === "number" || value instanceof JsonNumber) return "number";
+  return Array.isArray(value) ? "array" : "object";
+}
+
+/** Structs with their own UnmarshalJSON, and how they treat unknown fields. From responses of Consul 1.8.7. */
+const OWN_DECODERS: Readonly<Record<string, "refuse" | "ignore">> = {
+  CheckDefinition: "refuse",
+  ConnectProxyConfig: "refuse",
+  DeregisterRequest: "refuse",
+  HealthCheckDefinition: "ignore",
+  ServiceConnect: "ignore",
+  ServiceDefinition: "refuse",
+  Session: "ignore",
+};
+
+export function ownDecoderOf(schema: FieldSchema): "refuse" | "ignore" | undefined {
+  return OWN_DECODERS[schema["x-struct"] ?? ""];
+}
+
+/** Structs without Consul's note about namespaces in the error for an unknown field `Namespace`. */
+export const STRUCTS_WITHOUT_NAMESPACE_NOTE: ReadonlySet<string> = new Set([
+  "CheckDefinition",
+  "ConnectProxyConfig",
+  "ServiceDefinition",
+]);
+
+/** Unsigned fields of all structs. */
+const UNSIGNED_FIELDS: Readonly<Record<string, string>> = {
+  CreateIndex: "uint64",
+  LockIndex: "uint64",
+  ModifyIndex: "uint64",
+};
+
+/** Fields with a named type. */
+const NAMED_FIELDS: Readonly<Record<string, string>> = {
+  "AutopilotConfiguration.MinQuorum": "uint",
+  "CheckDefinition.CheckID": "types.CheckID",
+  "CheckTxnOp.Verb": "api.CheckOp",
+  "HealthCheck.CheckID": "types.CheckID",
+  "KVTxnOp.Verb": "api.KVOp",
+  "MeshGatewayConfig.Mode": "structs.MeshGatewayMode",
+  "NodeService.Kind": "structs.ServiceKind",
+  "NodeTxnOp.Verb": "api.NodeOp",
+  "RegisterRequest.Checks": "structs.HealthChecks",
+  "RegisterRequest.ID": "types.NodeID",
+  "ServiceDefinition.Checks": "structs.CheckTypes",
+  "ServiceDefinition.Kind": "structs.ServiceKind",
+  "ServiceTxnOp.Verb": "api.ServiceOp",
+};
+
+/** Lists with a named type, by the struct of their items. */
+const NAMED_LISTS: Readonly<Record<string, string>> = { ApiTxnOp: "api.TxnOps" };
+
+const PACKAGE = "structs";
+/** Structs in other packages. */
+const PACKAGES: Readonly<Record<string, string>> = { AutopilotConfiguration: "api" };
+
+/** Returns the Go type of a field of `struct`. */
+export function goFieldType(struct: string, name: string, schema: FieldSchema): string {
+  return NAMED_FIELDS[`${struct}.${name}`] ?? UNSIGNED_FIELDS[name] ?? goTypeName(schema);
+}
+
+export function goTypeName(schema: FieldSchema): string {
+  const kind = fieldKind(schema);
+  if (kind === "struct") {
+    const name = schema["x-struct"] ?? "";
+    return `${PACKAGES[name] ?? PACKAGE}.${name}`;
+  }
+  if (kind === "list") {
+    const items = schema.items ?? {};
+    return NAMED_LISTS[items["x-struct"] ?? ""] ?? `[]${goTypeName(items)}`;
+  }
+  if (kind === "map") return `map[string]${goTypeName(valuesOf(schema))}`;
+  return GO_TYPES[kind];
+}
+
+const GO_TYPES = {
+  any: "interface {}",
+  bool: "bool",
+  bytes: "[]uint8",
+  duration: "time.Duration",
+  float: "float64",
+  int: "int",
+  text: "string",
+  time: "time.Time",
+  uint64: "uint64",
+} as const;

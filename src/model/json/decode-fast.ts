@@ -1,0 +1,180 @@
+/**
+ * The fast path of the JSON decoder, for JSON that matches its schema exactly. It decodes bytes to records in one pass, and returns
+ * NOT_DECODED at the first unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test
+ * checks that both return the same records.
+ */
+import { isIntegerKey, numbered, specialize, type GeneratedCode } from "../../msgpack/index.ts";
+import { parseDuration, parseTime } from "../../go/index.ts";
+import { JsonReader, NOT_DECODED } from "./reader.ts";
+import { MAP_KEYS_MAX } from "../large-collections.ts";
+import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../schema.ts";
+import { zeroFactory, zeroRecordFactory } from "../zero-value.ts";
+
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+
+type Decode = (from: JsonReader) => unknown;
+
+interface FastOptions {
+  /** Values of missing and null fields, if not Go's zero value. */
+  readonly initial?: object | undefined;
+  readonly listMax?: number | undefined;
+}
+
+export function fastDecoder(
+  schema: FieldSchema,
+  options: FastOptions,
+): (json: Uint8Array) => unknown {
+  const decode = compile(schema, options);
+  return (json) => {
+    const from = new JsonReader(json);
+    const value = decode(from);
+    return from.peek() === -1 ? value : NOT_DECODED;
+  };
+}
+
+/** Returns a decoder that also accepts null. */
+function compile(schema: FieldSchema, options: FastOptions): Decode {
+  const decode = compileValue(schema, options);
+  const zero = zeroFactory(schema);
+  return (from) => (from.takeNull() ? zero() : decode(from));
+}
+
+function compileValue(schema: FieldSchema, options: FastOptions): Decode {
+  const kind = fieldKind(schema);
+  const { listMax = Infinity } = options;
+  if (kind === "struct") return structDecoder(schema, options);
+  if (kind === "list") return listDecoder(compile(schema.items ?? {}, { listMax }), listMax);
+  return kind === "map" ? mapDecoder(compile(valuesOf(schema), { listMax })) : SCALARS[kind];
+}
+
+function parseText(from: JsonReader, parse: (text: string) => unknown): unknown {
+  const text = from.text();
+  return text === NOT_DECODED ? text : (parse(text) ?? NOT_DECODED);
+}
+
+const SCALARS: Readonly<Record<Exclude<FieldKind, "struct" | "list" | "map">, Decode>> = {
+  text: (from) => from.text(),
+  bool: (from) => from.bool(),
+  int: (from) => from.integer(),
+  uint64: (from) => {
+    const value = from.integer();
+    return value === NOT_DECODED ? value : BigInt(value);
+  },
+  float: (from) => from.integer(),
+  bytes: (from) => from.base64(),
+  duration: (from) => (from.peek() === QUOTE ? parseText(from, parseDuration) : from.integer()),
+  time: (from) => parseText(from, parseTime),
+  any: (from) => {
+    if (from.peek() === QUOTE) return from.text();
+    const value = from.bool();
+    return value === NOT_DECODED ? from.integer() : value;
+  },
+};
+
+function listDecoder(decode: Decode, listMax: number): Decode {
+  return (from) => {
+    if (!from.take(OPEN_LIST)) return NOT_DECODED;
+    const list: unknown[] = [];
+    if (from.take(CLOSE_LIST)) return list;
+    do {
+      const item = decode(from);
+      if (item === NOT_DECODED || list.length === listMax) return NOT_DECODED;
+      list.push(item);
+    } while (from.take(COMMA));
+    return from.take(CLOSE_LIST) ? list : NOT_DECODED;
+  };
+}
+
+function mapDecoder(decode: Decode): Decode {
+  return (from) => {
+    if (!from.take(OPEN_OBJECT)) return NOT_DECODED;
+    const map = Object.create(null) as Record<string, unknown>;
+    if (from.take(CLOSE_OBJECT)) return map;
+    let count = 0;
+    do {
+      const key = from.text();
+      if (key === NOT_DECODED || isIntegerKey(key) || !from.take(COLON)) return NOT_DECODED;
+      const item = decode(from);
+      if (item === NOT_DECODED || count++ === MAP_KEYS_MAX) return NOT_DECODED;
+      map[key] = item;
+    } while (from.take(COMMA));
+    return from.take(CLOSE_OBJECT) ? map : NOT_DECODED;
+  };
+}
+
+interface Field {
+  readonly name: string;
+  readonly decode: Decode;
+  /** Return the value if the field is missing, and if it is null. */
+  readonly ifMissing: () => unknown;
+  readonly ifNull: () => unknown;
+}
+
+function structDecoder(schema: FieldSchema, { initial = {}, listMax }: FastOptions): Decode {
+  const fields = Object.entries(schema.properties ?? {}).map(([name, field]): Field => {
+    const zero = zeroFactory(field);
+    const ifMissing = name in initial ? () => initial[name as keyof typeof initial] : zero;
+    const ifNull = field["x-nullable"] === true ? zero : ifMissing;
+    return { name, decode: compileValue(field, { listMax }), ifMissing, ifNull };
+  });
+  const keys = fields.map(({ name }) => Buffer.from(JSON.stringify(name)));
+  const newRecord = zeroRecordFactory(schema);
+  const interpret: Decode = (from) => {
+    if (!from.take(OPEN_OBJECT)) return NOT_DECODED;
+    const record = Object.assign(newRecord(), initial) as Record<string, unknown>;
+    if (from.take(CLOSE_OBJECT)) return record;
+    let at = -1;
+    do {
+      const field = fields[(at = from.takeKey(keys, at + 1))];
+      if (field === undefined) return NOT_DECODED;
+      const value = from.takeNull() ? field.ifNull() : field.decode(from);
+      if (value === NOT_DECODED) return NOT_DECODED;
+      record[field.name] = value;
+    } while (from.take(COMMA));
+    return from.take(CLOSE_OBJECT) ? record : NOT_DECODED;
+  };
+  if (Object.keys(initial).length > 0) return interpret;
+  return specialize<JsonReader, void, unknown>(interpret, () => generateStruct(fields, keys));
+}
+
+function generateStruct(fields: readonly Field[], keys: readonly Uint8Array[]): GeneratedCode {
+  const cases = fields.map(
+    (_, at) => `case ${at}:
+      value${at} = from.takeNull() ? zero${at}() : decode${at}(from);
+      if (value${at} === NOT_DECODED) return NOT_DECODED;
+      break;`,
+  );
+  const properties = fields.map(
+    ({ name }, at) =>
+      `${JSON.stringify(name)}: value${at} === undefined ? zero${at}() : value${at}`,
+  );
+  const source = `(from) => {
+    if (!from.take(${OPEN_OBJECT})) return NOT_DECODED;
+    ${fields.map((_, at) => `let value${at};`).join(" ")}
+    if (!from.take(${CLOSE_OBJECT})) {
+      let at = -1;
+      do {
+        switch (at = from.takeKey(keys, at + 1)) { ${cases.join("\n")} default: return NOT_DECODED; }
+      } while (from.take(${COMMA}));
+      if (!from.take(${CLOSE_OBJECT})) return NOT_DECODED;
+    }
+    return { ${properties.join(", ")} };
+  }`;
+  const bindings = {
+    ...numbered(
+      "zero",
+      fields.map(({ ifMissing }) => ifMissing),
+    ),
+    ...numbered(
+      "decode",
+      fields.map(({ decode }) => decode),
+    ),
+  };
+  return { source, bindings: { ...bindings, keys, NOT_DECODED } };
+}

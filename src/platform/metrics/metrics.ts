@@ -1,0 +1,300 @@
+/**
+ * Metrics: gauges, counters and samples by name and labels, aggregated over intervals of 10 seconds and since the start
+ * (Consul docs: "Telemetry"). Listeners receive each measurement immediately.
+ *
+ * Names are never freed, so they must come from a finite set, such as routes or methods, and never from user input. Labels
+ * can contain user input. Both have a limit, and measurements beyond it are ignored.
+ */
+import { secondsTimestamp } from "../log/log-timestamp.ts";
+import type { Clock } from "../platform.ts";
+
+export const METRICS_INTERVAL_MS = 10_000;
+const MAX_NAMES = 4096;
+const MAX_LABELLED = 2048;
+/** Measurements with a longer label, or with more labels, are ignored. */
+const LABEL_MAX_CHARS = 512;
+const LABELS_MAX = 16;
+/** Samples per name and interval that are kept for quantiles. */
+const MAX_SAMPLE_VALUES = 256;
+
+/** In the order of the caller. Names may repeat. */
+export type Labels = ReadonlyArray<readonly [name: string, value: string]>;
+const NO_LABELS: Labels = [];
+
+interface MetricId {
+  /** Includes the prefix. */
+  readonly name: string;
+  readonly labels: Labels;
+}
+export interface Aggregate extends MetricId {
+  readonly count: number;
+  readonly sum: number;
+  readonly sumOfSquares: number;
+  readonly min: number;
+  readonly max: number;
+}
+export interface SampleAggregate extends Aggregate {
+  /** The first values of the interval, for quantiles. */
+  readonly values: readonly number[];
+}
+export interface Gauge {
+  readonly name: string;
+  readonly value: number;
+  readonly labels?: Labels;
+}
+/** All lists are sorted by name. */
+export interface MetricsInterval {
+  /** Wall-clock time of the start of the interval. */
+  readonly beginMs: number;
+  readonly gauges: readonly Gauge[];
+  readonly counters: readonly Aggregate[];
+  readonly samples: readonly SampleAggregate[];
+}
+
+export function standardDeviation({ count, sum, sumOfSquares }: Aggregate): number {
+  const variance = count > 1 ? (count * sumOfSquares - sum * sum) / (count * (count - 1)) : 0;
+  return Math.sqrt(Math.max(0, variance));
+}
+
+/** Returns the start of an interval as Go prints a time: `2026-11-23 13:22:40 +0000 UTC`. */
+export const intervalTimestamp = ({ beginMs }: MetricsInterval): string =>
+  secondsTimestamp(beginMs).replace("T", " ").replace("Z", " +0000 UTC");
+
+/** Records the metrics of a component. */
+export interface Meter {
+  count(name: string, by?: number, labels?: Labels): void;
+  sample(name: string, value: number, labels?: Labels): void;
+}
+export const noMeter: Meter = { count: () => {}, sample: () => {} };
+
+/** A measurement under its published name. */
+export interface Measurement extends MetricId {
+  readonly kind: "gauge" | "counter" | "sample";
+  readonly value: number;
+}
+export type MeasurementListener = (measurement: Measurement) => void;
+
+/** The published names of metrics, and which metrics are published. */
+export interface MetricsNaming {
+  /** Prefix of every name, without the dot; can be empty. */
+  readonly prefix: string;
+  /** Host name after the prefix of gauges; can be empty. */
+  readonly gaugeHost: string;
+  /** @param name including the prefixes */
+  readonly allows: (name: string) => boolean;
+}
+const PLAIN: MetricsNaming = { prefix: "", gaugeHost: "", allows: () => true };
+
+export interface MetricsOptions {
+  readonly clock: Clock;
+  /** Called whenever metrics are read: gauges are not recorded. */
+  readonly readGauges: () => readonly Gauge[];
+  readonly naming?: MetricsNaming;
+}
+
+export class Metrics implements Meter {
+  readonly #clock: Clock;
+  readonly #readGauges: MetricsOptions["readGauges"];
+  readonly #listeners: MeasurementListener[] = [];
+  #naming: MetricsNaming;
+  /** Published names by internal name; undefined for metrics that are filtered out. */
+  readonly #publishedNames = new Map<string, string | undefined>();
+  #current: Interval;
+  #last: Interval | undefined;
+  readonly #sinceStart = new Interval(0, 0);
+
+  constructor({ clock, readGauges, naming = PLAIN }: MetricsOptions) {
+    this.#clock = clock;
+    this.#readGauges = readGauges;
+    this.#naming = naming;
+    this.#current = this.#startInterval();
+  }
+
+  /** Applies new names to future measurements. */
+  rename(naming: MetricsNaming): void {
+    this.#naming = naming;
+    this.#publishedNames.clear();
+  }
+  listen(listener: MeasurementListener): void {
+    this.#listeners.push(listener);
+  }
+
+  count(name: string, by = 1, labels = NO_LABELS): void {
+    this.#measure("counter", name, by, labels);
+  }
+  sample(name: string, value: number, labels = NO_LABELS): void {
+    this.#measure("sample", name, value, labels);
+  }
+  /** Sends the current gauges to the listeners. */
+  publishGauges(): void {
+    for (const gauge of this.#gauges()) {
+      for (const listener of this.#listeners) {
+        listener({ kind: "gauge", labels: NO_LABELS, ...gauge });
+      }
+    }
+  }
+
+  /** Returns the last complete interval, or the current one if there is none. */
+  measured(): MetricsInterval {
+    const current = this.#currentInterval();
+    return this.#snapshotOf(this.#last ?? current);
+  }
+  /** Returns the aggregates since the start, with the sample values of the current and the last interval. */
+  total(): MetricsInterval {
+    const current = this.#currentInterval();
+    const last = this.#last;
+    const total = this.#snapshotOf(this.#sinceStart);
+    const samples = total.samples.map((sample) => ({
+      ...sample,
+      values: [...(last?.samples.valuesOf(sample) ?? []), ...current.samples.valuesOf(sample)],
+    }));
+    return { ...total, samples };
+  }
+
+  #measure(kind: "counter" | "sample", internalName: string, value: number, labels: Labels): void {
+    const name = this.#publishedName(internalName);
+    if (name === undefined || labels.length > LABELS_MAX) return;
+    if (labels.some(([, text]) => text.length > LABEL_MAX_CHARS)) return;
+    const list = kind === "counter" ? "counters" : "samples";
+    this.#currentInterval()[list].add(name, labels, value);
+    if (!this.#sinceStart[list].add(name, labels, value)) return;
+    for (const listener of this.#listeners) listener({ kind, name, value, labels });
+  }
+
+  #publishedName(internalName: string): string | undefined {
+    const known = this.#publishedNames.get(internalName);
+    if (known !== undefined || this.#publishedNames.has(internalName)) return known;
+    const { prefix, allows } = this.#naming;
+    const name = prefix === "" ? internalName : `${prefix}.${internalName}`;
+    const published = allows(name) ? name : undefined;
+    if (this.#publishedNames.size < MAX_NAMES) this.#publishedNames.set(internalName, published);
+    return published;
+  }
+
+  #gauges(): Gauge[] {
+    const { prefix, gaugeHost, allows } = this.#naming;
+    const before = [prefix, gaugeHost].filter((part) => part !== "");
+    return this.#readGauges()
+      .map((gauge) => ({ ...gauge, name: [...before, gauge.name].join(".") }))
+      .filter(({ name }) => allows(name))
+      .toSorted(byName);
+  }
+
+  #snapshotOf(interval: Interval): MetricsInterval {
+    return {
+      beginMs: interval.beginWallMs,
+      gauges: this.#gauges(),
+      counters: interval.counters.snapshot(),
+      samples: interval.samples.snapshot(),
+    };
+  }
+
+  #startInterval(): Interval {
+    const now = this.#clock.now();
+    const wallMs = this.#clock.wallMs();
+    const intoMs = wallMs % METRICS_INTERVAL_MS;
+    return new Interval(now - intoMs, wallMs - intoMs);
+  }
+
+  #currentInterval(): Interval {
+    const sinceMs = this.#clock.now() - this.#current.beginAt;
+    if (sinceMs < METRICS_INTERVAL_MS) return this.#current;
+    // If nothing was measured for a whole interval, the last one is empty.
+    const isNext = sinceMs < 2 * METRICS_INTERVAL_MS;
+    const next = this.#startInterval();
+    this.#last = isNext
+      ? this.#current
+      : new Interval(next.beginAt - METRICS_INTERVAL_MS, next.beginWallMs - METRICS_INTERVAL_MS);
+    this.#current = next;
+    return next;
+  }
+}
+
+const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>
+  a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
+
+class Interval {
+  readonly beginAt: number;
+  readonly beginWallMs: number;
+  readonly counters = new Aggregates();
+  readonly samples = new Aggregates();
+
+  constructor(beginAt: number, beginWallMs: number) {
+    this.beginAt = beginAt;
+    this.beginWallMs = beginWallMs;
+  }
+}
+
+interface RunningAggregate extends MetricId {
+  count: number;
+  sum: number;
+  sumOfSquares: number;
+  min: number;
+  max: number;
+  readonly values: number[];
+}
+
+/** A node of the tree of metrics: the aggregate of its path, and the children with further labels. */
+interface TreeNode {
+  running?: RunningAggregate;
+  next?: Map<string, TreeNode>;
+}
+
+class Aggregates {
+  /** A path has the name, then the name and value of each label. Building one string key would cost more. */
+  readonly #root: TreeNode = {};
+  readonly #plain: RunningAggregate[] = [];
+  readonly #labelled: RunningAggregate[] = [];
+
+  /** @returns false if the limit of names or labels is reached */
+  add(name: string, labels: Labels, value: number): boolean {
+    const running = this.#find(name, labels) ?? this.#start(name, labels);
+    if (running === undefined) return false;
+    running.count += 1;
+    running.sum += value;
+    running.sumOfSquares += value * value;
+    if (value < running.min) running.min = value;
+    if (value > running.max) running.max = value;
+    if (running.values.length < MAX_SAMPLE_VALUES) running.values.push(value);
+    return true;
+  }
+
+  valuesOf({ name, labels }: MetricId): readonly number[] {
+    return this.#find(name, labels)?.values ?? [];
+  }
+
+  snapshot(): SampleAggregate[] {
+    return [...this.#plain, ...this.#labelled].map((running) => ({ ...running })).toSorted(byName);
+  }
+
+  #find(name: string, labels: Labels): RunningAggregate | undefined {
+    let at = this.#root.next?.get(name);
+    for (const [label, value] of labels) at = at?.next?.get(label)?.next?.get(value);
+    return at?.running;
+  }
+
+  #start(name: string, labels: Labels): RunningAggregate | undefined {
+    const [all, max] =
+      labels.length === 0 ? [this.#plain, MAX_NAMES] : [this.#labelled, MAX_LABELLED];
+    if (all.length >= max) return undefined;
+    let at = this.#root;
+    for (const part of [name, ...labels.flat()]) {
+      at.next ??= new Map();
+      const next: TreeNode = at.next.get(part) ?? {};
+      at.next.set(part, next);
+      at = next;
+    }
+    at.running = {
+      name,
+      labels,
+      count: 0,
+      sum: 0,
+      sumOfSquares: 0,
+      min: Infinity,
+      max: -Infinity,
+      values: [],
+    };
+    all.push(at.running);
+    return at.running;
+  }
+}

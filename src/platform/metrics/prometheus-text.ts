@@ -1,0 +1,100 @@
+/** Metrics in the text format of Prometheus, version 0.0.4 (prometheus.io, "Exposition formats"). */
+import type { Gauge, Labels, MetricsInterval, SampleAggregate } from "./metrics.ts";
+import type { HostUsage } from "../platform.ts";
+
+export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+const QUANTILES = [0.5, 0.9, 0.99] as const;
+
+/** Returns the labels as an object. Of labels with the same name, the last one counts. */
+function labelMap(labels: Labels): Record<string, string> {
+  return Object.fromEntries(labels);
+}
+
+/** Counters are totals since the start. Samples are summaries with quantiles of the last seconds. */
+export function prometheusText({ gauges, counters, samples }: MetricsInterval): string {
+  const series: readonly Series[] = [
+    ...gauges.map((gauge) => ({
+      type: "gauge",
+      name: promName(gauge.name),
+      text: valueLine(gauge),
+    })),
+    ...counters.map((counter) => ({
+      type: "counter",
+      name: promName(counter.name),
+      text: valueLine({ ...counter, value: counter.sum }),
+    })),
+    ...samples.map((sample) => ({
+      type: "summary",
+      name: promName(sample.name),
+      text: summaryLines(sample),
+    })),
+  ];
+  const sorted = series.toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+  return sorted
+    .map(({ name, type, text }, i) => {
+      const isFirst = sorted[i - 1]?.name !== name;
+      return isFirst ? `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n${text}` : text;
+    })
+    .join("");
+}
+
+/** Returns the standard process metrics (Prometheus, "Writing client libraries"). */
+export function processText({ processorS, residentBytes, startedAtWallMs }: HostUsage): string {
+  const rows = [
+    ["process_cpu_seconds_total", "counter", "Processor time, in seconds.", processorS],
+    ["process_resident_memory_bytes", "gauge", "Resident memory, in bytes.", residentBytes],
+    [
+      "process_start_time_seconds",
+      "gauge",
+      "Start time since 1970, in seconds.",
+      startedAtWallMs / 1000,
+    ],
+  ] as const;
+  return rows
+    .map(
+      ([name, type, help, value]) =>
+        `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${numberText(value)}\n`,
+    )
+    .join("");
+}
+
+/** A time series. Series with the same name share a header. */
+interface Series {
+  readonly name: string;
+  readonly type: string;
+  readonly text: string;
+}
+
+const promName = (name: string): string => name.replace(/[.\- =/]/g, "_");
+
+/** Returns `{a="1",b="2"}`, or "" without labels. */
+function labelText(labels: Labels): string {
+  const pairs = Object.entries(labelMap(labels)).map(([name, value]) => {
+    const escaped = value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");
+    return `${promName(name)}="${escaped}"`;
+  });
+  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+}
+
+function valueLine({ name, value, labels = [] }: Gauge): string {
+  return `${promName(name)}${labelText(labels)} ${numberText(value)}\n`;
+}
+
+function summaryLines({ name, labels, count, sum, values }: SampleAggregate): string {
+  const sorted = values.toSorted((a, b) => a - b);
+  const prom = promName(name);
+  const quantiles = QUANTILES.map((quantile) => {
+    const all = labelText([...labels, ["quantile", String(quantile)]]);
+    return `${prom}${all} ${numberText(quantileOf(sorted, quantile))}\n`;
+  });
+  const own = labelText(labels);
+  return `${quantiles.join("")}${prom}_sum${own} ${numberText(sum)}\n${prom}_count${own} ${count}\n`;
+}
+
+/** Returns NaN without values. */
+function quantileOf(sorted: readonly number[], quantile: number): number {
+  return sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? NaN;
+}
+
+const numberText = (value: number): string =>
+  Number.isNaN(value) ? "NaN" : value === Infinity ? "+Inf" : String(value);

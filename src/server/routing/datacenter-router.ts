@@ -1,0 +1,274 @@
+/**
+ * Routing to other datacenters (Consul: agent/router, `forwardDC` in agent/consul/rpc.go): the servers of all
+ * datacenters as the WAN pool reports them, and requests to one of them.
+ */
+import { distanceNs, type NetworkCoordinate, type NodeCoordinate } from "../../model/index.ts";
+import type { Logger, Meter, Random } from "../../platform/index.ts";
+import {
+  outcomeOf,
+  knownServer,
+  type CallOptions,
+  type DatacenterMap,
+  type Delegate,
+  type KeyringRequest,
+  type KeyringResponse,
+  type KnownServer,
+  type MethodName,
+  type Methods,
+  type PoolMember,
+  type RemoteServer,
+} from "../../rpc/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+
+interface DatacenterRouterOptions {
+  /** This server's datacenter. */
+  readonly own: string;
+  readonly random: Random;
+  /** Members of the WAN pool, in any status. */
+  readonly members: () => readonly PoolMember[];
+  /** Calls the listener after each change of the members. */
+  readonly subscribe: (listener: () => void) => Disposable;
+  /** Coordinates of the WAN members, including this server, by name. */
+  readonly coordinates: () => ReadonlyMap<string, NetworkCoordinate>;
+  /** This server's name in the WAN pool. */
+  readonly ownName: string;
+}
+
+export class DatacenterRouter implements Disposable {
+  readonly #options: DatacenterRouterOptions;
+  readonly #subscription: Disposable;
+  /** By datacenter, without servers that left. Computed on demand, and discarded when the pool changes. */
+  #servers: ReadonlyMap<string, DatacenterServers> | undefined;
+  /** By datacenter: the position of the server to call. It moves on when a server fails. */
+  readonly #offsets = new Map<string, number>();
+
+  constructor(options: DatacenterRouterOptions) {
+    this.#options = options;
+    this.#subscription = options.subscribe(() => (this.#servers = undefined));
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription[Symbol.dispose]();
+  }
+
+  /** This server's datacenter, then the others by the median distance of their servers, then by name. */
+  get names(): readonly string[] {
+    const { own, coordinates } = this.#options;
+    const known = coordinates();
+    const local = known.get(this.#options.ownName);
+    const distances = [...this.#byName()]
+      .filter(([name]) => name !== own)
+      .map(([name, { all }]) => {
+        return {
+          name,
+          distance: median(all.map((server) => distanceNs(local, known.get(server)))),
+        };
+      });
+    const sorted = distances.sort(
+      (a, b) => compare(a.distance, b.distance) || compare(a.name, b.name),
+    );
+    return [own, ...sorted.map(({ name }) => name)];
+  }
+
+  /** Returns the server to call in a datacenter; undefined if none is alive. */
+  serverIn(datacenter: string): RemoteServer | undefined {
+    const alive = this.#byName().get(datacenter)?.alive ?? [];
+    // Clients can send any name: only existing datacenters get an entry in `#offsets`.
+    if (alive.length === 0) return undefined;
+    return alive[this.#offsetOf(datacenter) % alive.length];
+  }
+
+  aliveCount(datacenter: string): number {
+    return this.#byName().get(datacenter)?.alive.length ?? 0;
+  }
+
+  isKnown(datacenter: string): boolean {
+    return this.#byName().has(datacenter);
+  }
+
+  /** Moves on to the datacenter's next server, because the current one did not respond. */
+  markFailed(datacenter: string): void {
+    this.#offsets.set(datacenter, this.#offsetOf(datacenter) + 1);
+  }
+
+  #offsetOf(datacenter: string): number {
+    let offset = this.#offsets.get(datacenter);
+    if (offset === undefined) {
+      // Random, to spread the requests of this datacenter's servers.
+      offset = Math.floor(this.#options.random.float() * 2 ** 16);
+      this.#offsets.set(datacenter, offset);
+    }
+    return offset;
+  }
+
+  #byName(): ReadonlyMap<string, DatacenterServers> {
+    this.#servers ??= groupByDatacenter(this.#options.members(), this.#options.own);
+    return this.#servers;
+  }
+}
+
+interface DatacenterServers {
+  /** Names of all servers in the WAN pool. */
+  readonly all: string[];
+  readonly alive: KnownServer[];
+}
+
+/** A server of another datacenter with the address of one in `own` is not alive: requests for it would return here endlessly. */
+function groupByDatacenter(
+  members: readonly PoolMember[],
+  own: string,
+): ReadonlyMap<string, DatacenterServers> {
+  const known = new Map<string, DatacenterServers>();
+  const present = members
+    .toSorted((a, b) => compare(a.name, b.name))
+    .flatMap((member) => knownServer(member) ?? [])
+    .filter(({ status }) => !DEPARTED.has(status));
+  const isAlive = ({ status }: KnownServer): boolean => status === "alive";
+  const ownAddresses = new Set(
+    present
+      .filter((one) => one.tags.Datacenter === own && isAlive(one))
+      .map(({ address }) => address),
+  );
+  for (const server of present) {
+    const { Datacenter } = server.tags;
+    const servers = known.get(Datacenter) ?? { all: [], alive: [] };
+    known.set(Datacenter, servers);
+    servers.all.push(server.name);
+    const hasOwnAddress = Datacenter !== own && ownAddresses.has(server.address);
+    if (isAlive(server) && !hasOwnAddress) servers.alive.push(server);
+  }
+  return known;
+}
+
+/** Returns the coordinates of each datacenter's servers, without the datacenter in their names. */
+export function datacenterMaps(
+  coordinates: ReadonlyMap<string, NetworkCoordinate>,
+): readonly DatacenterMap[] {
+  const byDatacenter = new Map<string, NodeCoordinate[]>();
+  for (const [name, Coord] of coordinates) {
+    const dot = name.lastIndexOf(".");
+    const datacenter = name.slice(dot + 1);
+    const known = byDatacenter.get(datacenter) ?? [];
+    known.push({ Node: name.slice(0, dot), Segment: "", Coord });
+    byDatacenter.set(datacenter, known);
+  }
+  return [...byDatacenter].map(([Datacenter, Coordinates]) => {
+    return { Datacenter, AreaID: "wan", Coordinates };
+  });
+}
+
+const DEPARTED: ReadonlySet<PoolMember["status"]> = new Set(["left", "reaped"]);
+
+function median(values: readonly number[]): number {
+  return values.toSorted(compare)[Math.floor(values.length / 2)] ?? Number.POSITIVE_INFINITY;
+}
+
+function compare<T extends number | string>(a: T, b: T): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+interface ForwardingContext {
+  readonly logger: Logger;
+  readonly meter: Meter;
+  readonly datacenter: string;
+  readonly datacenters: DatacenterRouter;
+}
+interface DatacenterForwardingOptions extends ForwardingContext {
+  readonly callRemote: <M extends MethodName>(
+    server: RemoteServer,
+    method: M,
+    args: Methods[M]["args"],
+    options: CallOptions,
+  ) => Promise<Methods[M]["reply"]>;
+}
+
+const UNREACHABLE = "Remote DC has no server currently reachable";
+
+/**
+ * Forwards calls for another datacenter to one of its servers.
+ * @param local handles calls for this datacenter
+ */
+export function datacenterForwardingDelegate(
+  forwarding: DatacenterForwardingOptions,
+  local: Delegate,
+): Delegate {
+  return {
+    call: (method, args, options = {}) => {
+      const { Datacenter = "" } = args;
+      const isHere = Datacenter === "" || Datacenter === forwarding.datacenter;
+      if (isHere) return local.call(method, args, options);
+      return forwardToDatacenter(forwarding, Datacenter, (server) =>
+        forwarding.callRemote(server, method, args, options),
+      );
+    },
+  };
+}
+
+/**
+ * Calls the datacenter's servers one after the other, each once, until one of them receives the request.
+ * @throws {RollcallError} `dc/unknown`; `request/refused` if no server is reachable; the error of the server that
+ *   responded
+ */
+export async function forwardToDatacenter<R>(
+  { logger, meter, datacenters }: ForwardingContext,
+  datacenter: string,
+  call: (server: RemoteServer) => Promise<R>,
+): Promise<R> {
+  for (let attemptsLeft = datacenters.aliveCount(datacenter); ; attemptsLeft -= 1) {
+    const server = datacenters.serverIn(datacenter);
+    if (server === undefined) {
+      logger.warn("RPC request for DC is currently failing as no path was found", { datacenter });
+      if (!datacenters.isKnown(datacenter)) throw new RollcallError("dc/unknown");
+      throw new RollcallError("request/refused", UNREACHABLE);
+    }
+    meter.count("rpc.cross-dc", 1, [["datacenter", datacenter]]);
+    try {
+      return await call(server);
+    } catch (error) {
+      const outcome = outcomeOf(error);
+      if (outcome === undefined) throw error;
+      logger.error("RPC failed to server in DC", {
+        datacenter,
+        server: server.address,
+        error: messageOf(error),
+      });
+      datacenters.markFailed(datacenter);
+      if (outcome !== "not sent" || attemptsLeft <= 1) throw error;
+    }
+  }
+}
+
+interface KeyringForwardingOptions extends ForwardingContext {
+  /** Applies the request to this datacenter's pools. */
+  readonly callLocal: (request: KeyringRequest) => Promise<readonly KeyringResponse[]>;
+  readonly callRemote: (
+    server: RemoteServer,
+    request: KeyringRequest,
+  ) => Promise<readonly KeyringResponse[]>;
+}
+
+/**
+ * Applies a keyring request in all datacenters, even if it names one (Consul: `Internal.KeyringOperation`). An
+ * unreachable datacenter is reported as an error: it would be disconnected if only the others changed their key.
+ */
+export async function forwardKeyringRequest(
+  forwarding: KeyringForwardingOptions,
+  request: KeyringRequest,
+): Promise<readonly KeyringResponse[]> {
+  const { datacenters, datacenter, callLocal, callRemote } = forwarding;
+  const own = callLocal(request);
+  if (request.LocalOnly || request.Forwarded) return own;
+  const others = datacenters.names.filter((name) => name !== datacenter);
+  const remote = others.map(async (Datacenter): Promise<readonly KeyringResponse[]> => {
+    const forwarded = { ...request, Datacenter, Forwarded: true };
+    try {
+      return await forwardToDatacenter(forwarding, Datacenter, (server) =>
+        callRemote(server, forwarded),
+      );
+    } catch (error) {
+      return [{ ...NO_KEYS, Datacenter, Error: messageOf(error) }];
+    }
+  });
+  return (await Promise.all([own, ...remote])).flat();
+}
+const NO_KEYS = { WAN: false, Segment: "", Messages: {}, Keys: {}, PrimaryKeys: {}, NumNodes: 0 };

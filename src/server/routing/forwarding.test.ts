@@ -1,0 +1,174 @@
+/** Stale queries on a follower: answered by the leader or from its own store. */
+import { expect, test } from "vitest";
+import { RollcallError } from "../../errors/index.ts";
+import type { Instant } from "../../platform/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { DEFAULT_QUERY, notSent, type Delegate, type RemoteServer } from "../../rpc/index.ts";
+import type { Consensus } from "../consensus.ts";
+import { forwardingDelegate } from "./forwarding.ts";
+import { SERVER_RULES } from "../server-rules.ts";
+
+/** A follower that has applied fewer entries than its leader. Both answer with their names. */
+function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const state = {
+    appliedIndex: 5,
+    isCaughtUp: true,
+    lastIndex,
+    lastContactMs: undefined as number | undefined,
+    leader: { name: "s1", address: "10.0.0.1:8300" } as RemoteServer | undefined,
+  };
+  const answerOf = (value: string, Index: number) => {
+    return { value: { Nodes: [value] }, meta: { Index, KnownLeader: true, LastContactMs: 0 } };
+  };
+  const delegate = forwardingDelegate({
+    clock,
+    random,
+    holdTimeoutMs: 7000,
+    maxQueryTimeMs: 600_000,
+    consensus: Object.assign(state, {
+      subscribe: () => ({ [Symbol.dispose]: () => {} }),
+    }) as unknown as Consensus,
+    answersLocally: SERVER_RULES.answersLocally,
+    local: { call: async () => answerOf("own", state.appliedIndex) } as unknown as Delegate,
+    leader: () => state.leader,
+    callRemote: callRemote ?? (async () => answerOf("leader's", 10) as never),
+    isReady: () => false,
+    waitUntilReady: () => Promise.resolve(),
+    noLeader: () => new RollcallError("raft/no-leader"),
+    isLeaving: () => false,
+  });
+  const query = async (MinQueryIndex = 0): Promise<unknown> => {
+    const stale = { Consistency: "stale", MinQueryIndex } as const;
+    const args = { ...DEFAULT_QUERY, ...stale, NodeMetaFilters: {} };
+    return (await clock.until(delegate.call("Catalog.ListNodes", args))).value.Nodes;
+  };
+  return { clock, state, delegate, query };
+}
+
+test("forwards equal blocking queries once", async () => {
+  const forwarded: unknown[] = [];
+  const { clock, delegate } = follower((_, __, args) => {
+    const { MinQueryIndex } = args as { readonly MinQueryIndex: number };
+    forwarded.push(MinQueryIndex);
+    const Index = MinQueryIndex === 0 ? 9 : 10;
+    const answer = { value: { Nodes: [] }, meta: { Index, KnownLeader: true, LastContactMs: 0 } };
+    return new Promise((resolve) => {
+      clock.after(MinQueryIndex === 0 ? 1 : 1000, () => resolve(answer as never));
+    });
+  });
+  const args = { ...DEFAULT_QUERY, MinQueryIndex: 9, NodeMetaFilters: {} };
+  const replies = Array.from({ length: 100 }, () => delegate.call("Catalog.ListNodes", args));
+  const indexes = (await clock.until(Promise.all(replies))).map(({ meta }) => meta.Index);
+  expect(new Set(indexes)).toEqual(new Set([10]));
+  // The second one tells the other callers that they have missed no change.
+  expect(forwarded).toEqual([9, 0]);
+});
+
+// Found by the simulation (seed 7000050): a restarted server answered with the leader's state, then with its own older
+// one.
+test("indexes do not go back while a restarted follower catches up", async () => {
+  const { clock, state, query } = follower();
+  expect(await query()).toEqual(["leader's"]);
+  state.lastContactMs = 0;
+  expect(await query()).toEqual(["leader's"]);
+  // A blocking query answered by the leader returns once its index is applied here.
+  clock.after(50, () => (state.appliedIndex = 10));
+  expect(await query(9)).toEqual(["leader's"]);
+  expect(state.appliedIndex).toBe(10);
+  expect(await query()).toEqual(["own"]);
+  state.appliedIndex = 9;
+  state.leader = undefined;
+  expect(await query()).toEqual(["own"]);
+});
+
+test("a restarted server answers no stale query before it has applied its log", async () => {
+  const { clock, state, query } = follower(undefined, 10);
+  const { leader } = state;
+  // It has voted for a candidate.
+  state.lastContactMs = 0;
+  state.leader = undefined;
+  clock.after(100, () => (state.leader = leader));
+  expect(await query()).toEqual(["leader's"]);
+  state.appliedIndex = 10;
+  expect(await query()).toEqual(["own"]);
+});
+
+test("a watch fails rather than going back to an older index after the leader is lost", async () => {
+  const { clock, state, query } = follower();
+  state.lastContactMs = 0;
+  state.appliedIndex = 0;
+  expect(await query(3)).toEqual(["own"]);
+  state.lastContactMs = undefined;
+  expect(await query(3)).toEqual(["leader's"]); // index 10
+  state.lastContactMs = 0;
+  state.appliedIndex = 5;
+  state.leader = undefined;
+  await expect(query(10)).rejects.toThrow("No cluster leader");
+  expect(await query()).toEqual(["own"]);
+  expect(await query(5)).toEqual(["own"]);
+  // This server receives the missing entries while the client waits.
+  clock.after(1000, () => (state.appliedIndex = 10));
+  expect(await query(10)).toEqual(["own"]);
+});
+
+test.each([
+  ["immediately", 100],
+  ["after rpc_hold_timeout", 60_000],
+])("answers a stale query itself if the leader fails %s", async (_, failsAfterMs) => {
+  const { clock, state, query } = follower(
+    () =>
+      new Promise((__, reject) => {
+        clock.after(failsAfterMs, () => {
+          state.lastContactMs = 0;
+          state.leader = undefined;
+          reject(notSent(new Error("EOF")));
+        });
+      }),
+  );
+  const startedAt = clock.now();
+  expect(await query(9)).toEqual(["own"]);
+  expect(clock.now() - startedAt).toBeLessThan(failsAfterMs + 1000);
+});
+
+test("long consistent reads that one heartbeat confirms start in portions, round robin by token", async () => {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const started: string[] = [];
+  const confirmed = Promise.resolve();
+  const delegate = forwardingDelegate({
+    clock: {
+      after: clock.after.bind(clock),
+      now: () => (clock.now() + 300 * started.length) as Instant,
+      wallMs: () => 0,
+    },
+    random,
+    holdTimeoutMs: 7000,
+    maxQueryTimeMs: 600_000,
+    consensus: { isLeader: true, confirm: () => confirmed } as unknown as Consensus,
+    answersLocally: SERVER_RULES.answersLocally,
+    local: { call: async (_, args) => started.push((args as { Token: string }).Token) as never },
+    leader: () => undefined,
+    callRemote: () => Promise.reject(new Error("not used")),
+    isReady: () => true,
+    waitUntilReady: () => Promise.resolve(),
+    noLeader: () => new RollcallError("raft/no-leader"),
+    isLeaving: () => false,
+  });
+  const args = { ...DEFAULT_QUERY, Consistency: "consistent", NodeMetaFilters: {} } as const;
+  const replies = ["a", "a", "a", "a", "a", "b"].map((Token) =>
+    delegate.call("Catalog.ListNodes", { ...args, Token }),
+  );
+  await clock.settle();
+  expect(started).toEqual(["a"]);
+  await clock.until(Promise.all(replies));
+  expect(started.join("")).toBe("aaabaa");
+});
+
+test("an index that a client has chosen does not make a follower forward later queries", async () => {
+  const { clock, state, delegate, query } = follower();
+  await clock.until(
+    delegate.call("Internal.RecentChanges", { ...DEFAULT_QUERY, Consistency: "stale", After: 10 }),
+  );
+  state.lastContactMs = 0;
+  expect(await query()).toEqual(["own"]);
+});

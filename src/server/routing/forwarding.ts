@@ -1,0 +1,171 @@
+/**
+ * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). Writes, and reads that must not be stale,
+ * are handled by the leader. Equal blocking queries are forwarded once. Without a leader, callers wait for one, up to
+ * `rpc_hold_timeout`.
+ */
+import { RollcallError } from "../../errors/index.ts";
+import { RequestScheduler, type Clock, type Random } from "../../platform/index.ts";
+import {
+  callWithLeaderRetry,
+  isLeaderRateLimited,
+  isNoLeader,
+  outcomeOf,
+  sharingDelegate,
+  type LeaderRetryOptions,
+} from "../../rpc/index.ts";
+import type {
+  CallOptions,
+  Delegate,
+  MethodName,
+  Methods,
+  QueryOptions,
+  RemoteServer,
+} from "../../rpc/index.ts";
+import type { Consensus } from "../consensus.ts";
+import type { ServerRules } from "../server-rules.ts";
+
+/** Followers apply an entry about 50 ms after the leader has committed it. */
+const APPLY_WAIT_MS = 200;
+const APPLY_POLL_MS = 10;
+
+interface ForwardingOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly holdTimeoutMs: number;
+  readonly maxQueryTimeMs: number;
+  readonly consensus: Consensus;
+  readonly answersLocally: ServerRules["answersLocally"];
+  /** Handles calls with this server's own store. */
+  readonly local: Delegate;
+  /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
+  readonly leader: () => RemoteServer | undefined;
+  readonly callRemote: <M extends MethodName>(
+    server: RemoteServer,
+    method: M,
+    args: Methods[M]["args"],
+    options: CallOptions,
+  ) => Promise<Methods[M]["reply"]>;
+  /** Whether this server is the leader and has applied all writes acknowledged before its election. */
+  readonly isReady: () => boolean;
+  /** Resolves once `isReady` returns true. */
+  readonly waitUntilReady: (signal: AbortSignal | undefined) => Promise<void>;
+  /** Creates the error for callers that waited too long for a leader. */
+  readonly noLeader: () => RollcallError;
+  /** Whether this server is leaving: callers do not wait for a leader then. */
+  readonly isLeaving: () => boolean;
+}
+
+export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
+  const { clock, local, consensus, leader, callRemote, answersLocally, holdTimeoutMs } = forwarding;
+  const retryOptions: LeaderRetryOptions = {
+    ...forwarding,
+    isRateLimited: isLeaderRateLimited,
+    onChange: (listener) =>
+      consensus.subscribe(() => {
+        if (consensus.leader !== undefined) listener();
+      }),
+  };
+  const scheduler = new RequestScheduler(clock);
+  const asLeader = { ...forwarding, scheduler };
+  const callLeader = sharingDelegate(
+    {
+      call: (method, args, options = {}) => {
+        const server = leader();
+        if (server === undefined) return Promise.reject(new RollcallError("raft/no-leader"));
+        return callRemote(server, method, args, options);
+      },
+    },
+    forwarding,
+  );
+  /**
+   * Highest index that the leader returned for a stale query. Later answers from this server's store must not be older.
+   */
+  let latestIndexSeen = 0;
+  const noteIndex = (reply: unknown): void => {
+    const { meta } = reply as { readonly meta?: { readonly Index: number } };
+    latestIndexSeen = Math.max(latestIndexSeen, meta?.Index ?? 0);
+  };
+  /**
+   * Delays the answer of a blocking query until this server has applied its index. Otherwise, the client's next query
+   * and all later ones would go to the leader.
+   */
+  const waitUntilApplied = async <R>(reply: R): Promise<R> => {
+    const end = clock.now() + APPLY_WAIT_MS;
+    while (consensus.appliedIndex < latestIndexSeen && clock.now() < end) {
+      await new Promise<void>((resolve) => clock.after(APPLY_POLL_MS, resolve));
+    }
+    return reply;
+  };
+  const startedAt = clock.now();
+  const storedIndex = consensus.lastIndex;
+  /**
+   * Whether this server has restarted, and is about to apply its log. Until then its store has an older state than before the restart, in
+   * which deleted tokens are valid.
+   */
+  const isReplaying = (): boolean =>
+    consensus.appliedIndex < Math.min(storedIndex, consensus.lastIndex) &&
+    (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
+  const hasState = (): boolean => consensus.lastContactMs !== undefined && consensus.isCaughtUp;
+  return {
+    call: (method, args, options = {}) => {
+      const { Consistency: consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+      const isBehind = (): boolean => consensus.appliedIndex < latestIndexSeen;
+      /** Whether the client has a newer state than this server. It would miss changes if it got the older one. */
+      const wouldGoBack = (): boolean => isBehind() && MinQueryIndex > consensus.appliedIndex;
+      const isLeaderNeeded =
+        wouldGoBack() || isReplaying() || (isBehind() && leader() !== undefined);
+      const hasContact = hasState() && !isLeaderNeeded;
+      const call = { method, consistency, isLeader: forwarding.isReady(), hasContact };
+      if (answersLocally(call)) return local.call(method, args, options);
+      const { signal } = options;
+      /** Whether this server may answer the query itself if the leader cannot be reached. */
+      const mayAnswerStale = (): boolean => consistency === "stale" && hasState() && !wouldGoBack();
+      /** Answers a stale query locally. Many queries can reach this point together when the leader fails. */
+      const answerStale = async (current: typeof args) => {
+        await scheduler.stagger(method, tokenOf(current), signal);
+        if (!mayAnswerStale()) throw new RollcallError("raft/no-leader");
+        return local.call(method, current, options);
+      };
+      const attempt = (
+        current: typeof args,
+      ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
+        if (consensus.isLeader) return callAsLeader(asLeader, method, current, options);
+        if (leader() !== undefined) return callLeader.call(method, current, options);
+        return mayAnswerStale() && !isReplaying() ? answerStale(current) : undefined;
+      };
+      const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });
+      if (consistency !== "stale") return reply;
+      // Without changes, this method returns the index that its client has chosen.
+      if (method !== "Internal.RecentChanges") reply.then(noteIndex, () => {});
+      const answered = MinQueryIndex === 0 ? reply : reply.then(waitUntilApplied);
+      return answered.catch((error: unknown) => {
+        const hasNoAnswer = isNoLeader(error) || outcomeOf(error) !== undefined;
+        if (!hasNoAnswer || !mayAnswerStale() || signal?.aborted === true) throw error;
+        return answerStale(args);
+      });
+    },
+  };
+}
+
+const tokenOf = (args: unknown): string => (args as Partial<QueryOptions>).Token ?? "";
+
+async function callAsLeader<M extends MethodName>(
+  forwarding: ForwardingOptions & { readonly scheduler: RequestScheduler },
+  method: M,
+  args: Methods[M]["args"],
+  options: CallOptions,
+): Promise<Methods[M]["reply"]> {
+  const { local, consensus, waitUntilReady, scheduler } = forwarding;
+  const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+  // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
+  await waitUntilReady(options.signal);
+  if (Consistency === "consistent") await consensus.confirm();
+  await scheduler.stagger(method, tokenOf(args), options.signal);
+  // This server can lose its leadership during the wait.
+  if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
+  if (Consistency !== "consistent") return local.call(method, args, options);
+  const reply = await local.call(method, args, options);
+  // This server may have lost its leadership while the query was blocking.
+  if (MinQueryIndex > 0) await consensus.confirm();
+  return reply;
+}

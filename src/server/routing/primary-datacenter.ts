@@ -1,0 +1,110 @@
+/**
+ * The methods that a secondary datacenter forwards to the primary one, which owns all config entries, intentions, policies,
+ * roles and global tokens. Local tokens exist only in their datacenter.
+ */
+import type { AclConfig } from "../../config/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
+import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import type { AclView, Store } from "../state/index.ts";
+
+interface SecondaryState {
+  readonly acl: AclView;
+  /** Whether the state store has the datacenter's tokens. */
+  readonly hasTokens: boolean;
+  readonly allowsLocalTokens: boolean;
+}
+
+/** Returns the arguments for the primary datacenter; undefined: this datacenter handles the call. */
+type ForwardingRule<M extends MethodName> = (
+  args: Methods[M]["args"],
+  state: SecondaryState,
+) => Methods[M]["args"] | undefined;
+
+const forwardAlways = <A>(args: A): A => args;
+const forwardIfNoTokens = <A>(args: A, { hasTokens }: SecondaryState): A | undefined =>
+  hasTokens ? undefined : args;
+const isLocal = ({ acl }: SecondaryState, accessor: string): boolean =>
+  acl.token(accessor)?.Local === true;
+
+/** The auth methods of a secondary datacenter are its own, and so are the tokens of their logins. */
+function checkLocalLogin(
+  { Auth }: { readonly Auth: { readonly AuthMethod: string } | null },
+  { acl, allowsLocalTokens }: SecondaryState,
+): undefined {
+  if (!allowsLocalTokens) throw refused("Local tokens are disabled");
+  if (acl.authMethod(Auth?.AuthMethod ?? "")?.TokenLocality === "global") {
+    throw refused("Logins create global tokens only in the primary datacenter");
+  }
+  return undefined;
+}
+
+type Rules = { readonly [M in MethodName]?: ForwardingRule<M> };
+
+const MESH_RULES: Rules = {
+  "ConfigEntry.Apply": forwardAlways,
+  "ConfigEntry.Delete": forwardAlways,
+  "Intention.Apply": forwardAlways,
+};
+
+const ACL_RULES: Rules = {
+  "ACL.BootstrapTokens": () => {
+    throw new RollcallError("feature/disabled", "ACL support disabled");
+  },
+  "ACL.PolicySet": forwardAlways,
+  "ACL.PolicyDelete": forwardAlways,
+  "ACL.RoleSet": forwardAlways,
+  "ACL.RoleDelete": forwardAlways,
+  "ACL.TokenSet": (args, { allowsLocalTokens }) => {
+    if (!args.ACLToken.Local) return args;
+    if (allowsLocalTokens) return undefined;
+    throw refused("Local tokens are disabled");
+  },
+  "ACL.TokenClone": (args, state) => (isLocal(state, args.ACLToken.AccessorID) ? undefined : args),
+  "ACL.TokenDelete": (args, state) => (isLocal(state, args.TokenID) ? undefined : args),
+  "ACL.Login": checkLocalLogin,
+  "ACL.OIDCAuthURL": checkLocalLogin,
+  "ACL.OIDCCallback": checkLocalLogin,
+  "ACL.Logout": (args, { acl }) =>
+    acl.tokenBySecret(args.Token ?? "")?.Local === true ? undefined : args,
+  "ACL.TokenRead": forwardIfNoTokens,
+  "ACL.TokenBatchRead": forwardIfNoTokens,
+  "ACL.TokenList": (args, { hasTokens }) =>
+    hasTokens ? undefined : { ...args, IncludeLocal: false },
+  "ACL.PolicyResolve": forwardIfNoTokens,
+  "ACL.RoleResolve": forwardIfNoTokens,
+};
+
+export interface SecondaryOptions {
+  readonly primaryDatacenter: string;
+  readonly config: Pick<AclConfig, "enableTokenReplication">;
+  readonly store: Store;
+  /** Undefined if access control is disabled. */
+  readonly tokens: Pick<TokenResolver, "hasTokens"> | undefined;
+  /** Calls the primary datacenter. */
+  readonly primary: Delegate;
+}
+
+/** @param local handles calls with this server's own state */
+export function secondaryDelegate(options: SecondaryOptions, local: Delegate): Delegate {
+  const { primaryDatacenter: Datacenter, config, store, tokens, primary } = options;
+  const rules = tokens === undefined ? MESH_RULES : { ...MESH_RULES, ...ACL_RULES };
+  return {
+    call: (method, args, callOptions) => {
+      const rule: ForwardingRule<typeof method> | undefined = rules[method];
+      if (rule === undefined) return local.call(method, args, callOptions);
+      try {
+        const forwarded = rule(args, {
+          acl: store.view().acl,
+          hasTokens: tokens?.hasTokens === true,
+          allowsLocalTokens: config.enableTokenReplication,
+        });
+        return forwarded === undefined
+          ? local.call(method, args, callOptions)
+          : primary.call(method, { ...forwarded, Datacenter }, callOptions);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    },
+  };
+}

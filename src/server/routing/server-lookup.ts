@@ -1,0 +1,135 @@
+/**
+ * The servers of this datacenter, by name, ID and address, as the LAN pool reports them (Consul:
+ * agent/consul/server_lookup.go).
+ */
+import type { Clock, Instant } from "../../platform/index.ts";
+import { ipAddress, knownServer, type KnownServer, type PoolMember } from "../../rpc/index.ts";
+import type { RaftMember } from "../consensus.ts";
+
+interface ServerEntry extends KnownServer {
+  /** Time of the last change of `status`. */
+  readonly since: Instant;
+}
+
+const isLoopback = (ip: string): boolean => ip.startsWith("127.") || ip === "::1";
+
+export class ServerLookup {
+  readonly #clock: Clock;
+  readonly #datacenter: string;
+  readonly #byName = new Map<string, ServerEntry>();
+  readonly #byId = new Map<string, ServerEntry>();
+  readonly #aliveById = new Map<string, Set<ServerEntry>>();
+  /**
+   * Also contains servers that left, until they are reaped: the leader must still send them the configuration without
+   * them.
+   */
+  readonly #addresses = new Map<string, string>();
+
+  constructor(clock: Clock, datacenter: string, members: readonly PoolMember[]) {
+    this.#clock = clock;
+    this.#datacenter = datacenter;
+    for (const member of members) this.update(member);
+  }
+
+  get all(): readonly ServerEntry[] {
+    return [...this.#byName.values()];
+  }
+
+  byId(id: string): ServerEntry | undefined {
+    return this.#byId.get(id);
+  }
+
+  /**
+   * Returns a server's current address; undefined if another server uses that address now, because its responses would
+   * be attributed to the wrong server.
+   * @param configured the address in the Raft configuration, used for a server that the pool does not know
+   */
+  addressOf(id: string, configured: string | undefined): string | undefined {
+    const address = this.#addresses.get(id) ?? configured;
+    for (const server of this.#byName.values()) {
+      if (server.address === address && server.id !== id && server.status === "alive") {
+        return undefined;
+      }
+    }
+    return address;
+  }
+
+  /** Whether the pool has a server with this ID. Servers that left count until they are reaped. */
+  isKnown(id: string): boolean {
+    return this.#addresses.has(id);
+  }
+
+  /** Whether a server has this IP address; any server if the ID is undefined. */
+  hasAddress(id: string | undefined, host: string): boolean {
+    // For connections to a loopback address, the kernel selects another one as source.
+    if (isLoopback(host)) return true;
+    const addresses = id === undefined ? this.#addresses.values() : [this.#addresses.get(id) ?? ""];
+    return [...addresses].some((address) => ipAddress(address).host === host);
+  }
+
+  byAddress(address: string): ServerEntry | undefined {
+    return this.all.find((server) => server.address === address);
+  }
+
+  /** Updates the entry of a member. Clients and servers of other datacenters are ignored. */
+  update(member: PoolMember): void {
+    const previous = this.#byName.get(member.name);
+    if (previous !== undefined) this.#remove(previous);
+    const server = knownServer(member);
+    if (server === undefined || server.tags.Datacenter !== this.#datacenter) return;
+    // A server can be back under a new name while its old name is still known as failed.
+    const isSuperseded = server.status !== "alive" && this.#byId.get(server.id)?.status === "alive";
+    if (!isSuperseded) {
+      if (server.status === "reaped") this.#addresses.delete(server.id);
+      else this.#addresses.set(server.id, server.address);
+    }
+    if (server.status === "left" || server.status === "reaped") return;
+    const since = previous?.status === server.status ? previous.since : this.#clock.now();
+    const entry = { ...server, since };
+    this.#byName.set(server.name, entry);
+    if (entry.status === "alive")
+      this.#aliveById.set(
+        entry.id,
+        (this.#aliveById.get(entry.id) ?? new Set<ServerEntry>()).add(entry),
+      );
+    if (!isSuperseded) this.#byId.set(server.id, entry);
+  }
+
+  #remove(server: ServerEntry): void {
+    this.#byName.delete(server.name);
+    const alive = this.#aliveById.get(server.id);
+    if (alive?.delete(server) === true && alive.size === 0) this.#aliveById.delete(server.id);
+    if (this.#byId.get(server.id) !== server) return;
+    this.#byId.delete(server.id);
+    // A forged message can give a server the ID of another one, which has no event when that is corrected.
+    const [owner] = alive ?? [];
+    if (owner === undefined) return;
+    this.#byId.set(owner.id, owner);
+    this.#addresses.set(owner.id, owner.address);
+  }
+}
+
+/**
+ * Returns `No cluster leader`. If too few voters are alive for a quorum, appends the missing servers and the duration
+ * of their state.
+ */
+export function noLeaderText(
+  members: readonly RaftMember[],
+  lookup: ServerLookup,
+  now: Instant,
+): string {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const missing = voters.filter(({ id }) => lookup.byId(id)?.status !== "alive");
+  const neededCount = Math.floor(voters.length / 2) + 1;
+  const aliveCount = voters.length - missing.length;
+  if (voters.length === 0 || aliveCount >= neededCount) return NO_LEADER;
+  const names = missing.map(({ id, address }) => {
+    const entry = lookup.byId(id);
+    if (entry === undefined) return `${address} (not in the pool)`;
+    const seconds = Math.round((now - entry.since) / 1000);
+    return `${entry.name} ${address} (${entry.status} for ${seconds}s)`;
+  });
+  const quorum = `${aliveCount} of ${voters.length} voters are alive, quorum is ${neededCount}`;
+  return `${NO_LEADER}: ${quorum}; missing: ${names.toSorted().join(", ")}`;
+}
+const NO_LEADER = "No cluster leader";

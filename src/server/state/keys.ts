@@ -47,4 +47,5 @@ export const shortNodeKeyOf = (node: string): string => {
 };
 const hashOfName = cacheRecentTexts((name) => shortenKey(`${name} `));
 
-export { commonLengthOf, foldCase, startsWith } from "../../go/index.ts";
+export { commonLengthOf, startsWith } from "../../go/index.ts";
+export { foldCase } from "../../model/index.ts";

@@ -153,7 +153,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const checkTls = (): TlsOptions => tls.checkOptions();
   const registrations = createRegistrations({ ...core, state, store, memberCount, checkTls });
   setGauges(() => [
-    ...readGauges(platform.host, pools, role, consulVersionOf(config.http.apiCompatibility)),
+    ...readGauges(platform, pools, role, consulVersionOf(config.http.apiCompatibility)),
     ...expiryGauges(platform, tls),
     { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
   ]);
@@ -343,6 +343,7 @@ function startMetrics(
     readGauges: () => readGauges(),
     naming: metricsNaming(telemetry, platform.host.hostname),
   });
+  scope.use(platform.scheduler.reportTo(metrics));
   scope.use(sendMetrics({ platform, logger, metrics, config: telemetry }));
   return { metrics, setGauges: (read) => void (readGauges = read) };
 }

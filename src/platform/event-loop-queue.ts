@@ -7,15 +7,12 @@
  * so the number of jobs is limited, and not only their duration. The limit shrinks while a portion and its promises take too long,
  * for example during a garbage collection of a large heap.
  */
-import { LinkedQueue, type Linked } from "./linked-queue.ts";
+import { LinkedQueue } from "./linked-queue.ts";
 import type { Clock, Instant } from "./platform.ts";
 import { RoundRobin } from "./round-robin.ts";
+import type { Job } from "./scheduler.ts";
 
-export interface Job extends Linked<Job> {
-  /** The name of the client that the job serves; default: "". */
-  readonly client?: string;
-  run(): void;
-}
+export type { Job };
 
 /** For each iteration of the event loop. */
 const JOBS_MAX = 32;

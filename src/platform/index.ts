@@ -34,7 +34,7 @@ export { DisposableScope } from "./disposable-scope.ts";
 export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
-export { EventLoopQueue, type Job } from "./event-loop-queue.ts";
+export { EventLoopQueue } from "./event-loop-queue.ts";
 export { LinkedQueue } from "./linked-queue.ts";
 export { FairReading } from "./fair-reading.ts";
 export {
@@ -50,5 +50,5 @@ export { KeyedQueue } from "./keyed-queue.ts";
 export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
-export { clientOfToken } from "./round-robin.ts";
+export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";
 export { disableParserPool } from "./disable-parser-pool.ts";

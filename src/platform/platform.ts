@@ -7,6 +7,7 @@
  */
 import type { HeapProfiler, Profiler } from "node:inspector";
 import type { Duplex } from "node:stream";
+import type { Scheduler } from "./scheduler.ts";
 
 /** Milliseconds on a monotonic clock. Its origin is arbitrary: only differences are meaningful. */
 export type Instant = number & { readonly __brand: "Instant" };
@@ -347,6 +348,7 @@ export interface Profiles {
 
 export interface Platform {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly network: Network;
   readonly disk: Disk;

@@ -11,7 +11,8 @@
  */
 import { LinkedQueue, type Linked } from "./linked-queue.ts";
 import type { Clock, Instant } from "./platform.ts";
-import { clientOfToken, RoundRobin } from "./round-robin.ts";
+import { RoundRobin } from "./round-robin.ts";
+import { clientOfToken } from "./scheduler.ts";
 
 const ITERATION_MS = 30;
 /** Waiting requests that one iteration can start. */

@@ -2,10 +2,6 @@
 
 /** Time for one queue, before the next one. */
 const SLICE_MS = 25;
-const TOKEN_MAX_CHARS = 64;
-
-/** Returns the name of a token's queue. Clients can send megabytes, and V8 hashes long texts only by their length. */
-export const clientOfToken = (token: string): string => token.slice(0, TOKEN_MAX_CHARS);
 
 /** Queues by name. The first one is served until it has used its time slice; then it becomes the last one. */
 export class RoundRobin<Q> {

@@ -1,3 +1,21 @@
+/** Node's event loop: its scheduler, and steps for simulations. */
+import { Scheduler } from "../scheduler.ts";
+import { nodeClock } from "./clock.ts";
+
+const RESOLVED = Promise.resolve();
+
+/** Calls `run` after all pending promises and those that they trigger: Node runs a tick of a promise only after them. */
+export function afterPromises(run: () => void): void {
+  void RESOLVED.then(() => process.nextTick(run));
+}
+
+/** All agents of a process share it, as they share the event loop. */
+export const nodeScheduler = new Scheduler({
+  now: () => nodeClock.now(),
+  afterEvents: (run) => void setImmediate(run),
+  afterPromises,
+});
+
 /**
  * Resolves after one iteration of the event loop, when all pending promises, ticks and immediates have run. Simulations
  * need it for streams, which progress in ticks: these do not run while only promises are awaited.

@@ -2,6 +2,7 @@
 import type { Platform, Random } from "../platform.ts";
 import { nodeClock } from "./clock.ts";
 import { nodeDisk } from "./disk.ts";
+import { nodeScheduler } from "./event-loop.ts";
 import { nodeHost } from "./host.ts";
 import { nodeNetwork } from "./network.ts";
 import { nodeProcesses } from "./processes.ts";
@@ -18,6 +19,7 @@ const nodeRandom: Random = {
 export function nodePlatform(): Platform {
   return {
     clock: nodeClock,
+    scheduler: nodeScheduler,
     random: nodeRandom,
     network: nodeNetwork,
     disk: nodeDisk,

@@ -11,5 +11,6 @@ export type { Fault, Latency, LinkConditions, Packet, SimLinks } from "./links.t
 export type { SimNetwork } from "./network.ts";
 export type { SimProcess, SimProcesses, SimProgram } from "./processes.ts";
 export { SimRandom } from "./random.ts";
+export { SimScheduler } from "./scheduler.ts";
 export { simPlatform } from "./sim-platform.ts";
 export type { SimHost, SimOptions, SimPlatform } from "./sim-platform.ts";

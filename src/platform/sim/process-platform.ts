@@ -14,7 +14,10 @@ import type {
   StreamListener,
 } from "../platform.ts";
 import type { SimLinks } from "./links.ts";
+import { SimScheduler } from "./scheduler.ts";
 import type { SimPlatform } from "./sim-platform.ts";
+
+const LONG_JOB_RATE = 0.02;
 
 /** The lifetime of a process: from its start until it exits or its machine crashes. */
 export class ProcessLifetime {
@@ -47,9 +50,11 @@ export interface ProcessOptions {
 
 export function processPlatform({ life, machine, host, clockRate = 1 }: ProcessOptions): Platform {
   const hostClock = new HostClock(machine.clock, machine.network.links, host);
+  const clock = new ProcessClock(hostClock, life, clockRate);
   return {
     ...machine,
-    clock: new ProcessClock(hostClock, life, clockRate),
+    clock,
+    scheduler: new SimScheduler(clock, machine.random.fork("scheduler"), LONG_JOB_RATE),
     disk: processDisk(machine.disk, life),
     random: machine.random.fork("life"),
     network: processNetwork(machine.network.at(host), life),

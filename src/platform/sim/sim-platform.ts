@@ -7,9 +7,11 @@ import { SimLinks } from "./links.ts";
 import { SimNetwork } from "./network.ts";
 import { SimProcesses } from "./processes.ts";
 import { SimRandom } from "./random.ts";
+import { SimScheduler } from "./scheduler.ts";
 
 export interface SimPlatform extends Platform {
   readonly clock: SimClock;
+  readonly scheduler: SimScheduler;
   readonly random: SimRandom;
   readonly network: SimNetwork;
   readonly disk: SimDisk;
@@ -30,6 +32,7 @@ export function simPlatform({ seed, hostname = "sim", beside }: SimOptions): Sim
   const clock = beside?.clock ?? new SimClock();
   return {
     clock,
+    scheduler: new SimScheduler(clock, random.fork("scheduler")),
     random: random.fork("platform"),
     network: beside?.network ?? new SimNetwork(new SimLinks(clock, random.fork("network"))),
     disk: new SimDisk(random.fork("disk")),

@@ -1,0 +1,207 @@
+import { expect, test } from "vitest";
+import { nodePlatform } from "./node/index.ts";
+import type { Job, Priority } from "./scheduler.ts";
+import { simPlatform } from "./sim/index.ts";
+import { SimScheduler } from "./sim/scheduler.ts";
+
+const PRIORITY_OF: Readonly<Record<string, Priority>> = { l: "liveness", b: "bulk" };
+
+/** `order` gets the names of the started work, and "|" for each later iteration of the event loop. */
+function setUp() {
+  const { clock, random } = simPlatform({ seed: 1 });
+  const order: string[] = [];
+  const after = (delayMs: number, fire: () => void): Disposable =>
+    clock.after(delayMs, () => {
+      if (order.at(-1) !== "|") order.push("|");
+      fire();
+    });
+  const scheduler = new SimScheduler({ now: () => clock.now(), after }, random);
+  /** The time is spent in a promise. The name is the client, and selects the priority. */
+  const jobOf = (client: string, durationMs: number): Job => ({
+    client,
+    priority: PRIORITY_OF[client] ?? "normal",
+    run: () => {
+      order.push(client);
+      void Promise.resolve().then(() => scheduler.spend(durationMs));
+    },
+  });
+  const add = (client: string, durationMs: number, count = 1): void => {
+    for (let left = count; left > 0; left -= 1) scheduler.add(jobOf(client, durationMs));
+  };
+  const finish = async (): Promise<string> => {
+    await clock.run(1);
+    expect(clock.timerCount).toBe(0);
+    return order.join("");
+  };
+  return { clock, scheduler, order, jobOf, add, finish };
+}
+
+const countOf = (text: string, name: string): number => text.split(name).length - 1;
+
+test("runs short jobs in the same iteration of the event loop, but never within add", async () => {
+  const { order, add, finish } = setUp();
+  add("a", 1, 4);
+  expect(order).toEqual([]);
+  expect(await finish()).toBe("aaaa|");
+});
+
+test("starts one long request in each iteration of the event loop, in order", async () => {
+  const { scheduler, order, finish } = setUp();
+  for (const [number, durationMs] of [300, 300, 1, 1, 300, 300].entries()) {
+    const run = (): void => {
+      order.push(String(number));
+      scheduler.spend(durationMs);
+    };
+    if (scheduler.mayStart("normal")) run();
+    else scheduler.add({ run });
+  }
+  expect(await finish()).toBe("0|1|234|5|");
+});
+
+test.each([
+  [300, `${"a".repeat(16)}|a|a|a|a|`],
+  [0, `${"a".repeat(20)}|`],
+])("requests of one chunk whose promises take %i ms start in portions", async (ms, expected) => {
+  const { scheduler, jobOf, finish } = setUp();
+  for (let left = 20; left > 0; left -= 1) {
+    const job = jobOf("a", ms);
+    if (scheduler.mayStart("normal")) job.run();
+    else scheduler.add(job);
+  }
+  expect(await finish()).toBe(expected);
+});
+
+test("a client with long jobs gets no more time than one with short jobs", async () => {
+  const { add, finish } = setUp();
+  add("x", 300, 3);
+  add("y", 1, 1000);
+  const [, between = ""] = (await finish()).split("x");
+  expect(countOf(between, "y")).toBeGreaterThan(280);
+  expect(countOf(between, "y")).toBeLessThan(320);
+});
+
+test("long requests of many clients do not delay those of the priority liveness", async () => {
+  const { clock, add, finish } = setUp();
+  for (const client of "uvwxyz") add(client, 300);
+  await clock.settle();
+  add("l", 0.1, 3);
+  expect(await finish()).toBe("u|lllv|w|x|y|z|");
+});
+
+test("priorities share the time by weight, so none starves", async () => {
+  const { add, finish } = setUp();
+  for (const client of "lnb") add(client, 1, 500);
+  const start = (await finish()).replaceAll("|", "").slice(0, 500);
+  expect(["l", "n", "b"].map((name) => Math.round(countOf(start, name) / 20))).toEqual([16, 8, 1]);
+});
+
+test("new work overtakes only jobs of a lower priority", () => {
+  const { scheduler, add } = setUp();
+  const mayStart = () =>
+    (["liveness", "normal", "bulk"] as const).map((p) => scheduler.mayStart(p));
+  add("b", 0);
+  expect(mayStart()).toEqual([true, true, false]);
+  add("n", 0);
+  expect(mayStart()).toEqual([true, false, false]);
+  add("l", 0);
+  expect(mayStart()).toEqual([false, false, false]);
+});
+
+test.each(["x", "y", "z", "xyz"])(
+  "does not run the deleted jobs %s, and none twice",
+  async (gone) => {
+    const { scheduler, jobOf, finish } = setUp();
+    const jobs = ["x", "y", "z"].map((name) => jobOf(name, 0));
+    for (const job of [...jobs, ...jobs]) scheduler.add(job);
+    for (const job of [...jobs, ...jobs])
+      if (gone.includes(job.client ?? "")) scheduler.delete(job);
+    expect(scheduler.countWaiting("normal")).toBe(3 - gone.length);
+    expect(await finish()).toBe(`${"xyz".replace(gone, "")}|`);
+  },
+);
+
+test("long requests that waited for the same event continue in different iterations", async () => {
+  const { clock, scheduler, order, finish } = setUp();
+  const aborting = new AbortController();
+  const outcomes = Promise.allSettled(
+    [0, 1, 2, 3].map(async (number) => {
+      await scheduler.wait("normal", "", number === 2 ? aborting.signal : undefined);
+      order.push(String(number));
+      scheduler.spend(300);
+    }),
+  );
+  await clock.settle();
+  aborting.abort();
+  expect(await finish()).toBe("0|1|3|");
+  expect((await outcomes)[2]?.status).toBe("rejected");
+});
+
+test("a long loop yields to the event loop after each slice", async () => {
+  const { scheduler, order, finish } = setUp();
+  const loop = async (): Promise<void> => {
+    for (let left = 7; left > 0; left -= 1) {
+      await scheduler.yield("bulk", "loop");
+      order.push("a");
+      scheduler.spend(4);
+    }
+  };
+  void loop();
+  expect(await finish()).toBe("aaa|aaa|a|");
+});
+
+test("after a long job, iterations without jobs follow while they have events", async () => {
+  const { clock, scheduler, order, add, finish } = setUp();
+  let connectionCount = 0;
+  const accept = (): void => {
+    if (countOf(order.join(""), "a") === 2) return;
+    connectionCount += 1;
+    scheduler.spend(1);
+    clock.after(0, accept);
+  };
+  clock.after(0, accept);
+  add("a", 100, 2);
+  await finish();
+  expect(connectionCount).toBe(25);
+});
+
+test("samples the longest wait of each slice by priority", async () => {
+  const { scheduler, add, finish } = setUp();
+  const samples: unknown[] = [];
+  using _ = scheduler.reportTo({
+    sample: (name, ms, labels) => samples.push([name, Math.round(ms), labels.join()]),
+  });
+  add("n", 50);
+  add("b", 0);
+  await finish();
+  expect(samples).toEqual([
+    ["scheduler.wait", 0, "priority,normal"],
+    ["scheduler.wait", 50, "priority,bulk"],
+  ]);
+});
+
+test("in a simulated process, the seed decides when slices end, and jobs take virtual time", async () => {
+  const timesOf = async (seed: number): Promise<readonly number[]> => {
+    const { clock, random } = simPlatform({ seed });
+    const scheduler = new SimScheduler(clock, random, 0.1);
+    const times: number[] = [];
+    for (let left = 200; left > 0; left -= 1) scheduler.add({ run: () => times.push(clock.now()) });
+    await clock.run(10_000);
+    return times;
+  };
+  const times = await timesOf(1);
+  expect(times).toHaveLength(200);
+  expect(new Set(times).size).toBeGreaterThan(3);
+  expect(await timesOf(1)).toEqual(times);
+  expect(await timesOf(2)).not.toEqual(times);
+});
+
+test("on Node, all promises of a job run before the next job", async () => {
+  const { scheduler } = nodePlatform();
+  const order: string[] = [];
+  const work = async (name: string): Promise<void> => {
+    await scheduler.wait("normal", "");
+    for (let left = 50; left > 0; left -= 1) order.push(await Promise.resolve(name));
+  };
+  await Promise.all([work("a"), work("b")]);
+  expect(order.join("")).toBe("a".repeat(50) + "b".repeat(50));
+});

@@ -1,0 +1,43 @@
+/**
+ * The scheduler of a simulated process. Virtual time stands still during computation, so no time slice would ever end. This scheduler
+ * charges each job a time from the seed instead.
+ */
+import { afterPromises } from "../node/event-loop.ts";
+import type { Clock, Random } from "../platform.ts";
+import { Scheduler, SLICE_MS } from "../scheduler.ts";
+
+/** Usual jobs take up to this time. */
+const SHORT_JOB_MS = 0.02;
+
+export class SimScheduler extends Scheduler {
+  readonly #work: { spentMs: number };
+
+  /**
+   * @param longJobRate the share of jobs that take up to two slices. With 0, a test can run hundreds of jobs without advancing the
+   *   clock. Otherwise, the time of jobs also delays the next slice.
+   */
+  constructor(clock: Pick<Clock, "now" | "after">, random: Random, longJobRate = 0) {
+    const work = { spentMs: 0, passedMs: 0 };
+    const afterWork = (fire: () => void): void => {
+      const restMs = work.spentMs - work.passedMs;
+      if (longJobRate === 0 || restMs < SLICE_MS) return fire();
+      work.passedMs = work.spentMs;
+      clock.after(restMs, fire);
+    };
+    super({
+      now: () => clock.now() + work.spentMs,
+      afterEvents: (run) => void clock.after(0, () => afterWork(run)),
+      afterPromises(run) {
+        const isLong = random.float() < longJobRate;
+        work.spentMs += random.float() * (isLong ? 2 * SLICE_MS : SHORT_JOB_MS);
+        afterPromises(run);
+      },
+    });
+    this.#work = work;
+  }
+
+  /** Simulates a computation of this duration. Only the scheduler notices it. */
+  spend(durationMs: number): void {
+    this.#work.spentMs += durationMs;
+  }
+}

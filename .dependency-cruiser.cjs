@@ -7,6 +7,7 @@ const MODULES = {
   errors: [],
   platform: ["errors"],
   msgpack: ["errors"],
+  limits: ["msgpack", ...BASE],
   go: ["msgpack", "errors"],
   grpc: BASE,
   "gossip/wire": ["msgpack", "errors"],
@@ -58,6 +59,11 @@ const MODULES = {
   "embed/testing": ["embed", "agent", "config", "model", "go", ...BASE],
   cli: ["agent", "agent/watches", "server", "server/backup", "server/snapshot", "server/state", "connect/ca", "connect/config-entries", "connect/intentions", "connect/proxy", "config", "model", "go", "msgpack", "acl", "hcl", ...BASE],
 };
+
+// All modules above `limits` may read its table.
+for (const [name, imports] of Object.entries(MODULES)) {
+  if (![...BASE, "msgpack", "limits"].includes(name)) MODULES[name] = [...imports, "limits"];
+}
 
 const TESTS = "\\.(test|sim)\\.ts$|testkit\\.ts$|/testdata/";
 /** The endpoints ask the gates, which depend only on the state. */

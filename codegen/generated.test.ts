@@ -19,7 +19,7 @@ test.each(protoFiles())("the gRPC methods match src/%s.proto", async (file) => {
   await expect(grpcMethods(file)).toMatchFileSnapshot(`../src/${file}-proto.ts`);
 });
 
-test.each(["commands", "compatibility", "configuration", "http-api", "metrics"])(
+test.each(["commands", "compatibility", "configuration", "http-api", "limits", "metrics"])(
   "docs/%s.md matches the code",
   async (page) => {
     const path = `../docs/${page}.md`;

@@ -6,6 +6,8 @@
  *     <!-- end -->
  */
 import { METRIC_DESCRIPTIONS } from "../src/agent/telemetry/metric-descriptions.ts";
+import { ERRORS } from "../src/errors/index.ts";
+import { LIMITS, type Limit } from "../src/limits/index.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { apiReference } from "./reference-api.ts";
 import { commandReference } from "./reference-commands.ts";
@@ -18,11 +20,32 @@ const metricsReference = (): string =>
     METRIC_DESCRIPTIONS.map(({ name, kind, description }) => [`\`${name}\``, kind, description]),
   );
 
+const UNITS = ["bytes", "KiB", "MiB", "GiB"];
+
+function amountOf({ value, unit }: Limit): string {
+  if (typeof value === "string") return value;
+  if (unit !== "bytes") return `${value.toLocaleString("en-US")} ${unit}`;
+  const power = UNITS.findLastIndex((_, at) => value % 1024 ** at === 0);
+  return `${(value / 1024 ** power).toLocaleString("en-US")} ${UNITS[power]}`;
+}
+
+const limitsReference = (): string =>
+  markdownTable(
+    ["`limits.exceeded` with the label `limit`", "Value", "Status", "Applies to"],
+    Object.entries<Limit>(LIMITS).map(([name, limit]) => [
+      `\`${name}\``,
+      amountOf(limit) + (limit.key === undefined ? "" : `; set by \`${limit.key}\``),
+      String(ERRORS[limit.code].status),
+      limit.reason,
+    ]),
+  );
+
 const GENERATORS: Readonly<Record<string, () => string | Promise<string>>> = {
   api: apiReference,
   commands: commandReference,
   compatibility: compatibilityReference,
   configuration: configurationReference,
+  limits: limitsReference,
   metrics: metricsReference,
 };
 

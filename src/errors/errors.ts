@@ -11,6 +11,7 @@ export const ERRORS = {
   "request/too-large": { status: 413, text: "Request body too large" },
   "request/rate-limited": { status: 429, text: "Rate limit reached, try again later" },
   "request/overloaded": { status: 503, text: "Overloaded" },
+  "storage/full": { status: 507, text: "The storage is full" },
   "request/aborted": { status: 499, text: "Client closed the connection" },
   /** Client errors for which Consul returns 500. */
   "request/refused": { status: 500, text: "Refused" },
@@ -37,13 +38,6 @@ export class RollcallError extends Error {
   }
   get status(): number {
     return ERRORS[this.code].status;
-  }
-}
-
-/** Refuses valid input because of a limit that Consul does not have. The state machine must accept such input. */
-export class LimitError extends RollcallError {
-  constructor(text: string) {
-    super("request/refused", text);
   }
 }
 

@@ -1,6 +1,5 @@
 export {
   ERRORS,
-  LimitError,
   RollcallError,
   formatErrorList,
   messageOf,

@@ -12,6 +12,7 @@ import {
   parseIp,
   type Cidr,
 } from "../go/index.ts";
+import { LimitError, LimitLog } from "../limits/index.ts";
 import {
   AfterBurst,
   clientMessageOf,
@@ -63,6 +64,7 @@ export class Dispatcher {
   readonly #context: HttpContext;
   readonly #logger: Logger;
   readonly #denied: DeniedRequests;
+  readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
   readonly #scheduler: RequestScheduler;
@@ -82,6 +84,11 @@ export class Dispatcher {
       context.meter.sample(timer, durationMs),
     );
     this.#logger = context.logger.named("http");
+    this.#limitLog = new LimitLog({
+      clock: context.platform.clock,
+      logger: this.#logger,
+      meter: context.meter,
+    });
     this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
   }
 
@@ -183,7 +190,7 @@ export class Dispatcher {
   ): Promise<void> {
     const code = error instanceof RollcallError ? error.code : undefined;
     // The body is too large, or too many others are. Nothing is written yet.
-    if (code === "request/refused" || code === "request/overloaded") {
+    if (error instanceof LimitError || code === "request/overloaded") {
       return writeResponse(logged.exchange, this.#errorResponse(error, logged, []), options);
     }
     // A bug: the handler returned a value that cannot be encoded, or an invalid header.
@@ -286,6 +293,10 @@ export class Dispatcher {
     const text = messageOf(error);
     if (error instanceof RollcallError && error.code === "request/forbidden") {
       this.#logDenied(logged, text);
+      return;
+    }
+    if (error instanceof LimitError) {
+      this.#limitLog.report(error, logged.exchange.peer.host);
       return;
     }
     const isUnexpected = error instanceof Error && !(error instanceof RollcallError);

@@ -42,7 +42,7 @@ test("encodes a long text once for all clients, also if the first one disconnect
 test("refuses a body above 512 MB", async () => {
   const Names = Array<string>(600).fill("x".repeat(1024 * 1024));
   const encoding = bodyOf({ Names, Numbers: [] }).encode(0) as LargeEncoding;
-  await expect(encoding(async () => {})).rejects.toThrow("the response exceeds 536870912 bytes");
+  await expect(encoding(async () => {})).rejects.toThrow("(limit: reply_size)");
 }, 60_000);
 
 test("caches a limited size of bodies, although their values are still in use", () => {

@@ -8,7 +8,7 @@
 import { isAscii } from "node:buffer";
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
-import { refused } from "../errors/index.ts";
+import { LIMITS, replyTooLarge } from "../limits/index.ts";
 import { partialJsonEncoder, prettyJson, type Static, type TSchema } from "../model/index.ts";
 import { withoutNewFields } from "./api-changes.ts";
 
@@ -102,7 +102,8 @@ function uncompressed(bytes: Buffer): Encoded {
 
 /** Longer JSON texts take more than about 10 ms, and are encoded in portions. */
 const AT_ONCE_MAX_BYTES = 1024 * 1024;
-const BODY_MAX_BYTES = 512 * 1024 * 1024;
+/** JSON is longer than the msgpack of the same reply. */
+const JSON_GROWTH = 2;
 const NEW_LINE = Buffer.from("\n");
 
 /** Returns the JSON text of a variant or its portions, without compression. */
@@ -119,7 +120,7 @@ function encodeVariant(json: Json, variant: Variant): Encoding {
     finishLarge(await join([...(await encodePortions(text, pause)), ...end], pause));
 }
 
-/** @throws {RollcallError} `request/refused` above `BODY_MAX_BYTES` */
+/** @throws {LimitError} for the limit `reply_size` */
 async function encodePortions(
   portions: Iterable<Buffer>,
   pause: Pause,
@@ -129,9 +130,7 @@ async function encodePortions(
   for (const portion of portions) {
     encoded.push(portion);
     sizeBytes += portion.length;
-    if (sizeBytes > BODY_MAX_BYTES) {
-      throw refused(`the response exceeds ${BODY_MAX_BYTES} bytes: request a part of the data`);
-    }
+    if (sizeBytes > JSON_GROWTH * LIMITS.reply_size.value) throw replyTooLarge();
     await pause();
   }
   return encoded;

@@ -1,4 +1,5 @@
 /** Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries"). */
+import { stringifyFreeForm } from "../limits/index.ts";
 import {
   ApiGateway,
   BoundApiGateway,
@@ -16,7 +17,6 @@ import {
   ServiceSplitter,
 } from "./chain-entries.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, later, newest, PassiveHealthCheck } from "./entry-fields.ts";
-import { stringifyFreeForm } from "./expanded-size.ts";
 import { IngressGateway, TerminatingGateway } from "./gateway-entries.ts";
 import { ServiceIntentions } from "./intention.ts";
 import { JwtProvider } from "./jwt-provider.ts";

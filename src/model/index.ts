@@ -29,7 +29,6 @@ export * from "./local-scope.ts";
 export * from "./fold-case.ts";
 export * from "./gateway-service.ts";
 export * from "./json/decode.ts";
-export * from "./expanded-size.ts";
 export * from "./json/encode.ts";
 export * from "./json/parse.ts";
 export * from "./json/pretty.ts";

@@ -2,9 +2,9 @@
  * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). Servers store one config entry
  * `service-intentions` for each destination. An `Intention` is the view of one of its sources.
  */
+import { expandedSize } from "../limits/index.ts";
 import { blake2b256 } from "./blake2b.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
-import { expandedSize } from "./expanded-size.ts";
 import { foldCase } from "./fold-case.ts";
 import { compareKeys, encodeKeyText } from "../go/index.ts";
 import { oncePer } from "./repeated-inputs.ts";

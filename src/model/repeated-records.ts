@@ -3,8 +3,8 @@
  * the node's checks for each instance, so its size is their product. Where it is too large, the instances of that node have a
  * summary of them, and all others are complete.
  */
+import { sizeUpTo, stringifyFreeForm } from "../limits/index.ts";
 import { ZERO_CHECK, type HealthCheck, type Node, type NodeService } from "./catalog.ts";
-import { sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
 
 /** Each check repeats the names of its node and service, and each instance the name, address and locality of its node. */
 const NAME_MAX_CHARS = 1024;

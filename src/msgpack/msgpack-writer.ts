@@ -19,20 +19,23 @@ export const WORDS_MAX_BYTES = 12;
 
 interface WriterOptions {
   readonly extended?: boolean;
-  /** Writes throw `request/refused` when the message grows beyond this size. */
+  /** Writes throw the error of `tooLarge` when the message grows beyond this size. */
   readonly maxBytes?: number;
+  readonly tooLarge?: () => Error;
 }
 
 export class MsgpackWriter {
   readonly #extended: boolean;
   readonly #maxBytes: number;
+  readonly #tooLarge: () => Error;
   #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   #view = dataViewOf(this.#buffer);
   #length = 0;
 
-  constructor({ extended = false, maxBytes = Infinity }: WriterOptions = {}) {
+  constructor({ extended = false, maxBytes = Infinity, tooLarge }: WriterOptions = {}) {
     this.#extended = extended;
     this.#maxBytes = maxBytes;
+    this.#tooLarge = tooLarge ?? (() => refused(`the message exceeds ${maxBytes} bytes`));
   }
 
   get lengthBytes(): number {
@@ -232,9 +235,7 @@ export class MsgpackWriter {
   }
 
   #grow(needed: number): void {
-    if (needed > this.#maxBytes) {
-      throw refused(`the response exceeds ${this.#maxBytes} bytes: request a part of the data`);
-    }
+    if (needed > this.#maxBytes) throw this.#tooLarge();
     const doubled = Math.min(2 * this.#buffer.length, this.#maxBytes);
     this.#resize(Math.max(needed, doubled));
   }

@@ -8,7 +8,8 @@
 import { ALLOW_ALL, type Authorizer, type PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { oncePer, sizeUpTo } from "../model/index.ts";
+import { sizeUpTo } from "../limits/index.ts";
+import { oncePer } from "../model/index.ts";
 import {
   clientOfToken,
   hashableKeyOf,

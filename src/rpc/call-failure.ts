@@ -3,6 +3,7 @@
  * of a call without a reply.
  */
 import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
+import { codeOfLimitMessage } from "../limits/index.ts";
 
 /** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
@@ -62,10 +63,12 @@ export function plainErrorOfText(text: string): RollcallError {
 }
 
 function codeOf(text: string): ErrorCode {
-  const found =
-    CLUSTER_CODES.find(([cause]) => startsWithCause(text, cause)) ??
-    CODES.find(([part]) => text.includes(part));
-  return found?.[1] ?? "request/refused";
+  return (
+    CLUSTER_CODES.find(([cause]) => startsWithCause(text, cause))?.[1] ??
+    codeOfLimitMessage(text) ??
+    CODES.find(([part]) => text.includes(part))?.[1] ??
+    "request/refused"
+  );
 }
 
 /** Whether the server did not know a leader: nothing was done. */

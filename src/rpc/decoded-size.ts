@@ -2,7 +2,8 @@
  * The approximate memory of large replies. Each reply that was decoded from another server is a copy. A server's own results contain
  * joins, and records that the state may have replaced since. So code that keeps replies must limit their total size.
  */
-import { memoryUpTo, oncePer } from "../model/index.ts";
+import { memoryUpTo } from "../limits/index.ts";
+import { oncePer } from "../model/index.ts";
 import type { MsgpackReader } from "../msgpack/index.ts";
 import { SMALL_REPLY_BYTES, type ResultMemory } from "./memory-limits.ts";
 

@@ -1,12 +1,15 @@
 /** Accepts RPC connections, and limits their streams and memory. The calls are handled by `RpcHandlers`. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
+import { LimitLog } from "../limits/index.ts";
 import {
   EventLoopQueue,
   FairReading,
+  noMeter,
   RequestScheduler,
   type Clock,
   type Logger,
+  type Meter,
 } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
 import {
@@ -30,6 +33,7 @@ const DRAIN_MS = 1000;
 export interface RpcServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly meter?: Meter;
   readonly handlers: RpcHandlers;
   /** Limit for all connections together. Beyond it, the address that uses the most memory loses a connection. */
   readonly bufferedMaxBytes?: number;
@@ -44,6 +48,7 @@ export type StreamKind = "plain" | "multiplexed" | "new-client";
 
 export class RpcServer implements Disposable {
   readonly #options: RpcServerOptions;
+  readonly #limitLog: LimitLog;
   readonly #limit: MemoryLimiter;
   /** Other clients must not be able to interrupt the replication. */
   readonly #limitOfRaft: MemoryLimiter;
@@ -59,6 +64,7 @@ export class RpcServer implements Disposable {
 
   constructor(options: RpcServerOptions) {
     this.#options = options;
+    this.#limitLog = new LimitLog({ meter: noMeter, ...options });
     const limits = {
       maxBytes: options.bufferedMaxBytes ?? BUFFERED_MAX_BYTES,
       maxStreams: options.streamsMax ?? STREAMS_MAX,
@@ -171,6 +177,7 @@ export class RpcServer implements Disposable {
     const { logger, handlers } = this.#options;
     return new ServerStream(stream, {
       logger,
+      limitLog: this.#limitLog,
       handlers,
       scheduler: this.#scheduler,
       aborts: this.#aborts,

@@ -3,11 +3,13 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { LimitLog } from "../limits/index.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import {
   EventLoopQueue,
   noLogger,
+  noMeter,
   RequestScheduler,
   type Instant,
   type Logger,
@@ -87,6 +89,7 @@ function startStream(
     handlers,
     memory,
     replies,
+    limitLog: new LimitLog({ clock, logger: noLogger, meter: noMeter }),
     scheduler,
     aborts,
     abandoned,
@@ -420,7 +423,7 @@ test("refuses a reply that repeats a long text, and serves the next call", async
   const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
   stream.data(requests("a", "b"));
   await runMicrotasks();
-  const error = "the response exceeds 268435456 bytes: request a part of the data";
+  const error = "the response is too large: request a part of the data (limit: reply_size)";
   expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
 });
 

@@ -3,6 +3,7 @@
  * the last reply was sent, so that a stream buffers at most one reply.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
+import { LIMITS, replyTooLarge, type LimitLog } from "../limits/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
 import {
   clientMessageOf,
@@ -58,10 +59,8 @@ const REQUESTS_PER_TURN = 8;
 /** An empty error text means success. */
 const NO_TEXT = "unknown error";
 
-/** A reply is encoded without a pause, and can repeat a long text for each of its records. */
-const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 /** Shared by all messages, since its buffer has already grown. */
-const writer = new MsgpackWriter({ maxBytes: REPLY_BYTES_MAX });
+const writer = new MsgpackWriter({ maxBytes: LIMITS.reply_size.value, tooLarge: replyTooLarge });
 /** Finds out whether a reply is small enough to overtake others. */
 const smallWriter = new MsgpackWriter({ maxBytes: SMALL_REPLY_BYTES });
 
@@ -74,6 +73,7 @@ const CONTROLLERS_MAX = 256;
 
 export interface ServerStreamOptions {
   readonly logger: Logger;
+  readonly limitLog: LimitLog;
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
   readonly scheduler: RequestScheduler;
@@ -267,6 +267,7 @@ export class ServerStream implements StreamEvents {
   }
 
   #fail(header: RpcRequestHeader, error: unknown): void {
+    this.#options.limitLog.report(error, this.#options.from);
     const isExpected = error instanceof RollcallError && error.code !== "disk/failed";
     if (!isExpected && !this.#isStopped && !this.#peerHasEnded) {
       this.#options.logger.error("RPC call failed", {
@@ -311,6 +312,7 @@ export class ServerStream implements StreamEvents {
     try {
       this.#write(header, error, write);
     } catch (failure) {
+      this.#options.limitLog.report(failure, this.#options.from);
       this.#write(header, messageOf(failure) || NO_TEXT, nothing);
     }
     this.#turnCount += 1;

@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
 import type { GrpcServer } from "../grpc/index.ts";
-import type { Logger, Platform } from "../platform/index.ts";
+import { type Logger, type Meter, type Platform } from "../platform/index.ts";
 import type { IncomingConnection } from "../raft/index.ts";
 import {
   ConnectionDispatcher,
@@ -22,6 +22,7 @@ interface RpcPortOptions {
   readonly logger: Logger;
   readonly config: RuntimeConfig;
   readonly tls: RpcTls;
+  readonly meter: Meter;
   readonly handlers: RpcHandlers;
   readonly snapshots: Snapshots;
   /** Called at the first gRPC connection. */
@@ -42,7 +43,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
   const { platform, config, tls, handlers, snapshots, acceptRaft } = options;
   const { clock, network } = platform;
   const logger = options.logger.named("rpc");
-  const server = new RpcServer({ clock, logger, handlers });
+  const server = new RpcServer({ clock, logger, meter: options.meter, handlers });
   let loadingGrpc: Promise<GrpcServer> | undefined;
   let grpc: GrpcServer | undefined;
   const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {

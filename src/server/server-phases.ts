@@ -70,6 +70,7 @@ export function openRpcPort(base: Base, transport: StreamTransport): Promise<Rpc
     logger,
     config,
     tls,
+    meter: base.meter,
     handlers,
     snapshots: {
       save: (options) => later.snapshots.save(options),

@@ -4,11 +4,11 @@
  */
 import { createHash } from "node:crypto";
 import { criticalSince } from "../../checks/index.ts";
+import { stringifyFreeForm } from "../../limits/index.ts";
 import {
   foldCase,
   isProxyKind,
   sameRecord,
-  stringifyFreeForm,
   type CheckDefinition,
   type CheckStatus,
   type HealthCheck,

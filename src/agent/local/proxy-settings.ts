@@ -4,7 +4,8 @@
  */
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { expandedSize, type ServiceConfig } from "../../model/index.ts";
+import { expandedSize } from "../../limits/index.ts";
+import { type ServiceConfig } from "../../model/index.ts";
 import { clientOfToken, pause, RequestScheduler } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";

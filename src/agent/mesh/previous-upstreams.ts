@@ -3,7 +3,8 @@
  * which must not delay changes of intentions and certificates.
  */
 import type { DialedService, ProxySnapshot, UpstreamSnapshot } from "../../connect/xds/index.ts";
-import { memoryUpTo, oncePer } from "../../model/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
+import { oncePer } from "../../model/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
 
 type Upstream = UpstreamSnapshot["upstream"];

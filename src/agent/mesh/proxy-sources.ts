@@ -1,5 +1,6 @@
 /** Sources of the values that the configuration of proxies depends on: queries of the servers, and certificates. */
-import { memoryUpTo, type CaRoots, type IssuedCertificate } from "../../model/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
+import { type CaRoots, type IssuedCertificate } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
   clientOfToken,

@@ -2,7 +2,8 @@
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { MILLISECOND, SECOND } from "../../go/index.ts";
-import { memoryUpTo, DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
+import { DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,

@@ -36,6 +36,7 @@ rpc.request_error counter RPC requests from other agents that failed.
 rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
+limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
 verify.different gauge Number of servers whose state differed in the last verification. Leader only.
 verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.

@@ -1,5 +1,6 @@
 /** Validates a change of the config entries against the others (Consul: agent/consul/state/config_entry.go). */
-import { formatErrorList, LimitError, refused } from "../../errors/index.ts";
+import { formatErrorList, refused } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import {
   foldCase,
   type ConfigEntry,

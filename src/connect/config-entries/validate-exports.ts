@@ -1,5 +1,6 @@
 /** The rules of Consul's state machine for the discovery chains of services that `exported-services` exports to a peer. */
-import { LimitError, messageOf, refused } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import type { ConfigEntryOf, DiscoveryChain } from "../../model/index.ts";
 import { isHttpLike, relatedServices, type FindEntry } from "../discovery-chain/index.ts";
 import {

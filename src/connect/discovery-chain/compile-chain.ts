@@ -4,8 +4,9 @@
  * A request passes the service's router, then splitters, and ends at the target of a resolver. A resolver follows
  * redirects and default subsets, and has further targets for failover.
  */
-import { LimitError, refused } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { SECOND } from "../../go/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import {
   hasKeys,
   type ServiceRoute,
@@ -66,6 +67,7 @@ export function compileDiscoveryChain(request: ChainRequest, find: FindEntry): D
   const chain = new ChainCompiler(request, find).compile();
   if (chainSize(chain) <= CHAIN_SIZE_MAX) return chain;
   throw new LimitError(
+    "discovery_chain_size",
     `the discovery chain has more than ${CHAIN_SIZE_MAX} characters, with the settings that its routes repeat`,
   );
 }
@@ -143,6 +145,7 @@ class ChainCompiler {
   #requireAtMost(count: number): void {
     if (count <= NODES_MAX) return;
     throw new LimitError(
+      "discovery_chain_size",
       `discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`,
     );
   }
@@ -157,7 +160,10 @@ class ChainCompiler {
   #countStep(lengthChars: number, what: string): void {
     this.#stepCount += Math.ceil(lengthChars / CHARS_PER_STEP);
     if (this.#stepCount <= STEPS_MAX) return;
-    throw new LimitError(`discovery chain "${this.#request.service}" has too many ${what}`);
+    throw new LimitError(
+      "discovery_chain_size",
+      `discovery chain "${this.#request.service}" has too many ${what}`,
+    );
   }
 
   /** An override with another protocol disables routers and splitters, which changes the chain. */

@@ -1,7 +1,7 @@
 /** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
-import { LimitError, refused } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
+import { expandedSize, LimitError } from "../../limits/index.ts";
 import {
-  expandedSize,
   type DiscoveryChain,
   type DiscoveryNode,
   type HeaderModifiers,
@@ -84,7 +84,10 @@ function mergeModifiers(
     Remove: [...new Set([...(base.Remove ?? []), ...(override.Remove ?? [])])],
   };
   if (Object.keys(merged.Add).length + Object.keys(merged.Set).length <= HEADERS_MAX) return merged;
-  throw new LimitError(`nested splitters change more than ${HEADERS_MAX} headers`);
+  throw new LimitError(
+    "discovery_chain_size",
+    `nested splitters change more than ${HEADERS_MAX} headers`,
+  );
 }
 
 /**
@@ -101,6 +104,7 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
     headerChars += JSON.stringify([RequestHeaders, ResponseHeaders]).length;
     if (headerChars <= NESTED_HEADERS_MAX_CHARS) return;
     throw new LimitError(
+      "discovery_chain_size",
       `the headers of nested splitters have more than ${NESTED_HEADERS_MAX_CHARS} characters`,
     );
   };
@@ -113,7 +117,10 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
       const nested = next?.Type === "splitter" ? splitsOf(split.NextNode, next) : null;
       count += nested?.length ?? 1;
       if (count > SPLITS_MAX) {
-        throw new LimitError(`${key} splits requests into more than ${SPLITS_MAX} parts`);
+        throw new LimitError(
+          "discovery_chain_size",
+          `${key} splits requests into more than ${SPLITS_MAX} parts`,
+        );
       }
       if (nested === null) splits.push(split);
       for (const inner of nested ?? []) {

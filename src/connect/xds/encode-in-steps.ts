@@ -6,7 +6,7 @@
  */
 import type { Hash } from "node:crypto";
 import protobuf, { type Field } from "protobufjs/light.js";
-import { memoryUpTo } from "../../model/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
 import { encodeMessage, typeOf, type Message, type TypedMessage } from "./messages.ts";
 
 /** A computation that yields whenever its caller may pause or abandon it. */

@@ -2,8 +2,8 @@
  * Limits the configuration of a proxy. The owners of its upstreams write their config entries, and must not exhaust the memory of
  * its agent, or keep it from getting new intentions and certificates.
  */
+import { expandedSize } from "../../limits/index.ts";
 import {
-  expandedSize,
   oncePer,
   type DiscoveryChain,
   type DiscoveryNode,

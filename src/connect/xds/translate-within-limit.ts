@@ -3,7 +3,8 @@
  * than the estimates of `omitLargeServices`. They refer to such settings without copying them: only their encoding is expensive.
  */
 import { refused } from "../../errors/index.ts";
-import { HASHED_CHARS_MAX, memoryUpTo } from "../../model/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
+import { HASHED_CHARS_MAX } from "../../model/index.ts";
 import { measureName, PROXY_NAMES_MAX } from "./delta-stream.ts";
 import type { Steps } from "./encode-in-steps.ts";
 import type { TypedMessage } from "./messages.ts";

@@ -412,8 +412,9 @@ describe("an expensive filter", () => {
     const filter = compileFilter(slow, HealthCheck);
     expect(() => filter(record)).toThrow(
       expect.objectContaining({
-        code: "request/refused",
-        message: "Filter takes too long: its regular expressions are too complex for these texts",
+        code: "request/too-large",
+        message:
+          "Filter takes too long: its regular expressions are too complex for these texts (limit: filter_work)",
       }),
     );
     expect(filter({ ...ZERO_CHECK, Output: "a" })).toBe(false);

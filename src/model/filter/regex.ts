@@ -9,7 +9,8 @@
  *     steps for n records  ≤  MAX_STEPS + n * STEPS_PER_RECORD
  */
 import { RE2JS, RE2JSException, RE2Set } from "re2js";
-import { LimitError, RollcallError, messageOf } from "../../errors/index.ts";
+import { RollcallError, messageOf } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 
 /** A step takes 50 to 100 ns. */
 const MAX_STEPS = 1_000_000;
@@ -60,6 +61,7 @@ export class RegexBudget {
     if (this.#stepsLeft[kind] >= 0) return this.#onSteps(count);
     this.#stepsLeft[kind] = 0;
     throw new LimitError(
+      "filter_work",
       "Filter takes too long: its regular expressions are too complex for these texts",
     );
   }
@@ -284,4 +286,4 @@ function estimateRanges(pattern: string): number {
 
 const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
 const tooLarge = (pattern: string): RollcallError =>
-  new LimitError(`error parsing regexp: expression too large: \`${pattern}\``);
+  new LimitError("filter_work", `error parsing regexp: expression too large: \`${pattern}\``);

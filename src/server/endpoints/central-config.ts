@@ -6,7 +6,8 @@ import {
   serviceConfigRequest,
 } from "../../connect/proxy-config/index.ts";
 import { refused } from "../../errors/index.ts";
-import { expandedSize, isProxyKind } from "../../model/index.ts";
+import { expandedSize } from "../../limits/index.ts";
+import { isProxyKind } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { permissionKeyOf } from "./blocking-query.ts";

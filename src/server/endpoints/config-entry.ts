@@ -9,10 +9,10 @@ import {
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
 import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { expandedSize } from "../../limits/index.ts";
 import {
   CONFIG_ENTRIES,
   configEntryHash,
-  expandedSize,
   isConfigEntryKind,
   entryOfRecord,
   recordOfEntry,
@@ -108,7 +108,8 @@ export async function createBootstrapEntries(
       try {
         if (isMissing(entry)) await write(context, "upsert-cas", { ...entry, ModifyIndex: 0 });
       } catch (error) {
-        if (!(error instanceof RollcallError) || error.code !== "request/refused") throw error;
+        if (!(error instanceof RollcallError)) throw error;
+        if (error.code !== "request/refused" && error.code !== "request/too-large") throw error;
         refusals.set(entry, error.message);
       }
     }

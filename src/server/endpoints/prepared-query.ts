@@ -5,10 +5,10 @@
 import { requireAccessToStored } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../go/index.ts";
+import { memoryUpTo } from "../../limits/index.ts";
 import {
   foldCase,
   createUuid,
-  memoryUpTo,
   oncePer,
   requireLocalScope,
   validateMetadata,

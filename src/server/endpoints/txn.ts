@@ -4,9 +4,9 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
+import { memoryUpTo, stringifyFreeForm } from "../../limits/index.ts";
 import {
   isTxnWrite,
-  memoryUpTo,
   validateMeshFields,
   validateNodeLengths,
   validatePorts,
@@ -17,7 +17,6 @@ import {
   type TxnError,
   type TxnOp,
   type TxnResponse,
-  stringifyFreeForm,
   foldCase,
 } from "../../model/index.ts";
 import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";

@@ -1,6 +1,7 @@
 /** ACL replication from a primary datacenter with access control, over a WAN with delays, in virtual time. */
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
+import { replyTooLarge } from "../../limits/index.ts";
 import {
   AclRole,
   GLOBAL_MANAGEMENT_ID,
@@ -34,7 +35,7 @@ async function setUp({ replicatesTokens = true } = {}) {
       if (wan.isCut) throw new RollcallError("net/dial", "unreachable");
       const reply = await primary.delegate.call(method, args, options);
       if (wan.isListTooLong && method === "ACL.TokenList") {
-        throw new RollcallError("request/refused", "the response exceeds 268435456 bytes");
+        throw replyTooLarge();
       }
       return reply;
     },
@@ -143,7 +144,7 @@ test("copies changes and deletions while the list of tokens is too long for a re
   await setToken({ ...changed, Policies: null }, false);
   await clock.run(5000);
   expectEqual();
-  expect(replicator.status.LastErrorMessage).toContain("the response exceeds");
+  expect(replicator.status.LastErrorMessage).toContain("the response is too large");
 });
 
 test("a new leader writes nothing that is equal, and keeps local tokens", async () => {

@@ -2,7 +2,8 @@
  * Prepared query templates: a query that applies to all names with its prefix, and whose texts are rendered from the
  * requested name (Consul docs: "Prepared Query Templates").
  */
-import { LimitError, RollcallError, refused } from "../../errors/index.ts";
+import { RollcallError, refused } from "../../errors/index.ts";
+import { LimitError, withPrefix } from "../../limits/index.ts";
 import { submatchFinder } from "../../model/filter/index.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import {
@@ -67,7 +68,10 @@ function requireSmallTemplate({ Service }: PreparedQuery): void {
       textChars > TEXTS_MAX_CHARS ||
       expressionChars > EXPRESSIONS_MAX_CHARS
     )
-      throw new LimitError("failed compiling template: Template is too large");
+      throw new LimitError(
+        "query_template_size",
+        "failed compiling template: Template is too large",
+      );
     return text;
   });
 }
@@ -84,8 +88,7 @@ function withErrorPrefix<T>(prefix: string, run: () => T): T {
     return run();
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    const text = `${prefix}: ${error.message}`;
-    throw error instanceof LimitError ? new LimitError(text) : refused(text);
+    throw withPrefix(`${prefix}: `, error);
   }
 }
 
@@ -108,7 +111,8 @@ function compile(query: PreparedQuery): CompiledQuery {
         const parsed = templates.get(path);
         const text = parsed === undefined ? given : render(parsed, scope);
         sizeChars += text.length;
-        if (sizeChars > TEXTS_MAX_CHARS) throw new LimitError("Rendered query is too large");
+        if (sizeChars > TEXTS_MAX_CHARS)
+          throw new LimitError("query_template_size", "Rendered query is too large");
         return text;
       });
       if (!RemoveEmptyTags || Service.Tags === null) return { ...query, Service };

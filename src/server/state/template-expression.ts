@@ -10,7 +10,8 @@
  *
  * The version in Consul 1.8 has no comparisons and no conditions. Values and arithmetic are in template-value.ts.
  */
-import { LimitError, refused, type RollcallError } from "../../errors/index.ts";
+import { refused, type RollcallError } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import {
   calculate,
   convert,
@@ -65,7 +66,8 @@ export function renderTemplate(template: TextTemplate, scope: Scope): string {
   for (const part of template) {
     const rendered = typeof part === "string" ? part : textOf(evaluate(part, scope));
     scope.charsLeft -= rendered.length;
-    if (scope.charsLeft < 0) throw new LimitError("Rendered query is too large");
+    if (scope.charsLeft < 0)
+      throw new LimitError("query_template_size", "Rendered query is too large");
     text += rendered;
   }
   return text;
@@ -239,7 +241,8 @@ class Parser {
   }
 
   #parseNested<T>(parse: () => T): T {
-    if (this.#depth === MAX_DEPTH) throw new LimitError("parse error: syntax is nested too deeply");
+    if (this.#depth === MAX_DEPTH)
+      throw new LimitError("query_template_size", "parse error: syntax is nested too deeply");
     this.#depth += 1;
     const parsed = parse();
     this.#depth -= 1;

@@ -24,6 +24,8 @@ export interface Consensus extends AsyncDisposable {
   /** Index of the last entry in this server's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
+  /** `lastIndex` at the start of this server. */
+  readonly storedIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -91,6 +93,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
       return lastIndex;
     },
     lastTerm: TERM,
+    storedIndex: 0,
     get commitIndex() {
       return lastIndex;
     },

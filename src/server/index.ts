@@ -1,5 +1,5 @@
-export { validateAutoConfig } from "./auto-config-context.ts";
-export { validateCaConfig } from "./ca-context.ts";
+export { validateAutoConfig } from "./start/auto-config-context.ts";
+export { validateCaConfig } from "./start/ca-context.ts";
 export type { Consensus } from "./consensus.ts";
 export type { ServerPool, WanPool } from "./server-pool.ts";
 export type { ServerRules } from "./server-rules.ts";
@@ -13,5 +13,5 @@ export {
   type DivergentEntries,
 } from "./disaster-recovery.ts";
 export { startServer, type Server } from "./server.ts";
-export type { ServerOptions } from "./server-base.ts";
+export type { ServerOptions } from "./start/server-setup.ts";
 export { refuseConsulLog } from "./consul-data-dir.ts";

@@ -38,7 +38,6 @@ const LIMITS = {
 export interface RaftConsensusOptions {
   readonly platform: Platform;
   readonly logger: Logger;
-  readonly storage: RaftStorage;
   readonly self: Peer;
   readonly transport: Transport;
   readonly stateMachine: StateMachine<ApplyResult>;
@@ -57,16 +56,13 @@ export interface RaftConsensusOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-export async function startRaftConsensus(options: RaftConsensusOptions): Promise<RaftConsensus> {
-  const log = new RaftConsensus(options);
-  await log.start();
-  return log;
-}
-
+/** Until `start` has resolved, it is a follower without a log and without a leader. */
 export class RaftConsensus implements Consensus {
   readonly #options: RaftConsensusOptions;
   readonly #listeners = new Set<() => void>();
-  #raft!: Raft<ApplyResult>;
+  #storage: RaftStorage | undefined;
+  #raft: Raft<ApplyResult> | undefined;
+  #storedIndex = 0;
   /** Replaced by `bootstrap`, which restarts Raft. */
   #subscription: Disposable | undefined;
 
@@ -75,59 +71,69 @@ export class RaftConsensus implements Consensus {
   }
 
   get isLeader(): boolean {
-    return this.#raft.status.role === "leader";
+    return this.#raft?.status.role === "leader";
   }
   get leader(): Peer | undefined {
-    return this.#raft.leader();
+    return this.#raft?.leader();
   }
   get term(): number {
-    return this.#raft.status.term;
+    return this.#raft?.status.term ?? 0;
   }
   get lastIndex(): number {
-    return this.#raft.lastIndex;
+    return this.#raft?.lastIndex ?? 0;
   }
   get lastTerm(): number {
-    return this.#raft.lastTerm;
+    return this.#raft?.lastTerm ?? 0;
+  }
+  get storedIndex(): number {
+    return this.#storedIndex;
   }
   get commitIndex(): number {
-    return this.#raft.commitIndex;
+    return this.#raft?.commitIndex ?? 0;
   }
   get appliedIndex(): number {
-    return this.#raft.applied.index;
+    return this.#raft?.applied.index ?? 0;
   }
   get appliedTerm(): number {
-    return this.#raft.applied.term;
+    return this.#raft?.applied.term ?? 0;
   }
   get lastContactMs(): number | undefined {
-    return this.#raft.lastContactMs;
+    return this.#raft?.lastContactMs;
   }
   get isCaughtUp(): boolean {
-    return this.#raft.isCaughtUp;
+    return this.#raft?.isCaughtUp ?? false;
   }
   get members(): readonly RaftMember[] {
+    if (this.#raft === undefined) return [];
     const { configuration } = this.#raft;
     return configuration.servers.map(({ id, address }) => {
       return { id, address, isVoter: isVoter(configuration, id) };
     });
   }
   get membersIndex(): number {
-    return this.#raft.configurationIndex;
+    return this.#raft?.configurationIndex ?? 0;
   }
   get snapshot(): { readonly index: number; readonly term: number } {
-    return this.#options.storage.snapshots.newest ?? { index: 0, term: 0 };
+    return this.#storage?.snapshots.newest ?? { index: 0, term: 0 };
   }
   /** Whether this server has neither log entries nor a snapshot. */
   get isNew(): boolean {
-    const { wal, snapshots } = this.#options.storage;
-    return wal.lastIndex === 0 && snapshots.newest === undefined;
+    return this.#storage?.wal.lastIndex === 0 && this.#storage.snapshots.newest === undefined;
   }
 
   lastResponseMs(id: string): number {
-    return this.#raft.lastResponseMs(id);
+    return this.#raft?.lastResponseMs(id) ?? Infinity;
   }
 
-  async start(): Promise<void> {
-    const { platform, logger, storage, self, settings, ...options } = this.#options;
+  /** Takes ownership of the storage, also if it throws. */
+  async start(storage: RaftStorage): Promise<void> {
+    this.#storage = storage;
+    await this.#run(storage);
+    this.#storedIndex = this.lastIndex;
+  }
+
+  async #run(storage: RaftStorage): Promise<void> {
+    const { platform, logger, self, settings, ...options } = this.#options;
     const { multiplier } = settings;
     const raft = await startRaft({
       ...LIMITS,
@@ -166,21 +172,21 @@ export class RaftConsensus implements Consensus {
    * @returns false if this server already has a log; nothing is changed then
    */
   async bootstrap(servers: readonly Peer[]): Promise<boolean> {
-    if (!this.isNew) return false;
-    const { wal } = this.#options.storage;
+    const storage = this.#storage;
+    if (storage === undefined || !this.isNew) return false;
     this.#subscription?.[Symbol.dispose]();
-    await this.#raft[Symbol.asyncDispose]();
+    await this.#raft?.[Symbol.asyncDispose]();
     const configuration: Configuration = {
       servers: servers.map(({ id, address }) => ({ id, address, suffrage: "voter" })),
     };
     let isDone = true;
     try {
-      await bootstrap(wal, configuration);
+      await bootstrap(storage.wal, configuration);
     } catch (error) {
       this.#options.logger.warn("failed to bootstrap cluster", { error: messageOf(error) });
       isDone = false;
     }
-    await this.start();
+    await this.#run(storage);
     return isDone;
   }
 
@@ -221,14 +227,15 @@ export class RaftConsensus implements Consensus {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#subscription?.[Symbol.dispose]();
-    await this.#raft[Symbol.asyncDispose]();
-    await this.#options.storage.wal[Symbol.asyncDispose]();
+    await this.#raft?.[Symbol.asyncDispose]();
+    await this.#storage?.wal[Symbol.asyncDispose]();
   }
 
   async #call<T>(
     call: (raft: Raft<ApplyResult>) => Promise<T>,
     errorOf: (refusal: RaftError) => RollcallError = errorOfRefusal,
   ): Promise<T> {
+    if (this.#raft === undefined) throw new RollcallError("raft/no-leader");
     try {
       return await call(this.#raft);
     } catch (error) {

@@ -1,6 +1,6 @@
 /**
  * A Consul server: the state store, the Raft log that feeds it, the RPC port and the leader's duties.
- * `start` runs the phases of server-base.ts, server-phases.ts and server-delegate.ts in order.
+ * `start` first creates all parts, with the functions in start/. Then it binds the port, and starts Raft.
  */
 import type { PermissionSource } from "../acl/index.ts";
 import type { ServerState } from "../model/index.ts";
@@ -14,25 +14,28 @@ import type {
   PoolMember,
   Snapshots,
 } from "../rpc/index.ts";
-import { inMemoryConsensus, type Consensus } from "./consensus.ts";
-import { datacenterMaps } from "./routing/datacenter-router.ts";
+import type { Consensus } from "./consensus.ts";
 import { serverGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
-import { openRecoveredRaftStorage } from "./raft-storage.ts";
-import { connectDatacenters, openStore, type ServerOptions } from "./server-base.ts";
-import { bootstrapConfigEntries, createCa, createDelegate, timedApply } from "./server-delegate.ts";
+import { datacenterMaps } from "./routing/datacenter-router.ts";
+import type { ServerSnapshots } from "./snapshots.ts";
+import { createAclContext, createTokenCatchUp } from "./start/acl-context.ts";
+import { createCaContext } from "./start/ca-context.ts";
+import { createCallPath } from "./start/call-path.ts";
+import { connectDatacenters, createRpcPool } from "./start/connect-servers.ts";
+import { createLeader, type Leader } from "./start/create-leader.ts";
+import { bootstrapCluster, createRaft, startRaft, type OnApplied } from "./start/create-raft.ts";
+import { createBackups, createSnapshots, createVerifier } from "./start/create-snapshots.ts";
+import { createWrites } from "./start/create-writes.ts";
+import { createEndpointContext } from "./start/endpoint-context.ts";
+import { openRpcPort } from "./start/open-rpc-port.ts";
 import {
-  bootstrapCluster,
-  createLeaderLoop,
-  createRaftTransport,
-  createSnapshots,
-  createStoreFsm,
-  createVerifier,
-  openRpcPort,
-  recordLeaders,
-  startRaft,
-} from "./server-phases.ts";
+  createSetup,
+  createState,
+  type ServerOptions,
+  type ServerSetup,
+} from "./start/server-setup.ts";
 
 export interface Server extends AsyncDisposable {
   readonly kind: "server";
@@ -70,60 +73,68 @@ export interface Server extends AsyncDisposable {
 export async function startServer(options: ServerOptions): Promise<Server> {
   const scope = new DisposableScope();
   try {
-    return await start(options, scope);
+    return await start(createSetup(options, scope));
   } catch (error) {
     await scope[Symbol.asyncDispose]();
     throw error;
   }
 }
 
-async function start(options: ServerOptions, scope: DisposableScope): Promise<Server> {
-  const { platform, config, nodeId, pool } = options;
-  const base = openStore(options, scope);
-  const { clock, logger, self, store, lookup, metrics, status, later } = base;
-  const transport = createRaftTransport(base);
-  const port = scope.use(await openRpcPort(base, transport));
-  const wan = connectDatacenters(base);
-  const fsm = createStoreFsm(base);
-  const consensus: Consensus = config.devMode
-    ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
-    : await startRaft(
-        base,
-        transport,
-        fsm,
-        await openRecoveredRaftStorage(platform, logger, config.dataDir),
-      );
-  // No await up to `status.isOpen`: Raft calls the later parts as soon as it has committed entries.
-  later.consensus = scope.use(consensus);
-  scope.use(metrics.countStateChanges(consensus));
-  scope.use(recordLeaders(base, consensus));
-  const apply = timedApply(base);
-  const ca = createCa(base, apply);
-  const delegate = createDelegate(base, wan, apply, ca);
-  createSnapshots(base, wan, fsm);
-  later.verifier = scope.use(createVerifier(base, wan));
-  const leaderEstablished = createLeaderLoop(base, wan, apply, ca);
-  const { leaderLoop, routines, snapshots, backups, verifier } = later;
-  status.isOpen = true;
-  const bootstrap =
-    consensus instanceof RaftConsensus
-      ? scope.use(await bootstrapCluster(base, wan, consensus))
-      : undefined;
-  scope.use(
-    consensus.subscribe(() => {
-      if (!consensus.isLeader && consensus.leader !== undefined) leaderEstablished.resolve();
-    }),
-  );
+/** Creates the parts of a server, each from earlier ones. None of them runs yet. */
+function createParts(setup: ServerSetup, isLeaving: () => boolean) {
+  // These three lead back to parts that are created below. Nothing calls them before Raft starts.
+  const onApplied: OnApplied = (index, effects) => leader.loop.onApplied(index, effects);
+  const capture = () => snapshots.capture();
+  const delegate: Delegate = { call: (method, args, options) => path.call(method, args, options) };
+
+  const state = createState(setup);
+  const { store } = state;
+  const raft = createRaft(setup, state, onApplied);
+  const { consensus } = raft;
+  const writes = createWrites(setup, state, consensus);
+  const rpc = createRpcPool(setup);
+  const ca = createCaContext(setup, { store, raft, writes, delegate });
+  const verifier = createVerifier(setup, { store, consensus, rpc });
+  const backups = createBackups(setup, consensus, capture);
+  const duties = { writes, ca, verifier, backups };
+  const leader: Leader = createLeader(setup, { ...duties, store, raft, rpc, delegate });
+  const leaderLoop = leader.loop;
+  const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });
+  const acl = createAclContext(setup, { state, rpc, leader, delegate, tokenCatchUp });
+  const tokens = acl?.tokens;
+  const wan = connectDatacenters(setup, rpc, tokens);
+  const snapshots: ServerSnapshots = createSnapshots(setup, { raft, wan, leaderLoop, tokens });
+  const endpoints = createEndpointContext(setup, { ...duties, state, raft, rpc, wan, leader, acl });
+  const routing = { raft, rpc, wan, leaderLoop, tokenCatchUp, delegate, isLeaving };
+  const path: Delegate = createCallPath(setup, { ...routing, endpoints });
+  return { store, raft, rpc, wan, leader, tokens, snapshots, backups, verifier, delegate: path };
+}
+
+async function start(setup: ServerSetup): Promise<Server> {
+  const { platform, logger, config, nodeId, pool, scope, lookup, metrics } = setup;
+  let isOpen = false;
+  let isLeaving = false;
+  const parts = createParts(setup, () => isLeaving);
+  const { raft, rpc, wan, leader, backups, verifier } = parts;
+  const { consensus } = raft;
+  const { loop: leaderLoop, routines } = leader;
+  const port = scope.use(await openRpcPort(setup, { ...parts, isOpen: () => isOpen }));
+  // These stop before the port, so that pending calls get their errors.
+  for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
+  const hasRaft = consensus instanceof RaftConsensus;
+  if (hasRaft) await startRaft(setup, consensus);
+  isOpen = true;
+  const bootstrap = hasRaft ? scope.use(await bootstrapCluster(setup, consensus, rpc)) : undefined;
   const established = leaderLoop.start();
   // A development agent is the leader at once.
-  if (config.devMode) await established;
+  if (!hasRaft) await established;
 
   return {
     kind: "server",
-    delegate,
+    delegate: parts.delegate,
     consensus,
-    snapshots,
-    permissions: base.acl?.tokens,
+    snapshots: parts.snapshots,
+    permissions: parts.tokens,
     get gauges() {
       return serverGauges({ consensus, metrics, leaderLoop, routines, backups, verifier });
     },
@@ -131,28 +142,28 @@ async function start(options: ServerOptions, scope: DisposableScope): Promise<Se
     get knownDatacenterCount() {
       return wan.datacenters.names.length;
     },
-    leaderEstablished: leaderEstablished.promise,
+    leaderEstablished: leader.established,
     fireEvent: wan.fireEvent,
     datacenterMaps: async () => datacenterMaps(pool.wan.coordinates()),
     keyring: wan.keyring,
     bootstrapConfigEntries: async () => {
-      if (leaderLoop.isReady) await bootstrapConfigEntries(base, apply);
+      if (leaderLoop.isReady) await leader.bootstrapConfigEntries();
     },
     memberChanged: (member) => {
       lookup.update(member);
       bootstrap?.check();
       routines.memberChanged(member);
     },
-    pauseLargeReplies: () => wan.rpc.pauseLargeReplies(),
+    pauseLargeReplies: () => rpc.pauseLargeReplies(),
     transferLeadership: () => transferLeadershipAway(consensus, logger),
     drain: () => port.drain(),
     waitForRemoval: () => {
-      status.isLeaving = true;
+      isLeaving = true;
       const drainMs = config.leaveDrainTimeMs;
-      return waitForRemoval({ consensus, ownId: nodeId, clock, drainMs });
+      return waitForRemoval({ consensus, ownId: nodeId, clock: platform.clock, drainMs });
     },
     async [Symbol.asyncDispose]() {
-      status.isLeaving = true;
+      isLeaving = true;
       await scope[Symbol.asyncDispose]();
     },
   };

@@ -15,7 +15,7 @@ const POLL_MS = 10;
 export interface TokenCatchUpOptions {
   readonly clock: Clock;
   readonly store: Store;
-  readonly consensus: () => Pick<Consensus, "appliedIndex">;
+  readonly consensus: Pick<Consensus, "appliedIndex">;
   /** Whether this server is the leader and has applied all writes acknowledged before its election. */
   readonly isReady: () => boolean;
   /** Returns the index of the last entry in the leader's log. @throws if no leader responds in time */
@@ -54,7 +54,7 @@ export class TokenCatchUp {
         this.#queued = undefined;
         const { leadersIndex, consensus } = this.#options;
         const index = await leadersIndex(WAIT_MS / 3).catch(() => 0);
-        return this.#waitUntil(() => consensus().appliedIndex >= index);
+        return this.#waitUntil(() => consensus.appliedIndex >= index);
       }));
   }
 

@@ -5,8 +5,8 @@ import { AutoConfigRequest, type AutoConfigResponse } from "../../model/index.ts
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { ACL_CONFIG, aclUnderTest } from "../access/testkit.ts";
-import { loadLogins } from "../acl-context.ts";
-import { createAutoConfigContext } from "../auto-config-context.ts";
+import { loadLogins } from "../start/acl-context.ts";
+import { createAutoConfigContext } from "../start/auto-config-context.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { pemOf, signJwt, type JwtOptions } from "../login/testkit.ts";
 

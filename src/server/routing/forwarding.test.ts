@@ -15,6 +15,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
     appliedIndex: 5,
     isCaughtUp: true,
     lastIndex,
+    storedIndex: lastIndex,
     lastContactMs: undefined as number | undefined,
     leader: { name: "s1", address: "10.0.0.1:8300" } as RemoteServer | undefined,
   };

@@ -97,13 +97,12 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     return reply;
   };
   const startedAt = clock.now();
-  const storedIndex = consensus.lastIndex;
   /**
    * Whether this server has restarted, and is about to apply its log. Until then its store has an older state than before the restart, in
    * which deleted tokens are valid.
    */
   const isReplaying = (): boolean =>
-    consensus.appliedIndex < Math.min(storedIndex, consensus.lastIndex) &&
+    consensus.appliedIndex < Math.min(consensus.storedIndex, consensus.lastIndex) &&
     (consensus.lastContactMs ?? Infinity) <= Math.min(holdTimeoutMs, clock.now() - startedAt);
   const hasState = (): boolean => consensus.lastContactMs !== undefined && consensus.isCaughtUp;
   return {

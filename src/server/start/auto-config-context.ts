@@ -1,10 +1,10 @@
 /** Creates what the handler of `AutoConfig.InitialConfiguration` uses, from the server's configuration. */
-import type { RuntimeConfig } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
-import { formatDuration, MILLISECOND } from "../go/index.ts";
-import type { RpcTls } from "../rpc/index.ts";
-import type { AclContext, AutoConfigContext } from "./endpoints/index.ts";
-import type { ServerPool } from "./server-pool.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { RollcallError } from "../../errors/index.ts";
+import { formatDuration, MILLISECOND } from "../../go/index.ts";
+import type { RpcTls } from "../../rpc/index.ts";
+import type { AclContext, AutoConfigContext } from "../endpoints/index.ts";
+import type { ServerPool } from "../server-pool.ts";
 
 export interface AutoConfigContextOptions {
   readonly config: RuntimeConfig;
@@ -20,7 +20,7 @@ export async function validateAutoConfig({
   autoConfig: { authorization },
 }: Pick<RuntimeConfig, "autoConfig">): Promise<void> {
   if (authorization === undefined) return;
-  const { authorizationFault } = await import("./login/index.ts");
+  const { authorizationFault } = await import("../login/index.ts");
   const fault = authorizationFault(authorization);
   if (fault !== undefined) throw new RollcallError("config/invalid", fault);
 }
@@ -36,7 +36,7 @@ export function createAutoConfigContext({
   const { authorization } = config.autoConfig;
   if (authorization === undefined) return undefined;
   const loadAuthorizer = async () => {
-    const { NodeAuthorizer } = await import("./login/index.ts");
+    const { NodeAuthorizer } = await import("../login/index.ts");
     return new NodeAuthorizer(authorization, await logins());
   };
   let authorizer: ReturnType<typeof loadAuthorizer> | undefined;

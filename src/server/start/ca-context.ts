@@ -1,0 +1,87 @@
+/** Creates what the handlers of ConnectCA methods use, from the server's configuration. */
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
+import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
+import { valueOf, type CaContext } from "../endpoints/index.ts";
+import type { Store } from "../state/index.ts";
+import type { RaftParts } from "./create-raft.ts";
+import type { Writes } from "./create-writes.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+interface CaOptions {
+  readonly store: Store;
+  readonly raft: RaftParts;
+  readonly writes: Writes;
+  /** Handles calls for all datacenters. */
+  readonly delegate: Delegate;
+}
+
+function primaryAuthority(
+  { config, currentConfig }: ServerSetup,
+  delegate: Delegate,
+): CertificateAuthorityOptions["primary"] {
+  const target = () => ({
+    Datacenter: config.primaryDatacenter,
+    Token: currentConfig().tokens.replication,
+  });
+  return {
+    roots: (MinQueryIndex, signal) =>
+      delegate.call(
+        "ConnectCA.Roots",
+        { ...DEFAULT_QUERY, ...target(), MinQueryIndex },
+        signal === undefined ? {} : { signal },
+      ),
+    signIntermediate: (CSR) => delegate.call("ConnectCA.SignIntermediate", { ...target(), CSR }),
+  };
+}
+
+/** @returns undefined if the service mesh is disabled */
+export function createCaContext(
+  setup: ServerSetup,
+  { store, raft: { consensus, gates }, writes, delegate }: CaOptions,
+): CaContext | undefined {
+  const { platform, config } = setup;
+  if (!config.connect.isEnabled) return undefined;
+  const logger = setup.logger.named("connect");
+  let loaded: Promise<CertificateAuthority> | undefined;
+  const isSecondary = config.datacenter !== config.primaryDatacenter;
+  const primary = isSecondary ? primaryAuthority(setup, delegate) : undefined;
+  const authority = (): Promise<CertificateAuthority> =>
+    (loaded ??= import("../ca/index.ts").then(
+      (module) =>
+        new module.CertificateAuthority({
+          platform,
+          logger,
+          store,
+          datacenter: config.datacenter,
+          domain: config.dnsDomain,
+          primary,
+          hasLegacyServers: () => !gates.isOpen("ID of the CA's key"),
+          initialConfig: config.connect.caConfig,
+          apply: async (command) => valueOf(await writes.apply(command)),
+        }),
+    ));
+  return {
+    authority,
+    created: async () => {
+      if (store.view().ca.roots().length > 0) return;
+      try {
+        if (consensus.isLeader) await (await authority()).initialize();
+        else await delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
+      } catch (error) {
+        if (consensus.isLeader) logger.error("cannot create the CA", { error: messageOf(error) });
+      }
+    },
+  };
+}
+
+/** @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with `connect.ca_config` */
+export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
+  const { validateCaSettings } = await import("../ca/index.ts");
+  try {
+    validateCaSettings(connect.caConfig);
+  } catch (error) {
+    throw new RollcallError("config/invalid", `connect.ca_config: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,91 @@
+/** The path of a call through a server: the wrappers that it passes before its handler. Each can answer, forward or refuse it. */
+import { RollcallError } from "../../errors/index.ts";
+import { callAsNewClient, isForNewClients, type Delegate, type RpcPool } from "../../rpc/index.ts";
+import { localDelegate, type EndpointContext } from "../endpoints/index.ts";
+import type { LeaderLoop } from "../leader/leader-loop.ts";
+import { datacenterForwardingDelegate } from "../routing/datacenter-router.ts";
+import { forwardingDelegate } from "../routing/forwarding.ts";
+import { secondaryDelegate } from "../routing/primary-datacenter.ts";
+import { limitRequests } from "../routing/request-limits.ts";
+import { noLeaderText } from "../routing/server-lookup.ts";
+import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
+import type { Wan } from "./connect-servers.ts";
+import type { RaftParts } from "./create-raft.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+interface CallPathOptions {
+  readonly endpoints: EndpointContext;
+  readonly raft: RaftParts;
+  readonly rpc: RpcPool;
+  readonly wan: Wan;
+  readonly leaderLoop: LeaderLoop;
+  readonly tokenCatchUp: TokenCatchUp;
+  /** The start of this path. Calls for the primary datacenter return to it. */
+  readonly delegate: Delegate;
+  readonly isLeaving: () => boolean;
+}
+
+type Wrapper = (next: Delegate) => Delegate;
+
+/** Returns the delegate that handles the calls for all datacenters. */
+export function createCallPath(setup: ServerSetup, options: CallPathOptions): Delegate {
+  const { platform, logger, config, metrics } = setup;
+  const wrappers: readonly Wrapper[] = [
+    toDatacenter(setup, options),
+    toLeader(setup, options),
+    (next) => limitRequests(next, { clock: platform.clock, logger, limits: config.requestLimits }),
+    (next) => metrics.countQueries(next),
+    toPrimaryDatacenter(setup, options),
+  ];
+  const authorizeAndHandle = localDelegate(options.endpoints);
+  return wrappers.reduceRight((next, wrap) => wrap(next), authorizeAndHandle);
+}
+
+function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathOptions): Wrapper {
+  const router = { logger, meter, datacenter: config.datacenter, datacenters: wan.datacenters };
+  return (next) => datacenterForwardingDelegate({ ...router, callRemote: wan.call }, next);
+}
+
+function toLeader(
+  { platform: { clock, random }, config, tls, rules, lookup }: ServerSetup,
+  { raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
+): Wrapper {
+  // A development agent is always the leader.
+  if (config.devMode) return (next) => next;
+  const { consensus } = raft;
+  const callRemote: RpcPool["call"] = (server, method, args, options) => {
+    if (!isForNewClients(method)) return rpc.call(server, method, args, options);
+    // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.
+    const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
+    const signal = options?.signal ?? new AbortController().signal;
+    return callAsNewClient({ clock, dial, signal }, method, args as never);
+  };
+  return (local) => {
+    const forwarding = forwardingDelegate({
+      clock,
+      random,
+      holdTimeoutMs: config.rpcHoldTimeoutMs,
+      maxQueryTimeMs: config.maxQueryTimeMs,
+      consensus,
+      answersLocally: rules.answersLocally,
+      local,
+      leader: raft.remoteLeader,
+      callRemote,
+      isReady: () => leaderLoop.isReady,
+      waitUntilReady: (signal) => leaderLoop.waitUntilReady(signal, config.rpcHoldTimeoutMs),
+      isLeaving,
+      noLeader: () =>
+        new RollcallError("raft/no-leader", noLeaderText(consensus.members, lookup, clock.now())),
+    });
+    return withAppliedPermissions(forwarding, tokenCatchUp);
+  };
+}
+
+function toPrimaryDatacenter(
+  { config: { datacenter, primaryDatacenter, acl: config } }: ServerSetup,
+  { endpoints: { store, acl }, delegate: primary }: CallPathOptions,
+): Wrapper {
+  if (datacenter === primaryDatacenter) return (next) => next;
+  const options = { primaryDatacenter, config, store, tokens: acl?.tokens, primary };
+  return (next) => secondaryDelegate(options, next);
+}

@@ -1,0 +1,102 @@
+/** The connections of a server to other servers, and its calls to other datacenters. */
+import { requireAccess } from "../../acl/index.ts";
+import {
+  RpcPool,
+  type EventFire,
+  type KeyringRequest,
+  type KeyringResponse,
+  type RemoteServer,
+} from "../../rpc/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import {
+  DatacenterRouter,
+  forwardKeyringRequest,
+  forwardToDatacenter,
+} from "../routing/datacenter-router.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+const NO_BYTES = new Uint8Array(0);
+
+export function createRpcPool(setup: ServerSetup): RpcPool {
+  const { platform, logger, config, currentConfig, tls, scope } = setup;
+  const rpc = scope.use(
+    new RpcPool({
+      clock: platform.clock,
+      logger: logger.named("rpc"),
+      datacenter: config.datacenter,
+      dial: tls.connect,
+      onRefused: tls.refused,
+      timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
+    }),
+  );
+  scope.use(tls.onChange("dialer", () => rpc.replaceConnections()));
+  return rpc;
+}
+
+export interface Wan {
+  readonly datacenters: DatacenterRouter;
+  /** Calls the servers of a datacenter one after the other, until one receives the request. */
+  readonly forward: <R>(name: string, call: (server: RemoteServer) => Promise<R>) => Promise<R>;
+  /** Calls a server of another datacenter. */
+  readonly call: RpcPool["call"];
+  readonly tokenForOtherDatacenter: (token: string) => string;
+  /** Applies a keyring request in all datacenters. */
+  readonly keyring: (request: KeyringRequest) => Promise<readonly KeyringResponse[]>;
+  /** Fires a user event in the datacenter that it names. */
+  readonly fireEvent: (event: EventFire) => Promise<void>;
+}
+
+/** @param tokens undefined if access control is disabled */
+export function connectDatacenters(
+  { platform, logger, meter, config: { datacenter }, pool, scope }: ServerSetup,
+  rpc: RpcPool,
+  tokens: TokenResolver | undefined,
+): Wan {
+  const datacenters = scope.use(
+    new DatacenterRouter({
+      own: datacenter,
+      ownName: pool.wan.ownName,
+      random: platform.random.fork("datacenters"),
+      members: () => pool.wan.members(),
+      subscribe: (listener) => pool.wan.subscribe(listener),
+      coordinates: () => pool.wan.coordinates(),
+    }),
+  );
+  const router = { logger, meter, datacenter, datacenters };
+  const forward: Wan["forward"] = (name, send) => forwardToDatacenter(router, name, send);
+  const tokenForOtherDatacenter = (token: string): string =>
+    tokens?.tokenForOtherDatacenter(token) ?? token;
+  const call: RpcPool["call"] = (server, method, args, options) => {
+    const { Token = "" } = args as { readonly Token?: string };
+    if (Token === "") return rpc.call(server, method, args, options);
+    const forwarded = { ...(args as object), Token: tokenForOtherDatacenter(Token) } as typeof args;
+    return rpc.call(server, method, forwarded, options);
+  };
+  return {
+    datacenters,
+    forward,
+    call,
+    tokenForOtherDatacenter,
+    keyring: async (request) => {
+      const access = request.Operation === "list" ? "read" : "write";
+      if (tokens) requireAccess(await tokens.resolve(request.Token), "keyring", "", access);
+      return forwardKeyringRequest(
+        {
+          ...router,
+          callLocal: (own) => pool.keyring(own),
+          callRemote: (server, args) => call(server, "Internal.KeyringOperation", args),
+        },
+        request,
+      );
+    },
+    fireEvent: async (event) => {
+      const { Datacenter, Name, Payload, Token } = event;
+      if (Datacenter !== "" && Datacenter !== datacenter) {
+        await forward(Datacenter, (server) => call(server, "Internal.EventFire", event));
+        return;
+      }
+      if (tokens) requireAccess(await tokens.resolve(Token), "event", Name, "write");
+      pool.fireConsulEvent(Name, Payload ?? NO_BYTES);
+    },
+  };
+}

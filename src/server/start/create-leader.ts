@@ -1,0 +1,102 @@
+/** Creates the duties of a leader. They run only while this server leads. */
+import type { Delegate, RpcPool } from "../../rpc/index.ts";
+import type { BackupSchedule } from "../backup/index.ts";
+import { createBootstrapEntries, migrateIntentions, type CaContext } from "../endpoints/index.ts";
+import { LeaderLoop } from "../leader/leader-loop.ts";
+import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
+import { enableVirtualIps } from "../leader/virtual-ips.ts";
+import type { Store } from "../state/index.ts";
+import type { Verifier } from "../verify/index.ts";
+import type { RaftParts } from "./create-raft.ts";
+import type { Writes } from "./create-writes.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+interface LeaderOptions {
+  readonly store: Store;
+  readonly raft: RaftParts;
+  readonly writes: Writes;
+  readonly rpc: RpcPool;
+  /** Handles calls for all datacenters. */
+  readonly delegate: Delegate;
+  readonly ca: CaContext | undefined;
+  readonly verifier: Verifier;
+  readonly backups: BackupSchedule | undefined;
+}
+
+export interface Leader {
+  readonly loop: LeaderLoop;
+  readonly routines: LeaderRoutines;
+  /** Resolves once there is a leader; on the leader, once the catalog contains the LAN members. */
+  readonly established: Promise<void>;
+  /** Creates the missing entries of `config_entries.bootstrap`. Secondary datacenters replicate theirs from the primary one. */
+  readonly bootstrapConfigEntries: () => Promise<void>;
+}
+
+/** The caller starts the loop, and disposes of it. */
+export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader {
+  const { platform, logger, meter, config, currentConfig, nodeId, lookup, pool } = setup;
+  const { store, raft, writes, rpc, delegate, ca, verifier, backups } = options;
+  const { consensus, gates } = raft;
+  const { applyOrThrow: apply } = writes;
+  const { clock } = platform;
+  const { datacenter } = config;
+  const isPrimary = datacenter === config.primaryDatacenter;
+  const writing = { platform, logger, store, gates, apply: writes.apply };
+  const migrate = async (): Promise<void> => {
+    if (config.connect.isEnabled && isPrimary) await migrateIntentions(writing);
+  };
+  const bootstrapConfigEntries = async (): Promise<void> => {
+    if (isPrimary) await createBootstrapEntries(writing, currentConfig().bootstrapEntries);
+  };
+  const routines = new LeaderRoutines({
+    platform,
+    logger,
+    meter,
+    config,
+    tokens: () => currentConfig().tokens,
+    nodeId,
+    store,
+    consensus,
+    lookup,
+    gates,
+    migrateIntentions: migrate,
+    pool,
+    rpc,
+    delegate,
+    ca,
+    verifier,
+    apply,
+    onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),
+  });
+  let onEstablished = (): void => {};
+  const established = new Promise<void>((resolve) => (onEstablished = resolve));
+  setup.scope.use(
+    consensus.subscribe(() => {
+      if (!consensus.isLeader && consensus.leader !== undefined) onEstablished();
+    }),
+  );
+  const loop = new LeaderLoop({
+    clock,
+    logger,
+    meter,
+    store,
+    consensus,
+    datacenter,
+    initialAutopilot: initialAutopilot(config),
+    createInitialAcls: () => routines.createInitialAcls(),
+    bootstrapMesh: async () => {
+      // A new cluster never writes the table of Consul 1.8. Other migrations do not delay the leader.
+      if (store.view().intentions.legacyRecords().length === 0) await migrate();
+      if (ca !== undefined) await enableVirtualIps({ store, gates, apply });
+      await bootstrapConfigEntries();
+    },
+    apply,
+    onElected: () => pool.announceLeader(),
+    startRoutines: async (termScope) => {
+      await routines.start(termScope);
+      if (backups !== undefined) termScope.use(backups.start());
+      onEstablished();
+    },
+  });
+  return { loop, routines, established, bootstrapConfigEntries };
+}

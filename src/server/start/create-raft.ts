@@ -1,0 +1,144 @@
+/** Creates the replicated log of a server, with its transport and its state machine. Nothing runs before `start`. */
+import { MILLISECOND } from "../../go/index.ts";
+import { StreamTransport } from "../../raft/index.ts";
+import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
+import { BootstrapExpect } from "../bootstrap-expect.ts";
+import { inMemoryConsensus, type Consensus } from "../consensus.ts";
+import { FeatureGates, supportsPreVote } from "../feature-gates.ts";
+import { createFsm, type Fsm } from "../fsm.ts";
+import { RaftConsensus } from "../raft-consensus.ts";
+import { openRecoveredRaftStorage } from "../raft-storage.ts";
+import { timeCommands, timeTransport } from "../server-metrics.ts";
+import type { ApplyEffects } from "../state/index.ts";
+import type { LocalState, ServerSetup } from "./server-setup.ts";
+
+export interface RaftParts {
+  readonly consensus: Consensus;
+  readonly transport: StreamTransport;
+  readonly fsm: Fsm;
+  readonly gates: FeatureGates;
+  /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
+  readonly remoteLeader: () => RemoteServer | undefined;
+}
+
+export type OnApplied = (index: number, effects: ApplyEffects) => void;
+
+/** @param onApplied called for each command that has taken effect */
+export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnApplied): RaftParts {
+  const { platform, logger, meter, config, scope, self, lookup, metrics, onFailure } = setup;
+  const { store, changes } = state;
+  const fsm = createStoreFsm(setup, state, onApplied);
+  const transport = createTransport(setup, () => consensus.members);
+  const consensus: Consensus = config.devMode
+    ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
+    : new RaftConsensus({
+        platform,
+        logger,
+        self,
+        transport: timeTransport(transport, { clock: platform.clock, meter }),
+        entriesOf: fsm.entriesOf,
+        stateMachine: {
+          ...fsm.stateMachine,
+          apply: metrics.timeFsmApply((entry) => fsm.stateMachine.apply(entry)),
+        },
+        settings: config.raft,
+        addressOf: (id, configured) => lookup.addressOf(id, configured),
+        supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
+        onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
+      });
+  const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
+  const recordLeader = (): void => {
+    const { leader, lastIndex } = consensus;
+    const known = leader && { name: nameOf(leader.id), isSelf: leader.id === self.id };
+    changes.leaderChanged(known, lastIndex);
+  };
+  recordLeader();
+  scope.use(metrics.countStateChanges(consensus));
+  scope.use(consensus.subscribe(recordLeader));
+  return {
+    consensus,
+    transport,
+    fsm,
+    gates: new FeatureGates({
+      store,
+      ownId: self.id,
+      servers: () => lookup.all,
+      peerIds: () => consensus.members.map(({ id }) => id),
+    }),
+    remoteLeader: () => {
+      const { leader } = consensus;
+      if (leader === undefined || leader.id === self.id) return undefined;
+      return { name: nameOf(leader.id), address: leader.address };
+    },
+  };
+}
+
+function createStoreFsm(
+  { platform: { clock, random }, logger, meter }: ServerSetup,
+  { store, lockDelays }: LocalState,
+  onApplied: OnApplied,
+): Fsm {
+  const apply: Fsm["applyCommand"] = (index, command) => {
+    const result = store.apply(index, command);
+    if (result.kind === "refused") return result;
+    const { effects } = result;
+    for (const { key, delayNs } of effects.lockDelays) lockDelays.start(key, delayNs / MILLISECOND);
+    onApplied(index, effects);
+    return result;
+  };
+  return createFsm({ store, random, clock, logger, apply: timeCommands(apply, { clock, meter }) });
+}
+
+function createTransport(
+  { platform, logger, config, tls, scope, self, lookup }: ServerSetup,
+  members: () => Consensus["members"],
+): StreamTransport {
+  const isMember = (id: string): boolean => members().some((member) => member.id === id);
+  const transport = scope.use(
+    new StreamTransport({
+      clock: platform.clock,
+      logger: logger.named("raft"),
+      self,
+      shortTimeoutMs: 1000 * config.raft.multiplier,
+      dial: (to, signal) => tls.connect(to.address, config.datacenter, signal),
+      idAt: (address) =>
+        lookup.byAddress(address)?.id ?? members().find((member) => member.address === address)?.id,
+      // Any host can join an open gossip pool as a new server.
+      hasAddress: (id, host) => lookup.hasAddress(id, host) && (id === undefined || isMember(id)),
+      isKnown: (id) => lookup.isKnown(id) || isMember(id),
+    }),
+  );
+  scope.use(tls.onChange("dialer", () => transport.replaceConnections()));
+  return transport;
+}
+
+/**
+ * Opens the log on disk, and starts Raft. From then on it applies commands.
+ * @throws {RollcallError} `disk/failed`, `config/invalid`
+ */
+export async function startRaft(setup: ServerSetup, consensus: RaftConsensus): Promise<void> {
+  const { platform, logger, config, metrics } = setup;
+  const storage = await openRecoveredRaftStorage(platform, logger, config.dataDir);
+  await consensus.start(metrics.timeLogWrites(storage));
+}
+
+/** Bootstraps a new cluster: at once with `bootstrap`, else when `bootstrap_expect` servers are known. */
+export async function bootstrapCluster(
+  { platform, logger, config, self, lookup }: ServerSetup,
+  consensus: RaftConsensus,
+  rpc: RpcPool,
+): Promise<BootstrapExpect> {
+  const { bootstrap, bootstrapExpect, datacenter } = config;
+  const expect = new BootstrapExpect({
+    clock: platform.clock,
+    logger,
+    expect: bootstrapExpect,
+    consensus,
+    servers: () => lookup.all,
+    peersOf: (server) => rpc.call(server, "Status.Peers", { Datacenter: datacenter }, {}),
+  });
+  if (bootstrap || bootstrapExpect === 1) await consensus.bootstrap([self]);
+  if (bootstrap || bootstrapExpect <= 1) expect[Symbol.dispose]();
+  else expect.check();
+  return expect;
+}

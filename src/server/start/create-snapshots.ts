@@ -1,0 +1,101 @@
+/** Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and the verification of replicas. */
+import { join } from "node:path";
+import { requireAccess } from "../../acl/index.ts";
+import { dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
+import type { TokenResolver } from "../access/index.ts";
+import { BackupSchedule } from "../backup/index.ts";
+import type { Consensus } from "../consensus.ts";
+import { runsConsul } from "../feature-gates.ts";
+import type { LeaderLoop } from "../leader/leader-loop.ts";
+import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
+import { ReadView, type Store } from "../state/index.ts";
+import { Verifier } from "../verify/index.ts";
+import type { Wan } from "./connect-servers.ts";
+import type { RaftParts } from "./create-raft.ts";
+import type { ServerSetup } from "./server-setup.ts";
+
+interface SnapshotsOptions {
+  readonly raft: RaftParts;
+  readonly wan: Wan;
+  readonly leaderLoop: LeaderLoop;
+  /** Undefined if access control is disabled. */
+  readonly tokens: TokenResolver | undefined;
+}
+
+export function createSnapshots(
+  { platform: { clock, disk }, logger, config, tls }: ServerSetup,
+  { raft, wan, leaderLoop, tokens }: SnapshotsOptions,
+): ServerSnapshots {
+  const { datacenter } = config;
+  return new ServerSnapshots({
+    clock,
+    authorize: async (token) => {
+      if (tokens) requireAccess(await tokens.resolve(token), "acl", "", "write");
+    },
+    tokenForOtherDatacenter: wan.tokenForOtherDatacenter,
+    logger: logger.named("snapshot"),
+    datacenter,
+    consensus: raft.consensus,
+    content: raft.fsm.content,
+    requireRestorable: ({ tables }) => raft.gates.requireRestorable(new ReadView(tables)),
+    install: raft.fsm.install,
+    openSpool: async () =>
+      config.devMode
+        ? memorySpool()
+        : diskSpool(disk, join(config.dataDir, "raft", "restoring.tmp")),
+    leader: raft.remoteLeader,
+    forward: wan.forward,
+    dial: (server) =>
+      dialServer({ clock, dial: tls.connect }, server.address, server.datacenter ?? datacenter),
+    waitUntilReady: () => leaderLoop.waitUntilReady(undefined, config.rpcHoldTimeoutMs),
+    onRestored: () => leaderLoop.reestablish(),
+  });
+}
+
+/** @returns undefined if no backups are configured */
+export function createBackups(
+  { platform, logger, config, nodeId }: ServerSetup,
+  consensus: Consensus,
+  capture: ServerSnapshots["capture"],
+): BackupSchedule | undefined {
+  const { path, s3, ...schedule } = config.backup;
+  if (path === "" && s3 === "") return undefined;
+  return new BackupSchedule({
+    ...schedule,
+    platform,
+    logger: logger.named("backup"),
+    datacenter: config.datacenter,
+    location: path || s3,
+    ownId: nodeId,
+    serverIds: () => consensus.members.map(({ id }) => id),
+    capture,
+  });
+}
+
+export function createVerifier(
+  { platform: { clock, random }, logger, config, self, lookup, tls }: ServerSetup,
+  { store, consensus, rpc }: { store: Store; consensus: Consensus; rpc: RpcPool },
+): Verifier {
+  const { datacenter } = config;
+  return new Verifier({
+    clock,
+    random: random.fork("verify"),
+    logger: logger.named("verify"),
+    store,
+    appliedIndex: () => consensus.appliedIndex,
+    self: { ...self, name: config.nodeName, runsConsul: false },
+    otherServers: () =>
+      consensus.members
+        .filter(({ id }) => id !== self.id)
+        .map(({ id, address }) => {
+          const known = lookup.byId(id);
+          const current = lookup.addressOf(id, address) ?? address;
+          return { id, address: current, name: known?.name ?? id, runsConsul: runsConsul(known) };
+        }),
+    call: (server, method, args, options) => rpc.call(server, method, args, options),
+    staleSnapshotOf: async ({ address }, token) => {
+      const stream = await dialServer({ clock, dial: tls.connect }, address, datacenter);
+      return requestSnapshot(stream, { datacenter, consistency: "stale", token }, clock);
+    },
+  });
+}

@@ -1,0 +1,103 @@
+/** The options of a server, and the parts that depend on nothing else: its identity, its peers in the LAN pool, and its state. */
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import {
+  hostPort,
+  type DisposableScope,
+  type Logger,
+  type Meter,
+  type Platform,
+} from "../../platform/index.ts";
+import type { Peer } from "../../raft/index.ts";
+import { plaintextRpc, type RpcTls } from "../../rpc/index.ts";
+import { PendingOwners } from "../access/index.ts";
+import { ChangeLog } from "../change-log.ts";
+import { LockFences } from "../endpoints/index.ts";
+import { KeyVersions } from "../key-versions.ts";
+import { LockDelays } from "../leader/session-timers.ts";
+import { PendingInvalidations } from "../pending-invalidations.ts";
+import { ServerLookup } from "../routing/server-lookup.ts";
+import { ServerMetrics } from "../server-metrics.ts";
+import type { ServerPool } from "../server-pool.ts";
+import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
+import type { Store } from "../state/index.ts";
+
+export interface ServerOptions {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly meter: Meter;
+  readonly config: RuntimeConfig;
+  /** Returns the configuration since the last reload; default: `config`. */
+  readonly currentConfig?: () => RuntimeConfig;
+  readonly nodeId: string;
+  readonly pool: ServerPool;
+  /** Default: no TLS. */
+  readonly tls?: RpcTls;
+  /** Called when the server cannot continue. */
+  readonly onFailure: (message: string) => void;
+  /** Replaces rules of `SERVER_RULES`, in tests only. */
+  readonly rules?: Partial<ServerRules> | undefined;
+}
+
+/** The options with their defaults, and what nearly all parts of a server use. */
+export interface ServerSetup extends Required<ServerOptions> {
+  readonly rules: ServerRules;
+  /** Disposes of the parts when the server stops. */
+  readonly scope: DisposableScope;
+  readonly self: Peer;
+  readonly lookup: ServerLookup;
+  readonly metrics: ServerMetrics;
+}
+
+export function createSetup(options: ServerOptions, scope: DisposableScope): ServerSetup {
+  const { platform, meter, config, pool } = options;
+  const { clock } = platform;
+  const address = hostPort({ host: config.advertiseAddr, port: config.ports.server });
+  return {
+    ...options,
+    logger: options.logger.named("server"),
+    currentConfig: options.currentConfig ?? (() => config),
+    tls: options.tls ?? plaintextRpc(platform.network),
+    rules: { ...SERVER_RULES, ...options.rules },
+    scope,
+    self: { id: options.nodeId, address },
+    lookup: new ServerLookup(clock, config.datacenter, pool.members()),
+    metrics: new ServerMetrics({ clock, meter }),
+  };
+}
+
+/** The state store, and what a server derives from the commands that it proposes and applies. */
+export interface LocalState {
+  readonly store: Store;
+  readonly changes: ChangeLog;
+  readonly keyVersions: KeyVersions;
+  readonly lockFences: LockFences;
+  readonly lockDelays: LockDelays;
+  readonly invalidations: PendingInvalidations;
+  readonly pendingOwners: PendingOwners;
+}
+
+export function createState({ platform, logger, config, rules, scope }: ServerSetup): LocalState {
+  const { clock } = platform;
+  const store = rules.newStore();
+  const changes = new ChangeLog({ clock, server: config.nodeName });
+  const keyVersions = new KeyVersions({
+    maxPerKey: config.limits.kvVersions,
+    timeOf: (index) => changes.timeOf(index),
+  });
+  const logFailure = (error: unknown): void =>
+    logger.error("failed to record the history of a change", { error: messageOf(error) });
+  store.observe(changes, logFailure);
+  store.observe(keyVersions, logFailure);
+  const lockFences = new LockFences(rules.acceptsFence);
+  store.observe(lockFences);
+  return {
+    store,
+    changes,
+    keyVersions,
+    lockFences,
+    lockDelays: scope.use(new LockDelays(clock)),
+    invalidations: new PendingInvalidations(store, clock),
+    pendingOwners: new PendingOwners(store),
+  };
+}

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { testConfig } from "../src/config/testkit.ts";
+import { testMemory } from "../src/limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../src/model/index.ts";
 import { zeroValue } from "../src/model/zero-value.ts";
 import { noLogger, noMeter } from "../src/platform/index.ts";
@@ -27,6 +28,7 @@ const get = (path: string, token: string) =>
 /** Writes the snapshot of a Rollcall server to a file. Returns the token that it contains. */
 async function writeSnapshot(file: string): Promise<AclToken> {
   const server = await startServer({
+    memory: testMemory(),
     platform: simPlatform({ seed: 1 }),
     meter: noMeter,
     logger: noLogger,

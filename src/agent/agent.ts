@@ -8,6 +8,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
 import { startHttpServer, type LocalAgent } from "../http/index.ts";
 import { messageOf } from "../errors/index.ts";
+import { LimitLog, MemoryBudget, monitorHeap } from "../limits/index.ts";
 import { consulVersionOf } from "../model/index.ts";
 import {
   KeyedQueue,
@@ -119,12 +120,13 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   }
   if (certificates !== undefined) scope.use(certificates);
   const { metrics, setGauges } = startMetrics(options, scope, logger);
+  const memory = startMemoryBudget({ platform, logger, config, metrics, scope });
   const currentConfig = current.config;
   const pools = scope.use(
     await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId }),
   );
   later.pools = pools;
-  const shared = { platform, logger, config, nodeId, pools, serverModule };
+  const shared = { platform, logger, memory, config, nodeId, pools, serverModule };
   const role = scope.use(
     await startRole({
       ...shared,
@@ -154,6 +156,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const registrations = createRegistrations({ ...core, state, store, memberCount, checkTls });
   setGauges(() => [
     ...readGauges(platform, pools, role, consulVersionOf(config.http.apiCompatibility)),
+    ...memory.gauges(),
     ...expiryGauges(platform, tls),
     { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
   ]);
@@ -204,7 +207,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     (leaving ??= registrations.endSync().then(() => leavePools(role, pools)));
 
   const { delegate } = core;
-  const serverOptions = { platform, logger, meter: metrics, config: core.config, delegate };
+  const serverOptions = { platform, logger, meter: metrics, memory, config: core.config, delegate };
   const mesh = createMeshCertificates(core);
   followMeshRoots(core, mesh.roots, certificates);
   const actions = { ...mesh, reload, setToken, leave };
@@ -346,6 +349,24 @@ function startMetrics(
   scope.use(platform.scheduler.reportTo(metrics));
   scope.use(sendMetrics({ platform, logger, metrics, config: telemetry }));
   return { metrics, setGauges: (read) => void (readGauges = read) };
+}
+
+/** The share of the memory limit that is the default of `limits.memory_max_bytes`. */
+const BUDGET_SHARE = 0.25;
+
+function startMemoryBudget({
+  platform: { clock, host },
+  logger,
+  config,
+  metrics: meter,
+  scope,
+}: Pick<Core, "platform" | "logger" | "metrics" | "scope"> & {
+  readonly config: RuntimeConfig;
+}): MemoryBudget {
+  const totalBytes = config.limits.memoryMaxBytes || BUDGET_SHARE * host.memoryLimitBytes;
+  const memory = new MemoryBudget(totalBytes, new LimitLog({ clock, logger, meter }));
+  scope.use(monitorHeap({ clock, host, logger, memory }));
+  return memory;
 }
 
 function watchDnsAccess({ scope, platform, permissions, ...core }: Core): void {

@@ -3,6 +3,7 @@ import type { PermissionSource } from "../acl/index.ts";
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig, TokenSlots } from "../config/index.ts";
 import { cachingDelegate } from "../dns/index.ts";
 import type { HttpContext } from "../http/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../platform/index.ts";
 import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
@@ -51,6 +52,7 @@ export interface Core {
   readonly config: () => RuntimeConfig;
   readonly replaceConfig: (config: RuntimeConfig) => void;
   readonly metrics: Metrics;
+  readonly memory: MemoryBudget;
   readonly pools: Pools;
   readonly role: Role;
   readonly tls: TlsConfigurator;

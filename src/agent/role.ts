@@ -1,6 +1,7 @@
 /** The role of an agent in its datacenter: server or client. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { encodeBase64 } from "../go/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import { AGENT_TASK_QUERY } from "../model/index.ts";
 import type { Logger, Meter, Platform } from "../platform/index.ts";
 import type { RpcTls } from "../rpc/index.ts";
@@ -19,6 +20,7 @@ export interface RoleOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly meter: Meter;
+  readonly memory: MemoryBudget;
   readonly config: RuntimeConfig;
   /** Returns the configuration since the last reload. */
   readonly currentConfig: () => RuntimeConfig;
@@ -43,6 +45,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       platform,
       logger,
       meter,
+      memory: options.memory,
       config,
       currentConfig,
       nodeId,

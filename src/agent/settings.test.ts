@@ -362,6 +362,21 @@ test("session_ttl_min is the shortest TTL of a session", async () => {
   expect((await create("30s")).status).toBe(200);
 });
 
+test.each([
+  ["", 0.3 * 2 ** 30],
+  ["limits { memory_max_bytes = 100000000 }", 30_000_000],
+])("limits.memory_max_bytes sets the sizes of the pools: %j", async (hcl, bytes) => {
+  await using running = await startTestAgent(`${hcl}\ntelemetry { disable_hostname = true }`);
+  await running.platform.clock.run(10_000);
+  const { body } = await running.send({ path: "/v1/agent/metrics" });
+  expect((JSON.parse(body) as { Gauges: unknown }).Gauges).toContainEqual({
+    Name: "consul.memory.pool_bytes",
+    Value: Math.floor(bytes),
+    Labels: { pool: "requests" },
+  });
+  await expect(startTestAgent("limits { memory_max_bytes = 1000 }")).rejects.toThrow("at least");
+});
+
 test("limits.http_max_conns_per_client, limits.kv_max_value_size and limits.txn_max_req_len limit connections and sizes", async () => {
   await using running = await startTestAgent(
     "limits { http_max_conns_per_client = 1, kv_max_value_size = 10, txn_max_req_len = 200 }",

@@ -16,6 +16,8 @@ async function reportOf(os: string, program: string, run: SimProgram) {
     os,
     env: () => undefined,
     zoneOffsetMinutes: () => 0,
+    heapBytes: () => 0,
+    collectGarbage: () => {},
     usage: () => platform.host.usage(),
   };
   using check = start({ ...platform, host }, { OSService: "-web", Timeout: 2 * SECOND });

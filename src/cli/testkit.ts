@@ -2,6 +2,7 @@
 import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, pause } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate, MethodName } from "../rpc/index.ts";
@@ -179,6 +180,7 @@ export async function startCommandFixture(): Promise<CommandFixture> {
   const startedAt = clock.now();
   const nowMs = (): number => clock.now() - startedAt;
   const server = await startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,

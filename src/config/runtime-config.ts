@@ -271,6 +271,8 @@ export interface RuntimeConfig {
     readonly kvMaxValueSizeBytes: number;
     /** Versions of each key that servers keep in memory. */
     readonly kvVersions: number;
+    /** Size of the memory budget. 0: it follows from the machine. */
+    readonly memoryMaxBytes: number;
     readonly txnMaxReqLenBytes: number;
   };
   /** Requests that a server handles in a second; -1: unlimited. */

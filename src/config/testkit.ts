@@ -153,6 +153,7 @@ export const testConfig: RuntimeConfig = {
     rpcClientTimeoutMs: 0,
     kvMaxValueSizeBytes: 524_288,
     kvVersions: 20,
+    memoryMaxBytes: 0,
     txnMaxReqLenBytes: 524_288,
   },
   locality: { region: "", zone: "" },

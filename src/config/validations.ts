@@ -18,6 +18,8 @@ type Rule = (config: RuntimeConfig, settings: Settings) => string | undefined;
 const DATACENTER = /^[a-z0-9_-]+$/;
 const RAFT_MULTIPLIER_MAX = 10;
 const BACKUP_INTERVAL_MIN_MS = 60_000;
+/** A smaller budget would refuse a transaction of the size that Consul allows. */
+const MEMORY_MIN_BYTES = 16 * 1024 * 1024;
 const REJOIN_AGE_MIN_MS = 6 * 3_600_000;
 const nonNegative =
   (key: string): Rule =>
@@ -58,6 +60,10 @@ const startJoinAddresses =
   };
 
 const RULES: readonly Rule[] = [
+  ({ limits: { memoryMaxBytes } }) =>
+    memoryMaxBytes > 0 && memoryMaxBytes < MEMORY_MIN_BYTES
+      ? `limits.memory_max_bytes must be 0 or at least ${MEMORY_MIN_BYTES}, was: ${memoryMaxBytes}`
+      : undefined,
   portRange("proxy"),
   portRange("sidecar"),
   portRange("expose"),

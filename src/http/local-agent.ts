@@ -2,6 +2,7 @@
 import type { Duplex } from "node:stream";
 import type { PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig, TokenSlots } from "../config/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import type {
   CaRoots,
   CheckDefinition,
@@ -186,6 +187,7 @@ export interface HttpContext {
   readonly logger: Logger;
   readonly logs: LogSource;
   readonly meter: Meter;
+  readonly memory: MemoryBudget;
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly cache: AgentCache;

@@ -5,6 +5,7 @@ import { gunzipSync } from "node:zlib";
 import type { PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import type { DirEntry, HealthCheck, Node, NodeService } from "../model/index.ts";
 import { ZERO_CHECK, DEFAULT_SERVICE } from "../model/index.ts";
 import {
@@ -192,6 +193,7 @@ export interface TestOptions {
   readonly meter?: Meter;
   readonly snapshots?: Snapshots;
   readonly permissions?: PermissionSource | undefined;
+  readonly memory?: HttpContext["memory"];
   readonly readWebUi?: HttpContext["readWebUi"];
   /** Default: HTTP/2 without encryption. */
   readonly acceptTls?: HttpContext["acceptTls"];
@@ -207,12 +209,13 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
   const lines: LoggedLine[] = [];
   const delegate = fakeDelegate(options.handlers ?? {});
   const agent = options.agent ?? fakeAgent();
-  const { permissions } = options;
+  const { permissions, memory = testMemory() } = options;
   const cache = new AgentCache({ ...platform, config: () => config, delegate, permissions });
   const context: HttpContext = {
     platform,
     logger: recordingLogger(lines),
     meter: options.meter ?? noMeter,
+    memory,
     logs: options.logs ?? { subscribe: () => ({ [Symbol.dispose]: () => {} }) },
     config: () => config,
     delegate,

@@ -8,3 +8,6 @@ export {
 } from "./limit-log.ts";
 export { LIMITS } from "./limits.ts";
 export type { Limit, LimitName } from "./limits.ts";
+export { monitorHeap } from "./heap-monitor.ts";
+export { MemoryBudget } from "./memory-budget.ts";
+export type { Account } from "./memory-budget.ts";

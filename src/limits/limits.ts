@@ -52,7 +52,46 @@ export const LIMITS = {
 
   // Storage.
 
-  // Memory and connections.
+  // Memory and connections. The budget is a quarter of the memory limit by default; caches get the rest of it.
+  memory_requests: {
+    value: "30 % of the memory budget",
+    unit: "bytes",
+    code: "request/overloaded",
+    key: "limits.memory_max_bytes",
+    reason:
+      "Connections, streams, TLS handshakes and requests in progress. In a full pool, the address with the most bytes loses its largest request or connection.",
+  },
+  memory_replies: {
+    value: "22 % of the memory budget",
+    unit: "bytes",
+    code: "request/overloaded",
+    key: "limits.memory_max_bytes",
+    reason:
+      "Large results and responses that wait to be encoded or read, and the results of `/v1/watch`. One reply of any size fits.",
+  },
+  memory_mesh: {
+    value: "20 % of the memory budget",
+    unit: "bytes",
+    code: "request/overloaded",
+    key: "limits.memory_max_bytes",
+    reason: "The settings and configurations of the proxies of an agent.",
+  },
+  memory_local: {
+    value: "8 % of the memory budget",
+    unit: "bytes",
+    code: "storage/full",
+    key: "limits.memory_max_bytes",
+    reason:
+      "The services and checks that are registered with an agent. Those of its configuration and data directory are never refused.",
+  },
+  memory_raft: {
+    value: "2 % of the memory budget, and 160 MiB at least",
+    unit: "bytes",
+    code: "request/overloaded",
+    key: "limits.memory_max_bytes",
+    reason:
+      "Incomplete Raft messages from the addresses of servers. Other clients cannot use this pool.",
+  },
 
   // Scheduler.
 

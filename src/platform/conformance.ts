@@ -33,6 +33,9 @@ export function platformConformance(name: string, make: () => Promise<Subject>):
       expect(usage.cpus.length).toBeGreaterThan(0);
       expect(host.cpuCount).toBeGreaterThan(0);
       expect(host.memoryLimitBytes).toBeGreaterThan(usage.heapUsedBytes);
+      host.collectGarbage();
+      expect(host.heapBytes()).toBeGreaterThan(0);
+      expect(host.heapBytes()).toBeLessThan(host.memoryLimitBytes);
       expect(host.env("ROLLCALL_NO_SUCH_VARIABLE")).toBeUndefined();
       expect(Math.abs(host.zoneOffsetMinutes(1_767_225_600_000))).toBeLessThanOrEqual(14 * 60);
     });

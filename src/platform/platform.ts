@@ -322,6 +322,10 @@ export interface Host {
   readonly cpuCount: number;
   /** The smaller of V8's heap limit and the memory of the container or machine. */
   readonly memoryLimitBytes: number;
+  /** Returns the used part of that limit: the heap and its buffers, with their garbage. Faster than `usage`. */
+  heapBytes(): number;
+  /** Runs a full collection, which blocks the process. */
+  collectGarbage(): void;
   usage(): HostUsage;
   env(name: string): string | undefined;
   /** Returns the offset of local time from UTC at that time, for display only. */

@@ -1,6 +1,7 @@
 /** Disaster recovery from the remaining data directories of a cluster. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { kvs, query } from "./endpoints/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
@@ -163,6 +164,7 @@ test("a recovered server leads a cluster with all its entries", async () => {
   });
   const server = await until(
     startServer({
+      memory: testMemory(),
       meter: noMeter,
       platform,
       logger: noLogger,

@@ -1,6 +1,7 @@
 /** Raft messages to port 8300 from a host that is no server, or from a hostile server of the pool. */
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { startCpuTimer } from "../platform/testkit.ts";
@@ -33,6 +34,7 @@ async function start() {
     },
   };
   const server = await startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger,

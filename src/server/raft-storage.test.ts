@@ -1,6 +1,7 @@
 /** Recovery from `raft/peers.json` (Consul docs: "Outage Recovery"). */
 import { beforeEach, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { kvs, query } from "./endpoints/testkit.ts";
 import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
@@ -27,6 +28,7 @@ const logger: Logger = {
 };
 async function start(): Promise<Server> {
   const starting = startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger,

@@ -1,6 +1,7 @@
 /** Requests to port 8300 from a host that has no credentials. */
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DEFAULT_QUERY, ipAddress, requestSnapshot, RpcPool } from "../rpc/index.ts";
@@ -16,6 +17,7 @@ async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<str
   const platform = simPlatform({ seed: 1 });
   const { clock } = platform;
   const server = await startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,

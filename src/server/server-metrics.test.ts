@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { kvs } from "./endpoints/testkit.ts";
 import type { Session } from "../model/index.ts";
 import { Metrics, noLogger } from "../platform/index.ts";
@@ -59,6 +60,7 @@ test("measures every recorded Consul command by name and operation", () => {
 test("measures the leader loop", async () => {
   const { platform, clock, meter, counts } = setup();
   await using server = await startServer({
+    memory: testMemory(),
     meter,
     platform,
     logger: noLogger,

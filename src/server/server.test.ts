@@ -1,5 +1,6 @@
 /** The leader loop of a single server, in virtual time. */
 import { expect, test } from "vitest";
+import { testMemory } from "../limits/testkit.ts";
 import { kvs, query, registration } from "./endpoints/testkit.ts";
 import { ZERO_CHECK, ZERO_KV_ENTRY, type Session, type TxnOp } from "../model/index.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
@@ -11,6 +12,7 @@ import { TOMBSTONE_TTL_MS } from "./leader/tombstone-gc.ts";
 
 async function start({ platform = simPlatform({ seed: 1 }), config = testConfig } = {}) {
   const server = await startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,

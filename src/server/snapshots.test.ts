@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { messageOf } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { kvs, query } from "./endpoints/testkit.ts";
 import { ZERO_SESSION, type Session } from "../model/index.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
@@ -28,6 +29,7 @@ async function* slices(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
 }
 async function start(platform: SimPlatform, devMode: boolean): Promise<Server> {
   const server = await startServer({
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,

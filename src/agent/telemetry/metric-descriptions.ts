@@ -49,6 +49,8 @@ process_* gauge Memory and start time of the process. Prometheus format only.
 process_cpu_seconds_total counter CPU time of the process, in seconds. Prometheus format only.
 runtime.alloc_bytes gauge Size of the used JavaScript heap, in bytes.
 runtime.sys_bytes gauge Resident memory of the process, in bytes.
+memory.used_bytes gauge Memory that the clients of this agent use, by \`pool\`, in bytes.
+memory.pool_bytes gauge Size of each \`pool\` of the memory budget, in bytes.
 version gauge Always 1. The label \`version\` has the Consul version that the agent reports.
 dns.domain_query sample Time to answer a DNS query for a name, in ms.
 dns.ptr_query sample Time to answer a reverse DNS query, in ms.

@@ -36,7 +36,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ),
     ...below(
       "limits",
-      "https_handshake_timeout http_max_conns_per_client kv_max_value_size txn_max_req_len",
+      "https_handshake_timeout http_max_conns_per_client kv_max_value_size memory_max_bytes txn_max_req_len",
     ),
     ...below(
       "telemetry",

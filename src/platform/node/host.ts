@@ -82,6 +82,24 @@ function memoryLimitBytes(): number {
   ));
 }
 
+/** V8's limit includes the young generation, which old objects cannot use. */
+const YOUNG_GENERATION_BYTES = 48 * 1024 * 1024;
+
+function heapBytes(): number {
+  const statistics = process.getBuiltinModule("node:v8").getHeapStatistics();
+  return statistics.used_heap_size + statistics.external_memory + YOUNG_GENERATION_BYTES;
+}
+
+let gc: (() => void) | undefined;
+
+function collectGarbage(): void {
+  if (gc === undefined) {
+    process.getBuiltinModule("node:v8").setFlagsFromString("--expose-gc");
+    gc = process.getBuiltinModule("node:vm").runInNewContext("gc") as () => void;
+  }
+  gc();
+}
+
 export function nodeHost(): Host {
   return {
     hostname: hostname(),
@@ -93,6 +111,8 @@ export function nodeHost(): Host {
       return memoryLimitBytes();
     },
     usage,
+    heapBytes,
+    collectGarbage,
     env: (name) => process.env[name],
     zoneOffsetMinutes: (wallMs) => -new Date(wallMs).getTimezoneOffset(),
   };

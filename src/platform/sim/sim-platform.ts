@@ -72,11 +72,19 @@ export class SimHost implements Host {
   readonly cpuCount = 1;
   /** A test can change it before it starts an agent. */
   memoryLimitBytes = 2 ** 32;
+  /** The result of `heapBytes`. A test can change it at any time. */
+  usedBytes = 2 ** 24;
   readonly #env = new Map<string, string>();
 
   constructor(hostname: string) {
     this.hostname = hostname;
   }
+
+  heapBytes(): number {
+    return this.usedBytes;
+  }
+
+  collectGarbage(): void {}
 
   usage(): HostUsage {
     return {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { loadConfig, type AclConfig } from "../../config/index.ts";
 import { testConfig } from "../../config/testkit.ts";
+import { testMemory } from "../../limits/testkit.ts";
 import {
   AclAuthMethod,
   AclBindingRule,
@@ -36,6 +37,7 @@ async function setUp(secondaryAcl: Partial<AclConfig> = {}) {
   };
   const start = (datacenter: string, acl: AclConfig): Promise<Server> =>
     startServer({
+      memory: testMemory(),
       platform,
       meter: noMeter,
       logger: noLogger,

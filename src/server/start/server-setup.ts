@@ -1,6 +1,7 @@
 /** The options of a server, and the parts that depend on nothing else: its identity, its peers in the LAN pool, and its state. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
 import {
   hostPort,
   type DisposableScope,
@@ -26,6 +27,7 @@ export interface ServerOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly meter: Meter;
+  readonly memory: MemoryBudget;
   readonly config: RuntimeConfig;
   /** Returns the configuration since the last reload; default: `config`. */
   readonly currentConfig?: () => RuntimeConfig;

@@ -1,0 +1,48 @@
+/**
+ * Measures the heap, because the sizes in the memory budget are estimates, and small requests have no account. While the heap is nearly
+ * full after a full collection, the agent keeps its caches empty and refuses new work. Model: the overload manager of Envoy.
+ */
+import type { Clock, Host, Instant, Logger } from "../platform/index.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
+
+const INTERVAL_MS = 1000;
+const FULL_RATIO = 0.9;
+/** A collection blocks the event loop, for a second with each gigabyte. The next one waits this multiple of its duration. */
+const PAUSE_FACTOR = 20;
+
+interface HeapMonitorOptions {
+  readonly clock: Clock;
+  readonly host: Pick<Host, "memoryLimitBytes" | "heapBytes" | "collectGarbage">;
+  readonly logger: Logger;
+  readonly memory: MemoryBudget;
+}
+
+export function monitorHeap({ clock, host, logger, memory }: HeapMonitorOptions): Disposable {
+  const isNearLimit = (): boolean => host.heapBytes() > FULL_RATIO * host.memoryLimitBytes;
+  let nextCollectionAt = clock.now();
+
+  const isFull = (): boolean => {
+    if (!isNearLimit()) return false;
+    const startedAt = clock.now();
+    if (startedAt < nextCollectionAt) return memory.isHeapFull;
+    host.collectGarbage();
+    nextCollectionAt = (startedAt + PAUSE_FACTOR * (clock.now() - startedAt)) as Instant;
+    if (!isNearLimit()) return false;
+    memory.clearCaches();
+    return true;
+  };
+
+  const check = (): void => {
+    timer = clock.after(INTERVAL_MS, check);
+    const wasFull = memory.isHeapFull;
+    memory.isHeapFull = isFull();
+    if (memory.isHeapFull === wasFull) return;
+    const fields = { used_bytes: host.heapBytes(), limit_bytes: host.memoryLimitBytes };
+    if (wasFull) logger.info("Memory is available again; accepting requests", fields);
+    else
+      logger.error("Memory is nearly full; refusing requests. Delete data, or add memory", fields);
+  };
+
+  let timer = clock.after(INTERVAL_MS, check);
+  return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
+}

@@ -1,0 +1,258 @@
+/**
+ * The memory that an agent uses for its clients. Each pool and each cache has a fixed share of one size, which follows from the
+ * machine. Code that keeps more than a few kilobytes for a client opens an account in a pool.
+ *
+ * There is one policy: in a full pool, the client with the most bytes loses its largest account.
+ * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
+ */
+import { largestOf, type Gauge } from "../platform/index.ts";
+import type { LimitError, LimitLog } from "./limit-log.ts";
+
+const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.08, raft: 0.02 };
+const CACHE_SHARES = { results: 0.06, encodings: 0.04, agent: 0.04, acl: 0.02, dns: 0.02 };
+export type Pool = keyof typeof POOL_SHARES;
+type CacheName = keyof typeof CACHE_SHARES;
+
+/** The largest Raft message, in a buffer that has doubled. A follower that refuses it would never catch up. */
+const RAFT_MIN_BYTES = 160 * 1024 * 1024;
+/** A held value counts as this share of its pool at most. So one value of any size fits, but never two. */
+const VALUE_SHARE = 2 / 3;
+/** If the largest client has nothing to evict, the others may fill the pool to this multiple of its size. */
+const OVERDRAFT = 1.25;
+
+const TEXTS: Readonly<Record<Pool, string>> = {
+  requests: "Too many requests or connections at the same time. Retry later.",
+  replies:
+    "Too many large replies at the same time. The request was executed; repeat it only if it is a read.",
+  mesh: "The proxies of this agent need too much memory",
+  local: "The services and checks of this agent need too much memory",
+  raft: "Too many large Raft messages at the same time",
+};
+
+/** Closes the connection or ends the call of an account, which is already disposed. */
+type Evict = (error: LimitError) => void;
+
+/** A disposed account counts nothing, and cannot grow. */
+export interface Account extends Disposable {
+  readonly sizeBytes: number;
+  /** Can evict other accounts. @returns false if nothing was added, and the caller must refuse its request */
+  grow(bytes: number): boolean;
+  shrink(bytes: number): void;
+  /** Grows or shrinks to this size. Not for accounts that hold values. */
+  resize(sizeBytes: number): boolean;
+  /** As `grow`, for a value whose size has a limit of its own. A value that several accounts hold counts once. */
+  hold(value: object, sizeBytes: number): boolean;
+  release(value: object): void;
+  /** Reports that the account could not grow, and returns the error for the client. */
+  exceeded(): LimitError;
+}
+
+export class MemoryBudget {
+  /** Set by the heap monitor. New work must then be refused, unless it frees memory or the cluster depends on it. */
+  isHeapFull = false;
+  readonly #totalBytes: number;
+  readonly #pools: Readonly<Record<Pool, MemoryPool>>;
+  readonly #clears: (() => void)[] = [];
+
+  constructor(totalBytes: number, log: LimitLog) {
+    this.#totalBytes = totalBytes;
+    const create = (name: Pool, minBytes = 0): MemoryPool =>
+      new MemoryPool(name, Math.max(minBytes, Math.floor(totalBytes * POOL_SHARES[name])), log);
+    this.#pools = {
+      requests: create("requests"),
+      replies: create("replies"),
+      mesh: create("mesh"),
+      local: create("local"),
+      raft: create("raft", RAFT_MIN_BYTES),
+    };
+  }
+
+  /**
+   * @param client an IP address, or another name for the owner of the memory
+   * @param evict without it, the account is never evicted. It is not called if the account's own growth fails.
+   */
+  open(pool: Pool, client: string, evict?: Evict): Account {
+    return new PoolAccount(this.#pools[pool], client, evict);
+  }
+
+  poolBytes(pool: Pool): number {
+    return this.#pools[pool].capacityBytes;
+  }
+
+  usedBytes(pool: Pool): number {
+    return this.#pools[pool].sizeBytes;
+  }
+
+  /** Reports whether accounts that cannot be evicted use half of the pool. Their producers should then wait. */
+  isBacklogged(name: Pool): boolean {
+    const pool = this.#pools[name];
+    return pool.pinned.sizeBytes > pool.capacityBytes / 2;
+  }
+
+  /** Returns the size of a cache in bytes. @param clear called when the heap is full */
+  cache(name: CacheName, clear: () => void): number {
+    this.#clears.push(clear);
+    return Math.floor(this.#totalBytes * CACHE_SHARES[name]);
+  }
+
+  clearCaches(): void {
+    for (const clear of this.#clears) clear();
+  }
+
+  gauges(): readonly Gauge[] {
+    return Object.values(this.#pools).flatMap(({ name, sizeBytes, capacityBytes }): Gauge[] => [
+      { name: "memory.used_bytes", value: sizeBytes, labels: [["pool", name]] },
+      { name: "memory.pool_bytes", value: capacityBytes, labels: [["pool", name]] },
+    ]);
+  }
+}
+
+/** A sum of bytes, in which each value counts once. */
+class Ledger {
+  sizeBytes = 0;
+  values: Map<object, { readonly sizeBytes: number; count: number }> | undefined;
+
+  /** @param count how often `value` is added or, if negative, removed. Without a value, `sizeBytes` has the sign. */
+  add(sizeBytes: number, value: object | undefined, count: number): void {
+    if (value === undefined) {
+      this.sizeBytes += sizeBytes;
+      return;
+    }
+    const values = (this.values ??= new Map());
+    let entry = values.get(value);
+    if (entry === undefined) {
+      values.set(value, (entry = { sizeBytes, count: 0 }));
+      this.sizeBytes += sizeBytes;
+    }
+    entry.count += count;
+    if (entry.count > 0) return;
+    values.delete(value);
+    this.sizeBytes -= entry.sizeBytes;
+  }
+}
+
+class Client extends Ledger {
+  /** Those that are not empty, the oldest first. */
+  readonly accounts = new Set<PoolAccount>();
+}
+
+class MemoryPool extends Ledger {
+  readonly name: Pool;
+  readonly capacityBytes: number;
+  readonly clients = new Map<string, Client>();
+  /** The accounts that cannot be evicted. */
+  readonly pinned = new Ledger();
+  readonly #log: LimitLog;
+
+  constructor(name: Pool, capacityBytes: number, log: LimitLog) {
+    super();
+    this.name = name;
+    this.capacityBytes = capacityBytes;
+    this.#log = log;
+  }
+
+  /** Evicts accounts until the pool is within its size. @returns false if `grown` must shrink again instead */
+  makeRoom(grown: PoolAccount): boolean {
+    while (this.sizeBytes > this.capacityBytes) {
+      const [client, { accounts }] = largestOf(this.clients, ({ sizeBytes }) => sizeBytes);
+      let largest: PoolAccount | undefined;
+      for (const account of accounts) {
+        const isCandidate = account.evict !== undefined || account === grown;
+        if (isCandidate && account.sizeBytes > (largest?.sizeBytes ?? 0)) largest = account;
+      }
+      if (largest === undefined) return this.sizeBytes <= OVERDRAFT * this.capacityBytes;
+      if (largest === grown) return false;
+      largest[Symbol.dispose]();
+      largest.evict?.(this.exceeded(client));
+    }
+    return true;
+  }
+
+  exceeded(client: string): LimitError {
+    return this.#log.exceeded(`memory_${this.name}`, client, TEXTS[this.name]);
+  }
+}
+
+class PoolAccount extends Ledger implements Account {
+  readonly evict: Evict | undefined;
+  readonly #pool: MemoryPool;
+  readonly #clientName: string;
+  /** Undefined while the account is empty. */
+  #client: Client | undefined;
+  #isDisposed = false;
+
+  constructor(pool: MemoryPool, client: string, evict: Evict | undefined) {
+    super();
+    this.#pool = pool;
+    this.#clientName = client;
+    this.evict = evict;
+  }
+
+  grow(bytes: number): boolean {
+    if (bytes === 0) return !this.#isDisposed;
+    this.#book(bytes, undefined, 0);
+    if (this.#fits()) return true;
+    this.shrink(bytes);
+    return false;
+  }
+
+  shrink(bytes: number): void {
+    if (bytes !== 0) this.#book(-bytes, undefined, 0);
+  }
+
+  resize(sizeBytes: number): boolean {
+    if (sizeBytes >= this.sizeBytes) return this.grow(sizeBytes - this.sizeBytes);
+    this.shrink(this.sizeBytes - sizeBytes);
+    return true;
+  }
+
+  hold(value: object, sizeBytes: number): boolean {
+    const pool = this.#pool;
+    const isCounted = pool.values?.has(value) === true;
+    this.#book(Math.min(sizeBytes, Math.floor(VALUE_SHARE * pool.capacityBytes)), value, 1);
+    if (isCounted ? !this.#isDisposed : this.#fits()) return true;
+    this.release(value);
+    return false;
+  }
+
+  release(value: object): void {
+    if (this.values?.has(value) === true) this.#book(0, value, -1);
+  }
+
+  exceeded(): LimitError {
+    return this.#pool.exceeded(this.#clientName);
+  }
+
+  [Symbol.dispose](): void {
+    this.values?.forEach(({ count }, value) => this.#book(0, value, -count));
+    this.shrink(this.sizeBytes);
+    this.#isDisposed = true;
+  }
+
+  /** The eviction of another account can dispose this one. */
+  #fits(): boolean {
+    return !this.#isDisposed && this.#pool.makeRoom(this) && !this.#isDisposed;
+  }
+
+  #book(bytes: number, value: object | undefined, count: number): void {
+    if (this.#isDisposed) return;
+    const pool = this.#pool;
+    const client = (this.#client ??= this.#joinClient());
+    this.add(bytes, value, count);
+    client.add(bytes, value, count);
+    pool.add(bytes, value, count);
+    if (this.evict === undefined) pool.pinned.add(bytes, value, count);
+    if (this.sizeBytes > 0) return;
+    this.#client = undefined;
+    client.accounts.delete(this);
+    if (client.accounts.size === 0) pool.clients.delete(this.#clientName);
+  }
+
+  #joinClient(): Client {
+    const { clients } = this.#pool;
+    const client = clients.get(this.#clientName) ?? new Client();
+    clients.set(this.#clientName, client);
+    client.accounts.add(this);
+    return client;
+  }
+}

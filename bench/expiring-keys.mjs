@@ -21,6 +21,7 @@ import { parseArgs } from "node:util";
 import { ZERO_KV_ENTRY } from "../dist/model/index.js";
 import { writeArchive } from "../dist/server/snapshot/index.js";
 import { ChunkCollector, encodeSnapshot, Store } from "../dist/server/state/index.js";
+import { checkoutNode } from "../scripts/node-programs.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -38,7 +39,7 @@ const WATCHED = 200;
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), "rollcall-expiry-"));
 const server = spawn(
-  process.execPath,
+  checkoutNode(),
   [
     `--require=${pathOf("event-loop-delay.cjs")}`,
     ...[pathOf("../bin/launch.cjs"), "agent", "-server", "-bootstrap-expect=1", "-log-level=warn"],

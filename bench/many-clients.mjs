@@ -17,6 +17,7 @@ import { noLogger } from "../dist/platform/index.js";
 import { nodePlatform } from "../dist/platform/node/index.js";
 import { DEFAULT_QUERY, RpcPool } from "../dist/rpc/index.js";
 import { residentMiB, sleep, startCluster } from "./cluster.mjs";
+import { checkoutNode } from "../scripts/node-programs.mjs";
 
 const { values } = parseArgs({
   options: {
@@ -155,7 +156,7 @@ async function measurePhase(name, leader, run) {
 }
 
 const cluster = await startCluster({
-  command: [process.execPath, "--require", delayMonitor, launcher],
+  command: [checkoutNode(), "--require", delayMonitor, launcher],
   subnet: 1,
   config: { limits: { rpc_max_conns_per_client: NODES + 100 } },
   channel: true,

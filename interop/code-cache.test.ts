@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { AGENT_NODE } from "./programs.ts";
 
 /**
  * Runs `agent -help` as bin/rollcall does, then loads all other chunks, and prints as the last line for each chunk whether V8
@@ -30,7 +31,7 @@ interface Report {
 }
 
 const launch = fileURLToPath(new URL("../bin/launch.cjs", import.meta.url));
-const printed = execFileSync(process.execPath, ["-e", REPORT, launch], { encoding: "utf8" });
+const printed = execFileSync(AGENT_NODE, ["-e", REPORT, launch], { encoding: "utf8" });
 const { classes, allClasses, rejected } = JSON.parse(
   printed.trimEnd().split("\n").at(-1) ?? "",
 ) as Report;

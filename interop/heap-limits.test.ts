@@ -1,13 +1,9 @@
-/** The limits of the heap that bin/launch.cjs sets, in the version of Node that the executable contains. */
+/** The limits of the heap that `adaptHeapToLoad` sets, in the version of Node that the executable contains. */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { run } from "./programs.ts";
+import { downloadNode, run } from "./programs.ts";
 
-const LAUNCH = fileURLToPath(new URL("../bin/launch.cjs", import.meta.url));
-const PRINT_NODE = `
-  import { HOST, nodeProgram } from "${new URL("../scripts/node-programs.mjs", import.meta.url).href}";
-  process.stdout.write(nodeProgram(HOST));
-`;
+const MODULE = fileURLToPath(new URL("../src/platform/node/heap-growth.ts", import.meta.url));
 
 /** Fills the heap while it is busy, becomes idle, and allocates a little more. The buffers are not written, so they use no memory. */
 const PROGRAM = `
@@ -37,7 +33,7 @@ const PROGRAM = `
 `;
 
 test("a large heap stays below its limit when the process becomes idle", async () => {
-  const node = await run([process.execPath, "--input-type=module", "-e", PRINT_NODE]);
+  const node = await downloadNode();
   const flags = [
     "--max-semi-space-size=16",
     "--expose-gc",
@@ -45,7 +41,7 @@ test("a large heap stays below its limit when the process becomes idle", async (
     "--allow-natives-syntax",
     "--no-memory-reducer",
   ];
-  const { code, stdout, stderr } = await run([node.stdout, ...flags, "-e", PROGRAM, LAUNCH]);
+  const { code, stdout, stderr } = await run([node, ...flags, "-e", PROGRAM, MODULE]);
   expect(code, stderr).toBe(0);
   const idleTrace = stdout.slice(stdout.indexOf("becomes idle"));
   expect(idleTrace).not.toContain("Mark-Compact");
@@ -73,16 +69,10 @@ const REPLACE_BUFFERS = `
 `;
 
 test("the buffers of a busy process with a small heap do not triple between collections", async () => {
-  const node = await run([process.execPath, "--input-type=module", "-e", PRINT_NODE]);
+  const node = await downloadNode();
   // Without threads, the result does not depend on the load of the machine.
   const flags = ["--expose-gc", "--single-threaded-gc", "--max-semi-space-size=1"];
-  const { code, stdout, stderr } = await run([
-    node.stdout,
-    ...flags,
-    "-e",
-    REPLACE_BUFFERS,
-    LAUNCH,
-  ]);
+  const { code, stdout, stderr } = await run([node, ...flags, "-e", REPLACE_BUFFERS, MODULE]);
   expect(code, stderr).toBe(0);
   expect(Number(stdout)).toBeGreaterThan(700);
   expect(Number(stdout)).toBeLessThan(2100);

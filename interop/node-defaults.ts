@@ -1,6 +1,6 @@
 /** Tests that the command behaves as a Go program does, where Node has other defaults: signals, variables and flags. */
 import { readFileSync } from "node:fs";
-import { constants } from "node:os";
+import { constants, totalmem } from "node:os";
 import { expect, test } from "vitest";
 import { eventually, Program, run } from "./programs.ts";
 
@@ -32,6 +32,14 @@ const VARIABLES = {
 function hasSigusr1Handler(pid: number | undefined): boolean {
   const [, mask] = /^SigCgt:\s*(\w+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
   return (BigInt(`0x${mask}`) & (1n << BigInt(constants.signals.SIGUSR1 - 1))) !== 0n;
+}
+
+/** Checks the memory limit in the log of an agent. */
+export function expectHeapToFollowMemory(log: string): void {
+  const memoryBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
+  const limitBytes = Number(/Memory limit: bytes=(\d+)/.exec(log)?.[1]);
+  expect(limitBytes).toBeGreaterThan(0.74 * memoryBytes);
+  expect(limitBytes).toBeLessThan(0.75 * memoryBytes + 64 * 2 ** 20);
 }
 
 /** @param address a loopback address that no other test uses */
@@ -80,6 +88,11 @@ export function testNodeDefaults(program: string, address: string): void {
       (checks) => checks.includes(VARIABLES.NODE_DEBUG),
     );
     expect(agent.output).not.toMatch(/^(NET|CHILD_PROCESS) \d+/m);
+  });
+
+  test("the heap may use three quarters of the memory", async () => {
+    await using agent = new Program(argv);
+    expectHeapToFollowMemory(await waitFor(agent, "agent running!"));
   });
 
   test.each(["--env-file=/no/such", "--inspect", "--node-options=--version"])(

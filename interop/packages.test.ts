@@ -1,5 +1,14 @@
 /** Tests the npm packages: packs them, installs them into an empty project, and uses them there as users would. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,8 +16,9 @@ import { publint } from "publint";
 import { formatMessage } from "publint/utils";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { CHROMIUM, openBrowser, openPage } from "./browser.ts";
+import { expectHeapToFollowMemory } from "./node-defaults.ts";
 import { parsePage } from "./page-blocks.ts";
-import { eventually, Program, run, type CommandResult } from "./programs.ts";
+import { downloadNode, eventually, Program, run, type CommandResult } from "./programs.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const project = mkdtempSync(join(tmpdir(), "rollcall-packages-"));
@@ -79,6 +89,32 @@ test("the example of the README runs", async () => {
   write(example.name, example.text);
   const result = await inProject(use.command);
   expect(result).toEqual({ code: 0, stdout: `${use.output}\n`, stderr: "" });
+});
+
+test("the library and the command work on Node 20.19, the oldest supported version", async () => {
+  const node = await downloadNode("20.19.5");
+  write(
+    "oldest.mjs",
+    `import { startAgent } from "rollcall";
+    const agent = await startAgent();
+    await agent.client.register({ Name: "web", Port: 80 });
+    console.log(process.version, Object.keys(await agent.client.catalog.services()).join());
+    await agent.close();`,
+  );
+  const used = await inProject(`${node} oldest.mjs`);
+  expect(used).toEqual({ code: 0, stdout: "v20.19.5 consul,web\n", stderr: "" });
+
+  const command = join(project, "node_modules/.bin/rollcall");
+  const flags = ["-dev", "-bind=127.0.35.43", "-client=127.0.35.43"];
+  const PATH = `${dirname(node)}:${process.env["PATH"]}`;
+  await using agent = new Program([command, "agent", ...flags], { PATH });
+  const log = await eventually(
+    "the agent runs",
+    async () => agent.output,
+    (output) => output.includes("agent running!"),
+  );
+  expect(readlinkSync(`/proc/${agent.child.pid}/exe`)).toBe(realpathSync(node));
+  expectHeapToFollowMemory(log);
 });
 
 const ENTRY_POINTS = [

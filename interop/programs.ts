@@ -1,7 +1,7 @@
 /** Runs other programs from tests, and waits for conditions. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -9,10 +9,29 @@ import { fileURLToPath } from "node:url";
 export const ROLLCALL =
   process.env["ROLLCALL"] ?? fileURLToPath(new URL("../bin/rollcall", import.meta.url));
 
+const CHECKOUT_NODE = fileURLToPath(new URL("../.cache/node/node", import.meta.url));
+/** The Node program on which bin/rollcall runs. */
+export const AGENT_NODE = existsSync(CHECKOUT_NODE) ? CHECKOUT_NODE : process.execPath;
+
 export interface CommandResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+/** Returns the path of Node for this machine, and downloads it if necessary. @param version default: that of the executable */
+export async function downloadNode(version?: string): Promise<string> {
+  const script = `
+    import { HOST, nodeProgram } from "${new URL("../scripts/node-programs.mjs", import.meta.url).href}";
+    process.stdout.write(nodeProgram(HOST, ${JSON.stringify(version)}));`;
+  const { code, stdout, stderr } = await run([
+    process.execPath,
+    "--input-type=module",
+    "-e",
+    script,
+  ]);
+  if (code !== 0) throw new Error(stderr);
+  return stdout;
 }
 
 /** Runs a program and resolves when it has exited. */

@@ -87,12 +87,15 @@ function blobIn(directory) {
     output: join(directory, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: !isForeign,
+    // bin/rollcall passes the same flags.
     execArgv: [
+      // Of the memory of the container or machine. By default, the heap ends at 4 GiB.
+      "--max-old-space-size-percentage=75",
       // As in Node 20. With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
       "--max-semi-space-size=16",
       // One thread less than there are cores, instead of four. On two cores, the threads of V8 would displace the event loop.
       "--v8-pool-size=0",
-      // As in bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.
+      // See bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.
       "--inspect-port=..:0",
       "--",
     ],

@@ -8,9 +8,9 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
-import { parseAst } from "rolldown/parseAst";
 import { buildUi } from "./build-ui.mjs";
 import { bundleLicenses } from "./licenses.mjs";
+import { checkoutNode } from "./node-programs.mjs";
 
 const path = (name) => fileURLToPath(new URL(`../${name}`, import.meta.url));
 
@@ -20,20 +20,6 @@ function toAscii(code) {
     /[^\0-\x7f]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-}
-
-/** Marks the object literals that copy an object and then set properties. bin/launch.cjs changes them for Node 20. */
-function withMarkedCopies(code) {
-  const starts = [];
-  const visit = (node) => {
-    if (node === null || typeof node !== "object") return;
-    const [first, second] = node.type === "ObjectExpression" ? node.properties : [];
-    if (first?.type === "SpreadElement" && second !== undefined) starts.push(first.start);
-    for (const child of Object.values(node)) visit(child);
-  };
-  visit(parseAst(code));
-  const cuts = [0, ...starts.toSorted((a, b) => a - b)];
-  return cuts.map((cut, at) => code.slice(cut, cuts[at + 1])).join("/*copy*/");
 }
 
 /** Changes the static imports of a chunk, so that a module is loaded only if one of its exports is used. */
@@ -93,7 +79,7 @@ const dir = path("dist/bin");
 rmSync(dir, { recursive: true, force: true });
 mkdirSync(dir, { recursive: true });
 for (const { fileName, code } of output) {
-  const body = withPlainExports(withDeferredImports(withMarkedCopies(code)));
+  const body = withPlainExports(withDeferredImports(code));
   const wrapped = `(function(require,requireAtFirstUse,module,exports,__filename){${body}\n})`;
   writeFileSync(join(dir, fileName), toAscii(wrapped));
 }
@@ -102,7 +88,7 @@ writeFileSync(join(dir, "web-ui.json"), ui.files);
 const moduleIds = [...output.flatMap((chunk) => chunk.moduleIds), ...ui.moduleIds];
 writeFileSync(join(dir, "licenses.txt"), bundleLicenses(moduleIds));
 
-const recording = spawnSync(process.execPath, [path("scripts/code-cache.mjs")], {
+const recording = spawnSync(checkoutNode(), [path("scripts/code-cache.mjs")], {
   stdio: ["ignore", "ignore", "inherit"],
   timeout: 60_000,
 });

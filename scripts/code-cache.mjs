@@ -12,8 +12,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
-const { CACHE_DIR, DIR, load, loaded, withDefaultBudget } = launcher;
+const require = createRequire(import.meta.url);
+const { CACHE_DIR, DIR, load, loaded } = require("../bin/launch.cjs");
+// V8 accepts a code cache only under the flags with which it was recorded, and a busy agent changes them.
+require("node:v8").setFlagsFromString = () => {};
 const [, , output = CACHE_DIR] = process.argv;
 
 const HOST = "127.0.0.1";
@@ -148,8 +150,6 @@ await sendRequests(ROUNDS + 1);
 // For the other commands, cache the code that runs when they are loaded.
 for (const name of readdirSync(DIR)) if (name.endsWith(".cjs")) load(name);
 mkdirSync(output, { recursive: true });
-for (const [name, { script }] of loaded) {
-  const bytecode = withDefaultBudget(() => script.createCachedData());
-  writeFileSync(join(output, name), bytecode);
-}
+for (const [name, { script }] of loaded)
+  writeFileSync(join(output, name), script.createCachedData());
 process.exit(0);

@@ -1,7 +1,11 @@
-/** The Node programs that executables contain, from the npm registry: one for each system. */
+/**
+ * The Node programs that executables contain, from the npm registry: one for each system.
+ *
+ *   node scripts/node-programs.mjs     installs the one for this machine, on which bin/rollcall then runs
+ */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /**
@@ -41,3 +45,27 @@ export function nodeProgram(target, version = TARGETS[target]?.version) {
   execFileSync("tar", ["xzf", `${name}-${version}.tgz`], { cwd: folder });
   return path;
 }
+
+/** bin/rollcall has the same path. */
+const LINK = join(cache, "node");
+
+/** Returns the Node program on which bin/rollcall runs. */
+export const checkoutNode = () => (existsSync(LINK) ? LINK : process.execPath);
+
+function installCheckoutNode() {
+  try {
+    const program = nodeProgram(HOST);
+    // Fails on a system with another C library, such as Alpine.
+    execFileSync(program, ["--version"], { stdio: "ignore" });
+    // In one step, since tests can start agents meanwhile.
+    symlinkSync(relative(cache, program), `${LINK}.${process.pid}`);
+    renameSync(`${LINK}.${process.pid}`, LINK);
+  } catch (error) {
+    rmSync(LINK, { force: true });
+    process.stderr.write(
+      `Node 24 is not available, so bin/rollcall uses the installed Node: ${error.message}\n`,
+    );
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) installCheckoutNode();

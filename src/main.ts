@@ -9,6 +9,7 @@ import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
 import {
+  keepAdaptingHeap,
   nodePlatform,
   originalEnv,
   signalGroup,
@@ -166,6 +167,8 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
     },
   };
 }
+
+keepAdaptingHeap();
 
 // Streams convert text for the Windows console.
 if (process.platform === "win32") openStreams();

@@ -73,7 +73,7 @@ function usage(): HostUsage {
 let knownLimitBytes: number | undefined;
 
 /** See `Host.memoryLimitBytes`. Computed at the first call: most commands do not need `node:v8`. */
-function memoryLimitBytes(): number {
+export function memoryLimitBytes(): number {
   return (knownLimitBytes ??= Math.min(
     process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     // Without a limit of the container, Node returns 0 or a huge number.

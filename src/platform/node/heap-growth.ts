@@ -1,0 +1,86 @@
+/** Sets how far V8 lets the heap grow between two full collections. Only the `rollcall` program does this: an embedded agent shares its heap. */
+import { memoryLimitBytes } from "./host.ts";
+
+const INTERVAL_MS = 1000;
+/** CPU time within one interval above which the process is busy. */
+const BUSY_MS = 100;
+/** A busy heap may double between two full collections, as Go's does, and grow by this much at least. */
+const GROWTH_MIN_BYTES = 96 * 1024 * 1024;
+/** V8 applies the factor of the heap to buffers too. They may double, or grow by about this much. */
+const BUFFER_GROWTH_BYTES = 512 * 1024 * 1024;
+/** An idle heap up to this size gets the limit of V8, which needs less memory. A larger one may still double. */
+const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
+/** V8 blocks for 50 to 260 ms when it compacts an idle heap of 300 MB and returns its free pages. A larger heap than this keeps them. */
+const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
+/** The heap and the buffers grow up to this part of the memory limit. The young generation and free pages need the rest. */
+const GROWTH_END_RATIO = 0.7;
+/** With less growth, the process would do little else than collect garbage. */
+const GROWTH_MIN_PERCENT = 10;
+
+interface HeapState {
+  readonly usedBytes: number;
+  readonly bufferBytes: number;
+  readonly limitBytes: number;
+  readonly isBusy: boolean;
+}
+
+/** Returns the growth until the next full collection; 0 leaves it to V8. */
+export function growthPercentOf({ usedBytes, bufferBytes, limitBytes, isBusy }: HeapState): number {
+  const roomPercent = 100 * ((GROWTH_END_RATIO * limitBytes) / (usedBytes + bufferBytes) - 1);
+  if (roomPercent < 100) return Math.max(GROWTH_MIN_PERCENT, Math.floor(roomPercent));
+  const factorMax = Math.min(
+    Math.ceil(BUFFER_GROWTH_BYTES / bufferBytes),
+    Math.floor(roomPercent / 100),
+  );
+  if (isBusy) return 100 * Math.min(Math.ceil(GROWTH_MIN_BYTES / usedBytes), factorMax);
+  return usedBytes > SMALL_HEAP_BYTES || factorMax === 1 ? 100 : 0;
+}
+
+/** Returns the flags of V8 for a process that has been busy. */
+function flagsOf(state: HeapState): readonly string[] {
+  const flags = [
+    // Under load, V8 can set the limit so close to the size of the heap that a full collection follows each minor one.
+    `--heap-growing-percent=${growthPercentOf(state)}`,
+    // After a restore, V8 would expect temporary objects of the same code to live long, and allocate them in the old generation.
+    // There they keep young garbage alive: with a million keys, each minor collection took 20 ms instead of 1 ms.
+    "--no-allocation-site-pretenuring",
+  ];
+  // Only the V8 of Node 24 has the other flags.
+  if (!process.versions.v8.startsWith("13.")) return flags;
+  const isLarge = state.usedBytes > LARGE_HEAP_BYTES;
+  return [
+    ...flags,
+    // Otherwise each 64 MB of buffers cause a full collection.
+    "--external-memory-accounted-in-global-limit",
+    `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
+    // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
+    `--minor-gc-task-trigger=${isLarge ? 30 : 80}`,
+  ];
+}
+
+let lastUsage: NodeJS.CpuUsage | undefined;
+/** Undefined until the process has been busy. */
+let currentFlags: readonly string[] | undefined;
+
+/**
+ * Gives a busy process more room for garbage: full collections took a quarter of a server's time.
+ *
+ * Do not reset these flags for a large heap, not even briefly: it would be far beyond its default limit, and V8 would collect it in
+ * one step, which blocks for up to a second at 300 MB. So chunks that are loaded later are compiled without their code cache.
+ */
+export function adaptHeapToLoad(): void {
+  const { user, system } = process.cpuUsage(lastUsage);
+  const isBusy = lastUsage !== undefined && user + system > BUSY_MS * 1000;
+  lastUsage = process.cpuUsage();
+  if (!isBusy && currentFlags === undefined) return;
+  const v8 = process.getBuiltinModule("node:v8");
+  const { used_heap_size: usedBytes, external_memory: bufferBytes } = v8.getHeapStatistics();
+  const flags = flagsOf({ usedBytes, bufferBytes, limitBytes: memoryLimitBytes(), isBusy });
+  for (const flag of flags) if (currentFlags?.includes(flag) !== true) v8.setFlagsFromString(flag);
+  currentFlags = flags;
+}
+
+/** Adapts the heap for the rest of the process, without keeping the process alive. */
+export function keepAdaptingHeap(): void {
+  setInterval(adaptHeapToLoad, INTERVAL_MS).unref();
+}

@@ -4,7 +4,7 @@
  *   node scripts/node-programs.mjs     installs the one for this machine, on which bin/rollcall then runs
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -39,10 +39,18 @@ export function nodeProgram(target, version = TARGETS[target]?.version) {
   const path = join(folder, "package", program);
   if (existsSync(path)) return path;
   process.stderr.write(`downloading ${name} ${version}\n`);
-  mkdirSync(folder, { recursive: true });
-  const npm = ["pack", "--silent", `--pack-destination=${folder}`, `${name}@${version}`];
+  mkdirSync(cache, { recursive: true });
+  // Several builds can run at once, and none may see a part of the program.
+  const unfinished = mkdtempSync(`${folder}.`);
+  const npm = ["pack", "--silent", `--pack-destination=${unfinished}`, `${name}@${version}`];
   execFileSync("npm", npm, { shell: process.platform === "win32" });
-  execFileSync("tar", ["xzf", `${name}-${version}.tgz`], { cwd: folder });
+  execFileSync("tar", ["xzf", `${name}-${version}.tgz`], { cwd: unfinished });
+  try {
+    renameSync(unfinished, folder);
+  } catch (error) {
+    rmSync(unfinished, { recursive: true });
+    if (!existsSync(path)) throw error;
+  }
   return path;
 }
 

@@ -21,10 +21,10 @@ for (const path of positionals) {
   const report = JSON.parse(readFileSync(path, "utf8"));
   for (const file of report.testResults) {
     const name = relative(process.cwd(), file.name);
-    // A test file that cannot be loaded has no tests, and counts as one failure.
-    if (file.status === "failed" && file.assertionResults.length === 0) {
+    // A file that cannot be loaded, or whose hook fails, has no failed test. It counts as one failure.
+    if (file.status === "failed" && file.assertionResults.every((it) => it.status !== "failed")) {
       total.failed++;
-      console.log(`FAILED ${name}: ${file.message}`);
+      console.log(`FAILED ${name}: ${file.message || "a hook of a suite failed"}`);
     }
     for (const test of file.assertionResults) {
       // A test that passed when it was repeated keeps the messages of its first run.

@@ -12,6 +12,7 @@ import {
   type WireRequest,
   type WireResponse,
 } from "../http/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import {
   jsonDecoder,
   CheckDefinition as CheckSchema,
@@ -91,6 +92,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
     locality: null,
   };
   const { services, runners, antiEntropy, proxySettings } = createRegistrations({
+    memory: testMemory(),
     platform,
     logger: noLogger,
     state,

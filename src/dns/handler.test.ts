@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, type LogFields, type Logger } from "../platform/index.ts";
 import { simPlatform, SimRandom } from "../platform/sim/index.ts";
 import { createHandler, type Handle } from "./handler.ts";
@@ -33,6 +34,7 @@ function setUp(registrations: readonly Registration[] = WEB) {
   };
   const state: { config: RuntimeConfig } = { config: testConfig() };
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => state.config,
     delegate,

@@ -33,7 +33,7 @@ import { parseSettings, type DnsSettings } from "./settings.ts";
 import { createRandomInt, type RandomInt } from "./shuffle.ts";
 import { limitsOf, selectAnswers, srvAnswerMax, type Limits, type Transport } from "./truncate.ts";
 
-export interface HandlerOptions extends Pick<ResolverOptions, "waitForStart"> {
+export interface HandlerOptions extends Pick<ResolverOptions, "memory" | "waitForStart"> {
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly clock: Clock;
@@ -84,7 +84,15 @@ export function createHandler(options: HandlerOptions): Handle {
   const cache = new QueryCache<QueryPlan>();
   const reportFailure = createFailureReporter(clock, (line, fields) => logger.error(line, fields));
   const report = (error: unknown): void => reportFailure("rpc error", error);
-  const resolver = new Resolver({ delegate, clock, randomInt, recursors, report, waitForStart });
+  const resolver = new Resolver({
+    delegate,
+    clock,
+    memory: options.memory,
+    randomInt,
+    recursors,
+    report,
+    waitForStart,
+  });
   let validSettings = parseSettings(config());
   let invalidConfig: RuntimeConfig | undefined;
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
@@ -23,6 +24,7 @@ test.each([
   const platform = simPlatform({ seed: 1 });
   const config = testConfig();
   const handle = createHandler({
+    memory: testMemory(),
     ...platform,
     meter: noMeter,
     logger: noLogger,

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
@@ -24,6 +25,7 @@ function setUp(serviceTtlS: Readonly<Record<string, number>> = {}) {
   };
   const config = { ...testConfig({ dns: { serviceTtlS } }), nodeName: "agent-node" };
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => config,
     delegate: { call },

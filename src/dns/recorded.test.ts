@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
@@ -99,6 +100,7 @@ for (const scenario of ["defaults", "tuned", "plain", "none"]) {
   const settings = testConfig(config);
   const delegate = new FakeCatalog([server, ...catalog]);
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => settings,
     delegate,

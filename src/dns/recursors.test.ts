@@ -3,6 +3,7 @@ import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, type LogFields } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { encodeName } from "./names.ts";
@@ -41,6 +42,7 @@ async function start(recursors: readonly string[], strategy = "sequential") {
   };
   const delegate = new FakeCatalog(CATALOG);
   const server = await startDnsServer({
+    memory: testMemory(),
     platform,
     meter: noMeter,
     logger,

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
+import { testMemoryWith } from "../limits/testkit.ts";
 import { noLogger, noMeter, RequestScheduler, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
-import { NAMES_PER_LEVEL_MAX, WAITING_MAX_BYTES } from "./resolved-names.ts";
+import { NAMES_PER_LEVEL_MAX } from "./resolved-names.ts";
 import {
   FakeCatalog,
   query,
@@ -12,6 +13,8 @@ import {
   type ShownMessage,
 } from "./testkit.ts";
 import type { Transport } from "./truncate.ts";
+
+const POOL_BYTES = 64 * 1024 * 1024;
 
 /** Instances of a service, with consecutive ports. `addressOf` returns a name. */
 interface Aliases {
@@ -30,6 +33,7 @@ function setUp(aliases: readonly Aliases[], waitForStart?: () => Promise<void>) 
     }
   }
   const handle = createHandler({
+    memory: testMemoryWith("requests", POOL_BYTES),
     ...platform,
     meter: noMeter,
     config: () => testConfig(),
@@ -105,7 +109,7 @@ test("reads one large service in each iteration of the event loop", async () => 
   expect(delegate.callCount).toBe(21);
 });
 
-test("resolves no further names while the waiting queries have large results", async () => {
+test("fails a query that needs further names while the waiting queries have large results", async () => {
   let start = (): void => {};
   const started = new Promise<void>((resolve) => (start = resolve));
   const { delegate, sendQuery } = setUp(
@@ -116,7 +120,7 @@ test("resolves no further names while the waiting queries have large results", a
     ID: "a",
     Service: "a",
     Address: "b.service.consul",
-    Tags: ["x".repeat(WAITING_MAX_BYTES / 2)],
+    Tags: ["x".repeat(POOL_BYTES / 5)],
   };
   delegate.register({ Node: "n1", Address: "10.0.0.1", Service });
   // As on a client agent, each query gets a result of its own.
@@ -126,9 +130,9 @@ test("resolves no further names while the waiting queries have large results", a
     return { ...reply, value: { ...reply.value } };
   }) as typeof call;
   const countAdditional = async () => (await sendQuery("tcp")).additional.length;
-  const counts = [countAdditional(), countAdditional(), countAdditional()];
-  expect(await counts[2]).toBe(0);
+  const counts = [countAdditional(), countAdditional()];
+  expect(await sendQuery("tcp")).toMatchObject({ rcode: "SERVFAIL", answer: [] });
   start();
-  expect(await Promise.all(counts)).toEqual([1, 1, 0]);
+  expect(await Promise.all(counts)).toEqual([1, 1]);
   expect(await countAdditional()).toBe(1);
 });

@@ -5,6 +5,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { RuntimeConfig } from "../config/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import type { Command } from "../model/index.ts";
 import { noLogger, noMeter, type Clock } from "../platform/index.ts";
 import { SimRandom } from "../platform/sim/index.ts";
@@ -102,6 +103,7 @@ interface TestHandlerInput {
 }
 function createTestHandler({ delegate, clock, config }: TestHandlerInput): Handle {
   return createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => config,
     delegate,

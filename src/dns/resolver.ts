@@ -6,6 +6,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { unreachable } from "../errors/index.ts";
+import type { Account, MemoryBudget } from "../limits/index.ts";
 import { CONSUL_SERVICE, type CheckServiceNode } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
 import type {
@@ -51,20 +52,17 @@ import {
   type ResolveName,
   type Zone,
 } from "./reply.ts";
-import { LEVELS_MAX, ResolvedNames, WaitingResults } from "./resolved-names.ts";
+import { LEVELS_MAX, ResolvedNames } from "./resolved-names.ts";
 import type { DnsSettings } from "./settings.ts";
 import { shuffleStep, type RandomInt } from "./shuffle.ts";
 import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
 
 /** Maximum number of records for an instance whose address is a name, if the query has no EDNS. */
 const RESOLVED_RECORDS_PLAIN_MAX = 5;
-const CACHE_MAX_BYTES = 128 * 1024 * 1024;
 
 /** Returns approximate bytes. A record of about 32 bytes needs 16 times as many with its objects. */
 const memoryOf = ({ total, additional }: CompiledReply): number =>
   1024 + 16 * (total.sizeBytes + additional.sizeBytes);
-/** Maximum number of cached replies for each catalog value. Questions differ in record type, and in upper and lower case. */
-const REPLIES_PER_VALUE_MAX = 32;
 
 export interface ParsedQuestion {
   readonly name: Name;
@@ -94,6 +92,7 @@ type CatalogResult =
 export interface ResolverOptions {
   readonly delegate: Delegate;
   readonly clock: Clock;
+  readonly memory: MemoryBudget;
   readonly randomInt: RandomInt;
   readonly recursors: Pick<Recursors, "addressesOf">;
   /** Receives errors that only make a reply incomplete. */
@@ -186,13 +185,14 @@ export class Resolver {
   readonly #recursors: Pick<Recursors, "addressesOf">;
   readonly #report: (error: unknown) => void;
   readonly #waitForStart: ResolverOptions["waitForStart"];
-  readonly #waiting = new WaitingResults();
+  readonly #memory: MemoryBudget;
   readonly #reverse: ReverseLookup;
   readonly #datacenters: KnownDatacenters;
   /** By catalog value and `cacheKey`, for the settings in `#cacheSettings`. */
   #cache = new WeakMap<object, Map<string, CompiledReply>>();
   /** Approximate memory of all replies that were added to `#cache`. */
   #cachedBytes = 0;
+  readonly #cacheBytes: number;
   #cacheSettings: DnsSettings | undefined;
   #zones:
     | {
@@ -204,9 +204,19 @@ export class Resolver {
   /** Caches `soaPointers`, which would take a third of the time of a negative reply. */
   readonly #pointers = new WeakMap<ParsedQuestion, string>();
 
-  constructor({ delegate, clock, randomInt, recursors, report, waitForStart }: ResolverOptions) {
+  constructor({
+    delegate,
+    clock,
+    memory,
+    randomInt,
+    recursors,
+    report,
+    waitForStart,
+  }: ResolverOptions) {
     this.#delegate = delegate;
     this.#clock = clock;
+    this.#memory = memory;
+    this.#cacheBytes = memory.cache("dns", () => this.#clearCache());
     this.#randomInt = randomInt;
     this.#recursors = recursors;
     this.#report = report;
@@ -227,9 +237,8 @@ export class Resolver {
     answerMax: number,
   ): Promise<Resolution> {
     const result = await this.#read(question.read, client);
-    if (this.#cacheSettings !== settings || this.#cachedBytes > CACHE_MAX_BYTES) {
-      this.#cache = new WeakMap();
-      this.#cachedBytes = 0;
+    if (this.#cacheSettings !== settings || this.#cachedBytes > this.#cacheBytes) {
+      this.#clearCache();
       this.#cacheSettings = settings;
     }
     // Fast path for the most frequent negative reply.
@@ -252,11 +261,15 @@ export class Resolver {
     const compiled = compileReply(built.reply, compressTo(question, settings));
     if (built.reusable && value !== undefined && this.#cacheSettings === settings) {
       const replies = cached ?? new Map<string, CompiledReply>();
-      if (replies.size >= REPLIES_PER_VALUE_MAX) replies.clear();
       this.#cache.set(value, replies.set(question.cacheKey, compiled));
       this.#cachedBytes += memoryOf(compiled);
     }
     return compiled;
+  }
+
+  #clearCache(): void {
+    this.#cache = new WeakMap();
+    this.#cachedBytes = 0;
   }
 
   /** Negative replies differ only in the compression of the SOA record, so they are shared between questions. */
@@ -327,7 +340,11 @@ export class Resolver {
     }
   }
 
-  /** Builds a reply. Its catalog result counts in `WaitingResults` from the first other name that the reply needs. */
+  /**
+   * Builds a reply. Its catalog result has an account from the first other name that the reply needs: on a client agent, each
+   * query has a copy of its own, which can have megabytes.
+   * @throws {LimitError} `memory_requests`
+   */
   async #build(
     parsed: ParsedQuestion,
     result: CatalogResult,
@@ -336,10 +353,13 @@ export class Resolver {
   ): Promise<BuiltReply> {
     const { zone } = this.#currentZone(settings, parsed.domain);
     const resolve = this.#nameResolver(settings, zone, nesting, parsed.type);
-    let waiting: Disposable | undefined;
+    let waiting: Account | undefined;
+    let refusal: Error | undefined;
     const resolveName: ResolveName = (name) => {
-      waiting ??= this.#waiting.add(result.value ?? result);
-      return waiting === undefined ? Promise.resolve([]) : resolve(name);
+      // The source address of a datagram can be forged, so all queries count as one client.
+      waiting ??= this.#memory.open("requests", "dns");
+      const fits = waiting.sizeBytes > 0 || waiting.hold(result.value ?? result);
+      return fits ? resolve(name) : Promise.reject((refusal ??= waiting.exceeded()));
     };
     const { answerMax } = nesting.names;
     try {

@@ -1,6 +1,7 @@
 import type { Duplex } from "node:stream";
 import * as dnsPacket from "dns-packet";
 import { expect, test } from "vitest";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, type LogFields, type Logger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DATAGRAMS_OUTSTANDING_MAX } from "./datagrams.ts";
@@ -28,6 +29,7 @@ async function start(overrides: TestConfig = {}) {
   };
   const config = testConfig(overrides);
   const server = await startDnsServer({
+    memory: testMemory(),
     platform,
     meter: noMeter,
     logger,
@@ -257,6 +259,7 @@ test("fails if a port is in use, and does not listen on port -1", async () => {
   const platform = simPlatform({ seed: "taken" });
   const config = testConfig({ dnsAddrs: ["127.0.0.2", "127.0.0.1"] });
   const options = {
+    memory: testMemory(),
     meter: noMeter,
     platform,
     logger: noLogger,

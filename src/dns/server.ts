@@ -6,6 +6,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { formatErrorList, messageOf, RollcallError } from "../errors/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import {
   DisposableScope,
   hostPort,
@@ -37,6 +38,7 @@ export interface DnsServerOptions {
   readonly config: () => RuntimeConfig;
   readonly delegate: Delegate;
   readonly meter: Meter;
+  readonly memory: MemoryBudget;
 }
 export interface DnsServer extends AsyncDisposable {
   /** Empty if DNS is disabled. */
@@ -61,6 +63,7 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const waitForStart = (client: string): Promise<void> => scheduler.waitForStart("names", client);
   const handle = catchErrors(
     createHandler({
+      memory: options.memory,
       config,
       delegate,
       clock,

@@ -2,6 +2,7 @@
 import * as dnsPacket from "dns-packet";
 import { expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
@@ -44,6 +45,7 @@ async function setUp(hcl: string) {
   const catalog = new FakeCatalog(CATALOG);
   const calls: object[] = [];
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => config,
     delegate: {

@@ -2,6 +2,7 @@
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform, SimRandom } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
@@ -29,6 +30,7 @@ async function sendQuery(
   const config = testConfig(dns);
   const delegate = new FakeCatalog(registrations);
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => config,
     delegate,
@@ -147,6 +149,7 @@ test("selects every instance equally often, also as the first answer", async () 
   const rounds = 20_000;
   const config = testConfig();
   const handle = createHandler({
+    memory: testMemory(),
     meter: noMeter,
     config: () => config,
     delegate: new FakeCatalog(many(count)),

@@ -6,10 +6,11 @@
  * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
  */
 import { largestOf, type Gauge } from "../platform/index.ts";
+import { memoryUpTo } from "./expanded-size.ts";
 import type { LimitError, LimitLog } from "./limit-log.ts";
 
 const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.08, raft: 0.02 };
-const CACHE_SHARES = { results: 0.06, encodings: 0.04, agent: 0.04, acl: 0.02, dns: 0.02 };
+const CACHE_SHARES = { results: 0.05, encodings: 0.04, agent: 0.04, acl: 0.03, dns: 0.02 };
 export type Pool = keyof typeof POOL_SHARES;
 type CacheName = keyof typeof CACHE_SHARES;
 
@@ -40,8 +41,11 @@ export interface Account extends Disposable {
   shrink(bytes: number): void;
   /** Grows or shrinks to this size. Not for accounts that hold values. */
   resize(sizeBytes: number): boolean;
-  /** As `grow`, for a value whose size has a limit of its own. A value that several accounts hold counts once. */
-  hold(value: object, sizeBytes: number): boolean;
+  /**
+   * As `grow`, for a value whose size has a limit of its own. A value that several accounts hold counts once.
+   * @param sizeBytes default: its `memoryUpTo`, which is measured once for each value
+   */
+  hold(value: object, sizeBytes?: number): boolean;
   release(value: object): void;
   /** Reports that the account could not grow, and returns the error for the client. */
   exceeded(): LimitError;
@@ -139,16 +143,26 @@ class Client extends Ledger {
 class MemoryPool extends Ledger {
   readonly name: Pool;
   readonly capacityBytes: number;
+  /** The most that one value counts. */
+  readonly valueBytes: number;
   readonly clients = new Map<string, Client>();
   /** The accounts that cannot be evicted. */
   readonly pinned = new Ledger();
+  readonly #measured = new WeakMap<object, number>();
   readonly #log: LimitLog;
 
   constructor(name: Pool, capacityBytes: number, log: LimitLog) {
     super();
     this.name = name;
     this.capacityBytes = capacityBytes;
+    this.valueBytes = Math.floor(VALUE_SHARE * capacityBytes);
     this.#log = log;
+  }
+
+  measure(value: object): number {
+    const sizeBytes = this.#measured.get(value) ?? memoryUpTo(value, this.valueBytes);
+    this.#measured.set(value, sizeBytes);
+    return sizeBytes;
   }
 
   /** Evicts accounts until the pool is within its size. @returns false if `grown` must shrink again instead */
@@ -206,10 +220,10 @@ class PoolAccount extends Ledger implements Account {
     return true;
   }
 
-  hold(value: object, sizeBytes: number): boolean {
+  hold(value: object, sizeBytes = this.#pool.measure(value)): boolean {
     const pool = this.#pool;
     const isCounted = pool.values?.has(value) === true;
-    this.#book(Math.min(sizeBytes, Math.floor(VALUE_SHARE * pool.capacityBytes)), value, 1);
+    this.#book(Math.min(sizeBytes, pool.valueBytes), value, 1);
     if (isCounted ? !this.#isDisposed : this.#fits()) return true;
     this.release(value);
     return false;

@@ -242,12 +242,7 @@ test("cached results follow a command even if an observer fails", () => {
     throw new Error("a bug");
   };
   store.observe({ applied, restored: () => {} }, (error) => errors.push(error));
-  const read = () =>
-    store.read(
-      "a",
-      (view) => ({ entry: view.key("a") }),
-      () => 1,
-    ).value.entry;
+  const read = () => store.read("a", (view) => ({ entry: view.key("a") })).value.entry;
   expect(read()).toBeUndefined();
   expect(store.apply(1, kvs("set", "a")).kind).toBe("done");
   expect([read()?.ModifyIndex, errors.length]).toEqual([1, 1]);

@@ -25,6 +25,7 @@ import type { Origin, ServiceEntry } from "./local-state.ts";
 import { prepareService, type PreparedService } from "./prepare-service.ts";
 import type { PersistedCheck, PersistedService } from "./registration-codec.ts";
 import type { RegistrationContext } from "./registration-context.ts";
+import type { RegistrationMemory } from "./registration-memory.ts";
 import { requireCheckFits, requireServiceFits } from "./registration-size.ts";
 import type { RegistrationStore } from "./registration-store.ts";
 import { sidecarPort } from "./sidecar-port.ts";
@@ -36,6 +37,8 @@ export interface LocalServicesOptions extends RegistrationContext {
   readonly runners: Pick<CheckRunners, "start" | "stop" | "ttlSetter">;
   readonly store: Pick<RegistrationStore, "save" | "saveTtlState" | "takeTtlState">;
   readonly sync: () => Promise<void>;
+  /** Undefined while a configuration is only validated. */
+  readonly memory?: RegistrationMemory;
 }
 export interface RegisterServiceOptions {
   readonly origin: Origin;
@@ -73,11 +76,15 @@ export class LocalServices {
     // Both are valid before either is registered.
     const service = this.#prepare(definition, options.origin);
     const sidecar = this.#prepareSidecar(definition, options);
+    const prepared = sidecar === undefined ? [service] : [service, sidecar];
+    if (options.origin === "api") {
+      this.#options.memory?.requireRoom(prepared.flatMap((one) => [one.service, ...one.checks]));
+    }
     const changed = [
       ...this.#putService(service, options),
       ...(sidecar === undefined ? [] : this.#putService(sidecar, { ...options, isSidecar: true })),
     ];
-    const ids = [service, ...(sidecar === undefined ? [] : [sidecar])].map((of) => of.service.ID);
+    const ids = prepared.map((of) => of.service.ID);
     await this.#saveAndSync(ids, changed);
   }
 
@@ -108,6 +115,7 @@ export class LocalServices {
     const { origin, replaceExistingChecks, isSidecar = false } = options;
     for (const warning of warnings) logger.warn(warning, { service: service.Service });
     state.putService(service, { token, origin, isSidecar });
+    this.#options.memory?.put(service);
     for (const check of checks) this.#addCheck(check, origin);
     const changed = new Set(checks.map(({ CheckID }) => CheckID));
     if (replaceExistingChecks) {
@@ -130,7 +138,10 @@ export class LocalServices {
       state.checksOfService(id).map(({ check }) => check.CheckID),
     );
     for (const id of checkIds) this.#removeCheck(id);
-    for (const id of serviceIds) state.removeService(id);
+    for (const id of serviceIds) {
+      state.removeService(id);
+      this.#options.memory?.remove("service", id);
+    }
     await this.#saveAndSync(serviceIds, checkIds);
   }
 
@@ -141,6 +152,7 @@ export class LocalServices {
     if (fault !== undefined) throw bad(`Invalid check: ${fault}`);
     this.#requireScriptsEnabled(definition, origin);
     requireCheckFits({ ...definition, CheckID });
+    if (origin === "api") this.#options.memory?.requireRoom([{ ...definition, CheckID }]);
     this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration: "0s" });
     await this.#saveAndSync([], [CheckID]);
   }
@@ -167,6 +179,7 @@ export class LocalServices {
   /** Restores a registration of the API after a restart. The first full sync writes it to the catalog. */
   restoreService({ service, ...options }: PersistedService): void {
     this.#options.state.putService(service, { ...options, origin: "api" });
+    this.#options.memory?.put(service);
   }
 
   /** Restores a check as critical. Only a TTL check keeps its status and output, for the rest of its TTL. */
@@ -302,6 +315,7 @@ export class LocalServices {
     }
     const after = deregisterAfterMs(definition);
     state.putCheck(check, { token, origin, definition, deregisterAfterMs: after });
+    this.#options.memory?.put(definition);
     if (!isUnchanged) runners.start(check, definition, saved?.leftMs);
   }
 
@@ -322,5 +336,6 @@ export class LocalServices {
   #removeCheck(checkId: string): void {
     this.#options.runners.stop(checkId);
     this.#options.state.removeCheck(checkId);
+    this.#options.memory?.remove("check", checkId);
   }
 }

@@ -1,5 +1,6 @@
 /** Creates and connects the components that manage this agent's services and checks. */
 import { messageOf } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AntiEntropy, type AntiEntropyOptions } from "./anti-entropy.ts";
@@ -9,10 +10,12 @@ import { LocalServices } from "./local-services.ts";
 import { ProxySettings } from "./proxy-settings.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RegistrationContext } from "./registration-context.ts";
+import { RegistrationMemory } from "./registration-memory.ts";
 import type { RegistrationStore } from "./registration-store.ts";
 
 export interface RegistrationsOptions extends RegistrationContext {
   readonly store: RegistrationStore;
+  readonly memory: MemoryBudget;
   readonly memberCount: () => number;
   readonly permissions: CheckRunnersOptions["permissions"];
   readonly checkTls: CheckRunnersOptions["checkTls"];
@@ -77,7 +80,8 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     },
   });
   const sync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.syncChanges());
-  const services = new LocalServices({ ...options, runners, sync });
+  const memory = new RegistrationMemory(options.memory.open("local", ""));
+  const services = new LocalServices({ ...options, runners, sync, memory });
   const endSync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.end());
   return { state, services, runners, antiEntropy, proxySettings, sync, endSync };
 }

@@ -85,7 +85,7 @@ interface FilteredValue {
   readonly isPartial: boolean;
 }
 
-/** The weights of cached results do not count these copies, so this cache clears itself. An item has up to about 400 bytes. */
+/** The sizes of cached results do not count these copies, so this cache clears itself. An item has up to about 400 bytes. */
 const CACHED_ITEMS_MAX = 1_000_000;
 let cachedItemCount = 0;
 

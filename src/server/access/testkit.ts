@@ -2,6 +2,7 @@
 import { AccessRecorder } from "../../acl/index.ts";
 import { testConfig } from "../../config/testkit.ts";
 import type { AclConfig } from "../../config/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
 import { ZERO_REPLICATION_STATUS } from "../../model/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
@@ -57,6 +58,7 @@ export async function aclUnderTest(
     const recorder = new AccessRecorder(() => platform.clock.now());
     return {
       tokens: new TokenResolver({
+        memory: testMemory(2 ** 28),
         clock: platform.clock,
         store,
         datacenter: "dc1",

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
-import { CACHED_RULES_MAX } from "./token-resolver.ts";
 import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
 
 const READ_A = 'key "a" { policy = "read" }';
@@ -126,7 +125,8 @@ test("caches a limited number of rules of tokens", async () => {
     await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } }),
   ];
   const secrets: string[] = [];
-  for (let i = 0; i < CACHED_RULES_MAX / ruleCount; i++) {
+  // The cache of the test server has room for 125,000 rules.
+  for (let i = 0; i < 13; i++) {
     secrets.push(await tokenWith(acl, { Policies, ServiceIdentities: identities(1, `s${i}`) }));
   }
   const authorizerOf = async (secret = "") => (await acl.context.tokens.resolve(secret)).authorizer;

@@ -16,6 +16,7 @@ import {
 } from "../../acl/index.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -29,6 +30,7 @@ import { indexRow, type CachedResult, type ReadView, type Store } from "../state
 
 export interface TokenResolverOptions {
   readonly clock: Clock;
+  readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;
   readonly config: Pick<AclConfig, "enableTokenReplication">;
@@ -64,19 +66,22 @@ interface Authorizers {
   readonly byPolicies: Map<string, Authorizer>;
   ruleCount: number;
 }
-/** Rules of all cached authorizers. Beyond it, the caches start again. */
-export const CACHED_RULES_MAX = 1_000_000;
+/** The memory of a rule in an authorizer, which shares its name with the policy. */
+const RULE_BYTES = 64;
 
 export class TokenResolver implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: TokenResolverOptions;
   /** Called when the token with this secret is no longer valid. */
   readonly #listeners = new Map<string, Set<(reason: RollcallError) => void>>();
+  /** For all authorizers. Beyond it, the caches start again. */
+  readonly #cacheBytes: number;
   #isWatching = false;
 
   constructor(options: TokenResolverOptions) {
     this.#options = options;
     this.recorder = options.recorder;
+    this.#cacheBytes = options.memory.cache("acl", () => this.#resolved().value.bySecret.clear());
   }
 
   /** Whether the default policy permits what no rule decides. */
@@ -193,29 +198,21 @@ export class TokenResolver implements PermissionSource {
   }
 
   #resolved(): CachedResult<Resolved> {
-    return this.#options.store.read(
-      TOKENS[this.#options.defaultPolicy()],
-      noResolvedTokens,
-      weightOfOne,
-    );
+    return this.#options.store.read(TOKENS[this.#options.defaultPolicy()], noResolvedTokens);
   }
 
   /** Returns the authorizer that all tokens with these policies share. It is cached until a policy changes. */
   #authorizerOf(policies: readonly NamedPolicy[]): Authorizer {
     const defaultPolicy = this.#options.defaultPolicy();
-    const cached = this.#options.store.read<Authorizers>(
-      AUTHORIZERS[defaultPolicy],
-      ({ acl }) => {
-        acl.policy("");
-        return { byPolicies: new Map(), ruleCount: 0 };
-      },
-      () => 1,
-    ).value;
+    const cached = this.#options.store.read<Authorizers>(AUTHORIZERS[defaultPolicy], ({ acl }) => {
+      acl.policy("");
+      return { byPolicies: new Map(), ruleCount: 0 };
+    }).value;
     const key = JSON.stringify(policies.map(({ id, name }) => `${id} ${name}`).toSorted());
     const known = cached.byPolicies.get(key);
     if (known !== undefined) return known;
     const ruleCount = policies.reduce((sum, { rules }) => sum + rules.rules.length, 0);
-    if (cached.ruleCount + ruleCount > CACHED_RULES_MAX) {
+    if ((cached.ruleCount + ruleCount) * RULE_BYTES > this.#cacheBytes) {
       cached.byPolicies.clear();
       cached.ruleCount = 0;
       this.#resolved().value.bySecret.clear();
@@ -258,7 +255,6 @@ const noResolvedTokens = ({ acl }: ReadView): Resolved => {
   acl.role("");
   return { bySecret: new Map() };
 };
-const weightOfOne = (): number => 1;
 
 /** Replaces the anonymous token until it is replicated. */
 const NO_PERMISSIONS: AclToken = { ...ZERO_TOKEN, AccessorID: ANONYMOUS_ACCESSOR_ID };

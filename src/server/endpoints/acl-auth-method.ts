@@ -18,14 +18,11 @@ import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./
 import type { Logins } from "../login/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
-const weight = (): number => 1;
 const AUTH_METHOD_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclAuthMethods),
-  weight,
 };
 const BINDING_RULE_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclBindingRules),
-  weight,
 };
 
 export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.BindingRule"> = {

@@ -14,7 +14,6 @@ import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const POLICY_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclPolicies),
-  weight: (): number => 1,
 };
 
 export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"> = {

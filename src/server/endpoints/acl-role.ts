@@ -8,7 +8,6 @@ import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const ROLE_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclRoles),
-  weight: (): number => 1,
 };
 
 export const aclRoleHandlers: Omit<Handlers<"ACL.Role">, "ACL.RoleResolve"> = {

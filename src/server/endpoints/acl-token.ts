@@ -20,7 +20,6 @@ import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const TOKEN_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclTokens),
-  weight: (): number => 1,
 };
 
 const readToken = queryHandler(({ TokenID, TokenIDType, Datacenter }: TokenQuery) => {
@@ -63,7 +62,6 @@ const listTokens = queryHandler((args: TokenListQuery) => {
     cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod, ServiceName),
     evaluate: ({ acl }) => ({ Tokens: acl.tokens().filter(isListed).map(stubOf) }),
     ...TOKEN_RESULT,
-    weight: ({ Tokens }) => Tokens.length / 4,
   };
 });
 

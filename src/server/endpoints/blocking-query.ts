@@ -22,8 +22,6 @@ export interface Query<T extends object> {
   readonly evaluate: (view: ReadView) => T;
   /** Returns the current index of this value; 0 is reported as 1. */
   readonly index: (indexes: IndexView, value: T) => number;
-  /** Returns the approximate size of the value in kilobytes. */
-  readonly weight: (value: T) => number;
 }
 
 /** Joins the parts of a cache key so that different parts never result in the same key. */
@@ -105,7 +103,7 @@ interface Evaluated<T extends object> {
 }
 
 function evaluate<T extends object>(context: EndpointContext, query: Query<T>): Evaluated<T> {
-  const result = context.store.read(query.cacheKey, query.evaluate, query.weight);
+  const result = context.store.read(query.cacheKey, query.evaluate);
   const index = Math.max(1, query.index(context.store.indexes, result.value));
   return { result, index };
 }

@@ -50,9 +50,6 @@ const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
 
-/** For the weight of a cached list of services. */
-const TAGS_PER_KB = 32;
-
 export const catalogHandlers: Handlers<"Catalog"> = {
   "Catalog.Register": async (context, request) => {
     if (request.Node === "") throw refused("Must provide node");
@@ -124,7 +121,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         return { Nodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
       },
       index: (indexes) => indexes.index(indexRow.nodes),
-      weight: ({ Nodes }) => Nodes.length,
     };
   }),
   "Catalog.ListServices": queryHandler(({ NodeMetaFilters, Filter }, caller) => {
@@ -160,8 +156,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
           indexRow.services,
           ...(hasMetaFilter || Filter !== "" ? [indexRow.nodes] : []),
         ),
-      weight: ({ Services }) =>
-        Object.values(Services).reduce((sum, { length }) => sum + 1 + length / TAGS_PER_KB, 0),
     };
   }),
   "Catalog.ServiceNodes": queryHandler((args, caller) => {
@@ -201,7 +195,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       return { Services: services.length === 0 && caller === undefined ? null : services };
     },
     index: (indexes) => gatewayIndex(indexes, indexRow.services),
-    weight: ({ Services }) => Services?.length ?? 0,
   })),
   "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
@@ -216,7 +209,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         return { NodeServices: { Node: found.node, Services } };
       },
       index: (indexes, { NodeServices }) => nodeIndex(indexes, NodeServices !== null),
-      weight: ({ NodeServices }) => Object.keys(NodeServices?.Services ?? {}).length,
     };
   }),
   "Catalog.NodeServiceList": queryHandler((args, caller) => {
@@ -241,7 +233,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       },
       index: (indexes, { NodeServices }) =>
         withCentralConfigIndex(args, () => nodeIndex(indexes, NodeServices.Node !== null))(indexes),
-      weight: ({ NodeServices }) => NodeServices.Services?.length ?? 0,
     };
   }),
 };
@@ -339,7 +330,6 @@ function instancesQuery(
         .filter(matches);
       return { ServiceNodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
     },
-    weight: ({ ServiceNodes }) => ServiceNodes.length,
   };
 }
 

@@ -63,7 +63,7 @@ export function withCentralConfig(
     }
     return { ...record, Service: mergeCompletely(Service, settings) };
   });
-  view.copiedKilobytes += totalChars / 1024;
+  view.copiedBytes += totalChars;
   return merged;
 }
 

@@ -9,7 +9,6 @@ import {
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
 import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { expandedSize } from "../../limits/index.ts";
 import {
   CONFIG_ENTRIES,
   configEntryHash,
@@ -43,7 +42,6 @@ const UPSTREAMS_MAX = 10_000;
 /** As in Consul, a change of any entry ends the blocking queries for all of them. */
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.configEntries),
-  weight: (value: object): number => 1 + expandedSize(value) / 1024,
 };
 const INTENTIONS = "service-intentions";
 const indexOf = (kind: string): ((indexes: IndexView) => number) =>
@@ -207,9 +205,6 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       cacheKey: cacheKeyOf("ConfigEntry.Get", kind, Name),
       evaluate: ({ configEntries }) => ({ Entry: configEntries.find(kind, Name) ?? null }),
       index: indexOf(kind),
-      // Other entries are shared with the store.
-      weight: ({ Entry }) =>
-        2 + (kind === INTENTIONS ? ((Entry as ServiceIntentions | null)?.Sources?.length ?? 0) : 0),
     };
   }),
   "ConfigEntry.List": queryHandler(({ Kind, Filter }, caller) => {
@@ -226,7 +221,6 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       }),
       ...RESULT,
       index: indexOf(Kind),
-      weight: ({ Entries }) => 1 + Entries.length,
     };
   }),
   /** Without the entries that follow from the intentions table of Consul 1.8. */
@@ -237,7 +231,6 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
       return { Entries: configEntries.stored().filter(({ Kind }) => wanted.has(Kind)) };
     },
     ...RESULT,
-    weight: ({ Entries }) => 1 + Entries.length,
   })),
   "ConfigEntry.ResolveServiceConfig": queryHandler((args) => {
     const { Name, UpstreamServiceNames, MeshGateway, Mode } = args;

@@ -30,7 +30,6 @@ const roots = queryHandler<QueryOptions, CaRoots>(() => ({
   cacheKey: cacheKeyOf("ConnectCA.Roots"),
   evaluate: (view) => view.ca.publicRoots(),
   index: (indexes) => indexes.index(indexRow.caRoots),
-  weight: ({ Roots }) => 2 * (Roots?.length ?? 0),
 }));
 
 export const connectCaHandlers: Handlers<"ConnectCA"> = {

@@ -1,13 +1,11 @@
 /** Coordinate: the network coordinates of nodes. */
-import { validateCoordinate, type NodeCoordinate } from "../../model/index.ts";
+import { validateCoordinate } from "../../model/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { refused, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const COORDINATE_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.coordinates),
-  weight: ({ Coordinates }: { readonly Coordinates: readonly NodeCoordinate[] }): number =>
-    Coordinates.length / 4,
 };
 
 /** Coordinates wait in memory before they are written. */

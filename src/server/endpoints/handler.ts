@@ -1,6 +1,7 @@
 /** The handlers of RPC methods, and the parts of a server that they use. */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
 import type {
   AclRecording,
   AclReplicationStatus,
@@ -56,6 +57,7 @@ export type Handlers<Prefix extends string> = {
 
 export interface EndpointContext {
   readonly platform: Pick<Platform, "clock" | "random">;
+  readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;
   readonly limits: QueryLimits;

@@ -19,7 +19,7 @@ import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
-import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
+import { InstanceJoin } from "./instance-join.ts";
 import {
   selectComparableNodes,
   FilterCache,
@@ -69,7 +69,6 @@ export const healthHandlers: Handlers<"Health"> = {
         HealthChecks: view.checksOfNode(Node).map(withNonNullServiceTags).filter(matches),
       }),
       index: (indexes) => indexes.index(indexRow.checks),
-      weight: ({ HealthChecks }) => HealthChecks.length,
     };
   }),
   "Health.ServiceChecks": queryHandler((args, caller) =>
@@ -140,8 +139,6 @@ function instancesQuery(
         Excluded,
       };
     },
-    weight: ({ Nodes, Excluded }) =>
-      Excluded.reduce((sum, { Reasons }) => sum + 1 + Reasons.length / 8, weightOfInstances(Nodes)),
   };
 }
 
@@ -224,6 +221,5 @@ function checksQuery(
     },
     index: (indexes: IndexView) =>
       indexes.index(indexRow.checks, ...(hasMetaFilter ? [indexRow.nodes] : [])),
-    weight: ({ HealthChecks }) => HealthChecks.length,
   };
 }

@@ -53,7 +53,3 @@ export class InstanceJoin {
     return (checks.summary ??= [summarizeChecks(name, checks.all)]);
   }
 }
-
-/** Returns the approximate size in kilobytes, also of the encoded response, which repeats the checks of nodes. */
-export const weightOfInstances = (instances: readonly CheckServiceNode[]): number =>
-  Math.ceil(instances.reduce((sum, { Checks }) => sum + 2 + (Checks?.length ?? 0) / 4, 0));

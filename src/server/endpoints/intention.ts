@@ -15,7 +15,6 @@ const filters = new FilterCache(Intention, (caller) => caller);
 const RESULT = {
   index: (indexes: IndexView, { DataOrigin }: { readonly DataOrigin: IntentionOrigin }): number =>
     indexes.index(DataOrigin === "config" ? indexRow.configEntries : indexRow.intentions),
-  weight: (): number => 1,
 };
 
 /** Services in one query for matches. A proxy asks for its own. */
@@ -66,7 +65,6 @@ export const intentionHandlers: Handlers<"Intention"> = {
         DataOrigin: Legacy ? "legacy" : intentions.origin,
       }),
       ...RESULT,
-      weight: ({ Intentions }) => 1 + Intentions.length,
     };
   }),
   "Intention.Match": queryHandler(({ By, Names }) => {
@@ -87,7 +85,6 @@ export const intentionHandlers: Handlers<"Intention"> = {
         return { Matches, DataOrigin: intentions.origin };
       },
       ...RESULT,
-      weight: ({ Matches }) => 1 + Matches.flat().length,
     };
   }),
   "Intention.Check": (context, { Source, Destination }) => {

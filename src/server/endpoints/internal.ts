@@ -15,7 +15,7 @@ import type { Answer, Methods, QueryOptions } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
-import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
+import { InstanceJoin } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { topologyHandlers } from "./mesh-topology.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
@@ -28,12 +28,6 @@ const instanceFilters = new FilterCache(CheckServiceNode);
 
 const index = (indexes: IndexView): number =>
   indexes.index(indexRow.nodes, indexRow.services, indexRow.checks);
-
-const weightOfDump = ({ Dump }: { readonly Dump: readonly NodeInfo[] }): number =>
-  Dump.reduce(
-    (sum, { Services, Checks }) => sum + 2 + ((Services?.length ?? 0) + (Checks?.length ?? 0)) / 32,
-    0,
-  );
 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.AssignManualServiceVIPs": async ({ store, apply }, { Service: Name, ManualVIPs }) => {
@@ -64,7 +58,6 @@ export const internalHandlers: Handlers<"Internal"> = {
           .filter(matches),
       }),
       index,
-      weight: weightOfDump,
     };
   }),
   "Internal.NodeInfo": queryHandler(({ Node }) => ({
@@ -74,7 +67,6 @@ export const internalHandlers: Handlers<"Internal"> = {
       return { Dump: info === undefined ? [] : [info] };
     },
     index,
-    weight: weightOfDump,
   })),
   "Internal.ServiceDump": queryHandler(({ Filter }, caller) => {
     const { matches, filterKey } = readableFilter<CheckServiceNode>(
@@ -87,14 +79,12 @@ export const internalHandlers: Handlers<"Internal"> = {
       cacheKey: cacheKeyOf("Internal.ServiceDump", filterKey),
       evaluate: (view) => ({ Nodes: allInstances(view).filter(matches) }),
       index,
-      weight: ({ Nodes }) => weightOfInstances(Nodes),
     };
   }),
   "Internal.CatalogOverview": queryHandler(() => ({
     cacheKey: cacheKeyOf("Internal.CatalogOverview"),
     evaluate: (view) => overviewOf(nodeInfos(view)),
     index,
-    weight: ({ Services, Checks }) => ((Services?.length ?? 0) + (Checks?.length ?? 0)) / 8,
   })),
   "Internal.CatalogSummary": summaryHandler,
   "Internal.RecentChanges": (context, args, signal) =>
@@ -109,7 +99,6 @@ const catalogState = queryHandler(() => ({
     return {};
   },
   index,
-  weight: () => 1,
 }));
 const summaries = new WeakMap<object, Promise<CatalogSummary>>();
 /** Returns the queue of a store. An incomplete summary can need 100 MB, so all changes during one summary share the next one. */
@@ -147,7 +136,6 @@ const changesHandler = ({ changesAfter }: HandlerContext) =>
       return changesAfter(After);
     },
     index: (_, { Changes }) => Changes?.at(-1)?.Index ?? After,
-    weight: ({ Changes }) => Math.ceil((Changes?.length ?? 0) / 4),
   }));
 
 function allInstances(view: ReadView): CheckServiceNode[] {

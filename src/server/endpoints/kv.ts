@@ -110,7 +110,6 @@ export const kvHandlers: Handlers<"KVS"> = {
     },
     index: (indexes, { Entries }) =>
       Entries[0]?.ModifyIndex ?? indexes.index(indexRow.kvs, indexRow.tombstones),
-    weight: ({ Entries }) => weightOf(Entries),
   })),
   "KVS.Versions": (context, args, signal) => versionsHandler(context)(context, args, signal),
   "KVS.List": queryHandler(({ Key, Since = 0, After = "", Limit = 0 }, caller) => {
@@ -130,7 +129,6 @@ export const kvHandlers: Handlers<"KVS"> = {
         return { Entries: changed, Count: entries.length, highestIndex };
       },
       index: prefixIndex,
-      weight: ({ Entries }) => weightOf(Entries),
     };
   }),
   "KVS.ListKeys": queryHandler((args, caller) => {
@@ -151,7 +149,6 @@ export const kvHandlers: Handlers<"KVS"> = {
         return { Keys: searchKeys(keys, Search), highestIndex };
       },
       index: prefixIndex,
-      weight: ({ Keys }) => Keys.length / 8,
     };
   }),
 };
@@ -237,15 +234,9 @@ const versionsHandler = ({ keyVersions }: HandlerContext) =>
     },
     index: (indexes, { Versions }) =>
       Versions[0]?.Index ?? indexes.index(indexRow.kvs, indexRow.tombstones),
-    weight: ({ Versions }) =>
-      Versions.reduce((sum, { Value }) => sum + 1 + (Value?.length ?? 0) / 512, 0),
   }));
 
 const NO_ENTRIES: readonly DirEntry[] = [];
-
-/** Returns the approximate size of entries and their values in kilobytes. */
-const weightOf = (entries: readonly DirEntry[]): number =>
-  entries.reduce((sum, { Value }) => sum + 1 + (Value?.length ?? 0) / 512, 0);
 
 /**
  * `highestIndex` is read together with the entries, so that it matches them. Keys that the caller may not read have no effect on it:

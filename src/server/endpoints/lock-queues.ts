@@ -158,11 +158,9 @@ class LockQueue {
     const { clock, store, lockDelayMs } = this.#options;
     const key = this.#key;
     while (this.#requestCount > 0) {
-      const holder = store.read(
-        `lock queue\0${escapeKeyPart(key)}`,
-        (view) => ({ session: view.key(key)?.Session ?? "" }),
-        () => 1,
-      );
+      const holder = store.read(`lock queue\0${escapeKeyPart(key)}`, (view) => ({
+        session: view.key(key)?.Session ?? "",
+      }));
       const delayMs = lockDelayMs(key);
       if (holder.value.session === "" && delayMs === 0) return;
       const stopped = new AbortController();

@@ -11,7 +11,7 @@ import {
   servicesOfGateway,
 } from "./gateway-services.ts";
 import { allowsByDefault, caOf, type HandlerContext, type Handlers } from "./handler.ts";
-import { InstanceJoin, weightOfInstances } from "./instance-join.ts";
+import { InstanceJoin } from "./instance-join.ts";
 
 type Upstreams = Methods["Internal.IntentionUpstreams"];
 
@@ -51,7 +51,6 @@ const upstreamsHandler =
             indexRow.intentions,
             indexRow.virtualIps,
           ),
-        weight: ({ Services }) => 1 + Services.length / 8,
       };
     })(context, args, signal);
   };
@@ -80,7 +79,6 @@ export const topologyHandlers = {
         return { Nodes: records.flatMap((record) => join.get(record) ?? []) };
       },
       index,
-      weight: ({ Nodes }) => weightOfInstances(Nodes),
     }),
   ),
   "Internal.GatewayServiceDump": queryHandler(
@@ -103,7 +101,6 @@ export const topologyHandlers = {
         return { Dump };
       },
       index,
-      weight: ({ Dump }) => 1 + Dump.length,
     }),
   ),
 } satisfies Partial<Handlers<"Internal">>;

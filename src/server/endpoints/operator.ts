@@ -20,7 +20,6 @@ export const operatorHandlers: Handlers<"Operator"> = {
     cacheKey: cacheKeyOf("Operator.Usage"),
     evaluate: (view) => ({ Usage: usageOf(view.nodeCount(), view.instanceGroups()) }),
     index: (indexes) => indexes.index(indexRow.nodes, indexRow.services),
-    weight: () => 1,
   })),
   "Operator.Replications": (context) => context.replicationStates(),
   "Operator.Backups": (context) => context.backupStatus(),

@@ -9,7 +9,6 @@ import { memoryUpTo } from "../../limits/index.ts";
 import {
   foldCase,
   createUuid,
-  oncePer,
   requireLocalScope,
   validateMetadata,
   validateUuidPrefix,
@@ -18,13 +17,12 @@ import {
   type PreparedQuery,
 } from "../../model/index.ts";
 import type { Random } from "../../platform/index.ts";
-import {
-  tooManyWaitingRequests,
-  type Answer,
-  type Methods,
-  type PreparedQueryExecution,
-  type PreparedQueryRemoteExecution,
-  type PreparedQueryResult,
+import type {
+  Answer,
+  Methods,
+  PreparedQueryExecution,
+  PreparedQueryRemoteExecution,
+  PreparedQueryResult,
 } from "../../rpc/index.ts";
 import { hasName, readableInstances } from "../access/index.ts";
 import {
@@ -50,7 +48,6 @@ const NEAR_SEARCH_DEPTH = 10;
 
 const PREPARED_QUERY_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.preparedQueries),
-  weight: ({ Queries }: { readonly Queries: readonly PreparedQuery[] }): number => Queries.length,
 };
 
 export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
@@ -188,24 +185,9 @@ function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   throw new RollcallError("request/not-found", "Query not found");
 }
 
-/** Each call to another datacenter contains the whole query. Queries up to `SMALL_QUERY_BYTES` are never refused. */
-const SENT_QUERIES_MAX_BYTES = 128 * 1024 * 1024;
-const SMALL_QUERY_BYTES = 8192;
-const sentQueriesOf = oncePer(() => ({ sizeBytes: 0 }));
-
-/** @throws {RollcallError} `request/overloaded` */
-function reserveMemory(store: EndpointContext["store"], query: PreparedQuery): Disposable {
-  const sent = sentQueriesOf(store);
-  const sizeBytes = memoryUpTo(query, SENT_QUERIES_MAX_BYTES);
-  if (sizeBytes > SMALL_QUERY_BYTES && sent.sizeBytes > SENT_QUERIES_MAX_BYTES)
-    throw tooManyWaitingRequests();
-  sent.sizeBytes += sizeBytes;
-  return { [Symbol.dispose]: () => void (sent.sizeBytes -= sizeBytes) };
-}
-
 /** Returns the result of the first other datacenter that has an instance, in the order that the query defines. */
 async function failOver(
-  { datacenters, datacenter, store }: EndpointContext,
+  { datacenters, datacenter, memory }: EndpointContext,
   query: PreparedQuery,
   args: PreparedQueryExecution,
   local: Answer<PreparedQueryResult>,
@@ -218,7 +200,9 @@ async function failOver(
   let Failovers = 0;
   for (const Datacenter of new Set([...others.slice(0, Math.max(0, NearestN)), ...named])) {
     Failovers += 1;
-    using _memory = reserveMemory(store, query);
+    // Each call contains the whole query, and can wait for long.
+    using account = memory.open("requests", `prepared query ${query.ID}`);
+    if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
     try {
       answer = await datacenters.execute({ ...args, Datacenter, Query: query });
     } catch {

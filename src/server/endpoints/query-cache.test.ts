@@ -145,8 +145,8 @@ test("returns the same results as without a cache", async () => {
   let changed = 0;
   const history = fc.array(randomCommand, { minLength: 1, maxLength: 25 });
   await fc.assert(
-    fc.asyncProperty(history, cacheMax, async (commands, maxWeight) => {
-      const cached = endpointsUnderTest(1, new Store(undefined, maxWeight));
+    fc.asyncProperty(history, cacheMax, async (commands, resultCount) => {
+      const cached = endpointsUnderTest(1, new Store(undefined, resultCount * 2048));
       const call = async (read: Read) => answerOf(cached.delegate, read);
       let before = await Promise.all(READS.map(call));
       let isReaped = false;
@@ -249,8 +249,8 @@ test("returns the same response bodies as without a cache", async () => {
     fc.asyncProperty(
       fc.array(step, { minLength: 5, maxLength: 25 }),
       cacheMax,
-      async (steps, maxWeight) => {
-        const cached = endpointsUnderTest(1, new Store(undefined, maxWeight));
+      async (steps, resultCount) => {
+        const cached = endpointsUnderTest(1, new Store(undefined, resultCount * 2048));
         let uncached = uncachedDelegate(cached.store);
         await using cachedServer = await serverOver(() => cached.delegate);
         await using uncachedServer = await serverOver(() => uncached);

@@ -9,10 +9,9 @@ const TTL_MAX_NS = 24 * HOUR;
 /** The store has a row for each check of a session, and one write can end all sessions of a node. */
 const CHECKS_MAX = 32;
 
-/** Index and weight of results that consist of sessions. */
+/** Index of results that consist of sessions. */
 const SESSION_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.sessions),
-  weight: ({ Sessions }: { readonly Sessions: readonly Session[] }): number => Sessions.length,
 };
 
 export const sessionHandlers: Handlers<"Session"> = {

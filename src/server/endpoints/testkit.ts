@@ -1,5 +1,6 @@
 /** The handlers of a server with its own store, whose commands are applied at once. */
 import { RollcallError } from "../../errors/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
 import {
   DEFAULT_SERVICE,
   NO_BACKUPS,
@@ -53,7 +54,7 @@ type Parts = Pick<EndpointsUnderTest, "platform" | "store">;
  */
 export function endpointsUnderTest(
   seed = 1,
-  store: Store = new Store(),
+  store: Store = new Store(undefined, 64 * 1024 * 1024),
   createAcl?: (parts: Parts) => AclContext,
   createCa?: (parts: Parts) => CaContext,
   autoConfig?: AutoConfigContext,
@@ -80,6 +81,7 @@ export function endpointsUnderTest(
   const apply = (command: Command): ApplyResult => store.apply(store.lastIndex + 1, command);
   const delegate = localDelegate({
     platform,
+    memory: testMemory(2 ** 29),
     store,
     datacenter: "dc1",
     limits: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000, sessionTtlMinMs: 10_000 },

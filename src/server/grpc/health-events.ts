@@ -29,7 +29,7 @@ const eventOf = (Index: number, Op: number, instance: CheckServiceNode): Encodab
 /** Makes the client discard the instances of an earlier subscription. */
 export const newSnapshotToFollow = (): Frames => framesOf([{ NewSnapshotToFollow: true }]);
 
-/** The bytes are referenced weakly, because the weight of a cached result does not count them. */
+/** The bytes are referenced weakly, because the size of a cached result does not count them. */
 const snapshots = new WeakMap<Instances, { index: number; frames: WeakRef<Frames> }>();
 
 /** Returns one event for each instance, and the end of the snapshot. */

@@ -88,8 +88,7 @@ export class TokenMaintenance implements Disposable {
       };
     };
     const { store } = this.#options;
-    const kilobytesOf = ({ expiring }: Candidates): number => expiring.length / 4;
-    return store.read("TokenMaintenance", evaluate, kilobytesOf).value;
+    return store.read("TokenMaintenance", evaluate).value;
   }
 
   async #deleteExpired(): Promise<void> {

@@ -60,7 +60,11 @@ export function createAclContext(
   const defaultPolicy = () => currentConfig().acl.defaultPolicy;
   const resolving = { clock, store, datacenter, config: acl, defaultPolicy, primary, recorder };
   return {
-    tokens: new TokenResolver({ ...resolving, catchUp: (secret) => tokenCatchUp.waitFor(secret) }),
+    tokens: new TokenResolver({
+      ...resolving,
+      memory: setup.memory,
+      catchUp: (secret) => tokenCatchUp.waitFor(secret),
+    }),
     pending: state.pendingOwners,
     replicationStatus: () => leader.routines.aclReplicationStatus,
     describeResolver: () => ({

@@ -54,6 +54,7 @@ export function createEndpointContext(
   );
   return {
     platform,
+    memory: setup.memory,
     store,
     datacenter: config.datacenter,
     limits: config,

@@ -79,9 +79,17 @@ export interface LocalState {
   readonly pendingOwners: PendingOwners;
 }
 
-export function createState({ platform, logger, config, rules, scope }: ServerSetup): LocalState {
+export function createState({
+  platform,
+  logger,
+  memory,
+  config,
+  rules,
+  scope,
+}: ServerSetup): LocalState {
   const { clock } = platform;
   const store = rules.newStore();
+  store.limitCache(memory.cache("results", () => store.clearCache()));
   const changes = new ChangeLog({ clock, server: config.nodeName });
   const keyVersions = new KeyVersions({
     maxPerKey: config.limits.kvVersions,

@@ -296,7 +296,7 @@ test("a result with all nodes has few dependencies, and becomes stale with each 
     { checks: [{ CheckID: "c" }] },
   ];
   for (const [at, change] of changes.entries()) {
-    const result = store.read("all", nodeInfos, () => 1);
+    const result = store.read("all", nodeInfos);
     expect(result.dependencies).toHaveLength(3);
     register(store, registration(`n${at}`, change));
     expect(result.isStale).toBe(true);

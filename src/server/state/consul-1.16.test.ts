@@ -113,13 +113,13 @@ describe("imported records", () => {
     const { Node, PeerName = "" } = body;
     apply(store, { type: "Register", body: registration(Node) });
     apply(store, session("create", { ID: "s", Node }));
-    const nodes = store.read("nodes", (view) => view.nodes(), Number);
+    const nodes = store.read("nodes", (view) => view.nodes());
     expect(apply(store, { type: "Register", body })).toBeNull();
     expect(store.snapshot().imported.get(PeerName)?.nodes.size).toBe(1);
     const deregistration = { Datacenter: "", Node, ServiceID: "", CheckID: "", PeerName };
     apply(store, { type: "Deregister", body: deregistration });
     expect(store.snapshot().imported.get(PeerName)?.nodes.size).toBe(0);
-    expect(store.read("nodes", (view) => view.nodes(), Number)).toBe(nodes);
+    expect(store.read("nodes", (view) => view.nodes())).toBe(nodes);
     expect(store.view().sessions()).toHaveLength(1);
   });
 

@@ -40,11 +40,7 @@ test.each([
   const store = new Store();
   for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${"a".repeat(8000)}${i}`));
   for (let length = 5000; length < 8000; length += 1) {
-    store.read(
-      String(length),
-      (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }),
-      () => 1,
-    );
+    store.read(String(length), (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }));
   }
   const cpuSeconds = startCpuTimer();
   store.apply(501, kvs("delete-tree", ""));

@@ -92,16 +92,8 @@ test("an update keeps the CreateIndex and may keep the name", () => {
 test("destroying a session deletes its queries and invalidates their cached results", () => {
   put("create", { ID: id(1), Name: "bound", Session: SESSION });
   put("create", { ID: id(2), Name: "free" });
-  const bound = store.read(
-    "q",
-    (view) => ({ query: view.preparedQuery(id(1)) }),
-    () => 1,
-  );
-  const free = store.read(
-    "o",
-    (view) => ({ query: view.preparedQuery(id(2)) }),
-    () => 1,
-  );
+  const bound = store.read("q", (view) => ({ query: view.preparedQuery(id(1)) }));
+  const free = store.read("o", (view) => ({ query: view.preparedQuery(id(2)) }));
   store.apply(store.lastIndex + 1, {
     type: "Deregister",
     body: { Datacenter: "dc1", Node: "n1", ServiceID: "", CheckID: "" },

@@ -79,8 +79,8 @@ const SEPARATE_DEPENDENCIES_MAX = 64;
 export class ReadView extends IndexView {
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
-  /** Size of the copies that a read has made of stored records. It adds to the weight of the cached result. */
-  copiedKilobytes = 0;
+  /** Size of the copies that a read has made of stored records. It adds to the size of the cached result. */
+  copiedBytes = 0;
 
   constructor(tables: Tables) {
     super(tables);

@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { WatchRegistry } from "./watch-registry.ts";
 import { CachedResult, ResultCache, type ResultWaiter } from "./result-cache.ts";
 
-const MAX_WEIGHT = 100;
+/** In results of 1 KiB. */
+const GENERATION = 100;
 
 /** Counts how often the cache visits a result: each visit checks once for waiters. */
 class CountedResult extends CachedResult<object> {
@@ -16,10 +17,10 @@ class CountedResult extends CachedResult<object> {
 
 function underTest() {
   const watches = new WatchRegistry();
-  const cache = new ResultCache(watches, MAX_WEIGHT);
-  const add = (cacheKey: string, weight = 1): CountedResult => {
+  const cache = new ResultCache(watches, GENERATION * 1024);
+  const add = (cacheKey: string, size = 1): CountedResult => {
     const result = new CountedResult({}, [`dependency ${cacheKey}`]);
-    cache.add(cacheKey, result, weight);
+    cache.add(cacheKey, result, size * 1024);
     return result;
   };
   return { watches, cache, add };
@@ -34,14 +35,23 @@ const waiter = (): ResultWaiter & { count: number } => ({
 test("the size is bounded", () => {
   const { watches, add } = underTest();
   for (let i = 0; i < 10_000; i++) add(`q${i}`);
-  expect(watches.size).toBeLessThanOrEqual(3 * MAX_WEIGHT);
+  expect(watches.size).toBeLessThanOrEqual(3 * GENERATION);
+});
+
+test("clearing keeps only the results with waiters", () => {
+  const { cache, add } = underTest();
+  const watched = add("watched");
+  watched.addWaiter(waiter());
+  add("unused");
+  cache.clear();
+  expect([cache.get("watched") === watched, cache.get("unused")]).toEqual([true, undefined]);
 });
 
 test("results that are read again survive, the others are dropped", () => {
   const { cache, add } = underTest();
   const hot = add("hot");
   add("cold");
-  for (let i = 0; i < 5 * MAX_WEIGHT; i++) {
+  for (let i = 0; i < 5 * GENERATION; i++) {
     add(`q${i}`);
     expect(cache.get("hot")).toBe(hot);
   }
@@ -58,13 +68,13 @@ test("keeps results that are read in turn, if they fit into both generations", (
 
 test("results with waiters are kept, and a change wakes the waiters", () => {
   const { watches, cache, add } = underTest();
-  const waiters = Array.from({ length: 4 * MAX_WEIGHT }, (_, i) => {
+  const waiters = Array.from({ length: 4 * GENERATION }, (_, i) => {
     const result = add(`watched ${i}`);
     const one = waiter();
     result.addWaiter(one);
     return { result, one };
   });
-  for (let i = 0; i < 20 * MAX_WEIGHT; i++) add(`q${i}`);
+  for (let i = 0; i < 20 * GENERATION; i++) add(`q${i}`);
   for (const [i, { result, one }] of waiters.entries()) {
     expect(cache.get(`watched ${i}`)).toBe(result);
     watches.invalidate([`dependency watched ${i}`]);
@@ -75,20 +85,20 @@ test("results with waiters are kept, and a change wakes the waiters", () => {
 
 test("thousands of results with waiters keep only their dependencies", () => {
   const { watches, cache, add } = underTest();
-  const waiters = Array.from({ length: 30 * MAX_WEIGHT }, (_, i) => {
+  const waiters = Array.from({ length: 30 * GENERATION }, (_, i) => {
     const one = waiter();
     const result = add(`watched ${i}`);
     result.addWaiter(one);
     return { result, one };
   });
-  const released = waiters[10 * MAX_WEIGHT];
+  const released = waiters[10 * GENERATION];
   expect(() => released?.result.value).toThrow("released");
-  expect(cache.get(`watched ${10 * MAX_WEIGHT}`)).toBeUndefined();
+  expect(cache.get(`watched ${10 * GENERATION}`)).toBeUndefined();
   const { size } = watches;
   released?.result.removeWaiter(released.one);
   expect(watches.size).toBe(size - 1);
-  watches.invalidate([`dependency watched ${11 * MAX_WEIGHT}`]);
-  expect(waiters[11 * MAX_WEIGHT]?.one.count).toBe(1);
+  watches.invalidate([`dependency watched ${11 * GENERATION}`]);
+  expect(waiters[11 * GENERATION]?.one.count).toBe(1);
   cache.invalidateAll();
   expect(waiters.filter(({ one }) => one.count !== 1)).toEqual([released]);
   expect(watches.size).toBe(0);
@@ -97,7 +107,7 @@ test("thousands of results with waiters keep only their dependencies", () => {
 test("the cost of adding a result does not depend on the number of results with waiters", () => {
   const { add } = underTest();
   let most = 0;
-  for (let i = 0; i < 100 * MAX_WEIGHT; i++) {
+  for (let i = 0; i < 100 * GENERATION; i++) {
     CountedResult.visits = 0;
     add(`watched ${i}`).addWaiter(waiter());
     most = Math.max(most, CountedResult.visits);
@@ -107,19 +117,19 @@ test("the cost of adding a result does not depend on the number of results with 
 
 test("stale results and results without waiters are dropped eventually", () => {
   const { watches, add } = underTest();
-  const watched = Array.from({ length: 10 * MAX_WEIGHT }, (_, i) => {
+  const watched = Array.from({ length: 10 * GENERATION }, (_, i) => {
     const result = add(`watched ${i}`);
     const one = waiter();
     result.addWaiter(one);
     return { result, one };
   });
-  for (let i = 0; i < 5 * MAX_WEIGHT; i++) add(`q${i}`);
+  for (let i = 0; i < 5 * GENERATION; i++) add(`q${i}`);
   for (const [i, { result, one }] of watched.entries()) {
     if (i % 2 === 0) result.removeWaiter(one);
     else watches.invalidate([`dependency watched ${i}`]);
   }
-  for (let i = 0; i < 20 * MAX_WEIGHT; i++) add(`r${i}`);
-  expect(watches.size).toBeLessThanOrEqual(3 * MAX_WEIGHT);
+  for (let i = 0; i < 20 * GENERATION; i++) add(`r${i}`);
+  expect(watches.size).toBeLessThanOrEqual(3 * GENERATION);
 });
 
 test("returns the last added result that is not stale, and a change wakes all waiters", () => {
@@ -137,7 +147,7 @@ test("returns the last added result that is not stale, and a change wakes all wa
         readonly of: CachedResult<object>;
         readonly one: ReturnType<typeof waiter>;
       }[] = [];
-      for (const [kind, name, weight] of steps) {
+      for (const [kind, name, size] of steps) {
         if (kind === "touch") {
           watches.invalidate([`dependency ${name}`]);
           continue;
@@ -152,7 +162,7 @@ test("returns the last added result that is not stale, and a change wakes all wa
           known.addWaiter(one);
           waiters.push({ of: known, one });
         }
-        if (kind === "read" && known === undefined) last.set(name, add(name, weight));
+        if (kind === "read" && known === undefined) last.set(name, add(name, size));
       }
       for (let i = 0; i <= 30; i++) watches.invalidate([`dependency q${i}`]);
       for (const { of, one } of waiters) {

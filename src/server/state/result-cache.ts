@@ -3,11 +3,12 @@
  * same cache key share one object, so a frequent read is evaluated once, and encoded once by the layers above. Blocking
  * queries wait on the cached result.
  *
- * The cache is bounded by weight and has two generations. When the young one is full, the old one is dropped and the
+ * The cache has a size in bytes, and two generations. When the young one is full, the old one is dropped and the
  * young one takes its place: results that are read again survive, without a counter per hit. Results with waiters are
- * never dropped, but moved to a map of their own, up to a weight. Beyond it, they keep only their dependencies. Dropping and sweeping are
- * incremental: adding a result costs work in proportion to its weight, never to the size of the cache.
+ * never dropped, but moved to a map of their own, up to a size. Beyond it, they keep only their dependencies. Dropping and sweeping are
+ * incremental: adding a result costs work in proportion to its size, never to the size of the cache.
  */
+import { memoryUpTo } from "../../limits/index.ts";
 import type { Watch, WatchRegistry } from "./watch-registry.ts";
 
 /** Waits for a cached result to become stale. */
@@ -55,7 +56,7 @@ export class CachedResult<T extends object> implements Watch {
   }
   expire(): void {
     this.#isStale = true;
-    // The value can refer to records that the store has replaced, and its weight does not count them.
+    // The value can refer to records that the store has replaced, and its size does not count them.
     this.#value = undefined;
   }
   wake(): void {
@@ -67,41 +68,74 @@ export class CachedResult<T extends object> implements Watch {
   }
 }
 
+/** A result with its entry and dependencies, or an item of a list with its share of the short encodings. */
+const RECORD_BYTES = 1024;
+const TEXT_BYTES = 128;
+const REFERENCE_BYTES = 8;
+
+/**
+ * Estimates the memory that a result needs besides the state. The items of its lists are stored records or joins of them, so
+ * only their own lists count. Other parts can be copies. Measuring these stops at `maxBytes`.
+ */
+export function estimateResultBytes(value: object, maxBytes: number): number {
+  let sizeBytes = RECORD_BYTES;
+  for (const part of Array.isArray(value) ? [value] : Object.values(value)) {
+    sizeBytes += Array.isArray(part) ? estimateListBytes(part) : memoryUpTo(part, maxBytes);
+  }
+  return sizeBytes;
+}
+
+function estimateListBytes(list: readonly unknown[]): number {
+  let sizeBytes = 0;
+  for (const item of list) {
+    if (Array.isArray(item)) sizeBytes += estimateListBytes(item);
+    else if (typeof item !== "object") sizeBytes += TEXT_BYTES;
+    else {
+      sizeBytes += RECORD_BYTES;
+      for (const name in item) {
+        const field = (item as Readonly<Record<string, unknown>>)[name];
+        if (Array.isArray(field)) sizeBytes += REFERENCE_BYTES * field.length;
+      }
+    }
+  }
+  return sizeBytes;
+}
+
 interface Entry {
   readonly result: CachedResult<object>;
-  readonly weight: number;
+  readonly sizeBytes: number;
 }
 type Generation = Map<string, Entry>;
 
-/** Entries to sweep for each unit of weight that is added. */
-const STEPS_PER_WEIGHT = 2;
-/** Weight of the dropped results that keep their values for waiters, in generations. */
+/** One entry is swept for each multiple of this that is added. The smallest result has twice the size. */
+const BYTES_PER_STEP = 512;
+/** Size of the dropped results that keep their values for waiters, in generations. */
 const WATCHED_GENERATIONS = 4;
 
 export class ResultCache {
   readonly #watches: WatchRegistry;
-  readonly #maxWeight: number;
+  /** Of one generation; the cache holds up to two. */
+  maxBytes: number;
   #young: Generation = new Map();
   #old: Generation = new Map();
-  #youngWeight = 0;
-  #oldWeight = 0;
+  #youngBytes = 0;
+  #oldBytes = 0;
   #rotationCount = 0;
   /** The rest of the generation that is being dropped. It shrinks only as the young one needs its space. */
   #dropping: Generation = new Map();
-  #droppingWeight = 0;
+  #droppingBytes = 0;
   #dropper: Iterator<readonly [string, Entry]> = this.#dropping.entries();
   /** Dropped results that had waiters: a change must still wake them, and other callers can share the result. */
   readonly #watched: Generation = new Map();
-  #watchedWeight = 0;
+  #watchedBytes = 0;
   /** Dropped results with waiters that did not fit into `#watched`. */
   readonly #released = new Set<CachedResult<object>>();
   /** The position of the current sweep through `#watched`. */
   #sweep: Iterator<readonly [string, Entry]> | undefined;
 
-  /** @param maxWeight of one generation; the cache holds up to two */
-  constructor(watches: WatchRegistry, maxWeight: number) {
+  constructor(watches: WatchRegistry, maxBytes: number) {
     this.#watches = watches;
-    this.#maxWeight = maxWeight;
+    this.maxBytes = maxBytes;
   }
 
   /** How often the young generation was full. */
@@ -114,7 +148,7 @@ export class ResultCache {
     if (young !== undefined) {
       if (!young.result.isStale) return young.result;
       this.#young.delete(cacheKey);
-      this.#youngWeight -= young.weight;
+      this.#youngBytes -= young.sizeBytes;
       return undefined;
     }
     const entry = this.#takeOlder(cacheKey);
@@ -129,10 +163,16 @@ export class ResultCache {
     return undefined;
   }
 
-  /** @param weight approximate size of the value in kilobytes; at least 1 */
-  add(cacheKey: string, result: CachedResult<object>, weight: number): void {
+  add(cacheKey: string, result: CachedResult<object>, sizeBytes: number): void {
     this.#watches.add(result);
-    this.#insert(cacheKey, { result, weight });
+    this.#insert(cacheKey, { result, sizeBytes });
+  }
+
+  /** Drops all results without waiters. */
+  clear(): void {
+    this.#rotate();
+    this.#rotate();
+    while (this.#dropNext());
   }
 
   /** Invalidates every result, after a restore. */
@@ -141,7 +181,7 @@ export class ResultCache {
     const entries = generations.flatMap((generation) => [...generation.values()]);
     const all = [...entries.map(({ result }) => result), ...this.#released];
     for (const generation of generations) generation.clear();
-    this.#youngWeight = this.#oldWeight = this.#droppingWeight = this.#watchedWeight = 0;
+    this.#youngBytes = this.#oldBytes = this.#droppingBytes = this.#watchedBytes = 0;
     for (const result of all) {
       this.#watches.remove(result);
       result.expire();
@@ -152,35 +192,35 @@ export class ResultCache {
   #takeOlder(cacheKey: string): Entry | undefined {
     const entry = this.#old.get(cacheKey) ?? this.#dropping.get(cacheKey);
     if (entry === undefined) return undefined;
-    if (this.#old.delete(cacheKey)) this.#oldWeight -= entry.weight;
-    else if (this.#dropping.delete(cacheKey)) this.#droppingWeight -= entry.weight;
+    if (this.#old.delete(cacheKey)) this.#oldBytes -= entry.sizeBytes;
+    else if (this.#dropping.delete(cacheKey)) this.#droppingBytes -= entry.sizeBytes;
     return entry;
   }
 
   #insert(cacheKey: string, entry: Entry): void {
-    if (this.#youngWeight + entry.weight > this.#maxWeight) this.#rotate();
+    if (this.#youngBytes + entry.sizeBytes > this.maxBytes) this.#rotate();
     this.#putYoung(cacheKey, entry);
-    let steps = entry.weight * STEPS_PER_WEIGHT;
+    let steps = entry.sizeBytes / BYTES_PER_STEP;
     while (steps > 0 && this.#sweepNext()) steps -= 1;
-    while (this.#youngWeight + this.#droppingWeight > this.#maxWeight && this.#dropNext());
+    while (this.#youngBytes + this.#droppingBytes > this.maxBytes && this.#dropNext());
   }
 
   #putYoung(cacheKey: string, entry: Entry): void {
     this.#young.set(cacheKey, entry);
-    this.#youngWeight += entry.weight;
+    this.#youngBytes += entry.sizeBytes;
   }
 
   #rotate(): void {
     this.#rotationCount += 1;
-    // The entries that are left weigh less than the result that did not fit.
+    // The entries that are left are smaller than the result that did not fit.
     while (this.#dropNext());
     this.#dropping = this.#old;
-    this.#droppingWeight = this.#oldWeight;
+    this.#droppingBytes = this.#oldBytes;
     this.#dropper = this.#dropping.entries();
     this.#old = this.#young;
-    this.#oldWeight = this.#youngWeight;
+    this.#oldBytes = this.#youngBytes;
     this.#young = new Map();
-    this.#youngWeight = 0;
+    this.#youngBytes = 0;
   }
 
   /** @returns false if there is nothing left to drop */
@@ -190,7 +230,7 @@ export class ResultCache {
     if (done === true) return false;
     const [cacheKey, entry] = value;
     this.#dropping.delete(cacheKey);
-    this.#droppingWeight -= entry.weight;
+    this.#droppingBytes -= entry.sizeBytes;
     if (entry.result.isStale) return true;
     if (entry.result.hasWaiters) this.#addWatched(cacheKey, entry);
     else this.#watches.remove(entry.result);
@@ -198,10 +238,10 @@ export class ResultCache {
   }
 
   #addWatched(cacheKey: string, entry: Entry): void {
-    const { result, weight } = entry;
-    if (this.#watchedWeight + weight <= WATCHED_GENERATIONS * this.#maxWeight) {
+    const { result, sizeBytes } = entry;
+    if (this.#watchedBytes + sizeBytes <= WATCHED_GENERATIONS * this.maxBytes) {
       this.#watched.set(cacheKey, entry);
-      this.#watchedWeight += weight;
+      this.#watchedBytes += sizeBytes;
       return;
     }
     this.#released.add(result);
@@ -210,9 +250,9 @@ export class ResultCache {
     });
   }
 
-  #removeWatched(cacheKey: string, { weight }: Entry): void {
+  #removeWatched(cacheKey: string, { sizeBytes }: Entry): void {
     this.#watched.delete(cacheKey);
-    this.#watchedWeight -= weight;
+    this.#watchedBytes -= sizeBytes;
   }
 
   /** Checks the next watched result for waiters. @returns false at the end of a sweep */

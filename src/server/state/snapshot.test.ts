@@ -121,11 +121,7 @@ describe("a snapshot from Consul", () => {
 test("a restore invalidates every cached result and wakes its waiters, even if the index decreases", async () => {
   const store = new Store();
   store.apply(100, { type: "Register", body: registration("n1") });
-  const result = store.read(
-    "nodes",
-    (view) => view.nodes(),
-    () => 1,
-  );
+  const result = store.read("nodes", (view) => view.nodes());
   let woken = 0;
   result.addWaiter({ wake: () => (woken += 1) });
   store.restore(await decodeSnapshot([stateBin]));

@@ -30,7 +30,7 @@ import { applyKvs, expireKeys, reapTombstones } from "./kv-write.ts";
 import * as peering from "./peering-write.ts";
 import { applyPreparedQuery } from "./prepared-query-write.ts";
 import { IndexView, ReadView } from "./read-view.ts";
-import { CachedResult, ResultCache } from "./result-cache.ts";
+import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
 import { updateSessionChecks } from "./session-checks.ts";
 import { applySession } from "./session-write.ts";
 import { applySystemMetadata } from "./system-metadata-write.ts";
@@ -61,11 +61,8 @@ export interface StoreObserver {
   restored(index: number): void;
 }
 
-/** Approximate kilobytes in one generation of the result cache. */
-const CACHE_MAX_WEIGHT = 64 * 1024;
-
-/** A request can have texts of megabytes. */
-const CACHE_KEY_CHARS_PER_KB = 256;
+/** A cache key contains texts of the request, and the dependencies repeat them. */
+const CACHE_KEY_COPIES = 4;
 
 export class Store {
   readonly #tables: Tables;
@@ -79,9 +76,10 @@ export class Store {
   #version = 0;
   #restoreCount = 0;
 
-  constructor(tables: Tables = emptyTables(), cacheMaxWeight: number = CACHE_MAX_WEIGHT) {
+  /** @param cacheBytes see `limitCache` */
+  constructor(tables: Tables = emptyTables(), cacheBytes = Infinity) {
     this.#tables = tables;
-    this.#results = new ResultCache(this.#watches, cacheMaxWeight);
+    this.#results = new ResultCache(this.#watches, cacheBytes);
     this.indexes = new IndexView(tables);
   }
 
@@ -156,23 +154,25 @@ export class Store {
    * Returns the cached result for a key, or evaluates the read and caches its result until a dependency changes.
    *
    * @param cacheKey identifies the read and all of its arguments
-   * @param weightOf returns the approximate size of the result in kilobytes
    */
-  read<T extends object>(
-    cacheKey: string,
-    evaluate: (view: ReadView) => T,
-    weightOf: (value: T) => number,
-  ): CachedResult<T> {
+  read<T extends object>(cacheKey: string, evaluate: (view: ReadView) => T): CachedResult<T> {
     const cached = this.#results.get(cacheKey);
     if (cached !== undefined) return cached as CachedResult<T>;
     const view = this.view();
     const value = evaluate(view);
     const result = new CachedResult(value, view.dependencies);
-    // The key contains texts of the request, and the dependencies repeat them.
-    const weight =
-      weightOf(value) + view.copiedKilobytes + Math.floor(cacheKey.length / CACHE_KEY_CHARS_PER_KB);
-    this.#results.add(cacheKey, result, Math.max(1, weight));
+    const valueBytes = estimateResultBytes(value, this.#results.maxBytes) + view.copiedBytes;
+    this.#results.add(cacheKey, result, valueBytes + CACHE_KEY_COPIES * cacheKey.length);
     return result;
+  }
+
+  /** Sets the size of one generation of the result cache. Call it before the first read. */
+  limitCache(maxBytes: number): void {
+    this.#results.maxBytes = maxBytes;
+  }
+
+  clearCache(): void {
+    this.#results.clear();
   }
 
   /** Returns a copy of the state that later commands do not change, in constant time. */

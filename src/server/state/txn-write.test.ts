@@ -155,11 +155,7 @@ test("writes a node, its service and its check, and replaces invalid weights by 
 test("a failed transaction lists all errors and changes no record, no index and no cached result", () => {
   const { store, txn } = storeUnderTest();
   const before = store.snapshot();
-  const result = store.read(
-    "keys",
-    (view) => view.keysUnder(""),
-    () => 1,
-  );
+  const result = store.read("keys", (view) => view.keysUnder(""));
   const response = txn(
     kv("set", "new"),
     kv("get", "none"),

@@ -1,0 +1,51 @@
+/**
+ * The memory of this agent's services and checks, in the pool `local`. Only new registrations through the API are refused: an agent
+ * must start with those of its configuration and its data directory, and programs repeat their registrations.
+ */
+import { memoryUpTo, type Account } from "../../limits/index.ts";
+import type { CheckDefinition, NodeService } from "../../model/index.ts";
+
+/** The entry in the local state with its indexes. A check also has its record, its timers and a usual output. */
+const ENTRY_BYTES = 1024;
+
+type Registered = NodeService | CheckDefinition;
+
+const keyOf = (record: Registered): string =>
+  "CheckID" in record ? `check ${record.CheckID}` : `service ${record.ID}`;
+const sizeOf = (record: Registered): number => ENTRY_BYTES + memoryUpTo(record, Infinity);
+
+export class RegistrationMemory {
+  readonly #account: Account;
+  readonly #sizes = new Map<string, number>();
+  /** Can exceed the size of the account. */
+  #totalBytes = 0;
+
+  constructor(account: Account) {
+    this.#account = account;
+  }
+
+  /** @throws {LimitError} `memory_local` if the records need more memory than those that they replace, and it is not available */
+  requireRoom(records: readonly Registered[]): void {
+    let moreBytes = 0;
+    for (const record of records)
+      moreBytes += sizeOf(record) - (this.#sizes.get(keyOf(record)) ?? 0);
+    const fits = moreBytes <= 0 || this.#account.resize(this.#totalBytes + moreBytes);
+    this.#account.resize(this.#totalBytes);
+    if (!fits) throw this.#account.exceeded();
+  }
+
+  put(record: Registered): void {
+    this.#set(keyOf(record), sizeOf(record));
+  }
+
+  remove(kind: "service" | "check", id: string): void {
+    this.#set(`${kind} ${id}`, 0);
+  }
+
+  #set(key: string, sizeBytes: number): void {
+    this.#totalBytes += sizeBytes - (this.#sizes.get(key) ?? 0);
+    if (sizeBytes === 0) this.#sizes.delete(key);
+    else this.#sizes.set(key, sizeBytes);
+    this.#account.resize(this.#totalBytes);
+  }
+}

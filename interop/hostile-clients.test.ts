@@ -239,7 +239,7 @@ test(
 );
 
 test(
-  "a snapshot with more data than the memory holds ends the process",
+  "a snapshot with more data than the memory holds is refused",
   async () => {
     const store = new Store();
     const meta = { large: "x".repeat(500_000) };
@@ -266,16 +266,15 @@ test(
       `-bind=${SMALL_AGENT}`,
       `-client=${SMALL_AGENT}`,
     ]);
-    const closed = once(small.child, "close");
     await eventually(
       "the small agent responds",
       () => http(SMALL_AGENT, "/v1/status/leader"),
       ({ status, body }) => status === 200 && body.includes("8300"),
     );
     const restore = { method: "PUT", body: Buffer.concat(archive) };
-    await expect(http(SMALL_AGENT, "/v1/snapshot", restore)).rejects.toThrow();
-    await closed;
-    expect(small.output).toContain("heap out of memory");
+    const { status, body } = await http(SMALL_AGENT, "/v1/snapshot", restore);
+    expect([status, body]).toEqual([507, expect.stringContaining("storage quota")]);
+    expect((await http(SMALL_AGENT, "/v1/kv/a", { method: "PUT", body: "b" })).status).toBe(200);
   },
   TIME_LIMIT_MS,
 );

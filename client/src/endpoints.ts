@@ -3525,6 +3525,7 @@ export interface OperatorHealthReply {
   readonly FailureTolerance: number;
   readonly Servers: readonly ServerHealth[] | null;
   readonly Backup?: BackupStatus | null;
+  readonly Storage?: StorageUsage | null;
 }
 
 export interface PassiveHealthCheck {
@@ -4328,6 +4329,13 @@ export interface StateChange {
 
 export interface Status {
   readonly Conditions: readonly Condition[] | null;
+}
+
+export interface StorageUsage {
+  /** Estimated memory of the leader's data */
+  readonly SizeBytes: number;
+  /** The leader refuses to add data beyond this size */
+  readonly QuotaBytes: number;
 }
 
 export interface TCPRouteConfigEntry {

@@ -22,6 +22,12 @@ groups:
         annotations:
           summary: A server has other data than the rest
           description: "`rollcall operator verify` names the server. Start it with an empty data directory, then run the command again."
+      - alert: RollcallStorageNearlyFull
+        expr: max(consul_state_size_bytes / consul_state_quota_bytes) > 0.8
+        labels: { severity: page }
+        annotations:
+          summary: The data uses more than 80 % of the storage quota; at 100 %, writes fail
+          description: Delete data, or give the servers more memory (docs/operating.md).
       - alert: RollcallFrequentLeaderChanges
         expr: sum(increase(consul_raft_state_leader[15m])) > 3
         labels: { severity: ticket }

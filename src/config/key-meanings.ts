@@ -328,6 +328,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "limits.kv_max_value_size": "Maximum size of a KV value, in bytes.",
     "limits.kv_versions":
       "Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none.",
+    "limits.storage_max_bytes":
+      "Estimated memory of the data above which the leader refuses to add more, in bytes. 0: a quarter of the memory limit of the process.",
     "limits.memory_max_bytes":
       "Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process.",
     "limits.txn_max_req_len": "Maximum size of a transaction, in bytes.",

@@ -226,6 +226,7 @@ export const KEYS: readonly KeyRow[] = [
   copied("limits.kv_max_value_size", "uint64", 524288, "limits.kvMaxValueSizeBytes"),
   copied("limits.kv_versions", "int", 20, "limits.kvVersions"),
   copied("limits.memory_max_bytes", "uint64", 0, "limits.memoryMaxBytes"),
+  copied("limits.storage_max_bytes", "uint64", 0, "limits.storageMaxBytes"),
   copied("limits.txn_max_req_len", "uint64", 524288, "limits.txnMaxReqLenBytes"),
   copied("limits.https_handshake_timeout", "duration", "5s", "limits.httpsHandshakeTimeoutMs"),
   copied("limits.rpc_handshake_timeout", "duration", "5s", "limits.rpcHandshakeTimeoutMs"),

@@ -29,6 +29,7 @@ const RELOADED: readonly (readonly [keys: string, ...paths: (RuntimePath | Group
   ["ui_config.dashboard_url_templates", "ui.dashboardUrls"],
   ["limits.http_max_conns_per_client", "limits.httpMaxConnsPerClient"],
   ["limits.rpc_client_timeout", "limits.rpcClientTimeoutMs"],
+  ["limits.storage_max_bytes", "limits.storageMaxBytes"],
   ["encrypt_verify_incoming", "gossip.verifyIncoming"],
   ["encrypt_verify_outgoing", "gossip.verifyOutgoing"],
   ["acl.default_policy acl_default_policy", "acl.defaultPolicy"],

@@ -273,6 +273,8 @@ export interface RuntimeConfig {
     readonly kvVersions: number;
     /** Size of the memory budget. 0: it follows from the machine. */
     readonly memoryMaxBytes: number;
+    /** The storage quota. 0: it follows from the machine. */
+    readonly storageMaxBytes: number;
     readonly txnMaxReqLenBytes: number;
   };
   /** Requests that a server handles in a second; -1: unlimited. */

@@ -154,6 +154,7 @@ export const testConfig: RuntimeConfig = {
     kvMaxValueSizeBytes: 524_288,
     kvVersions: 20,
     memoryMaxBytes: 0,
+    storageMaxBytes: 0,
     txnMaxReqLenBytes: 524_288,
   },
   locality: { region: "", zone: "" },

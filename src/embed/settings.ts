@@ -301,6 +301,10 @@ export interface Settings {
     readonly kv_max_value_size?: number;
     /** Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none. Default: 20. */
     readonly kv_versions?: number;
+    /** Memory for requests, replies, caches, proxies and local registrations, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
+    readonly memory_max_bytes?: number;
+    /** Estimated memory of the data above which the leader refuses to add more, in bytes. 0: a quarter of the memory limit of the process. Default: 0. */
+    readonly storage_max_bytes?: number;
     /** Maximum size of a transaction, in bytes. Default: 524288. */
     readonly txn_max_req_len?: number;
     /** Time for the TLS handshake of a connection to the HTTPS port. Default: "5s". */

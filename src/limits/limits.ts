@@ -51,6 +51,14 @@ export const LIMITS = {
   // Agents.
 
   // Storage.
+  storage: {
+    value: "a quarter of the memory limit",
+    unit: "bytes",
+    code: "storage/full",
+    key: "limits.storage_max_bytes",
+    reason:
+      "Estimated memory of all data of the servers. A full cluster still accepts deletes, new statuses of checks and releases of locks.",
+  },
 
   // Memory and connections. The budget is a quarter of the memory limit by default; caches get the rest of it.
   memory_requests: {

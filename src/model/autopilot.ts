@@ -26,6 +26,17 @@ export const AutopilotRequest = struct(
 );
 export type AutopilotRequest = Static<typeof AutopilotRequest>;
 
+/** The state of a server, measured against its storage quota. */
+export const StorageUsage = struct("StorageUsage", {
+  SizeBytes: int({ description: "Estimated memory of the leader's data" }),
+  QuotaBytes: int({ description: "The leader refuses to add data beyond this size" }),
+});
+export type StorageUsage = Static<typeof StorageUsage>;
+
+/** Returns whether 80 % of the quota are in use. Consul servers have no quota. */
+export const isNearlyFull = ({ SizeBytes, QuotaBytes }: StorageUsage): boolean =>
+  QuotaBytes > 0 && SizeBytes >= 0.8 * QuotaBytes;
+
 export const DEFAULT_AUTOPILOT: AutopilotConfig = {
   CleanupDeadServers: true,
   LastContactThreshold: 200 * MILLISECOND,

@@ -6,6 +6,7 @@ import type { Consensus } from "./consensus.ts";
 import type { LeaderLoop } from "./leader/leader-loop.ts";
 import type { LeaderRoutines } from "./leader/leader-routines.ts";
 import type { ServerMetrics } from "./server-metrics.ts";
+import type { StorageQuota } from "./storage-quota.ts";
 import type { Verifier } from "./verify/index.ts";
 
 export interface GaugeSources {
@@ -14,17 +15,20 @@ export interface GaugeSources {
   readonly leaderLoop: Pick<LeaderLoop, "sessionTimerCount">;
   readonly routines: Pick<LeaderRoutines, "serverStates" | "replicationLagMs">;
   readonly backups: Pick<BackupSchedule, "gauges"> | undefined;
+  readonly quota: Pick<StorageQuota, "usage">;
   readonly verifier: Pick<Verifier, "isDifferent" | "unverifiedCount">;
 }
 
 export function serverGauges(sources: GaugeSources): readonly Gauge[] {
-  const { consensus, metrics, leaderLoop } = sources;
+  const { consensus, metrics, leaderLoop, quota } = sources;
   return [
     { name: "raft.applied_index", value: consensus.appliedIndex },
     { name: "raft.last_index", value: consensus.lastIndex },
     { name: "server.isLeader", value: consensus.isLeader ? 1 : 0 },
     { name: "rpc.queries_blocking", value: metrics.blockingQueryCount },
     { name: "session_ttl.active", value: leaderLoop.sessionTimerCount },
+    { name: "state.size_bytes", value: quota.usage.SizeBytes },
+    { name: "state.quota_bytes", value: quota.usage.QuotaBytes },
     ...(consensus.isLeader ? leaderGauges(sources) : []),
   ];
 }

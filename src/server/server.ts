@@ -88,7 +88,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   const delegate: Delegate = { call: (method, args, options) => path.call(method, args, options) };
 
   const state = createState(setup);
-  const { store } = state;
+  const { store, quota } = state;
   const raft = createRaft(setup, state, onApplied);
   const { consensus } = raft;
   const writes = createWrites(setup, state, consensus);
@@ -103,11 +103,29 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   const acl = createAclContext(setup, { state, rpc, leader, delegate, tokenCatchUp });
   const tokens = acl?.tokens;
   const wan = connectDatacenters(setup, rpc, tokens);
-  const snapshots: ServerSnapshots = createSnapshots(setup, { raft, wan, leaderLoop, tokens });
+  const snapshots: ServerSnapshots = createSnapshots(setup, {
+    raft,
+    wan,
+    leaderLoop,
+    tokens,
+    quota,
+  });
   const endpoints = createEndpointContext(setup, { ...duties, state, raft, rpc, wan, leader, acl });
   const routing = { raft, rpc, wan, leaderLoop, tokenCatchUp, delegate, isLeaving };
   const path: Delegate = createCallPath(setup, { ...routing, endpoints });
-  return { store, raft, rpc, wan, leader, tokens, snapshots, backups, verifier, delegate: path };
+  return {
+    store,
+    quota,
+    raft,
+    rpc,
+    wan,
+    leader,
+    tokens,
+    snapshots,
+    backups,
+    verifier,
+    delegate: path,
+  };
 }
 
 async function start(setup: ServerSetup): Promise<Server> {
@@ -115,7 +133,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   let isOpen = false;
   let isLeaving = false;
   const parts = createParts(setup, () => isLeaving);
-  const { raft, rpc, wan, leader, backups, verifier } = parts;
+  const { raft, rpc, wan, leader, backups, verifier, quota } = parts;
   const { consensus } = raft;
   const { loop: leaderLoop, routines } = leader;
   const port = scope.use(await openRpcPort(setup, { ...parts, isOpen: () => isOpen }));
@@ -136,7 +154,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     snapshots: parts.snapshots,
     permissions: parts.tokens,
     get gauges() {
-      return serverGauges({ consensus, metrics, leaderLoop, routines, backups, verifier });
+      return serverGauges({ consensus, metrics, leaderLoop, routines, backups, verifier, quota });
     },
     serverStates: () => routines.serverStates,
     get knownDatacenterCount() {

@@ -35,6 +35,8 @@ export interface ServerSnapshotsOptions {
   readonly content: () => SnapshotContent;
   /** @throws {RollcallError} `request/refused` if another server could not restore the state */
   readonly requireRestorable: (content: SnapshotContent) => void;
+  /** @throws {LimitError} `storage` if a state with this much memory exceeds the quota */
+  readonly requireRoom: (sizeBytes: number) => void;
   /** Replaces the current state. */
   readonly install: (content: SnapshotContent) => void;
   readonly openSpool: () => Promise<StateSpool>;
@@ -125,7 +127,7 @@ export class ServerSnapshots implements Snapshots {
     const { consensus, clock, logger, openSpool, install, onRestored } = this.#options;
     await using spool = await openSpool();
     const decode = (slices: AsyncIterable<Uint8Array>) =>
-      decodeSnapshot(forDecoding(slices, clock));
+      decodeSnapshot(forDecoding(slices, clock), this.#options.requireRoom);
     const { meta, content } = await decodeArchive(archive, decode, spool);
     this.#options.requireRestorable(content);
     const { Index: index } = meta;

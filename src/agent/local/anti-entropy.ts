@@ -22,7 +22,14 @@ import {
   type Removals,
 } from "./catalog-differences.ts";
 import type { CheckEntry } from "./local-state.ts";
-import { isForbidden, isUnknownRecord, refusalOf, setRefusal } from "./refusals.ts";
+import {
+  isForbidden,
+  isLasting,
+  isStorageFull,
+  isUnknownRecord,
+  refusalOf,
+  setRefusal,
+} from "./refusals.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { runInBatches } from "./run-in-batches.ts";
@@ -52,7 +59,7 @@ export class AntiEntropy implements Disposable {
     service: new Map(),
     check: new Map(),
   };
-  /** IDs of services with a check that ACLs have refused during this sync. */
+  /** IDs of services with a check that ACLs or a full storage have refused during this sync. */
   readonly #blockedServices = new Set<string>();
   #isNodeRefused = false;
   /** Number of records that the servers refused during the current sync. */
@@ -364,7 +371,9 @@ export class AntiEntropy implements Disposable {
     setRefusal(state.refusedServices, id, state.services.has(id) ? refusal : undefined);
     this.#report(refusal, "Synced service", "Service registration", { service: id }, token);
     // If the catalog has an earlier version of a refused service, its checks are still reported.
-    const groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
+    let groups = refusal === undefined || isForbidden(refusal) ? others : [first, ...others];
+    // A full storage accepts the status of a known check, but not together with a new check.
+    if (isStorageFull(refusal)) groups = changed.map((check) => [check]);
     for (const checks of groups) {
       if (checks.length === 0) continue;
       refusal = await this.#registerChecks(info, { service: null, checks, token });
@@ -417,7 +426,7 @@ export class AntiEntropy implements Disposable {
       const refusal = await this.#register(info, registration);
       for (const { check } of checks) {
         const { CheckID, ServiceID } = check;
-        if (isForbidden(refusal) && ServiceID !== "") this.#blockedServices.add(ServiceID);
+        if (isLasting(refusal) && ServiceID !== "") this.#blockedServices.add(ServiceID);
         setRefusal(state.refusedChecks, CheckID, state.checks.has(CheckID) ? refusal : undefined);
       }
       return refusal;
@@ -429,18 +438,23 @@ export class AntiEntropy implements Disposable {
     }
   }
 
-  /** @throws also if the servers refuse the node for another reason than its permissions: every registration needs it */
+  /** @throws also if the servers refuse the node for another reason than its permissions or a full storage: every registration needs it */
   async #registerNode(info: NodeInfo): Promise<void> {
     const token = this.#options.config().tokens.agent;
     const refusal = await this.#register(info, { service: null, checks: null, token });
     this.#isNodeRefused = refusal !== undefined;
-    if (refusal !== undefined && !isForbidden(refusal)) throw refusal;
+    if (refusal !== undefined && !isLasting(refusal)) throw refusal;
     this.#nodeSynced(info);
     this.#report(refusal, "Synced node info", "Node info update", { node: info.id }, token);
   }
 
   /** Returns why the servers refused the registration, or undefined. */
-  async #register(info: NodeInfo, { service, checks, token }: Registration): Promise<unknown> {
+  async #register(
+    info: NodeInfo,
+    registration: Registration,
+    skipsNode = this.#isNodeInSync,
+  ): Promise<unknown> {
+    const { service, checks, token } = registration;
     const call = this.#options.delegate.call("Catalog.Register", {
       Datacenter: info.datacenter,
       ID: info.id,
@@ -452,11 +466,14 @@ export class AntiEntropy implements Disposable {
       Check: null,
       Checks: checks && checks.map(({ check }) => withoutTags(check)),
       Locality: info.locality,
-      SkipNodeUpdate: this.#isNodeInSync,
+      SkipNodeUpdate: skipsNode,
       Token: token,
     });
     const refusal = await refusalOf(call);
-    if (refusal === undefined) this.#nodeSynced(info);
+    // A change of the node must not keep the statuses of checks out of a full storage.
+    if (isStorageFull(refusal) && !skipsNode && checks !== null)
+      return this.#register(info, registration, true);
+    if (refusal === undefined && !skipsNode) this.#nodeSynced(info);
     return refusal;
   }
 

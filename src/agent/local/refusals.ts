@@ -29,3 +29,11 @@ export function isUnknownRecord(refusal: unknown, kind: "service" | "check"): bo
 export function isForbidden(refusal: unknown): boolean {
   return refusal instanceof RollcallError && refusal.code === "request/forbidden";
 }
+
+export function isStorageFull(refusal: unknown): boolean {
+  return refusal instanceof RollcallError && refusal.code === "storage/full";
+}
+
+/** Whether the servers will refuse the record until an operator acts. */
+export const isLasting = (refusal: unknown): boolean =>
+  isForbidden(refusal) || isStorageFull(refusal);

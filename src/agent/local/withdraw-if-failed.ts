@@ -1,18 +1,18 @@
-/** Removes an instance from the catalog if it has failed and its token cannot report that. Otherwise it would keep receiving traffic. */
+/** Removes an instance from the catalog if it has failed and the servers refuse its check. Otherwise it would keep receiving traffic. */
 import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import type { CheckEntry, LocalState } from "./local-state.ts";
-import { isForbidden, refusalOf } from "./refusals.ts";
+import { isLasting, refusalOf } from "./refusals.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 
-/** Returns the critical checks of a service that ACLs keep out of the catalog. */
+/** Returns the critical checks of a service that ACLs or a full storage keep out of the catalog. */
 export function unreportedFailuresOf(state: LocalState, serviceId: string): readonly CheckEntry[] {
   if (state.refusedChecks.size === 0) return [];
   return state
     .checksOfService(serviceId)
     .filter(
       ({ check }) =>
-        check.Status === "critical" && isForbidden(state.refusedChecks.get(check.CheckID)),
+        check.Status === "critical" && isLasting(state.refusedChecks.get(check.CheckID)),
     );
 }
 
@@ -33,7 +33,7 @@ export async function withdrawIfFailed(
   const request = { Datacenter, Node, ServiceID, CheckID: "", Token: config().tokens.agent };
   if ((await refusalOf(delegate.call("Catalog.Deregister", request))) !== undefined) return;
   logger.warn(
-    "Keeping a failed service out of the catalog, because ACLs block its checks: register it with a valid token",
+    "Keeping a failed service out of the catalog, because the servers refuse its checks: register it with a valid token, or free their storage",
     { service: ServiceID },
   );
 }

@@ -37,6 +37,8 @@ rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
 limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
+state.size_bytes gauge Estimated memory of the data of this server, in bytes.
+state.quota_bytes gauge Size of the data at which this server, as the leader, refuses to add more.
 verify.different gauge Number of servers whose state differed in the last verification. Leader only.
 verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.

@@ -69,6 +69,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       ),
     ),
   ],
+  "src/agent/full-storage.test.ts": ["limits.storage_max_bytes"],
   "src/agent/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),
     ...below("backup", "interval retain path s3"),

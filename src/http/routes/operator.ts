@@ -4,6 +4,8 @@ import {
   AutopilotConfig,
   DEFAULT_AUTOPILOT,
   BackupStatus,
+  isNearlyFull,
+  StorageUsage,
   Verification,
   bool,
   duration,
@@ -59,6 +61,8 @@ const OperatorHealth = struct("OperatorHealthReply", {
     }),
   ),
   Backup: omitEmpty(pointer(BackupStatus)),
+  // Only from 80 % of the quota on.
+  Storage: omitEmpty(pointer(StorageUsage)),
 });
 
 const AUTOPILOT_STATE = struct("AutopilotState", {
@@ -192,9 +196,10 @@ async function getHealth(request: HttpRequest): Promise<HttpResponse> {
   const args = datacenterArgs(request);
   const { delegate } = request.context;
   const leaderless = await findLeaderlessServers(request);
-  const [servers, backup] = await Promise.all([
+  const [servers, backup, storage] = await Promise.all([
     leaderless ?? delegate.call("Operator.Servers", args),
     leaderless === undefined ? delegate.call("Operator.Backups", args) : NO_BACKUPS,
+    leaderless === undefined ? delegate.call("Operator.Storage", args) : undefined,
   ]);
   const Healthy = servers.every((server) => server.Healthy);
   const body = healthBody({
@@ -206,6 +211,7 @@ async function getHealth(request: HttpRequest): Promise<HttpResponse> {
       StableSince: secondsTimestamp(server.StableSinceMs),
     })),
     Backup: backup.Location === "" ? null : backup,
+    Storage: storage !== undefined && isNearlyFull(storage) ? storage : null,
   });
   return respond(body, [], Healthy ? 200 : UNHEALTHY);
 }

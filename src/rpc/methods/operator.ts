@@ -11,6 +11,7 @@ import {
   AutopilotConfig,
   AutopilotRequest,
   BackupStatus,
+  StorageUsage,
   failureTolerance,
   KvReplicationState,
   map as messageMap,
@@ -286,6 +287,14 @@ export const OPERATOR = {
     args: DATACENTER_ARGS,
     reply: unconvertedReply(msgpackCodec(BackupStatus)),
     fallback: () => Promise.resolve(NO_BACKUPS),
+  }),
+  /** Consul does not have this method. */
+  "Operator.Storage": method<DatacenterArgs, StorageUsage>({
+    routing: "leader",
+    isIdempotent: true,
+    args: DATACENTER_ARGS,
+    reply: unconvertedReply(msgpackCodec(StorageUsage)),
+    fallback: () => Promise.resolve({ SizeBytes: 0, QuotaBytes: 0 }),
   }),
   /** A leader that runs Rollcall handles it, otherwise any server. Consul does not have this method. */
   "Operator.Verify": method<DatacenterArgs, Verification>({

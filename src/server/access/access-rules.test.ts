@@ -201,6 +201,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Operator.Usage": {},
   "Operator.Replications": {},
   "Operator.Backups": {},
+  "Operator.Storage": {},
   "Operator.Verify": {},
   "Operator.RaftGetConfiguration": {},
   "Operator.RaftTransferLeader": { ID: "" },
@@ -439,6 +440,7 @@ test("a recording contains the smallest policy for each method", async () => {
     Operator.Usage: operator = "read"
     Operator.Replications: operator = "read"
     Operator.Backups: operator = "read"
+    Operator.Storage: operator = "read"
     Operator.Verify: acl = "write"
     Operator.RaftGetConfiguration: operator = "read"
     Operator.RaftTransferLeader: operator = "write"

@@ -9,6 +9,7 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Usage": READ,
   "Operator.Replications": READ,
   "Operator.Backups": READ,
+  "Operator.Storage": READ,
   /** Its result can name any record, as a snapshot does. */
   "Operator.Verify": requires("acl", "write"),
   "Operator.RaftGetConfiguration": READ,

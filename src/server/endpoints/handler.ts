@@ -6,6 +6,7 @@ import type {
   AclRecording,
   AclReplicationStatus,
   BackupStatus,
+  StorageUsage,
   Verification,
   Command,
   KeyVersion,
@@ -61,8 +62,11 @@ export interface EndpointContext {
   readonly store: Store;
   readonly datacenter: string;
   readonly limits: QueryLimits;
-  /** Appends a command to the Raft log; resolves when it was applied to this server's store. */
-  readonly apply: (command: Command) => Promise<ApplyResult>;
+  /**
+   * Appends a command to the Raft log; resolves when it was applied to this server's store.
+   * @param purpose marks a command that deletes by rewriting other records, so that the storage quota accepts it
+   */
+  readonly apply: (command: Command, purpose?: "delete") => Promise<ApplyResult>;
   readonly leadership: Leadership;
   readonly datacenters: Datacenters;
   /** The recent changes after an index. */
@@ -80,6 +84,7 @@ export interface EndpointContext {
   /** The state of KV replication; empty unless this server leads. */
   readonly replicationStates: () => readonly KvReplicationState[];
   readonly backupStatus: () => BackupStatus;
+  readonly storageUsage: () => StorageUsage;
   /** Compares the state of all servers. */
   readonly verifyReplicas: (token: string) => Promise<Verification>;
   readonly sessionTimers: SessionTimers;

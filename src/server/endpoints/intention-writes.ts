@@ -165,7 +165,8 @@ async function writeByName(
   if (error !== undefined) throw refused(error);
   if (Value !== null) requireWithinLimits(context, next, Value);
   const hashed = { ...next, Hash: configEntryHash(next) };
-  valueOf(await context.apply(configEntryCommand(entryOp, hashed, { isValidated: false })));
+  const command = configEntryCommand(entryOp, hashed, { isValidated: false });
+  valueOf(await context.apply(command, op === "delete" ? op : undefined));
 }
 
 function sourceByName(given: Intention, entry: ServiceIntentions | undefined): SourceIntention {

@@ -88,7 +88,7 @@ async function writeById(context: Context, { Op, Intention: given }: Args): Prom
   }
   const known = Op === "create" ? undefined : requireKnown(context, Op, given.ID);
   if (known !== undefined && Op === "delete") {
-    await applyAll(context, oneSiblingOf(context, known), [known]);
+    await applyAll(context, oneSiblingOf(context, known), [known], "delete");
     return known.ID;
   }
   const intention = toRecord({
@@ -167,11 +167,12 @@ async function applyAll(
   { apply }: Context,
   current: readonly Intention[],
   removed: readonly Intention[],
+  purpose?: "delete",
 ): Promise<void> {
   if (removed.length > REMOVED_MAX) {
     throw refused(`The write removes more than ${REMOVED_MAX} intentions. Delete them one by one`);
   }
-  const result = valueOf(await apply(legacyIntentionsCommand({ current, removed })));
+  const result = valueOf(await apply(legacyIntentionsCommand({ current, removed }), purpose));
   const [error] =
     typeof result === "object" && result !== null && "Errors" in result
       ? (result.Errors ?? [])

@@ -23,6 +23,7 @@ export const operatorHandlers: Handlers<"Operator"> = {
   })),
   "Operator.Replications": (context) => context.replicationStates(),
   "Operator.Backups": (context) => context.backupStatus(),
+  "Operator.Storage": (context) => context.storageUsage(),
   "Operator.Verify": (context, { Token = "" }) => context.verifyReplicas(Token),
   /** A follower may return an older configuration than the leader. */
   "Operator.RaftGetConfiguration": ({ leadership }) => ({

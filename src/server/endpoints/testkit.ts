@@ -108,6 +108,7 @@ export function endpointsUnderTest(
     replicatedPrefixes: [],
     replicationStates: () => [],
     backupStatus: () => NO_BACKUPS,
+    storageUsage: () => ({ SizeBytes: store.sizeBytes, QuotaBytes: 0 }),
     verifyReplicas: async () => ({ Index: 0, Tables: [], Servers: [] }),
     sessionTimers: { renew: () => {} },
     coordinates: {

@@ -67,6 +67,8 @@ export interface LeaderRoutinesOptions {
   readonly verifier: Pick<Verifier, "startDaily" | "isDifferent">;
   /** @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<void>;
+  /** For replicated keys: their source can have more than this datacenter can store. */
+  readonly applyWithinQuota: (command: Command) => Promise<void>;
   /** Receives, for each follower that responds, the time since its last contact to this leader. */
   readonly onContact: (lastContactMs: number) => void;
 }
@@ -253,13 +255,13 @@ export class LeaderRoutines {
   }
 
   #newReplicators(): readonly KvReplicator[] {
-    const { platform, config, tokens, store, delegate, apply } = this.#options;
+    const { platform, config, tokens, store, delegate, applyWithinQuota } = this.#options;
     const { clock, random } = platform;
     const logger = this.#options.logger.named("replication");
     const token = (): string => tokens().replication;
     return config.replicate.map((rule) => {
       const write = (Ops: readonly TxnOp[]): Promise<void> =>
-        apply(toReplicationCommand(config.datacenter, Ops));
+        applyWithinQuota(toReplicationCommand(config.datacenter, Ops));
       return new KvReplicator({ clock, random, logger, rule, store, delegate, token, write });
     });
   }

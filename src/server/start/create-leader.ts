@@ -1,7 +1,12 @@
 /** Creates the duties of a leader. They run only while this server leads. */
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
-import { createBootstrapEntries, migrateIntentions, type CaContext } from "../endpoints/index.ts";
+import {
+  createBootstrapEntries,
+  migrateIntentions,
+  valueOf,
+  type CaContext,
+} from "../endpoints/index.ts";
 import { LeaderLoop } from "../leader/leader-loop.ts";
 import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
@@ -66,6 +71,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     ca,
     verifier,
     apply,
+    applyWithinQuota: async (command) => void valueOf(await writes.applyWithinQuota(command)),
     onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),
   });
   let onEstablished = (): void => {};

@@ -9,6 +9,7 @@ import { runsConsul } from "../feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
 import { ReadView, type Store } from "../state/index.ts";
+import type { StorageQuota } from "../storage-quota.ts";
 import { Verifier } from "../verify/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
@@ -17,6 +18,7 @@ import type { ServerSetup } from "./server-setup.ts";
 interface SnapshotsOptions {
   readonly raft: RaftParts;
   readonly wan: Wan;
+  readonly quota: StorageQuota;
   readonly leaderLoop: LeaderLoop;
   /** Undefined if access control is disabled. */
   readonly tokens: TokenResolver | undefined;
@@ -24,7 +26,7 @@ interface SnapshotsOptions {
 
 export function createSnapshots(
   { platform: { clock, disk }, logger, config, tls }: ServerSetup,
-  { raft, wan, leaderLoop, tokens }: SnapshotsOptions,
+  { raft, wan, leaderLoop, tokens, quota }: SnapshotsOptions,
 ): ServerSnapshots {
   const { datacenter } = config;
   return new ServerSnapshots({
@@ -38,6 +40,7 @@ export function createSnapshots(
     consensus: raft.consensus,
     content: raft.fsm.content,
     requireRestorable: ({ tables }) => raft.gates.requireRestorable(new ReadView(tables)),
+    requireRoom: (sizeBytes) => quota.requireRoomForState(sizeBytes),
     install: raft.fsm.install,
     openSpool: async () =>
       config.devMode

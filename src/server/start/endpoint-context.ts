@@ -5,6 +5,7 @@ import type { BackupSchedule } from "../backup/index.ts";
 import {
   AgentTasks,
   LockQueues,
+  valueOf,
   type AclContext,
   type CaContext,
   type EndpointContext,
@@ -58,7 +59,7 @@ export function createEndpointContext(
     store,
     datacenter: config.datacenter,
     limits: config,
-    apply: writes.apply,
+    apply: writes.applyWithinQuota,
     leadership: {
       leader: () => consensus.leader?.address ?? "",
       peers: () => consensus.members.map(({ address }) => address),
@@ -80,12 +81,13 @@ export function createEndpointContext(
     replicatedPrefixes: config.replicate.filter(({ writable }) => !writable),
     replicationStates: () => leader.routines.replications,
     backupStatus: () => backups?.status ?? NO_BACKUPS,
+    storageUsage: () => state.quota.usage,
     verifyReplicas: (token) => verifyReplicas(setup, options, token),
     sessionTimers: { renew: (id) => leader.loop.renewSession(id) },
     coordinates: scope.use(
-      new CoordinateBatches(clock, logger, (body) =>
-        writes.applyOrThrow({ type: "CoordinateBatchUpdate", body }),
-      ),
+      new CoordinateBatches(clock, logger, async (body) => {
+        valueOf(await writes.applyWithinQuota({ type: "CoordinateBatchUpdate", body }));
+      }),
     ),
     lockDelayMs,
     gates: raft.gates,

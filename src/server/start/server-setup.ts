@@ -22,6 +22,7 @@ import { ServerMetrics } from "../server-metrics.ts";
 import type { ServerPool } from "../server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
 import type { Store } from "../state/index.ts";
+import { StorageQuota } from "../storage-quota.ts";
 
 export interface ServerOptions {
   readonly platform: Platform;
@@ -71,6 +72,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
 /** The state store, and what a server derives from the commands that it proposes and applies. */
 export interface LocalState {
   readonly store: Store;
+  readonly quota: StorageQuota;
   readonly changes: ChangeLog;
   readonly keyVersions: KeyVersions;
   readonly lockFences: LockFences;
@@ -79,14 +81,8 @@ export interface LocalState {
   readonly pendingOwners: PendingOwners;
 }
 
-export function createState({
-  platform,
-  logger,
-  memory,
-  config,
-  rules,
-  scope,
-}: ServerSetup): LocalState {
+export function createState(setup: ServerSetup): LocalState {
+  const { platform, logger, memory, config, currentConfig, rules, scope } = setup;
   const { clock } = platform;
   const store = rules.newStore();
   store.limitCache(memory.cache("results", () => store.clearCache()));
@@ -103,6 +99,13 @@ export function createState({
   store.observe(lockFences);
   return {
     store,
+    quota: new StorageQuota({
+      clock,
+      logger,
+      store,
+      memoryLimitBytes: platform.host.memoryLimitBytes,
+      configuredBytes: () => currentConfig().limits.storageMaxBytes,
+    }),
     changes,
     keyVersions,
     lockFences,

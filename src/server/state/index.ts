@@ -32,3 +32,5 @@ export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";
 export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";
 export type { ApplyEffects, LockDelay, RecordChange } from "./write-tx.ts";
 export { systemMetadataCommand } from "./system-metadata-write.ts";
+export { sizeOfCommand } from "./record-size.ts";
+export { withoutGrowth } from "./without-growth.ts";

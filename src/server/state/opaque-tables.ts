@@ -4,6 +4,7 @@ import { foldedNamesOf, type OpaqueRecord, type ServiceIntentions } from "../../
 import { foldCase, joinKey } from "./keys.ts";
 import { getRecords, getText } from "./opaque-record.ts";
 import { decodeIntention, decodeStoredEntry, decodeInAdvance } from "./record-decoder.ts";
+import { sizeOfOpaqueRecord } from "./record-size.ts";
 import { Table } from "./table.ts";
 
 type OpaqueTable = Table<OpaqueRecord, "secondary">;
@@ -20,7 +21,7 @@ function table(
     secondary: (record: OpaqueRecord): readonly string[] =>
       [secondaryKeyOf(record)].flat().filter((key) => key !== ""),
   };
-  return () => new Table({ key: keyOf, indexes, onPut });
+  return () => new Table({ key: keyOf, indexes, onPut, sizeOf: sizeOfOpaqueRecord });
 }
 
 const folded =
@@ -92,3 +93,9 @@ const tablesBy = (create: (name: OpaqueTableName) => OpaqueTable): OpaqueTables 
 export const emptyOpaqueTables = (): OpaqueTables => tablesBy((name) => TABLES[name]());
 export const cloneOpaqueTables = (tables: OpaqueTables): OpaqueTables =>
   tablesBy((name) => tables[name].clone());
+
+export function sizeOfOpaqueTables(tables: OpaqueTables): number {
+  let sizeBytes = 0;
+  for (const name of NAMES) sizeBytes += tables[name].sizeBytes;
+  return sizeBytes;
+}

@@ -29,14 +29,18 @@ import {
 } from "./snapshot-encode.ts";
 import { restoreIndexRow } from "./snapshot-index-rows.ts";
 import { withSortedMeta } from "./peering-write.ts";
-import { emptyTables, indexRow, tablesOfPeer, type Tables } from "./tables.ts";
+import { emptyTables, indexRow, sizeOfTables, tablesOfPeer, type Tables } from "./tables.ts";
 import { VALUE_CHUNK_BYTES } from "./value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** @throws {RollcallError} `wire/malformed`, also for records of unknown type */
+/**
+ * @param requireRoom gets the estimated memory of the state after each slice, and can throw to stop the decoding
+ * @throws {RollcallError} `wire/malformed`, also for records of unknown type
+ */
 export async function decodeSnapshot(
   slices: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  requireRoom?: (sizeBytes: number) => void,
 ): Promise<SnapshotContent> {
   const content: Mutable<SnapshotContent> = {
     tables: emptyTables(),
@@ -51,8 +55,12 @@ export async function decodeSnapshot(
       hasHeader = true;
     }
   });
-  for await (const slice of slices) records.push(slice);
+  for await (const slice of slices) {
+    records.push(slice);
+    requireRoom?.(sizeOfTables(content.tables) + records.unreadBytes);
+  }
   records.end();
+  requireRoom?.(sizeOfTables(content.tables));
   if (!hasHeader) throw new RollcallError("wire/malformed", "the snapshot is empty");
   return content;
 }
@@ -68,6 +76,10 @@ export class RecordStream {
 
   constructor(read: (from: MsgpackReader) => void) {
     this.#read = read;
+  }
+
+  get unreadBytes(): number {
+    return this.#partsBytes;
   }
 
   push(slice: Uint8Array): void {

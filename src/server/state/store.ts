@@ -34,7 +34,14 @@ import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.t
 import { updateSessionChecks } from "./session-checks.ts";
 import { applySession } from "./session-write.ts";
 import { applySystemMetadata } from "./system-metadata-write.ts";
-import { AUTOPILOT_KEY, cloneTables, emptyTables, indexRow, type Tables } from "./tables.ts";
+import {
+  AUTOPILOT_KEY,
+  cloneTables,
+  emptyTables,
+  indexRow,
+  sizeOfTables,
+  type Tables,
+} from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./value-arena.ts";
 import { setManualVirtualIps } from "./virtual-ip-write.ts";
@@ -86,6 +93,11 @@ export class Store {
   /** The index of the last applied command. */
   get lastIndex(): number {
     return this.#lastIndex;
+  }
+
+  /** The estimated memory of all records. */
+  get sizeBytes(): number {
+    return sizeOfTables(this.#tables);
   }
 
   /** @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command takes effect in both cases. */

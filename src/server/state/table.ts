@@ -4,6 +4,7 @@
  */
 import { joinKey } from "./keys.ts";
 import { OrderedMap, OrderedSet, type Compare, type KeyOrder } from "./ordered-map.ts";
+import { sizeOfKey, sizeOfRecord } from "./record-size.ts";
 
 /** A property that several records can have, such as the name and a tag of a service. `list` is what `detail` encodes. */
 export type Property = readonly [
@@ -24,6 +25,8 @@ export interface TableSchema<R, I extends string> {
   readonly indexes: Readonly<Record<I, (record: R) => readonly string[]>>;
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
+  /** The memory of a record without its keys, in bytes; default: `sizeOfRecord`. */
+  readonly sizeOf?: (record: R) => number;
   readonly onPut?: ((record: R) => void) | undefined;
   readonly keyOrder?: KeyOrder;
   /** Selects and orders the records of `Table.queue`. */
@@ -42,10 +45,14 @@ export class Table<R, I extends string = never> {
   readonly #indexes: readonly SecondaryIndex<R, I>[];
   readonly #counts: OrderedMap<PropertyCount>;
   readonly #queue: OrderedSet<R>;
+  readonly #sizeOf: (record: R) => number;
   #propertyChanges = 0;
+  #sizeBytes: number;
 
   constructor(schema: TableSchema<R, I>, copyOf?: Table<R, I>) {
     this.#schema = schema;
+    this.#sizeOf = schema.sizeOf ?? sizeOfRecord;
+    this.#sizeBytes = copyOf?.sizeBytes ?? 0;
     this.#primary =
       copyOf === undefined ? new OrderedMap(schema.keyOrder) : copyOf.#primary.clone();
     this.#indexes = (Object.keys(schema.indexes) as I[]).map((name) => ({
@@ -62,6 +69,10 @@ export class Table<R, I extends string = never> {
 
   get size(): number {
     return this.#primary.size;
+  }
+  /** The estimated memory of the records and their index entries. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
   /** The records by primary key. */
   get rows(): OrderedMap<R> {
@@ -103,8 +114,12 @@ export class Table<R, I extends string = never> {
       this.#removeFromIndexes(previous);
       this.#primary.set(key, record);
     }
+    this.#sizeBytes += this.#sizeOf(record) + (isNew ? sizeOfKey(key) : 0);
     for (const { keys, map } of this.#indexes) {
-      for (const indexKey of keys(record)) map.set(indexKey, record);
+      for (const indexKey of keys(record)) {
+        map.set(indexKey, record);
+        this.#sizeBytes += sizeOfKey(indexKey);
+      }
     }
     if (this.#isQueued(record)) this.#queue.add(record);
     this.#count(previous, record);
@@ -123,6 +138,7 @@ export class Table<R, I extends string = never> {
     if (previous === undefined) return undefined;
     this.#removeFromIndexes(previous);
     this.#primary.delete(key);
+    this.#sizeBytes -= sizeOfKey(key);
     this.#count(previous, undefined);
     return previous;
   }
@@ -162,20 +178,34 @@ export class Table<R, I extends string = never> {
     const count = (this.#counts.get(key)?.count ?? 0) + step;
     if (count === 0) this.#counts.delete(key);
     else this.#counts.set(key, { property, count });
-    if (count === 0 || (count === 1 && step === 1)) this.#propertyChanges += 1;
+    if (count === 0 || (count === 1 && step === 1)) {
+      this.#propertyChanges += 1;
+      this.#sizeBytes += step * (sizeOfKey(key) + sizeOfRecord(property));
+    }
   }
 
   #removeFromIndexes(record: R): void {
+    this.#sizeBytes -= this.#sizeOf(record);
     for (const { keys, map } of this.#indexes) {
-      for (const indexKey of keys(record)) map.delete(indexKey);
+      for (const indexKey of keys(record)) {
+        map.delete(indexKey);
+        this.#sizeBytes -= sizeOfKey(indexKey);
+      }
     }
     if (this.#isQueued(record)) this.#queue.delete(record);
   }
 
   #removeAllFromIndexes(records: readonly R[]): void {
-    for (const { keys, map } of this.#indexes) map.deleteAll(records.flatMap(keys));
+    for (const { keys, map } of this.#indexes) {
+      const indexKeys = records.flatMap(keys);
+      map.deleteAll(indexKeys);
+      for (const indexKey of indexKeys) this.#sizeBytes -= sizeOfKey(indexKey);
+    }
     this.#queue.deleteAll(records.filter((record) => this.#isQueued(record)));
-    for (const record of records) this.#count(record, undefined);
+    for (const record of records) {
+      this.#sizeBytes -= this.#sizeOf(record) + sizeOfKey(this.keyOf(record));
+      this.#count(record, undefined);
+    }
   }
 
   #isQueued(record: R): boolean {

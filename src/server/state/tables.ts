@@ -22,8 +22,14 @@ import {
   type SystemMetadataEntry,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
-import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
+import {
+  cloneOpaqueTables,
+  emptyOpaqueTables,
+  sizeOfOpaqueTables,
+  type OpaqueTables,
+} from "./opaque-tables.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
+import { sizeOfEntry, sizeOfRecord } from "./record-size.ts";
 import { Table, type Property } from "./table.ts";
 
 /** A service instance. `Node` has the same spelling as in the node's record. */
@@ -102,6 +108,8 @@ const checkTable = (): Table<HealthCheck, "byInstance" | "byService" | "byStatus
           ? [joinKey(foldCase(Node), Definition.SessionName, foldCase(CheckID))]
           : NONE,
     },
+    // A check shares the tags of its service, until the service gets other ones.
+    sizeOf: (check) => sizeOfRecord(check) - Math.floor(sizeOfRecord(check.ServiceTags) / 2),
   });
 const NONE: readonly string[] = [];
 /** Its queue has the keys with a TTL, in the order of their expiry. */
@@ -111,17 +119,20 @@ const kvTable = (): Table<DirEntry, "bySession"> =>
     indexes: {
       bySession: (entry) => (entry.Session === "" ? NONE : [joinKey(entry.Session, entry.Key)]),
     },
+    sizeOf: sizeOfEntry,
     keyOrder: new KeyComparator(),
     queued: {
       includes: (entry) => entry.ExpiresAt !== undefined,
       compare: (a, b) => (a.ExpiresAt ?? 0) - (b.ExpiresAt ?? 0) || compareTexts(a.Key, b.Key),
     },
   });
+const TOMBSTONE_BYTES = 56;
 /** Its queue has all tombstones, the oldest first. */
 const tombstoneTable = (): Table<TombstoneRecord> =>
   new Table({
     key: (tombstone) => tombstone.Key,
     indexes: {},
+    sizeOf: () => TOMBSTONE_BYTES,
     keyOrder: new KeyComparator(),
     queued: {
       includes: () => true,
@@ -259,10 +270,10 @@ export interface Tables extends TypedTables {
   readonly imported: Map<string, Tables>;
 }
 
+const TYPED_NAMES = Object.keys(TYPED_TABLES) as TypedName[];
+
 const typedTablesBy = (create: (name: TypedName) => unknown): TypedTables =>
-  Object.fromEntries(
-    (Object.keys(TYPED_TABLES) as TypedName[]).map((name) => [name, create(name)]),
-  ) as TypedTables;
+  Object.fromEntries(TYPED_NAMES.map((name) => [name, create(name)])) as TypedTables;
 
 export const emptyTables = (): Tables => ({
   ...typedTablesBy((name) => TYPED_TABLES[name]()),
@@ -278,6 +289,14 @@ export const cloneTables = (tables: Tables): Tables => ({
   indexes: tables.indexes.clone(),
   imported: new Map([...tables.imported].map(([peer, catalog]) => [peer, cloneTables(catalog)])),
 });
+
+/** Returns the estimated memory of all records, in bytes. */
+export function sizeOfTables(tables: Tables): number {
+  let sizeBytes = sizeOfOpaqueTables(tables.opaque);
+  for (const name of TYPED_NAMES) sizeBytes += tables[name].sizeBytes;
+  for (const catalog of tables.imported.values()) sizeBytes += sizeOfTables(catalog);
+  return sizeBytes;
+}
 
 /** Returns the tables with the catalog of a peer, and creates them at their first use. @param peer "" for the local catalog */
 export function tablesOfPeer(tables: Tables, peer: string): Tables {

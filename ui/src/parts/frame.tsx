@@ -77,6 +77,7 @@ export function Frame({ children }: { readonly children: ComponentChildren }) {
       <Navigation />
       <main id="main" tabIndex={-1}>
         <Banner />
+        <StorageBanner />
         {children}
       </main>
       <Announcement />
@@ -180,6 +181,19 @@ function NavigationLink({ entry }: { readonly entry: Entry }) {
         </span>
       )}
     </a>
+  );
+}
+
+/** The servers report their storage only when it is nearly full. */
+function StorageBanner() {
+  const storage = serverHealth.value.value?.Storage;
+  if (!storage) return null;
+  const percent = Math.floor((100 * storage.SizeBytes) / storage.QuotaBytes);
+  return (
+    <p class="banner" role="alert">
+      <strong>The storage of the servers is {percent}% full.</strong> At 100%, they refuse new data.
+      Delete data, or give the servers more memory.
+    </p>
   );
 }
 

@@ -1,0 +1,71 @@
+/**
+ * Estimates the memory of stored records, for the storage quota. interop/storage-size.test.ts compares the results with the heap.
+ *
+ * `memoryUpTo` would be three times too high here: it measures a deep copy, with the names of all fields. Stored records share them.
+ */
+import type { Command, DirEntry } from "../../model/index.ts";
+import { KEPT_FIELDS } from "../../msgpack/index.ts";
+
+const SLOT_BYTES = 8;
+const HEADER_BYTES = 24;
+const ARRAY_BYTES = 48;
+const VIEW_BYTES = 104;
+/** Decoded maps have no prototype, so V8 stores them as hash tables. Keys that are integers need a second table. */
+const TABLE_BYTES = 176;
+const TABLE_ENTRY_BYTES = 40;
+const DIGIT_NINE = 0x39;
+/** Shorter texts are not searched for wide characters. */
+const SHORT_TEXT_CHARS = 64;
+/** One such character makes V8 use two bytes for each. */
+const WIDE_CHARACTER = /[\u0100-\uffff]/;
+
+export function sizeOfText(text: string): number {
+  const { length } = text;
+  if (length === 0) return 0;
+  const isWide = length > SHORT_TEXT_CHARS && WIDE_CHARACTER.test(text);
+  return HEADER_BYTES + (isWide ? 2 * length : length);
+}
+
+/** Returns the size of a value with all that it refers to, in bytes. */
+export function sizeOfRecord(value: unknown): number {
+  if (typeof value === "string") return sizeOfText(value);
+  if (typeof value === "bigint") return HEADER_BYTES;
+  if (typeof value !== "object" || value === null) return 0;
+  if (value instanceof Uint8Array) return VIEW_BYTES + value.length;
+  if (Array.isArray(value)) {
+    let sizeBytes = ARRAY_BYTES;
+    for (const item of value) sizeBytes += SLOT_BYTES + sizeOfRecord(item);
+    return sizeBytes;
+  }
+  const record = value as Readonly<Record<string, unknown>>;
+  const isTable = Object.getPrototypeOf(record) === null;
+  let sizeBytes = isTable ? TABLE_BYTES : HEADER_BYTES;
+  for (const key in record) {
+    sizeBytes +=
+      (isTable ? TABLE_ENTRY_BYTES + sizeOfText(key) : SLOT_BYTES) + sizeOfRecord(record[key]);
+    if (key.charCodeAt(0) <= DIGIT_NINE) sizeBytes += TABLE_BYTES;
+  }
+  return sizeBytes;
+}
+
+const ENTRY_BYTES = HEADER_BYTES + 7 * SLOT_BYTES;
+
+/** Like `sizeOfRecord`, but faster, and without the key. */
+export function sizeOfEntry(entry: DirEntry): number {
+  if (KEPT_FIELDS in entry) return sizeOfRecord(entry);
+  const { Value, Session } = entry;
+  return ENTRY_BYTES + sizeOfText(Session) + (Value === null ? 0 : VIEW_BYTES + Value.length);
+}
+
+/** The nodes of a B-tree are about half full. */
+const TREE_ENTRY_BYTES = 4 * SLOT_BYTES;
+
+/** Returns the size of an entry in a table or an index, without its record. */
+export const sizeOfKey = (key: string): number => TREE_ENTRY_BYTES + sizeOfText(key);
+
+/** Includes the decoded record, which reads keep beside it. */
+export const sizeOfOpaqueRecord = (record: unknown): number => 2 * sizeOfRecord(record);
+
+/** Returns about how much a command can add to the state. Index entries double the size of most records. */
+export const sizeOfCommand = ({ type, body }: Command): number =>
+  type === "KVS" ? sizeOfKey(body.DirEnt.Key) + sizeOfEntry(body.DirEnt) : 2 * sizeOfRecord(body);

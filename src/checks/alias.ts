@@ -5,6 +5,7 @@
  */
 import { messageOf } from "../errors/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
+import { backoffMs } from "../platform/index.ts";
 import type {
   AliasedCheck,
   AliasedChecks,
@@ -20,7 +21,7 @@ const ALIAS_PREFIX_MAX_LENGTH = 1_024;
 
 /** A single failed query is normal during a leader election. */
 const FAILURES_BEFORE_CRITICAL = 2;
-const MAX_RETRY_DELAY_MS = 60_000;
+const RETRY_MAX_MS = 60_000;
 /** Prevents a busy loop when blocking queries return at once. */
 const QUERY_PAUSE_MS = 100;
 
@@ -108,7 +109,7 @@ function watchCatalogNode(
 /** 100 ms up to the third failure in a row, then 2, 4, 8 … seconds, at most a minute. */
 export function retryDelayMs(failureCount: number): number {
   if (failureCount < 4) return QUERY_PAUSE_MS;
-  return Math.min(MAX_RETRY_DELAY_MS, 1_000 * 2 ** (failureCount - 3));
+  return backoffMs(failureCount - 2, { maxMs: RETRY_MAX_MS });
 }
 
 const QUOTE_START = "Aliased check ";

@@ -1,6 +1,6 @@
 /** Logs at most one failure per second, and the number of those omitted, because one cause can affect every query. */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import type { Clock, Instant, LogFields } from "../platform/index.ts";
+import { RepeatLimit, type Clock, type LogFields } from "../platform/index.ts";
 
 const INTERVAL_MS = 1000;
 
@@ -11,19 +11,12 @@ export function createFailureReporter(
   clock: Clock,
   log: (message: string, fields: LogFields) => void,
 ): ReportFailure {
-  let lastAt: Instant | undefined;
-  let unreported = 0;
+  const repeats = new RepeatLimit(clock, INTERVAL_MS);
   return (message, error, fields) => {
-    const now = clock.now();
-    if (lastAt !== undefined && now - lastAt < INTERVAL_MS) {
-      unreported++;
-      return;
-    }
+    const omitted = repeats.admit();
+    if (omitted === undefined) return;
     const known = error instanceof RollcallError;
     const stack = !known && error instanceof Error ? { stack: error.stack } : {};
-    const more = unreported > 0 ? { unreported } : {};
-    log(message, { ...fields, error: messageOf(error), ...more, ...stack });
-    lastAt = now;
-    unreported = 0;
+    log(message, { ...fields, error: messageOf(error), ...omitted, ...stack });
   };
 }

@@ -127,7 +127,7 @@ test("returns SERVFAIL if the catalog cannot be read, and logs once a second", a
   expect(lines).toEqual([{ message: "rpc error", fields: { error: "No cluster leader" } }]);
   clock.advance(1000);
   await sendQuery("1.0.0.10.in-addr.arpa", "PTR");
-  expect(lines[1]?.fields).toMatchObject({ error: "No cluster leader", unreported: 4 });
+  expect(lines[1]?.fields).toMatchObject({ error: "No cluster leader", omitted: 4 });
   delegate.failure = undefined;
   expect((await sendQuery("web.service.consul", "A")).rcode).toBe("NOERROR");
 });

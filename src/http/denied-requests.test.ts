@@ -2,9 +2,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { DENY_ALL, requireAccess } from "../acl/index.ts";
-import { noLogger } from "../platform/index.ts";
+import { RepeatLimit } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { DeniedRequests } from "./denied-requests.ts";
 import { parseQuery } from "./query-string.ts";
 import { parseTarget } from "./target.ts";
 import { startTestServer } from "./testkit.ts";
@@ -53,7 +52,7 @@ test("does not log the secret in the path of a legacy token", async () => {
 test("keeps a small part of long requests in memory: their permissions, names and tokens", () => {
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;
-  const denied = new DeniedRequests(simPlatform({ seed: 1 }).clock, noLogger);
+  const denied = new RepeatLimit(simPlatform({ seed: 1 }).clock);
   const stored = new Set<string>();
   const rules = { isRedirected: () => false, allowUnprintable: false };
   collectGarbage();
@@ -64,9 +63,10 @@ test("keeps a small part of long requests in memory: their permissions, names an
     const target = parseTarget(url, rules);
     if (target.kind !== "target") throw new Error(target.kind);
     stored.add(target.path).add(parseQuery(target.rawQuery)?.get("token") ?? "");
-    denied.log({ method: "GET", path: `${target.path}${long}`, error: long, fields: {} });
+    denied.admit("GET", `${target.path}${long}`, long);
   }
   collectGarbage();
   expect(stored.size).toBe(200);
+  expect(denied.admit()).toEqual({});
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
 });

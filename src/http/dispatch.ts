@@ -2,6 +2,7 @@
  * Handles requests that have a route, in Consul's order: parse the query string, reject blocked endpoints, respond to
  * OPTIONS and wrong methods, check writes against `allow_write_http_from`, run the handler, write and log the response.
  */
+import { parseDeniedError } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import {
@@ -17,6 +18,7 @@ import {
   AfterBurst,
   clientMessageOf,
   hostPort,
+  RepeatLimit,
   RequestScheduler,
   type Labels,
   type LogFields,
@@ -29,7 +31,6 @@ import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { DeferredQueries } from "./deferred-queries.ts";
-import { DeniedRequests } from "./denied-requests.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
 import { LargeResponses } from "./large-responses.ts";
@@ -63,7 +64,7 @@ const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 export class Dispatcher {
   readonly #context: HttpContext;
   readonly #logger: Logger;
-  readonly #denied: DeniedRequests;
+  readonly #denied: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
   readonly #largeResponses: LargeResponses;
@@ -89,7 +90,7 @@ export class Dispatcher {
       logger: this.#logger,
       meter: context.meter,
     });
-    this.#denied = new DeniedRequests(context.platform.clock, this.#logger);
+    this.#denied = new RepeatLimit(context.platform.clock);
   }
 
   handle(route: Route, exchange: Exchange, target: Target): void {
@@ -283,9 +284,13 @@ export class Dispatcher {
     return response;
   }
 
+  /** Logs the missing permission, for equal requests only once a minute: some clients retry forever. */
   #logDenied(logged: LoggedRequest, error: string): void {
     const { method, path } = describe(logged);
-    this.#denied.log({ method, path, error, fields: logFields(logged) });
+    const omitted = this.#denied.admit(method, path, error);
+    if (omitted === undefined) return;
+    const fields = { ...logFields(logged), error, ...parseDeniedError(error), ...omitted };
+    this.#logger.error("Request error", fields);
   }
 
   /** Logs unexpected errors with their stack. */

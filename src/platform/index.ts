@@ -47,7 +47,7 @@ export {
 export { RequestScheduler } from "./request-scheduler.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
-export { every, runInPortions, pause, yieldToEvents } from "./timers.ts";
+export { backoffMs, every, onThreads, runInPortions, pause, yieldToEvents } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";

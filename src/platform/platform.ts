@@ -21,6 +21,8 @@ export interface Clock {
    * processed first, even after the process was suspended. Dispose to cancel; disposing twice is safe.
    */
   after(delayMs: number, fire: () => void): Disposable;
+  /** Stops virtual time until the work has settled. Only simulated clocks have it; see `onThreads`. */
+  stopDuring?(work: Promise<unknown>): void;
 }
 
 export interface Random {

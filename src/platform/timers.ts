@@ -71,3 +71,19 @@ export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Pr
     signal.addEventListener("abort", end, { once: true });
   });
 }
+
+/** Returns work that runs on other threads, as that of WebCrypto does. A simulated clock stands still meanwhile. */
+export function onThreads<T>(clock: Clock, work: Promise<T>): Promise<T> {
+  clock.stopDuring?.(work);
+  return work;
+}
+
+const BACKOFF_MAX_MS = 30_000;
+
+/** Returns the pause before a retry: `firstMs` after the first failure in a row, then twice as long each time, up to `maxMs`. */
+export function backoffMs(
+  failureCount: number,
+  { firstMs = 1000, maxMs = BACKOFF_MAX_MS } = {},
+): number {
+  return Math.min(maxMs, firstMs * 2 ** (failureCount - 1));
+}

@@ -8,7 +8,7 @@
  * All decisions are made by the core, in `#step`.
  */
 import { messageOf, RollcallError, unreachable } from "../errors/index.ts";
-import { clientMessageOf, type Instant } from "../platform/index.ts";
+import { clientMessageOf, RepeatLimit, type Instant } from "../platform/index.ts";
 import {
   RaftError,
   type CommandChunk,
@@ -44,7 +44,6 @@ import {
 } from "./entry.ts";
 import { senderOf, type Request, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
-import { RefusalLog } from "./refusal-log.ts";
 import { RULES } from "./rules.ts";
 import {
   nonBlocking,
@@ -134,7 +133,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #walSubscription: Disposable;
   readonly #listeners = new Set<(event: RaftEvent) => void>();
   readonly #calls: PendingCalls<Result>;
-  readonly #refusals: RefusalLog;
+  readonly #refusals: RepeatLimit;
   readonly #batch: CallBatch;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
   readonly #catchUp: CatchUp;
@@ -164,7 +163,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#hasLostEntries = core.state.lost.index > 0;
     const { clock, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
-    this.#refusals = new RefusalLog(clock, logger);
+    this.#refusals = new RepeatLimit(clock);
     this.#writer = new DiskWriter({
       wal,
       onDurable: (ticket) => this.#step({ kind: "persisted", ticket }),
@@ -438,7 +437,10 @@ class RaftServer<Result> implements Raft<Result> {
 
   #onResponse(from: ServerId, sent: SentRequest, response: Response): void {
     const fault = faultOfResponse(this.#core.state, response);
-    if (fault !== undefined) this.#refusals.add(from, fault);
+    const omitted = fault === undefined ? undefined : this.#refusals.admit();
+    if (omitted !== undefined) {
+      this.#options.logger.warn("refused a raft message", { from, reason: fault, ...omitted });
+    }
     this.#step({ kind: "response", from, sent, response });
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
+import { RepeatLimit, RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
 import type { Handler, Peer, Transport } from "./api.ts";
 import type { ServerId } from "./configuration.ts";
 import {
@@ -16,7 +16,6 @@ import {
   type Response,
 } from "./messages.ts";
 import { PipelinedConnection } from "./pipelined-connection.ts";
-import { RefusalLog } from "./refusal-log.ts";
 import { RequestEncoder } from "./request-encoder.ts";
 import {
   serveConnection,
@@ -67,7 +66,7 @@ export class StreamTransport implements Transport, Disposable {
   readonly #identifiedHosts = new Set<string>();
   #handler: Handler | undefined;
   readonly #encoder: RequestEncoder;
-  readonly #refusals: RefusalLog;
+  readonly #refusals: RepeatLimit;
   /** Schedules the requests of connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
   readonly #scheduler: RequestScheduler;
   #isClosed = false;
@@ -75,7 +74,7 @@ export class StreamTransport implements Transport, Disposable {
   constructor(options: TransportOptions) {
     this.#options = options;
     this.#encoder = new RequestEncoder(options.self);
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RepeatLimit(options.clock);
     this.#scheduler = new RequestScheduler(options.clock);
   }
 
@@ -128,8 +127,10 @@ export class StreamTransport implements Transport, Disposable {
     this.#incoming.add(stream);
     const onError = (error: unknown): void => {
       const isMalformed = error instanceof RollcallError && error.code === "wire/malformed";
-      if (isMalformed) this.#refusals.add(from, error.message);
-      else logger.debug("raft connection closed", { error: messageOf(error) });
+      const reason = messageOf(error);
+      if (!isMalformed) return logger.debug("raft connection closed", { error: reason });
+      const omitted = this.#refusals.admit();
+      if (omitted) logger.warn("refused a raft message", { from, reason, ...omitted });
     };
     const handle: Handler = async (request, body) => {
       if (this.#handler === undefined) throw new RollcallError("net/dial", "raft is not running");

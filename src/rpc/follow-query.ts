@@ -1,8 +1,5 @@
 /** Repeats a blocking query, with growing pauses while it fails. */
-import { pause, type Clock } from "../platform/index.ts";
-
-const RETRY_MS = 1000;
-const RETRY_MAX_MS = 30_000;
+import { backoffMs, pause, type Clock } from "../platform/index.ts";
 
 export interface FollowedQuery {
   /** Waits for a result with a greater index, and returns its index. The first call gets 0. */
@@ -17,16 +14,16 @@ export async function followQuery(
   { read, onError }: FollowedQuery,
 ): Promise<void> {
   let index = 0;
-  let retryMs = RETRY_MS;
+  let failureCount = 0;
   while (!signal.aborted) {
     try {
       index = await read(index);
-      retryMs = RETRY_MS;
+      failureCount = 0;
     } catch (error) {
       if (signal.aborted) return;
       onError(error);
-      await pause(clock, retryMs, signal);
-      retryMs = Math.min(2 * retryMs, RETRY_MAX_MS);
+      failureCount += 1;
+      await pause(clock, backoffMs(failureCount), signal);
     }
   }
 }

@@ -3,12 +3,11 @@
  * known and none of them belongs to a cluster, all of them write the same first log entry.
  */
 import { messageOf } from "../errors/index.ts";
-import { pause, type Clock, type Logger } from "../platform/index.ts";
+import { backoffMs, pause, type Clock, type Logger } from "../platform/index.ts";
 import type { KnownServer, RemoteServer } from "../rpc/index.ts";
 import type { RaftConsensus } from "./raft-consensus.ts";
 
 const ATTEMPTS = 6;
-const FIRST_RETRY_MS = 1000;
 
 interface BootstrapOptions {
   readonly clock: Clock;
@@ -119,7 +118,7 @@ export class BootstrapExpect implements Disposable {
       try {
         return await peersOf({ name: server.name, address: server.address });
       } catch (error) {
-        const nextMs = FIRST_RETRY_MS * 2 ** attempt;
+        const nextMs = backoffMs(attempt + 1);
         logger.error("Failed to confirm peer status for server. Retrying.", {
           server: server.name,
           retry_in_ms: nextMs,

@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import {
+  backoffMs,
   pause,
   secondsTimestamp,
   type Clock,
@@ -140,7 +141,7 @@ function ageOf({ certificate }: AutoCertificate, clock: Clock): number {
 /** @param failures number of rounds that failed in a row */
 export function retryDelayMs(failures: number, random: Random): number {
   if (failures < 2) return 0;
-  const delayMs = Math.min(1000 * 2 ** (failures - 2), RETRY_MAX_MS);
+  const delayMs = backoffMs(failures - 1, { maxMs: RETRY_MAX_MS });
   return delayMs * (1 + random.float() * RETRY_JITTER);
 }
 

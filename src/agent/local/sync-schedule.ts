@@ -2,11 +2,10 @@
  * Schedules full syncs: about every minute, sooner after a failure or a change of the servers. Agents of larger pools
  * sync less often, and at random times, to spread the load (Consul: agent/ae/ae.go).
  */
-import type { Clock, Instant, Random } from "../../platform/index.ts";
+import { backoffMs, type Clock, type Instant, type Random } from "../../platform/index.ts";
 
 const FULL_SYNC_MS = 60_000;
-/** Minimum delay after the first failure; doubles with each further one, as most are caused by short elections. */
-const RETRY_MIN_MS = 1000;
+/** Earlier retries come sooner, as most failures are caused by short elections. */
 const RETRY_MAX_MS = 15_000;
 const SERVERS_CHANGED_MS = 3000;
 /** The interval grows with each doubling of the pool beyond this size. */
@@ -49,8 +48,8 @@ export class SyncSchedule implements Disposable {
 
   /** Schedules a retry. */
   syncFailed(): void {
-    const minMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.#failureCount);
     this.#failureCount += 1;
+    const minMs = backoffMs(this.#failureCount, { maxMs: RETRY_MAX_MS });
     this.#scheduleWithin(minMs * (1 + this.#options.random.float() * this.#scale));
   }
 

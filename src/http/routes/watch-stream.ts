@@ -4,6 +4,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
+  backoffMs,
   EventLoopQueue,
   pause,
   RequestScheduler,
@@ -15,7 +16,6 @@ import { streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
 export const HEARTBEAT_MS = 15_000;
 /** First delay after a failed query. It doubles with each failure, with a jitter of 50 %. */
 const RETRY_MS = 500;
-const RETRY_MAX_MS = 30_000;
 /** A subscriber with a larger backlog receives no changes. Does not limit the size of the state itself. */
 const BACKLOG_MAX_BYTES = 256 * 1024;
 
@@ -278,8 +278,8 @@ export class SharedWatch {
           return;
         }
         this.#error = messageOf(error);
-        const maxMs = Math.min(RETRY_MS * 2 ** failureCount, RETRY_MAX_MS);
         failureCount += 1;
+        const maxMs = backoffMs(failureCount, { firstMs: RETRY_MS });
         await pause(clock, (maxMs * (1 + random.float())) / 2, signal).catch(() => {});
       }
     }

@@ -7,7 +7,7 @@
  *   3. `run`, `until` and `settle` let pending ticks, promises and streams run before time advances, in Node's order.
  *      `advance` does not, because it is synchronous.
  *
- * Work on threads (compression, key derivation) takes no virtual time: await it.
+ * Work on threads (compression, WebCrypto) takes no virtual time: await it, or pass it to `stopDuring`.
  */
 import { strict as assert } from "node:assert";
 import { yieldToEventLoop, runSteps } from "../node/event-loop.ts";
@@ -25,6 +25,7 @@ export class SimClock implements Clock {
   #nowMs = FIRST_INSTANT_MS;
   #wallOffsetMs = FIRST_WALL_MS - FIRST_INSTANT_MS;
   #startedCount = 0;
+  #threadWorkCount = 0;
   readonly #timers = new TimerHeap();
 
   now(): Instant {
@@ -42,6 +43,12 @@ export class SimClock implements Clock {
     const timer = { at, startOrder: this.#startedCount, fire, position: -1 };
     this.#timers.add(timer);
     return { [Symbol.dispose]: () => this.#timers.remove(timer) };
+  }
+
+  stopDuring(work: Promise<unknown>): void {
+    this.#threadWorkCount += 1;
+    const settled = (): void => void (this.#threadWorkCount -= 1);
+    work.then(settled, settled);
   }
 
   /** The number of pending timers, to detect leaks. */
@@ -65,13 +72,14 @@ export class SimClock implements Clock {
   async run(durationMs: number): Promise<void> {
     const end = this.#endOf(durationMs);
     await this.settle();
-    await runSteps(() => !this.#fireNext(end));
+    await runSteps(() => this.#threadWorkCount === 0 && !this.#fireNext(end));
     this.#nowMs = Math.max(this.#nowMs, end);
   }
 
   /** Completes all work that needs no further time. Fires no timers. */
   async settle(): Promise<void> {
-    for (let i = 0; i < SETTLE_ITERATIONS; i += 1) await yieldToEventLoop();
+    for (let i = 0; i < SETTLE_ITERATIONS; i = this.#threadWorkCount > 0 ? 0 : i + 1)
+      await yieldToEventLoop();
   }
 
   /**
@@ -86,7 +94,7 @@ export class SimClock implements Clock {
     };
     work.then(markSettled, markSettled);
     await this.settle();
-    await runSteps(() => progress.settled || !this.#fireNext(end));
+    await runSteps(() => progress.settled || (this.#threadWorkCount === 0 && !this.#fireNext(end)));
     if (progress.settled) return work;
     this.#nowMs = end;
     throw new Error(`still pending after ${limitMs} ms of virtual time`);

@@ -84,6 +84,10 @@ export class HostClock implements Clock {
     return this.#links.wallMs(this.#host);
   }
 
+  stopDuring(work: Promise<unknown>): void {
+    this.#clock.stopDuring?.(work);
+  }
+
   after(delayMs: number, fire: () => void): Disposable {
     let isDisposed = false;
     const fireWhenAwake = (): void => {
@@ -119,6 +123,10 @@ export class ProcessClock implements Clock {
 
   wallMs(): number {
     return this.#clock.wallMs();
+  }
+
+  stopDuring(work: Promise<unknown>): void {
+    this.#clock.stopDuring?.(work);
   }
 
   after(delayMs: number, fire: () => void): Disposable {

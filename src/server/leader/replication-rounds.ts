@@ -1,11 +1,9 @@
 /** Repeats the rounds of a replication: each waits for changes in another datacenter, and writes them here. */
-import { pause, type Clock, type Random } from "../../platform/index.ts";
+import { backoffMs, pause, type Clock, type Random } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 
 /** Minimum time between two queries, so that a busy source returns many changes at once. */
 const ROUND_INTERVAL_MIN_MS = 500;
-const RETRY_MIN_MS = 1000;
-const RETRY_MAX_MS = 30_000;
 const WAIT_MS = 300_000;
 /** A restore lowers the index, and ends only the queries that are waiting. The query after a pause must therefore end soon. */
 const WAIT_AFTER_PAUSE_MS = 2000;
@@ -27,19 +25,19 @@ export async function repeatRounds(
   { clock, random, round, onFailure }: ReplicationRoundsOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  let retryMs = RETRY_MIN_MS;
+  let failureCount = 0;
   let pauseMs = 0;
   while (!signal.aborted) {
     const startedAt = clock.now();
     try {
       await round(signal, pauseMs > 0 ? WAIT_AFTER_PAUSE_MS : WAIT_MS);
-      retryMs = RETRY_MIN_MS;
+      failureCount = 0;
       pauseMs = startedAt + ROUND_INTERVAL_MIN_MS - clock.now();
     } catch (error) {
       if (signal.aborted) return;
       onFailure(error);
-      pauseMs = retryMs * (1 + random.float());
-      retryMs = Math.min(RETRY_MAX_MS, retryMs * 2);
+      failureCount += 1;
+      pauseMs = backoffMs(failureCount) * (1 + random.float());
     }
     if (pauseMs > 0) await pause(clock, pauseMs, signal);
   }

@@ -50,7 +50,7 @@ const MODULES = {
   http: ["connect/config-entries", "connect/csr", "connect/intentions", "rpc", "acl", "config", "model", "go", "model/filter", ...BASE],
   dns: ["rpc", "config", "model", "go", ...BASE],
   "agent/telemetry": ["config", ...BASE],
-  "agent/watches": ["config", "model", "go", ...BASE],
+  "agent/watches": ["http-client", "config", "model", "go", ...BASE],
   agent: [
     "connect/config-entries", "connect/csr", "connect/proxy-config", "connect/xds", "grpc", "agent/telemetry", "agent/watches", "http", "http-client", "dns", "discover", "server", "server/external", "checks", "tls", "acl", "config", "rpc", "rpc/wire",
     "gossip", "gossip/wire", "gossip/serf", "gossip/serf/wire", "model", "go", "model/filter", "msgpack", ...BASE,

@@ -10,13 +10,15 @@ import { Duplex } from "node:stream";
 /** Longer headers reach Node's parser unchanged. */
 const REPAIRED_MAX_BYTES = 16 * 1024;
 
-/** Headers that Node's client or the caller uses. The last one contains tokens of OpenStack. */
+/** Headers that Node's client or the caller uses. Watches use those of Consul; the last one contains tokens of OpenStack. */
 const USED_HEADERS = new Set([
   "connection",
   "content-length",
   "location",
   "transfer-encoding",
   "upgrade",
+  "x-consul-contenthash",
+  "x-consul-index",
   "x-subject-token",
 ]);
 const PROTOCOL = "HTTP/";

@@ -1,6 +1,7 @@
 /** Parses an entry of `watches` in a configuration file. */
 import { RollcallError, messageOf } from "../../errors/index.ts";
 import { durationError, MILLISECOND, parseDuration } from "../../go/index.ts";
+import { parseUrl, type HeaderLists, type HttpUrl } from "../../http-client/index.ts";
 import { planWatch, type WatchParameter, type WatchPlan } from "./watch-plan.ts";
 
 export interface WatchDefinition {
@@ -16,9 +17,9 @@ export type WatchHandler =
   | Readonly<{ kind: "script"; text: string }>
   | Readonly<{ kind: "http"; request: HookRequest }>;
 export interface HookRequest {
-  readonly url: URL;
+  readonly url: HttpUrl;
   readonly method: string;
-  readonly headers: Readonly<Record<string, readonly string[]>>;
+  readonly headers: HeaderLists;
   readonly timeoutMs: number;
   readonly skipVerify: boolean;
 }
@@ -118,18 +119,22 @@ function hookOf(value: unknown): WatchHandler {
   const timeout = stringAt(config, "timeout");
   const timeoutNs = timeout === "" ? 0 : parseDuration(timeout);
   if (timeoutNs === undefined) throw fault(`Failed to parse timeout: ${durationError(timeout)}`);
-  const url = URL.canParse(path) ? new URL(path) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol)) {
+  const parsed = parseUrl(path);
+  if (
+    parsed.kind === "invalid" ||
+    !/^https?$/.test(parsed.url.scheme) ||
+    parsed.url.authority === ""
+  ) {
     throw fault(`'path' is not the URL of a server: ${path}`);
   }
   const headers = Object.entries((config["header"] ?? {}) as WatchConfig).map(([name, values]) => [
-    name,
+    name.toLowerCase(),
     toStrings(values, "header"),
   ]);
   const request = {
-    url,
+    url: parsed.url,
     method: stringAt(config, "method") || "POST",
-    headers: Object.fromEntries(headers) as Record<string, readonly string[]>,
+    headers: Object.fromEntries(headers) as HeaderLists,
     timeoutMs: timeoutNs > 0 ? timeoutNs / MILLISECOND : TIMEOUT_DEFAULT_MS,
     skipVerify: flagAt(config, "tls_skip_verify"),
   };

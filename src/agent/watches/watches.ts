@@ -6,8 +6,8 @@ import type { Duplex } from "node:stream";
 import { hideSecrets, withoutSecretParts, type RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { encodeKeyText } from "../../go/index.ts";
+import { clientError, roundTrip, sendRequest, showUrl } from "../../http-client/index.ts";
 import type { Logger, Platform, ProcessResult } from "../../platform/index.ts";
-import { sendHttpRequest } from "./http-request.ts";
 import { watchChanges, type WatchResponse, type WatchChange } from "./watch-changes.ts";
 import {
   usesDeprecatedHandler,
@@ -103,19 +103,29 @@ export class Watches implements Disposable {
   ): Promise<WatchResponse> {
     const escaped = path.split("/").map(encodeURIComponent).join("/");
     const search = query.map((pair) => pair.map(encodeURIComponent).join("=")).join("&");
-    const { status, body, headers } = await sendHttpRequest(this.#options.connect, {
+    const request = {
       method: "GET",
       target: search === "" ? escaped : `${escaped}?${search}`,
-      headers: { Host: "localhost", ...(token === "" ? {} : { "X-Consul-Token": token }) },
+      headers: { host: "localhost", ...(token === "" ? {} : { "x-consul-token": token }) },
       body: "",
-      signal,
-    });
+    };
+    // The agent limits the size of its responses.
+    const chunks: Uint8Array[] = [];
+    const onData = (bytes: Uint8Array): void => void chunks.push(bytes);
+    const options = { signal, bodyMaxBytes: 0, followsRedirects: false, onData };
+    const response = await roundTrip(this.#options.connect(), request, options).catch(
+      (error: unknown) => {
+        throw new RollcallError("net/dial", messageOf(error));
+      },
+    );
+    const { statusCode: status, headers, bodyProblem } = response;
+    if (bodyProblem !== undefined) throw new RollcallError("net/dial", bodyProblem);
     const index = headers["x-consul-index"];
     const isIndex = typeof index === "string" && /^\d{1,20}$/.test(index);
     const hash = headers["x-consul-contenthash"];
     return {
       status,
-      body,
+      body: Buffer.concat(chunks).toString(),
       index: isIndex ? BigInt(index) : 0n,
       ...(typeof hash === "string" ? { hash } : {}),
     };
@@ -148,40 +158,37 @@ export class Watches implements Disposable {
   async #call(hook: HookRequest, { json, index }: WatchChange, stop: AbortSignal): Promise<void> {
     const { platform, logger } = this.#options;
     const { url, method, headers, timeoutMs, skipVerify } = hook;
-    const shownUrl = withoutSecretParts(url.href);
+    const watch = withoutSecretParts(showUrl(url));
     const timeout = new AbortController();
-    using _limit = platform.clock.after(timeoutMs, () => timeout.abort());
-    const isTls = url.protocol === "https:";
-    const host = url.hostname.replace(/^\[|\]$/g, "");
-    const remote = { host, port: Number(url.port) || (isTls ? 443 : 80) };
-    const tls = isTls ? { tls: { serverName: host, skipVerify } } : {};
-    const connect = (signal: AbortSignal) => platform.network.connect(remote, { signal, ...tls });
+    using _limit = platform.clock.after(timeoutMs, () =>
+      timeout.abort(new Error("context deadline exceeded")),
+    );
+    const own = { "content-type": ["application/json"], "x-consul-index": [String(index)] };
     try {
-      const { status, statusText, body } = await sendHttpRequest(connect, {
-        method,
-        target: `${url.pathname}${url.search}`,
-        headers: {
-          Host: url.host,
-          "Content-Type": "application/json",
-          "X-Consul-Index": String(index),
-          ...headers,
+      const { statusCode, statusText, body } = await sendRequest(
+        platform,
+        {
+          url,
+          method,
+          headers: { ...own, ...headers },
+          host: headers["host"]?.[0],
+          body: `${json}\n`,
         },
-        body: `${json}\n`,
-        signal: AbortSignal.any([stop, timeout.signal]),
-      });
-      const fields = {
-        watch: shownUrl,
-        status: `${status} ${statusText}`,
-        output: body.slice(-OUTPUT_MAX_BYTES),
-      };
-      if (status >= 200 && status < 300) logger.trace("http watch handler output", fields);
+        {
+          signal: AbortSignal.any([stop, timeout.signal]),
+          tls: { skipVerify },
+          bodyMaxBytes: OUTPUT_MAX_BYTES,
+          followsRedirects: false,
+        },
+      );
+      const output = new TextDecoder().decode(body);
+      const fields = { watch, status: `${statusCode} ${statusText}`, output };
+      if (statusCode >= 200 && statusCode < 300) logger.trace("http watch handler output", fields);
       else logger.error("http watch handler failed with output", fields);
     } catch (error) {
       if (stop.aborted) return;
-      if (!(error instanceof RollcallError)) throw error;
-      const verb = `${method.slice(0, 1)}${method.slice(1).toLowerCase()}`;
-      const reason = `${verb} "${shownUrl}": ${timeout.signal.aborted ? "context deadline exceeded" : messageOf(error)}`;
-      logger.error("Failed to invoke http watch handler", { watch: shownUrl, error: reason });
+      const reason = clientError(method, watch, messageOf(error));
+      logger.error("Failed to invoke http watch handler", { watch, error: reason });
     }
   }
 }

@@ -38,8 +38,9 @@ const withPlainExports = (code) =>
 /** Chunks with code that an agent does not need until it answers its first request. The exceptions are needed earlier. */
 const DEFERRED_CHUNKS = {
   re2js: /node_modules.re2js./,
+  protobuf: /src.model.protobuf-wire/,
   hashes: /node_modules.@noble./,
-  raft: /src.raft.(?!transport|refusal-log|wire|serve-connection|pipelined-connection|snapshot-stream)/,
+  raft: /src.raft.(?!transport|wire|serve-connection|pipelined-connection|snapshot-stream)/,
   checks: /src.checks.(?!timetable|run-limit|reaper)/,
   routes: /src.http.(openapi|routes.(?!(route-finder|catalog|health|kv|status|watch-stream)\.ts))/,
   access: /src.server.access.(?!catalog)/,

@@ -8,13 +8,12 @@
 import { messageOf } from "../errors/index.ts";
 import { deadlineExceeded, GrpcClient, GrpcError } from "../grpc/index.ts";
 import { parseDialAddress } from "../http-client/index.ts";
+import { readFields, writeFields } from "../model/index.ts";
 import { HTTP2_ONLY, startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { limitResponse } from "./http2-session.ts";
 
 export const GRPC_HEALTH_PATH = "/grpc.health.v1.Health/Check";
-const SERVICE_FIELD = (1 << 3) | 2;
-const STATUS_FIELD = BigInt((1 << 3) | 0);
 const SERVING = 1n;
 /** A response has two bytes. */
 const responseMaxBytes = 64 * 1024;
@@ -80,43 +79,18 @@ function connectionError(problem: string): Error {
 
 /** An empty `service` stands for the whole server; protobuf omits the field. */
 export function encodeHealthRequest(service: string): Uint8Array {
-  const bytes = Buffer.from(service);
-  if (bytes.length === 0) return bytes;
-  const length: number[] = [];
-  let rest = bytes.length;
-  for (; rest > 0x7f; rest >>>= 7) length.push((rest & 0x7f) | 0x80);
-  return Buffer.concat([Buffer.from([SERVICE_FIELD, ...length, rest]), bytes]);
+  return writeFields(service === "" ? [] : [[1, Buffer.from(service)]]);
 }
 
 /** Decodes a HealthCheckResponse. @returns undefined if it is malformed */
 export function isServing(message: Uint8Array): boolean | undefined {
   let status = 0n;
-  let at = 0;
-  const readVarint = (): bigint | undefined => {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = message[at];
-      if (byte === undefined) return undefined;
-      at += 1;
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
+  try {
+    for (const { number, value } of readFields(message)) {
+      if (number === 1 && typeof value === "bigint") status = value;
     }
+  } catch {
     return undefined;
-  };
-  while (at < message.length) {
-    const key = readVarint();
-    if (key === undefined || key >> 3n === 0n) return undefined;
-    const wireType = key & 7n;
-    if (wireType === 0n) {
-      const value = readVarint();
-      if (value === undefined) return undefined;
-      if (key === STATUS_FIELD) status = value;
-    } else {
-      const length =
-        wireType === 1n ? 8n : wireType === 5n ? 4n : wireType === 2n ? readVarint() : undefined;
-      if (length === undefined || length > BigInt(message.length - at)) return undefined;
-      at += Number(length);
-    }
   }
   return status === SERVING;
 }

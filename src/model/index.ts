@@ -56,6 +56,7 @@ export * from "./system-metadata.ts";
 export * from "./virtual-ip.ts";
 export * from "./peering.ts";
 export type { MessageType } from "./protobuf.ts";
+export { readFields, writeFields } from "./protobuf-wire.ts";
 export * from "./tagged-address.ts";
 export * from "./txn.ts";
 export * from "./usage.ts";

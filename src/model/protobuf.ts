@@ -1,21 +1,10 @@
 /**
- * Protocol Buffers (proto3): the binary encoding, and the JSON of Consul's files. Few of Consul's messages use it.
- *
- *     | tag: varint = field number << 3 | wire type | value                                              |
- *     | wire type 0: varint | 1: 8 bytes | 2: length as a varint, and as many bytes | 5: 4 bytes          |
- *
- * Fields with a zero value are omitted, and unknown fields are kept and written back.
+ * The types of Consul's few protobuf messages (proto3), with the JSON of Consul's files. Fields with a zero value are omitted,
+ * and unknown fields are kept and written back.
  */
-import { malformed } from "../msgpack/index.ts";
 import { formatTime, parseTime } from "../go/index.ts";
-
-const VARINT = 0;
-const BYTES = 2;
-/** Sizes of the values with the other wire types. */
-const FIXED_BYTES: Readonly<Record<number, number>> = { 1: 8, 5: 4 };
-
-/** The value of a field in a message: a number for the wire type 0. */
-type WireValue = number | Uint8Array;
+import { malformed } from "../msgpack/index.ts";
+import { readFields, writeFields, type WireValue } from "./protobuf-wire.ts";
 
 export interface Field<T> {
   readonly number: number;
@@ -60,18 +49,17 @@ export function messageType<F extends Fields>(fields: F): MessageType<MessageOf<
   return {
     zero,
     encode: (message) => {
-      const bytes: number[] = [];
-      for (const [name, field] of entries) {
-        for (const value of field.encode(message[name])) writeField(bytes, field.number, value);
-      }
-      return Buffer.concat([Uint8Array.from(bytes), ...((message as Kept)[UNKNOWN] ?? [])]);
+      const values = entries.flatMap(([name, field]) =>
+        field.encode(message[name]).map((value) => [field.number, value] as const),
+      );
+      return Buffer.concat([writeFields(values), ...((message as Kept)[UNKNOWN] ?? [])]);
     },
     decode: (bytes) => {
       const message: Values = { ...zero };
       const unknown: Uint8Array[] = [];
-      for (const { number, value, encoded } of fieldsIn(bytes)) {
+      for (const { number, value, encoded } of readFields(bytes)) {
         const found = byNumber.get(number);
-        if (found === undefined) unknown.push(encoded);
+        if (found === undefined || value === undefined) unknown.push(encoded);
         else message[found.name] = found.field.decode(value, message[found.name]);
       }
       if (unknown.length === 0) return message as MessageOf<F>;
@@ -112,7 +100,7 @@ export const texts = (number: number): Field<readonly string[]> => ({
 export const flag = (number: number): Field<boolean> => ({
   number,
   zero: false,
-  encode: (value) => (value ? [1] : []),
+  encode: (value) => (value ? [1n] : []),
   decode: (wire) => numberOf(wire) !== 0,
   toJson: (value) => value,
   fromJson: (json) => (typeof json === "boolean" ? json : undefined),
@@ -122,7 +110,7 @@ export const flag = (number: number): Field<boolean> => ({
 export const integer = (number: number, type: "int32" | "int64"): Field<number> => ({
   number,
   zero: 0,
-  encode: (value) => (value === 0 ? [] : [value]),
+  encode: (value) => (value === 0 ? [] : [BigInt(value)]),
   decode: numberOf,
   toJson: (value) => (type === "int64" ? String(value) : value),
   fromJson: (json) => {
@@ -163,62 +151,13 @@ export const time = (number: number): Field<number> => ({
 });
 
 function numberOf(wire: WireValue): number {
-  if (typeof wire === "number") return wire;
+  if (typeof wire === "bigint") return Number(wire);
   throw malformed("protobuf: a number is expected");
 }
 
 function bytesOf(wire: WireValue): Uint8Array {
-  if (typeof wire !== "number") return wire;
+  if (typeof wire !== "bigint") return wire;
   throw malformed("protobuf: bytes are expected");
 }
 
 const textOf = (wire: WireValue): string => new TextDecoder().decode(bytesOf(wire));
-
-function writeField(into: number[], number: number, value: WireValue): void {
-  const isNumber = typeof value === "number";
-  writeVarint(into, number * 8 + (isNumber ? VARINT : BYTES));
-  if (isNumber) {
-    writeVarint(into, value);
-    return;
-  }
-  writeVarint(into, value.length);
-  for (const byte of value) into.push(byte);
-}
-
-function writeVarint(into: number[], value: number): void {
-  let rest = BigInt.asUintN(64, BigInt(value));
-  for (; rest >= 0x80; rest >>= 7n) into.push(Number(rest & 0x7fn) + 0x80);
-  into.push(Number(rest));
-}
-
-function* fieldsIn(
-  bytes: Uint8Array,
-): Iterable<Readonly<{ number: number; value: WireValue; encoded: Uint8Array }>> {
-  let at = 0;
-  const readVarint = (): number => {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = bytes[at++];
-      if (byte === undefined) throw malformed("protobuf: unexpected end");
-      value += BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return Number(BigInt.asIntN(64, value));
-    }
-    throw malformed("protobuf: integer overflow");
-  };
-  const readBytes = (length: number): Uint8Array => {
-    if (length < 0 || length > bytes.length - at) throw malformed("protobuf: unexpected end");
-    at += length;
-    return bytes.subarray(at - length, at);
-  };
-  while (at < bytes.length) {
-    const start = at;
-    const tag = readVarint();
-    const wireType = tag % 8;
-    const length = wireType === BYTES ? readVarint() : FIXED_BYTES[wireType];
-    if (wireType !== VARINT && length === undefined) {
-      throw malformed(`protobuf: unknown wire type ${wireType}`);
-    }
-    const value = length === undefined ? readVarint() : readBytes(length);
-    yield { number: Math.floor(tag / 8), value, encoded: bytes.subarray(start, at) };
-  }
-}

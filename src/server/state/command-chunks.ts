@@ -15,7 +15,7 @@
  * which only servers with that setting read.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import { COMMAND_BYTES_MAX, commandTooLarge } from "../../model/index.ts";
+import { COMMAND_BYTES_MAX, commandTooLarge, readFields, writeFields } from "../../model/index.ts";
 import {
   bytes,
   codecOf,
@@ -83,45 +83,19 @@ interface ChunkPosition {
 }
 
 function encodeChunkPosition({ operation, sequence, count }: ChunkPosition): Uint8Array {
-  const out: number[] = [];
-  const field = (number: number, value: bigint): void => {
-    out.push(number << 3);
-    let left = BigInt.asUintN(64, value);
-    for (; left > 0x7fn; left >>= 7n) out.push(Number(left & 0x7fn) | 0x80);
-    out.push(Number(left));
-  };
-  field(1, operation);
-  if (sequence > 0) field(2, BigInt(sequence));
-  field(3, BigInt(count));
-  return Uint8Array.from(out);
+  const fields = [
+    [1, operation],
+    [2, BigInt(sequence)],
+    [3, BigInt(count)],
+  ] as const;
+  return new Uint8Array(writeFields(fields.filter(([number]) => number !== 2 || sequence > 0)));
 }
 
 /** @throws {RollcallError} `wire/malformed` */
 function decodeChunkPosition(extensions: Uint8Array): ChunkPosition {
-  let at = 0;
-  const varint = (): bigint => {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = extensions[at];
-      if (byte === undefined) throw malformed("truncated");
-      at += 1;
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return BigInt.asUintN(64, value);
-    }
-    throw malformed("varint of more than 10 bytes");
-  };
-  const fields: bigint[] = [0n, 0n, 0n, 0n];
-  while (at < extensions.length) {
-    const tag = varint();
-    const [number, kind] = [tag >> 3n, tag & 7n];
-    if (kind === 0n) {
-      const value = varint();
-      if (number >= 1n && number <= 3n) fields[Number(number)] = value;
-    } else if (kind === 2n) {
-      const length = varint();
-      if (length > BigInt(extensions.length - at)) throw malformed("truncated");
-      at += Number(length);
-    } else throw malformed("unknown wire type");
+  const fields = [0n, 0n, 0n, 0n];
+  for (const { number, value } of readFields(extensions)) {
+    if (number <= 3 && typeof value === "bigint") fields[number] = BigInt.asUintN(64, value);
   }
   const [, operation = 0n, sequence = 0n, count = 0n] = fields;
   if (count < 1n || count > CHUNKS_MAX || sequence >= count) {

@@ -9,10 +9,18 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const chapter = (title, text) => `${RULE}\n${title}\n${RULE}\n\n${text.trim()}\n`;
 
 function licenseOf(directory) {
-  const { name, version, license } = JSON.parse(readFileSync(join(directory, "package.json")));
+  const { name, version, license, author } = JSON.parse(
+    readFileSync(join(directory, "package.json")),
+  );
   const file = readdirSync(directory).find((entry) => /^licen[cs]e/i.test(entry));
-  if (file === undefined) throw new Error(`${name} has no license file`);
-  return chapter(`${name} ${version} (${license})`, readFileSync(join(directory, file), "utf8"));
+  const title = `${name} ${version} (${license})`;
+  if (file !== undefined) return chapter(title, readFileSync(join(directory, file), "utf8"));
+  if (license !== "MIT" || typeof author !== "string")
+    throw new Error(`${name} has no license file`);
+  return chapter(
+    title,
+    `Copyright ${author}\n\nLicensed under the MIT License, like the package \`jose\` in this list.`,
+  );
 }
 
 /** Returns the directory of the package that contains a bundled module, or undefined for modules of Rollcall. */

@@ -110,12 +110,13 @@ async function fromWebIdentity(cloud: Cloud, region: string): Promise<AwsCredent
     "AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials",
   );
   const credentials =
-    found &&
-    credentialsOf(
-      xmlText(found, "AccessKeyId"),
-      xmlText(found, "SecretAccessKey"),
-      xmlText(found, "SessionToken"),
-    );
+    found === undefined
+      ? undefined
+      : credentialsOf(
+          xmlText(found, "AccessKeyId"),
+          xmlText(found, "SecretAccessKey"),
+          xmlText(found, "SessionToken"),
+        );
   if (credentials === undefined) throw new Error(`${url}: the response has no credentials`);
   return credentials;
 }

@@ -1,25 +1,30 @@
 import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
 import { signAwsRequest } from "./aws-signature.ts";
 import { simCloud, type Routes } from "./testkit.ts";
-import { elementsAt, parseXml, xmlText } from "./xml.ts";
+import { parseXml, xmlText, xmlTexts } from "./xml.ts";
 
 /** `post-x-www-form-urlencoded` of the AWS Signature Version 4 test suite. */
-test("signs as AWS's test suite", () => {
+test("signs as AWS's test suite", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  clock.jumpWall(1_440_938_160_000 - clock.wallMs()); // 2015-08-30T12:36:00Z
   const request = {
+    method: "POST",
     url: "https://example.amazonaws.com/",
     headers: { "content-type": "application/x-www-form-urlencoded" },
     body: "Param1=value1",
   };
-  const { authorization } = signAwsRequest(request, {
-    region: "us-east-1",
-    service: "service",
-    credentials: {
-      accessKeyId: "AKIDEXAMPLE",
-      secretAccessKey: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY",
-      sessionToken: "",
-    },
-    wallMs: 1_440_938_160_000, // 2015-08-30T12:36:00Z
-  });
+  const { authorization } = await clock.until(
+    signAwsRequest(clock, request, {
+      region: "us-east-1",
+      service: "service",
+      credentials: {
+        accessKeyId: "AKIDEXAMPLE",
+        secretAccessKey: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY",
+        sessionToken: "",
+      },
+    }),
+  );
   expect(authorization).toEqual([
     "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/service/aws4_request, " +
       "SignedHeaders=content-type;host;x-amz-date, " +
@@ -27,11 +32,12 @@ test("signs as AWS's test suite", () => {
   ]);
 });
 
-test("reads XML, also if it is malformed, in linear time", () => {
-  const xml = parseXml('<?xml version="1.0"?><a x="1"><b/><b>1 &amp; 2</b></a></c><d');
-  expect(elementsAt(xml, "a/b").map(({ text }) => text)).toEqual(["", "1 & 2"]);
+test("reads XML as texts, without the entities that it defines", () => {
+  const xml = parseXml(
+    '<?xml version="1.0"?><!DOCTYPE a [<!ENTITY e "x">]><a x="1"><b/><b>1 &amp; 2</b><b>007</b><b>&e;</b></a>',
+  );
+  expect(xmlTexts(xml, "a/b")).toEqual(["", "1 & 2", "007", "&e;"]);
   expect(xmlText(xml, "a/c")).toBe("");
-  for (const part of ["<", "<a ", "</a>", "&", "<a>"]) parseXml(part.repeat(200_000));
 });
 
 const instance = (id: number) => `<item>

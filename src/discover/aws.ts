@@ -13,7 +13,7 @@ import {
   type Cloud,
   type FindAddresses,
 } from "./cloud.ts";
-import { elementsAt, parseXml, xmlText, type XmlElement } from "./xml.ts";
+import { elementsAt, parseXml, xmlText, xmlTexts, type XmlElement } from "./xml.ts";
 
 interface Api {
   readonly cloud: Cloud;
@@ -37,10 +37,16 @@ async function call(
   headers: Readonly<Record<string, string>>,
   body: string,
 ): Promise<string> {
-  const unsigned = { url: `${endpoint}/`, headers: { accept: "*/*", ...headers }, body };
-  const wallMs = cloud.platform.clock.wallMs();
-  const signed = signAwsRequest(unsigned, { ...scope, wallMs });
-  const options = { method: "POST", url: unsigned.url, headers: signed, body } as const;
+  const unsigned = {
+    method: "POST",
+    url: `${endpoint}/`,
+    headers: { accept: "*/*", ...headers },
+    body,
+  } as const;
+  const options = {
+    ...unsigned,
+    headers: await signAwsRequest(cloud.platform.clock, unsigned, scope),
+  };
   return (await request(cloud, options)).body;
 }
 
@@ -78,8 +84,7 @@ async function findInstances(api: Api, args: Arguments): Promise<readonly string
     };
   });
   return instances
-    .flatMap((instance) => elementsAt(instance, path))
-    .map(({ text }) => text.trim())
+    .flatMap((instance) => xmlTexts(instance, path))
     .filter((address) => address !== "");
 }
 

@@ -1,34 +1,8 @@
-/**
- * Reads the XML of AWS responses: elements and their text, without attributes, comments and namespaces. Tolerates malformed
- * documents, in linear time.
- */
-export interface XmlElement {
-  readonly name: string;
-  readonly children: XmlElement[];
-  text: string;
-}
+/** Reads the XML of AWS responses: elements and their text, without attributes. */
+import { XMLParser } from "fast-xml-parser";
 
-const TOKEN = /<([^<>]*)>|([^<]+)/g;
-
-/** Returns an element whose children are the roots of the document. */
-export function parseXml(document: string): XmlElement {
-  const top = newElement("");
-  const open = [top];
-  for (const [, tag, text] of document.matchAll(TOKEN)) {
-    const parent = open.at(-1) ?? top;
-    if (tag === undefined) parent.text += decodeEntities(text ?? "");
-    else if (tag.startsWith("/")) {
-      if (open.length > 1) open.pop();
-    } else if (!tag.startsWith("?") && !tag.startsWith("!")) {
-      const element = newElement(/^[^\s/]*/.exec(tag)?.[0] ?? "");
-      parent.children.push(element);
-      if (!tag.endsWith("/")) open.push(element);
-    }
-  }
-  return top;
-}
-
-const newElement = (name: string): XmlElement => ({ name, children: [], text: "" });
+/** The text of an element, or its children by name. */
+export type XmlElement = string | { readonly [name: string]: readonly XmlElement[] };
 
 const ENTITIES: Readonly<Record<string, string>> = {
   "&amp;": "&",
@@ -37,20 +11,35 @@ const ENTITIES: Readonly<Record<string, string>> = {
   "&quot;": '"',
   "&apos;": "'",
 };
-const decodeEntities = (text: string): string =>
-  text.replace(/&[a-z]{2,4};/g, (entity) => ENTITIES[entity] ?? entity);
+
+/**
+ * Returns an element whose children are the roots of the document. Ignores the entities that the document defines, since they can
+ * expand without a bound.
+ * @throws {Error} for some malformed documents
+ */
+export function parseXml(document: string): XmlElement {
+  const parser = new XMLParser({
+    processEntities: false,
+    parseTagValue: false,
+    isArray: () => true,
+    tagValueProcessor: (_, text) => text.replace(/&[a-z]{2,4};/g, (name) => ENTITIES[name] ?? name),
+  });
+  return parser.parse(document) as XmlElement;
+}
 
 /** Returns all elements at a path of names, such as `reservationSet/item`. */
 export function elementsAt(from: XmlElement, path: string): readonly XmlElement[] {
   return path
     .split("/")
     .reduce<readonly XmlElement[]>(
-      (found, name) =>
-        found.flatMap(({ children }) => children.filter((child) => child.name === name)),
+      (found, name) => found.flatMap((one) => (typeof one === "string" ? [] : (one[name] ?? []))),
       [from],
     );
 }
 
+/** Returns the texts of the elements at a path. */
+export const xmlTexts = (from: XmlElement, path: string): readonly string[] =>
+  elementsAt(from, path).filter((element) => typeof element === "string");
+
 /** Returns the text of the first element at a path; "" if there is none. */
-export const xmlText = (from: XmlElement, path: string): string =>
-  elementsAt(from, path)[0]?.text.trim() ?? "";
+export const xmlText = (from: XmlElement, path: string): string => xmlTexts(from, path)[0] ?? "";

@@ -70,14 +70,10 @@ export async function s3Storage(
     for await (const slice of nonBlocking(slicesOf(body), clock)) hash.update(slice);
     // The service refuses a body with another digest.
     const sha256 = hash.digest("hex");
-    const signed = signAwsRequest(
-      {
-        method,
-        url,
-        headers: { accept: "*/*", ...headers, "x-amz-content-sha256": sha256 },
-        body: { sha256 },
-      },
-      { region, service: "s3", credentials, wallMs: clock.wallMs() },
+    const signed = await signAwsRequest(
+      clock,
+      { method, url, headers: { accept: "*/*", ...headers, "x-amz-content-sha256": sha256 } },
+      { region, service: "s3", credentials },
     );
     const limits = method === "PUT" ? UPLOAD_LIMITS : LIMITS;
     return (await requestBytes(cloud, { method, url, headers: signed, body }, limits)).body;

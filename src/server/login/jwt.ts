@@ -8,10 +8,12 @@ import { CONFIGURABLE_ALGORITHMS, isSignedBy, parseJws, type Jws } from "./jws.t
 import {
   fetchKeys,
   fetchMetadata,
+  fixedKeys,
   isCertificate,
   Issuer,
   parsePublicKey,
   RemoteKeys,
+  RSA_MIN_BITS,
 } from "./key-source.ts";
 import {
   decodingFault,
@@ -70,12 +72,15 @@ export function settingsFault(settings: Settings): string | undefined {
   if (sources.length !== 1) {
     return `exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type "jwt"`;
   }
-  const invalidKey = textsOf(settings["JWTValidationPubKeys"]).findIndex(
-    (pem) => parsePublicKey(pem) === undefined,
-  );
-  if (invalidKey !== -1) {
-    const what = "data does not contain any valid RSA, ECDSA, or ED25519 public keys";
-    return `error parsing public key JWTValidationPubKeys[${invalidKey}]: ${what}`;
+  for (const [at, pem] of textsOf(settings["JWTValidationPubKeys"]).entries()) {
+    const failure = `error parsing public key JWTValidationPubKeys[${at}]`;
+    const key = parsePublicKey(pem);
+    if (key === undefined) {
+      return `${failure}: data does not contain any valid RSA, ECDSA, or ED25519 public keys`;
+    }
+    if ((key.asymmetricKeyDetails?.modulusLength ?? Infinity) < RSA_MIN_BITS) {
+      return `${failure}: an RSA key needs at least ${RSA_MIN_BITS} bits`;
+    }
   }
   return (
     caFault(settings, "JWKSCACert", "JWKSURL") ??
@@ -142,13 +147,11 @@ function createVerifier(settings: Settings, platform: LoginPlatform): Verifier {
       throw refused("error verifying token: failed to verify id token signature");
     };
   }
-  const keys = textsOf(settings["JWTValidationPubKeys"]).flatMap((pem) => {
-    const key = parsePublicKey(pem);
-    return key === undefined ? [] : [{ key }];
-  });
+  const keys = fixedKeys(textsOf(settings["JWTValidationPubKeys"]));
   return async (token) => {
     const jws = parse(token, "error parsing token: ");
-    if (isAllowed(jws) && isSignedBy(keys, jws)) return parseClaims(jws.payload);
+    const isValid = isAllowed(jws) && (await isSignedBy(platform.clock, keys, jws));
+    if (isValid) return parseClaims(jws.payload);
     throw refused("no known key successfully validated the token signature");
   };
 }

@@ -4,20 +4,26 @@
  *
  * Anyone can attempt a login, so logins share the requests to a provider, and an unknown key causes few of them.
  */
-import { createPublicKey, X509Certificate, type JsonWebKey, type KeyObject } from "node:crypto";
+import { createPublicKey, X509Certificate, type KeyObject } from "node:crypto";
+import type { JWK } from "jose";
+import { createLocalJWKSet } from "jose/jwks/local";
 import { messageOf, refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
+import type { Clock } from "../../platform/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
-import { isRecord, isSignedBy, type Jws, type VerificationKey } from "./jws.ts";
+import { isRecord, isSignedBy, type Jws, type KeySet } from "./jws.ts";
 import { CachedDocument, requestProvider, type ProviderRequest } from "./provider.ts";
+import { textOf } from "./settings.ts";
 
 /**
- * A token without a key ID is verified with each key, which blocks the event loop for up to 0.4 ms. Longer keys are ignored,
+ * A token without a key ID is verified with each key, which takes up to 0.4 ms. Longer keys are ignored,
  * because a provider could use them against this server.
  */
 const KEYS_MAX = 50;
 const RSA_MAX_BITS = 4096;
+/** jose verifies no signatures of shorter keys (RFC 7518 §3.3). */
+export const RSA_MIN_BITS = 2048;
 /** An unknown key loads the keys again, but not more often than this. */
 const RELOAD_INTERVAL_MS = 10_000;
 
@@ -29,6 +35,19 @@ export function parsePublicKey(pem: string): KeyObject | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns the set of fixed keys. They have no IDs, so that of a token is ignored. */
+export function fixedKeys(pems: readonly string[]): KeySet {
+  const keys = pems.flatMap((pem) => {
+    try {
+      return parsePublicKey(pem)?.export({ format: "jwk" }) ?? [];
+    } catch {
+      return []; // Of a type that no algorithm uses.
+    }
+  });
+  const select = createLocalJWKSet({ keys: keys as JWK[] });
+  return ({ alg = "" }) => select({ alg });
 }
 
 export function isCertificate(pem: string): boolean {
@@ -43,10 +62,12 @@ type Source = Pick<ProviderRequest, "url" | "ca">;
 
 /** The keys of a JSON Web Key Set. */
 export class RemoteKeys {
-  readonly #keys: CachedDocument<readonly VerificationKey[]>;
+  readonly #clock: Clock;
+  readonly #keys: CachedDocument<KeySet>;
 
   /** @param locate returns the address of the key set */
   constructor(platform: LoginPlatform, locate: () => Promise<Source> | Source) {
+    this.#clock = platform.clock;
     this.#keys = new CachedDocument(platform.clock, async () =>
       fetchKeys(platform, await locate()),
     );
@@ -55,17 +76,14 @@ export class RemoteKeys {
   /** @throws {RollcallError} `request/refused` if the provider does not respond */
   async verifies(jws: Jws): Promise<boolean> {
     const keys = await this.#keys.read();
-    if (isSignedBy(keys, jws)) return true;
+    if (await isSignedBy(this.#clock, keys, jws)) return true;
     const reloaded = await this.#keys.read(RELOAD_INTERVAL_MS);
-    return reloaded !== keys && isSignedBy(reloaded, jws);
+    return reloaded !== keys && isSignedBy(this.#clock, reloaded, jws);
   }
 }
 
 /** @throws {RollcallError} `request/refused` without the content of the response, which is not for the clients of this server */
-export async function fetchKeys(
-  platform: LoginPlatform,
-  source: Source,
-): Promise<readonly VerificationKey[]> {
+export async function fetchKeys(platform: LoginPlatform, source: Source): Promise<KeySet> {
   const failed = (problem: string): Error => refused(`fetching keys oidc: ${problem}`);
   const response = await requestProvider(platform, source).catch((error: unknown) => {
     throw failed(`get keys failed ${messageOf(error)}`);
@@ -75,28 +93,13 @@ export async function fetchKeys(
   const keys = isRecord(document) ? document["keys"] : undefined;
   if (!Array.isArray(keys)) throw failed("failed to decode keys: the response is not a key set");
   if (keys.length > KEYS_MAX) throw failed(`the key set has more than ${KEYS_MAX} keys`);
-  return keys.flatMap(parseJwk);
+  const select = createLocalJWKSet({ keys: keys.filter(isSmallKey) });
+  return ({ kid, ...header }) => select(kid ? { ...header, kid } : header);
 }
 
-/** Omits the keys that verify no signatures. */
-function parseJwk(jwk: unknown): readonly VerificationKey[] {
-  if (!isRecord(jwk) || (jwk["use"] ?? "sig") !== "sig" || jwk["kty"] === "oct") return [];
-  const { kid, alg } = jwk;
-  try {
-    const key = createPublicKey({ key: jwk as JsonWebKey, format: "jwk" });
-    if (!hasUsableSize(key)) return [];
-    if ((key.asymmetricKeyDetails?.modulusLength ?? 0) > RSA_MAX_BITS) return [];
-    return [
-      {
-        key,
-        ...(typeof kid === "string" ? { id: kid } : {}),
-        ...(typeof alg === "string" ? { algorithm: alg } : {}),
-      },
-    ];
-  } catch {
-    return []; // Of a type that Node does not support.
-  }
-}
+/** Compares the lengths in base64. The time of a verification grows with the modulus and the exponent. */
+const isSmallKey = (jwk: unknown): jwk is JWK =>
+  isRecord(jwk) && textOf(jwk["e"]).length <= 8 && textOf(jwk["n"]).length * 6 <= RSA_MAX_BITS + 16;
 
 /** The discovery document of an OpenID Connect issuer. */
 export interface IssuerMetadata {
@@ -138,11 +141,7 @@ export async function fetchMetadata(
   const { status, document } = await requestProvider(platform, { url: address, ca });
   if (status !== "200 OK") throw refused(status);
   if (!isRecord(document)) throw refused("oidc: failed to decode provider discovery object");
-  const textOf = (name: string): string => {
-    const value = document[name];
-    return typeof value === "string" ? value : "";
-  };
-  const issuer = textOf("issuer");
+  const issuer = textOf(document["issuer"]);
   if (issuer !== url) {
     const [expected, found] = [goQuote(url), goQuote(issuer)];
     throw refused(
@@ -150,9 +149,9 @@ export async function fetchMetadata(
     );
   }
   const endpoints = {
-    jwksUri: textOf("jwks_uri"),
-    authorizationEndpoint: textOf("authorization_endpoint"),
-    tokenEndpoint: textOf("token_endpoint"),
+    jwksUri: textOf(document["jwks_uri"]),
+    authorizationEndpoint: textOf(document["authorization_endpoint"]),
+    tokenEndpoint: textOf(document["token_endpoint"]),
   };
   for (const endpoint of Object.values(endpoints)) {
     // An issuer with TLS must not send secrets or keys over a connection without.

@@ -1,5 +1,5 @@
 /** Logins with available, slow and changed identity providers. interop/acl-logins.test.ts compares their results with Consul. */
-import { createPublicKey } from "node:crypto";
+import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { AclAuthMethod } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
@@ -63,6 +63,13 @@ test.each([5, 1000, 100_000])("refuses a fixed key with an exponent of %i bytes"
   expect(await platform.clock.until(logins.findFault(method))).toContain(
     "error parsing public key",
   );
+});
+
+test("refuses a fixed RSA key that is too short to verify signatures", async () => {
+  const { publicKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+  const pem = publicKey.export({ type: "spki", format: "pem" });
+  const { logins, method } = await loginsUnderTest({ JWTValidationPubKeys: [pem] });
+  expect(await logins.findFault(method)).toContain("needs at least 2048 bits");
 });
 
 test("a removed key is refused after five minutes", async () => {

@@ -24,7 +24,7 @@ const TYPES: ReadonlyMap<string, AuthMethodType> = new Map<string, AuthMethodTyp
   ["oidc", oidc],
 ]);
 
-/** Logins with one auth method that wait for its provider. Anyone can attempt a login. */
+/** Logins with one auth method that wait for its provider, or for the threads that verify signatures. Anyone can attempt a login. */
 const PENDING_MAX = 100;
 
 /** The type of an auth method, and its settings. */

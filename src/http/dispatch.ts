@@ -44,7 +44,7 @@ import {
 } from "./query-string.ts";
 import { refuseOtherScopes } from "./request-scope.ts";
 import { HttpRequest } from "./request.ts";
-import { respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
+import { EncodingCache, respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
 import type { Operation, Route } from "./route.ts";
 import { SharedWatches } from "./routes/watch-stream.ts";
 import type { Target } from "./target.ts";
@@ -64,6 +64,7 @@ const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 export class Dispatcher {
   readonly #context: HttpContext;
   readonly #logger: Logger;
+  readonly #encodings: EncodingCache;
   readonly #denied: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
@@ -90,6 +91,9 @@ export class Dispatcher {
       logger: this.#logger,
       meter: context.meter,
     });
+    this.#encodings = new EncodingCache(
+      context.memory.cache("encodings", () => this.#encodings.clear()),
+    );
     this.#denied = new RepeatLimit(context.platform.clock);
   }
 
@@ -162,6 +166,7 @@ export class Dispatcher {
       pretty,
       negotiates: true,
       generation: settings.config.http.apiCompatibility,
+      encodings: this.#encodings,
       encodeLarge:
         request && ((encoding) => this.#largeResponses.encode(encoding, request.disconnectSignal)),
     };

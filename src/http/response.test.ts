@@ -4,6 +4,7 @@ import { int, jsonEncoder, list, struct, text, type Static } from "../model/inde
 import {
   bytesBody,
   cachedJsonBody,
+  EncodingCache,
   GZIP,
   PRETTY,
   type Encoded,
@@ -11,6 +12,7 @@ import {
   type Variant,
 } from "./response.ts";
 
+const CACHE_BYTES = 3_000_000;
 const Lists = struct("Lists", { Names: list(text()), Numbers: list(int()) });
 const value = { Names: ["<ä>", "b"], Numbers: Array.from({ length: 200_000 }, (_, i) => i) };
 const bodyOf = (lists: Static<typeof Lists>) =>
@@ -30,13 +32,14 @@ test("encodes a long text in portions, with the same bytes as at once", async ()
 });
 
 test("encodes a long text once for all clients, also if the first one disconnects", async () => {
+  const cache = new EncodingCache(CACHE_BYTES);
   const body = bodyOf(value);
-  const encoding = body.encode(0) as LargeEncoding;
+  const encoding = body.encode(0, cache) as LargeEncoding;
   const disconnected = (): Promise<void> => Promise.reject(new Error("disconnected"));
   await expect(encoding(disconnected)).rejects.toThrow("disconnected");
   const encoded = await encoding(async () => {});
   expect(await encoding(disconnected)).toBe(encoded);
-  expect(body.encode(0)).toBe(encoded);
+  expect(body.encode(0, cache)).toBe(encoded);
 });
 
 test("refuses a body above 512 MB", async () => {
@@ -46,19 +49,21 @@ test("refuses a body above 512 MB", async () => {
 }, 60_000);
 
 test("caches a limited size of bodies, although their values are still in use", () => {
+  const cache = new EncodingCache(CACHE_BYTES);
   const Names = ["x".repeat(1_000_000)];
   const first = bodyOf({ Names, Numbers: [] });
-  const encoded = first.encode(0);
-  expect(first.encode(0) === encoded).toBe(true);
-  for (let i = 0; i < 300; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0);
-  expect(first.encode(0) === encoded).toBe(false);
+  const encoded = first.encode(0, cache);
+  expect(first.encode(0, cache) === encoded).toBe(true);
+  for (let i = 0; i < 5; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0, cache);
+  expect(first.encode(0, cache) === encoded).toBe(false);
 });
 
 test("keeps no encoding beyond the cache for a client that still waits", async () => {
+  const cache = new EncodingCache(CACHE_BYTES);
   const Names = ["x".repeat(1_000_000)];
-  const encoding = bodyOf({ ...value }).encode(0) as LargeEncoding;
+  const encoding = bodyOf({ ...value }).encode(0, cache) as LargeEncoding;
   const first = await encoding(async () => {});
-  for (let i = 0; i < 300; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0);
+  for (let i = 0; i < 5; i += 1) void bodyOf({ Names, Numbers: [] }).encode(0, cache);
   const second = await encoding(async () => {});
   expect([second === first, second.sizeBytes]).toEqual([false, first.sizeBytes]);
 });

@@ -33,7 +33,8 @@ type Encoding = Encoded | Promise<Encoded> | LargeEncoding;
 
 export interface Body {
   readonly contentType: string;
-  encode(variant: Variant): Encoding;
+  /** @param cache keeps the long encodings of `cachedJsonBody` */
+  encode(variant: Variant, cache?: EncodingCache): Encoding;
 }
 
 /** A part of a streamed body, encoded once for all clients that receive it. */
@@ -249,31 +250,32 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
 }
 
 /**
- * Limit of all cached encodings that are longer than `TEXT_MAX_BYTES`. Thousands of cached results can share one large record, and each
- * has an encoding of its own.
+ * The cached encodings that are longer than `TEXT_MAX_BYTES`. Thousands of cached results can share one large record, and each has an
+ * encoding of its own. So the cache clears itself after `maxBytes` were added.
  */
-const CACHED_MAX_BYTES = 256 * 1024 * 1024;
-
-/** A cache of long encodings. It clears itself after `CACHED_MAX_BYTES` were added. */
-class EncodingCache {
+export class EncodingCache {
+  readonly #maxBytes: number;
   #variants = new WeakMap<Body, Array<Encoded | undefined>>();
   #addedBytes = 0;
 
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+  clear(): void {
+    this.#variants = new WeakMap();
+    this.#addedBytes = 0;
+  }
   get(body: Body, variant: Variant): Encoded | undefined {
     return this.#variants.get(body)?.[variant];
   }
   add(body: Body, variant: Variant, encoded: Encoded): void {
-    if (this.#addedBytes > CACHED_MAX_BYTES) {
-      this.#variants = new WeakMap();
-      this.#addedBytes = 0;
-    }
+    if (this.#addedBytes > this.#maxBytes) this.clear();
     this.#addedBytes += encoded.sizeBytes;
     const variants = this.#variants.get(body) ?? [];
     variants[variant] = encoded;
     this.#variants.set(body, variants);
   }
 }
-const longEncodings = new EncodingCache();
 
 /** Caches each variant's bytes, but not the JSON text: most bodies are requested in only one variant. */
 class CachedBody implements Body {
@@ -285,29 +287,29 @@ class CachedBody implements Body {
   constructor(json: Json) {
     this.#json = json;
   }
-  encode(variant: Variant): Encoding {
-    const known = this.#variants[variant] ?? longEncodings.get(this, variant);
+  encode(variant: Variant, cache?: EncodingCache): Encoding {
+    const known = this.#variants[variant] ?? cache?.get(this, variant);
     if (known !== undefined) return known;
     const encoding = encodeVariant(this.#json, variant);
     if (encoding instanceof Promise) {
-      return (this.#variants[variant] = encoding.then((done) => this.#store(variant, done)));
+      return (this.#variants[variant] = encoding.then((done) => this.#store(variant, done, cache)));
     }
     if (typeof encoding !== "function") {
       const isCompressionSkipped =
         (variant & GZIP) !== 0 && encoding.sizeBytes > GZIP_ASYNC_MIN_BYTES;
-      return isCompressionSkipped ? encoding : this.#store(variant, encoding);
+      return isCompressionSkipped ? encoding : this.#store(variant, encoding, cache);
     }
     // Several clients can wait for it. The next one starts again if the first has disconnected, or the cache was cleared.
     return (this.#variants[variant] = async (pause: Pause) => {
-      const stored = longEncodings.get(this, variant) ?? this.#variants[variant];
+      const stored = cache?.get(this, variant) ?? this.#variants[variant];
       if (stored !== undefined && typeof stored !== "function") return stored;
-      return this.#store(variant, await encoding(pause));
+      return this.#store(variant, await encoding(pause), cache);
     });
   }
-  #store(variant: Variant, encoded: Encoded): Encoded {
+  #store(variant: Variant, encoded: Encoded, cache: EncodingCache | undefined): Encoded {
     const isShort = encoded.sizeBytes <= TEXT_MAX_BYTES;
     this.#variants[variant] = isShort ? encoded : undefined;
-    if (!isShort) longEncodings.add(this, variant, encoded);
+    if (!isShort) cache?.add(this, variant, encoded);
     return encoded;
   }
 }

@@ -6,6 +6,7 @@ import {
   OLD_FIELDS,
   PRETTY,
   type Encoded,
+  type EncodingCache,
   type HttpResponse,
   type LargeEncoding,
   type Variant,
@@ -18,6 +19,7 @@ export interface ResponseOptions {
   /** Whether the response can be compressed, and so has a Vary header. Only API endpoints do this. */
   readonly negotiates: boolean;
   readonly generation: ApiGeneration;
+  readonly encodings?: EncodingCache;
   /** Without it, a large body is encoded at once. */
   readonly encodeLarge?: ((encoding: LargeEncoding) => Promise<Encoded>) | undefined;
 }
@@ -43,6 +45,7 @@ export function writeResponse(
   const generation = options.generation === "current" ? 0 : OLD_FIELDS;
   const encoding = body.encode(
     ((options.pretty ? PRETTY : 0) | (gzip ? GZIP : 0) | generation) as Variant,
+    options.encodings,
   );
   const { encodeLarge = encodeAtOnce } = options;
   const encoded = typeof encoding === "function" ? encodeLarge(encoding) : encoding;

@@ -6,6 +6,7 @@ import {
   DEFAULT_SERVICE,
   isTxnWrite,
   requireLocalScope,
+  struct,
   TxnResponse,
   ZERO_CHECK,
   ZERO_CHECK_DEFINITION,
@@ -20,15 +21,17 @@ import {
   tokenOf,
   toIndex,
 } from "../query-options.ts";
-import { metaFields } from "../read.ts";
+import { META_FIELDS, metaFields } from "../read.ts";
 import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
-import { TxnReadResponse, txnReadBody } from "./txn-read-body.ts";
 
 const MAX_OPS = 128;
 const OLD_MAX_OPS = 64;
 
+const TxnReadResponse = struct("TxnReadResponse", { ...TxnResponse.properties, ...META_FIELDS });
+
+const resultsBody = jsonBody(TxnReadResponse);
 const writtenBody = jsonBody(TxnResponse);
 const readBody = jsonBodyReader(ApiTxnOps, {
   unknown: "refuse",
@@ -45,8 +48,7 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
   noteDenial(request, value);
-  // The cached body must not depend on the time.
-  const body = txnReadBody(value, metaFields(request, { ...meta, LastContactMs: 0 }));
+  const body = resultsBody({ ...value, ...metaFields(request, { ...meta, LastContactMs: 0 }) });
   const headers = [
     "X-Consul-Knownleader",
     String(meta.KnownLeader),

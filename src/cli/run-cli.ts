@@ -9,7 +9,6 @@ import { Failure, type CliHost, type Command } from "./command.ts";
 import { formatCommandUsage, formatFlagList } from "./command-usage.ts";
 import { parseCommandFlags, type FlagLine } from "./flags.ts";
 import { COMMANDS, GROUPS, listSubcommands, UNSUPPORTED_COMMANDS, type Group } from "./registry.ts";
-import { explainFlagError } from "./unsupported-flags.ts";
 
 const HELP = new Set(["-h", "-help", "--help"]);
 const VERSION = new Set(["-v", "-version", "--version"]);
@@ -182,4 +181,21 @@ function formatSynopses(group: string): string {
     return `    ${name.padEnd(width)}${(GROUPS[path] ?? COMMANDS[path])?.synopsis ?? ""}\n`;
   });
   return rows.join("");
+}
+
+/** Why Rollcall refuses flags of Consul's commands, by the beginning of `command -flag`. */
+const UNSUPPORTED_FLAGS: Readonly<Record<string, string>> = {
+  "connect envoy -expose-servers": "servers do not federate through mesh gateways",
+  "connect envoy -node-name": "register the proxy with an agent, and use -proxy-id alone",
+  "connect proxy -pprof-addr": "the proxy has no profiler, but -metrics-addr serves its metrics",
+  "login -aws-": "there is no auth method for AWS identities",
+};
+
+/** Returns the error of the flag parser, or a better one if it is about a flag of Consul. */
+function explainFlagError(command: string, error: string): string {
+  const [, flag] = /^flag provided but not defined: (-\S+)$/.exec(error) ?? [];
+  const [, reason] =
+    Object.entries(UNSUPPORTED_FLAGS).find(([start]) => `${command} ${flag}`.startsWith(start)) ??
+    [];
+  return reason === undefined ? error : `The flag ${flag} is not supported: ${reason}.`;
 }

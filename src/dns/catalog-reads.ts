@@ -3,8 +3,11 @@ import type { DnsConfig, RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
   DEFAULT_QUERY,
+  type AgentCache,
+  type CacheControl,
   type Delegate,
   type HealthServiceQuery,
+  type MethodName,
   type Methods,
   type NodeMetaQuery,
   type NodeQuery,
@@ -107,4 +110,36 @@ function queryOptions(dns: DnsConfig, datacenter: string): QueryOptions {
     Consistency: dns.allowStale ? "stale" : "default",
     MaxStaleMs: dns.allowStale ? dns.maxStaleMs : undefined,
   };
+}
+
+const CACHED: ReadonlySet<MethodName> = new Set<MethodName>([
+  "Health.ServiceNodes",
+  "Health.ConnectNodes",
+  "Health.IngressNodes",
+  "Catalog.NodeServices",
+  "Catalog.VirtualIPForService",
+  "PreparedQuery.Execute",
+]);
+
+/** Reads the results of lookups from the agent cache, if `dns_config.use_cache` is set. */
+export function cachingDelegate(
+  delegate: Delegate,
+  cache: AgentCache,
+  config: () => DnsConfig,
+): Delegate {
+  return {
+    call(method, args, options) {
+      const { useCache, cacheMaxAgeMs } = config();
+      if (!useCache || !CACHED.has(method)) return delegate.call(method, args, options);
+      return cache.read(method, args, controlOf(method, cacheMaxAgeMs)).then(({ reply }) => reply);
+    },
+  };
+}
+
+function controlOf(method: MethodName, maxAgeMs: number): CacheControl {
+  if (maxAgeMs > 0) return { maxAgeMs, staleIfErrorMs: 0 };
+  // No blocking query refreshes these. Consul returns the first result of a prepared query for as long as clients ask for it.
+  const isRefreshed =
+    method !== "PreparedQuery.Execute" && method !== "Catalog.VirtualIPForService";
+  return { maxAgeMs: isRefreshed ? Infinity : 0, staleIfErrorMs: Infinity };
 }

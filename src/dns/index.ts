@@ -2,4 +2,4 @@ export { startDnsServer } from "./server.ts";
 export { dnsSelection } from "./dns-selection.ts";
 export { parseSettings } from "./settings.ts";
 export { encodeName, isWithin, readName, textOf } from "./names.ts";
-export { cachingDelegate } from "./caching-delegate.ts";
+export { cachingDelegate } from "./catalog-reads.ts";

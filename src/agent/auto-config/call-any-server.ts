@@ -1,11 +1,11 @@
 /** Calls of a client agent without a certificate: it asks one server after the other. */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { RollcallError } from "../../errors/index.ts";
-import type { Logger, Random } from "../../platform/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { parseJoinAddress } from "../../gossip/index.ts";
+import { hostPort, type Logger, type Random } from "../../platform/index.ts";
 import { callAsNewClient, type NewClientMethod, type RemoteMethods } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
-import type { DiscoveryPlatform } from "../pools/discover-addresses.ts";
-import { configuredServerAddresses } from "./server-addresses.ts";
+import { discoverAddresses, type DiscoveryPlatform } from "../pools/discover-addresses.ts";
 
 export interface NewClientOptions {
   readonly platform: DiscoveryPlatform;
@@ -58,3 +58,30 @@ const shuffle = (addresses: readonly string[], random: Random): readonly string[
     .map((address) => ({ address, order: random.float() }))
     .toSorted((a, b) => a.order - b.order)
     .map(({ address }) => address);
+
+type Settings = Pick<RuntimeConfig, "gossip" | "ports" | "autoConfig">;
+
+/** Returns the RPC addresses in `auto_config.server_addresses`, or else of `retry_join` and `start_join`. Host names are resolved. */
+async function configuredServerAddresses(
+  { gossip, ports, autoConfig }: Settings,
+  { platform, logger }: { readonly platform: DiscoveryPlatform; readonly logger: Logger },
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const addresses = new Set<string>();
+  const entries = autoConfig.isEnabled
+    ? autoConfig.serverAddresses
+    : [...gossip.lan.retryJoin, ...gossip.lan.startJoin];
+  for (const text of await discoverAddresses(entries, { platform, logger }, signal)) {
+    try {
+      const parsed = parseJoinAddress(text, ports.server);
+      // In the addresses to join, a port is that of gossip.
+      const port = autoConfig.isEnabled ? parsed.port : ports.server;
+      for (const host of await platform.network.resolve(parsed.host)) {
+        addresses.add(hostPort({ host, port }));
+      }
+    } catch (error) {
+      logger.warn("error looking up address", { address: text, error: messageOf(error) });
+    }
+  }
+  return [...addresses];
+}

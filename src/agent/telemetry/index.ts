@@ -1,2 +1,1 @@
-export { metricsNaming, sendMetrics } from "./telemetry.ts";
-export { dumpMetrics } from "./dump-metrics.ts";
+export { metricsNaming, sendMetrics, dumpMetrics } from "./telemetry.ts";

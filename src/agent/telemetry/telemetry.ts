@@ -3,11 +3,15 @@ import type { RuntimeConfig } from "../../config/index.ts";
 import {
   DisposableScope,
   every,
+  intervalTimestamp,
   METRICS_INTERVAL_MS,
+  standardDeviation,
+  type Aggregate,
   type IpAddress,
   type Logger,
   type Measurement,
   type Metrics,
+  type MetricsInterval,
   type MetricsNaming,
   type Platform,
 } from "../../platform/index.ts";
@@ -144,4 +148,26 @@ export function prefixFilter(
     .map((rule) => ({ prefix: rule.slice(1), allows: rule.startsWith("+") }))
     .toSorted((a, b) => b.prefix.length - a.prefix.length || Number(a.allows) - Number(b.allows));
   return (name) => sorted.find(({ prefix }) => name.startsWith(prefix))?.allows ?? filterDefault;
+}
+
+/** Returns what the agent prints after SIGUSR1: one line for each gauge (`[G]`), counter (`[C]`) and sample (`[S]`). */
+export function dumpMetrics(interval: MetricsInterval): string {
+  const line = (kind: string, name: string, text: string): string =>
+    `[${intervalTimestamp(interval)}][${kind}] '${name}': ${text}\n`;
+  return [
+    ...interval.gauges.map(({ name, value }) => line("G", name, value.toFixed(3))),
+    ...interval.counters.map((counter) => line("C", nameOf(counter), summarize(counter))),
+    ...interval.samples.map((sample) => line("S", nameOf(sample), summarize(sample))),
+  ].join("");
+}
+
+/** Appends the values of the labels. They can contain the input of clients, which must not start a line. */
+const nameOf = ({ name, labels }: Aggregate): string =>
+  [name, ...labels.map(([, value]) => value.replace(/[: \p{Cc}]/gu, "_"))].join(".");
+
+function summarize(aggregate: Aggregate): string {
+  const { count, sum, min, max } = aggregate;
+  const spread = { Min: min, Mean: sum / count, Max: max, Stddev: standardDeviation(aggregate) };
+  const fields = Object.entries({ ...(min === max ? {} : spread), Sum: sum });
+  return `Count: ${count} ${fields.map(([name, value]) => `${name}: ${value.toFixed(3)}`).join(" ")}`;
 }

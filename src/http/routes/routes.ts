@@ -14,7 +14,6 @@ import { agentMetricsRoutes } from "./agent-metrics.ts";
 import { agentServiceRoutes } from "./agent-service.ts";
 import { agentTokenRoutes } from "./agent-token.ts";
 import { agentRoutes } from "./agent.ts";
-import { catalogOverviewRoutes } from "./catalog-overview.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { configEntryRoutes } from "./config-entry.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
@@ -34,7 +33,6 @@ import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
 import { uiRoutes } from "./ui.ts";
-import { virtualIpRoutes } from "./virtual-ip.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
 import { watchRoutes } from "./watch.ts";
 
@@ -59,8 +57,6 @@ const API_ROUTES: readonly Route[] = [
   ...usageRoutes,
   ...keyringRoutes,
   ...uiRoutes,
-  ...virtualIpRoutes,
-  ...catalogOverviewRoutes,
   ...snapshotRoutes,
   ...watchRoutes,
   ...aclRoutes,

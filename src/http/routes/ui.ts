@@ -1,5 +1,13 @@
-/** `/v1/internal/ui`: the endpoints of the web interface. */
-import { AgentChange, CatalogSummary, list, NodeInfo } from "../../model/index.ts";
+/** `/v1/internal`: the endpoints of the web interface, and the one for virtual IPs. */
+import {
+  AgentChange,
+  CatalogOverview,
+  CatalogSummary,
+  list,
+  ManualVirtualIps,
+  ManualVirtualIpsResult,
+  NodeInfo,
+} from "../../model/index.ts";
 import { RecentChanges } from "../../rpc/index.ts";
 import {
   DC_PARAMETERS,
@@ -7,6 +15,7 @@ import {
   queryOptions,
   READ_PARAMETERS,
   requireParameter,
+  TOKEN_PARAMETERS,
   tokenOf,
 } from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
@@ -69,6 +78,23 @@ async function changeAgent(request: HttpRequest): Promise<HttpResponse> {
 }
 
 const TAG = "Web interface";
+
+const overviewBody = cachedJsonBody(CatalogOverview, (value: CatalogOverview) => value);
+
+async function getOverview(request: HttpRequest): Promise<HttpResponse> {
+  const { value } = await read(request, "Internal.CatalogOverview", queryOptions(request));
+  return respond(overviewBody(value));
+}
+
+const readRequest = jsonBodyReader(ManualVirtualIps, { unknown: "refuse" });
+const resultBody = jsonBody(ManualVirtualIpsResult);
+
+/** Kubernetes gives services the addresses that they have in its cluster. */
+async function assignVirtualIps(request: HttpRequest): Promise<HttpResponse> {
+  const args = { ...(await readRequest(request)), Token: tokenOf(request) };
+  const { delegate } = request.context;
+  return respond(resultBody(await delegate.call("Internal.AssignManualServiceVIPs", args)));
+}
 
 export const uiRoutes = [
   defineRoute("/v1/internal/ui/summary", TAG, {
@@ -137,4 +163,30 @@ export const uiRoutes = [
     },
   }),
   serviceSummaryRoute,
+  defineRoute("/v1/internal/service-virtual-ip", "Catalog", {
+    PUT: {
+      summary: "Set further addresses at which transparent proxies reach a service",
+      description:
+        "Replaces the previous ones, and takes them from other services. Needs `mesh:write`.",
+      permission: "by-server",
+      query: TOKEN_PARAMETERS,
+      requestBody: { description: "The service and its addresses", schema: ManualVirtualIps },
+      responses: {
+        200: {
+          description: "`Found` is false for a service without a virtual IP",
+          schema: ManualVirtualIpsResult,
+        },
+      },
+      handle: assignVirtualIps,
+    },
+  }),
+  defineRoute("/v1/internal/ui/catalog-overview", TAG, {
+    GET: {
+      summary: "Count the healthy and unhealthy nodes, service instances and checks",
+      permission: "by-server",
+      query: READ_PARAMETERS,
+      responses: { 200: { description: "The numbers, by name", schema: CatalogOverview } },
+      handle: getOverview,
+    },
+  }),
 ];

@@ -1,5 +1,10 @@
 /** Access to the catalog: nodes, services and checks, also as the health endpoints and the web UI show them. */
-import { requireAccess, type ResolvedToken, type Authorizer } from "../../acl/index.ts";
+import {
+  requireAccess,
+  requireAccessToStored,
+  type Authorizer,
+  type ResolvedToken,
+} from "../../acl/index.ts";
 import {
   entriesOf,
   statusTimes,
@@ -313,3 +318,18 @@ function readableKeys<T>(
   }
   return readable;
 }
+
+/** A task needs the permissions of the same change at the agent itself. */
+export const agentTaskAccess: AccessRules<"AgentTask"> = {
+  "AgentTask.Request": (caller, { Node, ServiceID }, { view }) => {
+    const service = ServiceID === "" ? undefined : view.service(Node, ServiceID)?.Service.Service;
+    if (service === undefined) requireAccess(caller, "node", Node, "write");
+    else requireAccessToStored(caller, "service", service, "write");
+    return undefined;
+  },
+  /** The agent's own token. */
+  "AgentTask.Next": (caller, { Node }) => {
+    requireAccess(caller, "node", Node, "write");
+    return undefined;
+  },
+};

@@ -2,13 +2,17 @@
 import type { MethodName } from "../../rpc/index.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { aclAccess } from "./acl.ts";
-import { agentTaskAccess } from "./agent-task.ts";
-import { catalogAccess, coordinateAccess, healthAccess, internalAccess } from "./catalog.ts";
+import {
+  agentTaskAccess,
+  catalogAccess,
+  coordinateAccess,
+  healthAccess,
+  internalAccess,
+} from "./catalog.ts";
 import { configEntryAccess } from "./config-entry.ts";
-import { connectCaAccess } from "./connect-ca.ts";
 import { intentionAccess } from "./intention.ts";
 import { kvAccess } from "./kv.ts";
-import { operatorAccess, statusAccess } from "./operator.ts";
+import { connectCaAccess, operatorAccess, statusAccess } from "./operator.ts";
 import { preparedQueryAccess } from "./prepared-query.ts";
 import { sessionAccess } from "./session.ts";
 

@@ -1,4 +1,4 @@
-/** Access to the state of the cluster. */
+/** Access to the state of the cluster, and to the mesh's certificate authority. */
 import { requires, type AccessRules } from "./access-rule.ts";
 
 const READ = requires("operator", "read");
@@ -22,4 +22,13 @@ export const operatorAccess: AccessRules<"Operator"> = {
 export const statusAccess: AccessRules<"Status"> = {
   "Status.Leader": "public",
   "Status.Peers": "public",
+};
+
+export const connectCaAccess: AccessRules<"ConnectCA"> = {
+  "ConnectCA.Roots": "public",
+  /** Depends on the name in the request. */
+  "ConnectCA.Sign": "by-handler",
+  "ConnectCA.SignIntermediate": WRITE,
+  "ConnectCA.ConfigurationGet": WRITE,
+  "ConnectCA.ConfigurationSet": WRITE,
 };

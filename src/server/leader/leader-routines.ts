@@ -17,6 +17,8 @@ import {
 } from "../../model/index.ts";
 import {
   every,
+  pause,
+  type Clock,
   type DisposableScope,
   type Logger,
   type Meter,
@@ -26,7 +28,6 @@ import type { Delegate, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import { AclReplicator, replicationStatus } from "./acl-replicator.ts";
 import type { CaContext } from "../endpoints/index.ts";
-import { maintainCa } from "./ca-maintenance.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import type { FeatureGates } from "../feature-gates.ts";
@@ -277,4 +278,35 @@ export function initialAutopilot({ autopilot }: RuntimeConfig): AutopilotConfig 
     MinQuorum: BigInt(autopilot.minQuorum),
     ServerStabilizationTime: autopilot.serverStabilizationTimeMs * MILLISECOND,
   };
+}
+
+const CA_RETRY_MS = 5000;
+
+interface CaMaintenanceOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly ca: CaContext;
+  /** An authority that is not in use is not loaded. */
+  readonly isUsed: () => boolean;
+}
+
+/** Creates the mesh's certificate authority, if no leader has done so, and maintains it until the result is disposed. */
+function maintainCa({ clock, logger, ca, isUsed }: CaMaintenanceOptions): Disposable {
+  const stopped = new AbortController();
+  const { signal } = stopped;
+  const run = async (): Promise<void> => {
+    while (!signal.aborted) {
+      try {
+        if (isUsed()) await (await ca.authority()).maintain(signal);
+        else await pause(clock, CA_RETRY_MS, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        const text = "failed to maintain the CA of the service mesh";
+        logger.error(text, { error: messageOf(error) });
+        await pause(clock, CA_RETRY_MS, signal);
+      }
+    }
+  };
+  void run();
+  return { [Symbol.dispose]: () => stopped.abort() };
 }

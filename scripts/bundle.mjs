@@ -38,7 +38,7 @@ const withPlainExports = (code) =>
 /** Chunks with code that an agent does not need until it answers its first request. The exceptions are needed earlier. */
 const DEFERRED_CHUNKS = {
   re2js: /node_modules.re2js./,
-  protobuf: /src.model.protobuf-wire/,
+  protobuf: /src.model.protobuf-wire|node_modules.(protobufjs|long)./,
   hashes: /node_modules.@noble./,
   raft: /src.raft.(?!transport|wire|serve-connection|pipelined-connection|snapshot-stream)/,
   checks: /src.checks.(?!timetable|run-limit|reaper)/,

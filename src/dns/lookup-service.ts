@@ -5,7 +5,7 @@
  * resolved, a reply depends only on the catalog value, the question and the configuration, and can be cached.
  */
 import { parseDuration, parseIp, SECOND } from "../go/index.ts";
-import { portNamed, type CheckServiceNode } from "../model/index.ts";
+import { portNamed, WEIGHT_MAX, type CheckServiceNode } from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
 import {
   addressRecord,
@@ -37,7 +37,6 @@ import {
 import { shuffled, shuffleStep, type RandomInt } from "./shuffle.ts";
 
 const SRV_PRIORITY = 1;
-const SRV_WEIGHT_MAX = 65_535;
 const MESSAGE_MAX_BYTES = 65_535;
 /** Size of a record with a compressed name and without data. */
 const RECORD_MIN_BYTES = 12;
@@ -325,5 +324,5 @@ function withoutVersion(node: Node): Node {
 function srvWeight({ Service, Checks }: CheckServiceNode): number {
   const hasWarning = (Checks ?? []).some(({ Status }) => Status === "warning");
   const weight = hasWarning ? Service.Weights.Warning : Service.Weights.Passing;
-  return Math.min(Math.max(Math.trunc(weight), 0), SRV_WEIGHT_MAX);
+  return Math.min(Math.max(Math.trunc(weight), 0), WEIGHT_MAX);
 }

@@ -21,7 +21,8 @@ const UNITS: Readonly<Record<string, number>> = {
   m: MINUTE,
   h: HOUR,
 };
-const MAX = 2 ** 63;
+/** The bound of a duration in Go. */
+export const DURATION_MAX_NS = 2 ** 63;
 const PART = /^(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h)/;
 
 /** More than any duration has, so that megabytes from a client are rejected at once. */
@@ -47,7 +48,7 @@ export function parseDuration(text: string): number | undefined {
     const scale = UNITS[unit] ?? 0;
     total += Number(digits === "" ? "0" : digits) * scale;
     if (fraction !== "") total += Math.floor(Number(`0.${fraction}`) * scale + 1e-6);
-    if (total >= MAX) return undefined;
+    if (total >= DURATION_MAX_NS) return undefined;
     rest = rest.slice(whole.length);
   }
   return sign * total;

@@ -17,8 +17,8 @@ export function parseBool(text: string): Parsed<boolean> {
   return { error: syntaxError("ParseBool", text) };
 }
 
-const MAX_UINT64 = 2n ** 64n - 1n;
-const MAX_INT64 = 2n ** 63n - 1n;
+export const MAX_UINT64 = 2n ** 64n - 1n;
+export const MAX_INT64 = 2n ** 63n - 1n;
 
 /** Accepts decimal digits without a sign or underscores. */
 export function parseUint(text: string): Parsed<bigint> {

@@ -3,10 +3,11 @@ import {
   COMPOUND_PART_BYTES,
   COMPOUND_PARTS_MAX,
   encodeGossipMessage,
+  MEMBERS_MAX,
   type MemberMessage,
 } from "./wire/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import { MEMBERS_MAX, type SharedMembers } from "./member-table.ts";
+import { type SharedMembers } from "./member-table.ts";
 import type { GossipDelegate } from "./gossip-options.ts";
 import { retransmitLimit, TransmitQueue } from "./transmit-queue.ts";
 

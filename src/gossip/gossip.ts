@@ -11,7 +11,7 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import { noMeter, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
-import type { GossipMessage, Ping, StreamMessage } from "./wire/index.ts";
+import { META_BYTES_MAX, type GossipMessage, type Ping, type StreamMessage } from "./wire/index.ts";
 import { Awareness } from "./awareness.ts";
 import { advertisedAddress, bindUdpAndTcp, type Binding } from "./binding.ts";
 import { Broadcasts } from "./broadcasts.ts";
@@ -21,14 +21,7 @@ import { parseZonedIp } from "../go/index.ts";
 import { GossipRounds } from "./gossip-rounds.ts";
 import { joinAll } from "./join.ts";
 import { LoopLag } from "./loop-lag.ts";
-import {
-  addressOf,
-  isPresent,
-  META_BYTES_MAX,
-  NAME_MAX_CHARS,
-  VSN_BYTES,
-  type GossipMember,
-} from "./member.ts";
+import { addressOf, isPresent, NAME_MAX_CHARS, VSN_BYTES, type GossipMember } from "./member.ts";
 import { Membership, type Effect } from "./membership.ts";
 import { MovedMembers } from "./moved-members.ts";
 import { Packets } from "./packets.ts";

@@ -5,11 +5,9 @@
  * every member is probed once per round, and a failure is detected within two rounds (SWIM §4.3).
  */
 import type { Instant, Random } from "../platform/index.ts";
-import type { MemberMessage } from "./wire/index.ts";
+import { MEMBERS_MAX, type MemberMessage } from "./wire/index.ts";
 import { isPresent, type Entry, type GossipMember } from "./member.ts";
 
-/** Limits the memory that forged messages can use. Far above the size of any real cluster. */
-export const MEMBERS_MAX = 131_072;
 /** A member that left is kept for this long, so that old messages do not bring it back. */
 const LEFT_KEPT_MS = 24 * 3_600_000;
 

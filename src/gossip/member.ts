@@ -29,7 +29,6 @@ export const TCP_PING_PROTOCOL = 3;
 export const NACK_PROTOCOL = 4;
 export const CRC_PROTOCOL = 5;
 
-export const META_BYTES_MAX = 512;
 /** Characters of a member's name. Each packet about the member contains it, with others. */
 export const NAME_MAX_CHARS = 512;
 export const VSN_BYTES = 6;

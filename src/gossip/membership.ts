@@ -14,12 +14,17 @@
  */
 import { unreachable } from "../errors/index.ts";
 import type { Instant, Random } from "../platform/index.ts";
-import type { Alive, Dead, MemberMessage, Suspect } from "./wire/index.ts";
+import {
+  META_BYTES_MAX,
+  type Alive,
+  type Dead,
+  type MemberMessage,
+  type Suspect,
+} from "./wire/index.ts";
 import { MemberTable, type SharedMembers } from "./member-table.ts";
 import {
   areCompatible,
   isPresent,
-  META_BYTES_MAX,
   NAME_MAX_CHARS,
   type GossipMember,
   hasOtherAddress,

@@ -44,6 +44,9 @@ export interface StreamPiece {
   readonly chunk: Uint8Array;
 }
 
+/** A client with a larger backlog misses parts of a streamed response, instead of filling the memory. */
+export const BACKLOG_MAX_BYTES = 256 * 1024;
+
 /** The connection that a streamed response is written to. */
 export interface StreamSink {
   write(piece: StreamPiece): void;

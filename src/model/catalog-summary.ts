@@ -18,7 +18,8 @@ type InstanceStatus = (typeof INSTANCE_STATUSES)[number];
 
 /** More failing checks are counted, but not described. */
 const FAILING_CHECKS_MAX = 1000;
-const OUTPUT_MAX_LENGTH = 200;
+/** The part of the output of a check that lists show. */
+export const SHOWN_OUTPUT_MAX_CHARS = 200;
 const SERVICES_PER_STEP = 1000;
 const EXTERNAL_SOURCE = "external-source";
 
@@ -232,6 +233,6 @@ function nodeState({ Node, Address, Services }: NodeInfo, Status: NodeState["Sta
 function failingCheck(check: HealthCheck, Since: GoTime | null): FailingCheck {
   const { Node, CheckID, Name, Status, ServiceName, ServiceID, Output, Notes } = check;
   const text = (isMaintenance(check) ? Notes : Output || Notes).trim();
-  const Start = text.slice(0, OUTPUT_MAX_LENGTH);
+  const Start = text.slice(0, SHOWN_OUTPUT_MAX_CHARS);
   return { Node, CheckID, Name, Status, ServiceName, ServiceID, Output: Start, Since };
 }

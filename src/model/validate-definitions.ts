@@ -183,7 +183,8 @@ function* sidecarProblems(sidecar: unknown): Iterable<string> {
   }
 }
 
-const WEIGHT_MAX = 65535;
+/** The weight of an SRV record has 16 bits. */
+export const WEIGHT_MAX = 65535;
 
 function validateWeights({ Passing, Warning }: Weights): string | undefined {
   if (Passing < 1) return "Passing must be greater than 0";

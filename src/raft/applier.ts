@@ -10,7 +10,8 @@ import { fromWalEntry, type Entry, type Index, type Position, type Term } from "
 import { nonBlocking, YIELD_INTERVAL_MS } from "./snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
-const READ_BYTES_MAX = 256 * 1024;
+/** Entries that a running server reads from the log at once. */
+export const READ_BYTES_MAX = 256 * 1024;
 /** After an entry of this duration, a pause of a tenth of it follows: Node accepts only one new connection in each iteration. */
 const LONG_ENTRY_MS = 50;
 const PAUSE_FRACTION = 0.1;

@@ -11,7 +11,7 @@ import { RaftResponseDecoder, type RaftResponse } from "./wire/index.ts";
 /** Selects Raft on the shared RPC port. */
 const RAFT_BYTE = Uint8Array.of(1);
 /** Limit of pipelined requests, as in hashicorp/raft. */
-const PENDING_MAX = 128;
+export const PIPELINED_MAX = 128;
 
 export interface ConnectionOptions {
   readonly clock: Clock;
@@ -115,7 +115,7 @@ class OpenConnection {
 
   send(request: EncodedRequest, timeoutMs: number): Promise<RaftResponse> {
     return new Promise((resolve, reject) => {
-      if (this.#pending.length >= PENDING_MAX) {
+      if (this.#pending.length >= PIPELINED_MAX) {
         reject(new RollcallError("net/dial", "too many pending requests"));
         return;
       }

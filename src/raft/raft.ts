@@ -18,7 +18,7 @@ import {
   type RaftOptions,
   type StoredSnapshot,
 } from "./api.ts";
-import { Applier } from "./applier.ts";
+import { Applier, READ_BYTES_MAX } from "./applier.ts";
 import { faultOfResponse, isTermExhausted } from "./check-message.ts";
 import { serverOf, type Change, type Configuration, type ServerId } from "./configuration.ts";
 import { RaftCore } from "./core.ts";
@@ -59,7 +59,6 @@ import type { WalState } from "./wal/index.ts";
 
 /** Calls without a result. */
 const PENDING_MAX = 65_536;
-const LOAD_BYTES_MAX = 256 * 1024;
 /**
  * Time after which pending commands are rejected while the disk accepts no writes. Until then, a majority of the other
  * servers can commit them.
@@ -506,7 +505,7 @@ class RaftServer<Result> implements Raft<Result> {
     let entries: readonly Entry[] = [];
     try {
       const exists = from >= wal.firstIndex && from <= wal.lastIndex;
-      if (exists) entries = (await wal.read(from, through, LOAD_BYTES_MAX)).map(fromWalEntry);
+      if (exists) entries = (await wal.read(from, through, READ_BYTES_MAX)).map(fromWalEntry);
     } catch (error) {
       this.#options.logger.error("failed to read the log", { from, error: messageOf(error) });
     }

@@ -7,6 +7,7 @@ import type { Clock } from "../platform/index.ts";
 import type { Handler } from "./api.ts";
 import type { ServerId } from "./configuration.ts";
 import type { Response } from "./messages.ts";
+import { PIPELINED_MAX } from "./pipelined-connection.ts";
 import { fromWireRequest, toWireResponse } from "./wire-messages.ts";
 import {
   encodeRaftResponse,
@@ -15,8 +16,6 @@ import {
   type RaftRequestPart,
 } from "./wire/index.ts";
 
-/** Unanswered requests per connection; reading pauses at this limit. */
-const UNANSWERED_MAX = 128;
 const UNANSWERED_BYTES_MAX = 32 * 1024 * 1024;
 /** hashicorp/raft's timeout for each part of a snapshot. */
 export const SNAPSHOT_PART_BYTES = 256 * 1024;
@@ -120,7 +119,7 @@ class ResponseWriter {
   }
 
   async waitForCapacity(): Promise<void> {
-    while (this.#pending >= UNANSWERED_MAX || this.#pendingBytes >= UNANSWERED_BYTES_MAX) {
+    while (this.#pending >= PIPELINED_MAX || this.#pendingBytes >= UNANSWERED_BYTES_MAX) {
       await new Promise<void>((resolve) => (this.#onCapacity = resolve));
     }
   }

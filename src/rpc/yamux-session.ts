@@ -19,7 +19,7 @@ import {
   type YamuxHeader,
 } from "./wire/index.ts";
 import { YamuxOutput } from "./yamux-output.ts";
-import { YamuxStream, type FrameSender } from "./yamux-stream.ts";
+import { WINDOW_MAX_BYTES, YamuxStream, type FrameSender } from "./yamux-stream.ts";
 
 const STREAMS_MAX = 65_536;
 /** Maximum number of streams that the peer has not accepted yet. Further ones are queued. */
@@ -29,7 +29,6 @@ const BACKLOG_MAX = 512;
 const QUEUED_MAX = 16_384;
 const KEEPALIVE_EVERY_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
-const WINDOW_MAX_BYTES = 0xffff_ffff;
 
 export interface YamuxOptions {
   readonly clock: Clock;

@@ -7,7 +7,7 @@ import { YAMUX_FLAG, YAMUX_TYPE, YAMUX_WINDOW_BYTES } from "./wire/index.ts";
 
 /** The maximum length of a data frame, so that the frames of other streams are sent in between. */
 const FRAME_BYTES_MAX = 65_536;
-const SEND_WINDOW_MAX_BYTES = 0xffff_ffff;
+export const WINDOW_MAX_BYTES = 0xffff_ffff;
 /** The window is updated in steps of this size. */
 const UPDATE_FROM_BYTES = YAMUX_WINDOW_BYTES / 2;
 
@@ -122,7 +122,7 @@ export class YamuxStream implements ByteStream {
   }
 
   increaseSendWindow(bytes: number): void {
-    this.#sendWindow = Math.min(this.#sendWindow + bytes, SEND_WINDOW_MAX_BYTES);
+    this.#sendWindow = Math.min(this.#sendWindow + bytes, WINDOW_MAX_BYTES);
     this.pump();
   }
 

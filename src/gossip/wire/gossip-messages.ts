@@ -169,3 +169,6 @@ export function writeGossipBody(
 ): void {
   (CODECS[kind] as Codec<typeof body>).write(into, body);
 }
+
+/** memberlist's limit for the metadata of a member. */
+export const META_BYTES_MAX = 512;

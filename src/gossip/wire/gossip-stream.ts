@@ -220,8 +220,8 @@ export type StreamMessage =
 
 /** An encoded node can have one byte, but uses up to this much memory. */
 const NODE_BYTES = 512;
-/** As many as the member table accepts. */
-const NODES_MAX = 131_072;
+/** The members of a pool. Limits the memory that forged messages can use, and is far above the size of any real cluster. */
+export const MEMBERS_MAX = 131_072;
 
 export function encodeStreamMessage(
   message: StreamMessage,
@@ -275,7 +275,7 @@ class StreamBody {
     }
     if (type !== "pushPull") throw malformed(`unexpected message type on a stream: ${typeByte}`);
     const header = PUSH_PULL_HEADER.read(from);
-    if (header.Nodes < 0 || header.Nodes > NODES_MAX) throw malformed("too many nodes");
+    if (header.Nodes < 0 || header.Nodes > MEMBERS_MAX) throw malformed("too many nodes");
     this.#at = from.offset;
     this.#header = header;
     return this.#readPushPull(bytes, header);

@@ -1,6 +1,6 @@
 /** memberlist's packets and streams. Pure. */
 export { compress, decompress } from "./lzw.ts";
-export { encodeGossipMessage, NODE_STATES } from "./gossip-messages.ts";
+export { encodeGossipMessage, META_BYTES_MAX, NODE_STATES } from "./gossip-messages.ts";
 export type {
   Ack,
   Alive,
@@ -24,6 +24,6 @@ export {
 export type { UnwrapOptions, UnwrappedPacket, WrapOptions } from "./gossip-packet.ts";
 export { gossipKey, NO_KEY_TEXT, NONCE_BYTES, ENCRYPTION_BYTES_MAX } from "./gossip-cipher.ts";
 export type { CipherVersion, GossipKey, Encryption } from "./gossip-cipher.ts";
-export { encodeStreamMessage } from "./gossip-stream.ts";
+export { encodeStreamMessage, MEMBERS_MAX } from "./gossip-stream.ts";
 export type { PushPull, StreamMessage } from "./gossip-stream.ts";
 export { StreamDecoder, wrapStream } from "./gossip-stream.ts";

@@ -5,9 +5,8 @@
  * A head that mixes both line ends is left to Node's parser, which rejects it. Proxies end lines in CRLF, so the bare
  * newline could be part of a header value there, and hide a second request (request smuggling).
  */
+import { HEAD_MAX_BYTES } from "./plain-request.ts";
 
-/** Longer heads are left to Node's parser. */
-const HEAD_MAX_BYTES = 8192;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const REQUEST_LINE = /^[A-Z]+ [!-~\x80-\xff]+ HTTP\/1\.[01]$/;

@@ -18,7 +18,8 @@ export type NotPlain = "partial head" | "partial body" | "not plain";
 
 /** Maximum size of a plain request. Longer requests are rare, and Node's parser is fast enough for them. */
 export const PLAIN_MAX_BYTES = 65_536;
-const HEAD_MAX_BYTES = 8192;
+/** Longer heads are left to Node's parser. */
+export const HEAD_MAX_BYTES = 8192;
 const METHODS = ["GET ", "PUT ", "POST ", "DELETE "] as const;
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) ([!-~\x80-\xff]+) HTTP\/1\.1$/;
 const FIELD = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):([\t -~\x80-\xff]*)$/;

@@ -23,7 +23,14 @@ import {
 import { ownNode } from "../permission.ts";
 import { TOKEN_PARAMETERS } from "../query-options.ts";
 import type { HttpRequest } from "../request.ts";
-import { jsonBody, respond, streamPiece, textBody, type HttpResponse } from "../response.ts";
+import {
+  BACKLOG_MAX_BYTES,
+  jsonBody,
+  respond,
+  streamPiece,
+  textBody,
+  type HttpResponse,
+} from "../response.ts";
 import { defineRoute } from "../route.ts";
 
 const LABELS = map(text());
@@ -64,9 +71,6 @@ function getMetrics(request: HttpRequest): HttpResponse {
   const text = "Prometheus is not enabled since its retention time is not positive";
   return respond(textBody(text), [], NOT_ENABLED);
 }
-
-/** A client that reads more slowly misses intervals. */
-const BACKLOG_MAX_BYTES = 256 * 1024;
 
 /** Writes the metrics of each interval, until the client disconnects. */
 function streamMetrics({ context }: HttpRequest): HttpResponse {

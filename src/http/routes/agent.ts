@@ -19,6 +19,7 @@ import { FILTER_PARAMETERS, givenTokenOf, TOKEN_PARAMETERS } from "../query-opti
 import { filteredHeaders } from "../read.ts";
 import { badRequest, type HttpRequest } from "../request.ts";
 import {
+  BACKLOG_MAX_BYTES,
   EMPTY_RESPONSE,
   jsonBody,
   plainJsonBody,
@@ -116,9 +117,6 @@ async function forceLeave(request: HttpRequest): Promise<HttpResponse> {
   });
   return EMPTY_RESPONSE;
 }
-
-/** Log lines are dropped while the client has a larger backlog. */
-const BACKLOG_MAX_BYTES = 256 * 1024;
 
 function streamLog(request: HttpRequest): HttpResponse {
   const { query, context } = request;

@@ -11,13 +11,11 @@ import {
   type Clock,
   type Random,
 } from "../../platform/index.ts";
-import { streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
+import { BACKLOG_MAX_BYTES, streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
 
 export const HEARTBEAT_MS = 15_000;
 /** First delay after a failed query. It doubles with each failure, with a jitter of 50 %. */
 const RETRY_MS = 500;
-/** A subscriber with a larger backlog receives no changes. Does not limit the size of the state itself. */
-const BACKLOG_MAX_BYTES = 256 * 1024;
 
 /**
  * JSON of all watches of an agent together. If a watch grows beyond it, it ends: its clients reconnect, and get an error. A

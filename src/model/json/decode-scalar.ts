@@ -3,7 +3,9 @@ import { RollcallError } from "../../errors/index.ts";
 import { setEntry, type GoTime } from "../../msgpack/index.ts";
 import {
   decodeBase64,
+  DURATION_MAX_NS,
   durationError,
+  MAX_UINT64,
   parseDuration,
   parseTime,
   timeError,
@@ -43,7 +45,6 @@ export function decodeScalar(
   }
 }
 
-const MAX_UINT64 = 2n ** 64n - 1n;
 const INTEGER = /^-?[0-9]{1,20}$/;
 
 /** Integers above Number.MAX_SAFE_INTEGER overflow, although Go's int has 64 bits. */
@@ -105,9 +106,6 @@ function decodeBase64Field(text: string, context: DecodeContext): Uint8Array | u
   }
 }
 
-/** Go's maximum duration. */
-const MAX_NANOSECONDS = 2 ** 63;
-
 /** Accepts a Go duration or nanoseconds. Consul ignores values of other types. */
 export function decodeDuration(value: JsonValue, context: DecodeContext): number | undefined {
   if (typeof value === "string") {
@@ -121,7 +119,7 @@ export function decodeDuration(value: JsonValue, context: DecodeContext): number
   const nanoseconds = decodeFloat(value, context);
   if (nanoseconds === undefined) return undefined;
   const whole = Math.trunc(nanoseconds);
-  return Math.max(-MAX_NANOSECONDS, Math.min(MAX_NANOSECONDS, whole === 0 ? 0 : whole));
+  return Math.max(-DURATION_MAX_NS, Math.min(DURATION_MAX_NS, whole === 0 ? 0 : whole));
 }
 
 function decodeTime(value: JsonValue, context: DecodeContext): GoTime | undefined {

@@ -10,9 +10,10 @@ import {
   isSameCheck,
   isSameNode,
   isSameService,
-  SERF_HEALTH,
   sameRecord,
+  SERF_HEALTH,
   validateMetadata,
+  WEIGHT_MAX,
   type CoordinateBatch,
   type DeregisterRequest,
   type HealthCheck,
@@ -174,8 +175,6 @@ function otherOwnerOfName(
 export function nodeById(tables: Tables, id: string): Node | undefined {
   return tables.nodes.index("byId").get(foldCase(id));
 }
-
-const WEIGHT_MAX = 65_535;
 
 /** Replaces weights that an agent would reject by the default ones. */
 function withValidWeights(service: NodeService): NodeService {

@@ -1,5 +1,12 @@
 /** Describes the changes of a command for people: only those that matter to an operator, and never the values of keys. */
-import type { DirEntry, HealthCheck, Node, Session, StateChange } from "../../model/index.ts";
+import {
+  SHOWN_OUTPUT_MAX_CHARS,
+  type DirEntry,
+  type HealthCheck,
+  type Node,
+  type Session,
+  type StateChange,
+} from "../../model/index.ts";
 import { commonLengthOf, foldCase, joinKey } from "./keys.ts";
 import type { ServiceRecord, Tables } from "./tables.ts";
 import type { RecordChange } from "./write-tx.ts";
@@ -10,7 +17,6 @@ export type ChangeDescription = Omit<StateChange, "Index" | "Time">;
 const KEYS_MAX = 64;
 /** Longer names are cut. Consul limits neither. */
 export const NAME_MAX_LENGTH = 500;
-const OUTPUT_MAX_LENGTH = 200;
 
 /** @param index of the command */
 export function describeChanges(
@@ -110,7 +116,7 @@ function keyAction({ previous, next }: RecordChange): string {
 
 /** One command can change the same check thousands of times, and its output can be megabytes of spaces. */
 const outputOf = ({ Output, Notes }: HealthCheck): string =>
-  (Output || Notes).slice(0, 4 * OUTPUT_MAX_LENGTH).trim();
+  (Output || Notes).slice(0, 4 * SHOWN_OUTPUT_MAX_CHARS).trim();
 
 /** @returns undefined for a new output of the same status, and for a check that changed with its service or node */
 function describeCheck(
@@ -138,7 +144,7 @@ function describeCheck(
     CheckID,
     Before: before?.Status ?? "",
     Status: after?.Status ?? "",
-    Output: after === undefined ? "" : copyOf(outputOf(after).slice(0, OUTPUT_MAX_LENGTH)),
+    Output: after === undefined ? "" : copyOf(outputOf(after).slice(0, SHOWN_OUTPUT_MAX_CHARS)),
   });
 }
 

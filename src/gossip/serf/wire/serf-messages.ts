@@ -27,6 +27,7 @@ import {
   type ValueOf,
 } from "../../../msgpack/index.ts";
 import { RollcallError } from "../../../errors/index.ts";
+import { META_BYTES_MAX } from "../../wire/index.ts";
 
 /** Index = type byte: append only. */
 const SERF_TYPES = [
@@ -175,8 +176,6 @@ export function encodeSerfMessage(message: SerfMessage, into = new MsgpackWriter
  */
 export type Tags = Readonly<Record<string, string>>;
 
-/** memberlist's limit for metadata. */
-const META_BYTES_MAX = 512;
 const TAGS_MARKER = 0xff;
 const TAGS = codecOf(map(text));
 

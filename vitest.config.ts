@@ -15,14 +15,27 @@ const SIMULATIONS = [
   "src/**/*.sim.test.ts",
 ];
 
+/**
+ * Node 24 runs TypeScript itself, in about half the time that Vite's runner needs. scripts/test.sh uses it where it is installed.
+ */
+const RUNNER =
+  process.features.typescript === "strip"
+    ? {
+        experimental: { viteModuleRunner: false, nodeLoader: false },
+        execArgv: ["--import", new URL("scripts/client-sources.mjs", import.meta.url).href],
+      }
+    : {};
+
 export default defineConfig({
   test: {
     setupFiles: ["./vitest.setup.ts"],
     pool: "forks",
+    ...RUNNER,
     // CommonJS dependencies look as they do to Node, which runs the built agent.
     deps: { interopDefault: false },
     // The sources of the client, not its last build.
     alias: { "@rollcall/client": new URL("client/src/index.ts", import.meta.url).pathname },
+    tags: [{ name: "slow", description: "Needs about a second or more. `npm test` omits it." }],
     testTimeout: 60_000,
     hookTimeout: 120_000,
     projects: [

@@ -3,7 +3,7 @@ import { relative } from "node:path";
 import * as fc from "fast-check";
 import { expect } from "vitest";
 
-// Property tests draw from one seed, so that a run can be repeated: `SEED=41 npx vitest run`.
+// Property tests draw from one seed, so that a run can be repeated: `SEED=41 npm test`.
 const DEFAULT_SEED = 20_261_125;
 fc.configureGlobal({ seed: Number(process.env["SEED"] ?? DEFAULT_SEED) });
 

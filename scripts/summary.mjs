@@ -15,7 +15,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const uncounted = new Set(values.failed);
-const total = { passed: 0, failed: 0, skipped: 0 };
+const total = { passed: 0, failed: 0, skipped: 0, slow: 0 };
 for (const path of positionals) {
   const failedBefore = total.failed;
   const report = JSON.parse(readFileSync(path, "utf8"));
@@ -27,6 +27,8 @@ for (const path of positionals) {
       console.log(`FAILED ${name}: ${file.message || "a hook of a suite failed"}`);
     }
     for (const test of file.assertionResults) {
+      const isOmitted = test.status === "skipped" && basename(path) === "unit.json";
+      if (isOmitted && test.tags.includes("slow")) total.slow++;
       // A test that passed when it was repeated keeps the messages of its first run.
       const [message] = test.failureMessages ?? [];
       if (message === undefined) continue;
@@ -43,5 +45,7 @@ for (const path of positionals) {
 }
 for (const step of uncounted) console.log(`FAILED ${step}: see its output above`);
 total.failed += uncounted.size;
+if (total.slow > 0) console.log(`${total.slow} slow unit tests belong to \`npm run test:all\``);
+total.skipped -= total.slow;
 console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
 process.exit(total.failed > 0 || total.passed === 0 ? 1 : 0);

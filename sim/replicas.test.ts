@@ -1,12 +1,12 @@
 // Three complete servers and a client agent: a server with wrong or missing state is found, and answers nobody with it.
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Verification } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import { plaintextRpc, RpcPool } from "../src/rpc/index.ts";
 import { kvs } from "../src/server/endpoints/testkit.ts";
 import { Store } from "../src/server/state/index.ts";
-import * as logCommand from "../src/server/state/log-command.ts";
+import type { ServerRules } from "../src/server/index.ts";
 import { Datacenter } from "./datacenter.ts";
 import { drawDatacenterSwarm } from "./datacenter-swarm.ts";
 import { httpClient } from "./http-client.ts";
@@ -15,7 +15,7 @@ import type { SimAgent } from "./simulated-agent.ts";
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;
 
-async function startDatacenter(seed: string) {
+async function startDatacenter(seed: string, rules: Partial<ServerRules> = {}) {
   const swarm = {
     ...drawDatacenterSwarm(new SimRandom(1)),
     serverCount: 3,
@@ -27,6 +27,7 @@ async function startDatacenter(seed: string) {
   };
   const stores = new Map<SimAgent, Store>();
   const rulesOf = (agent: SimAgent) => ({
+    ...rules,
     newStore: () => stores.set(agent, new Store()).get(agent) as Store,
   });
   const datacenter = new Datacenter({ seed, swarm, rulesOf, settings: ACLS });
@@ -165,17 +166,17 @@ describe("a server that cannot decode the log", () => {
   test.each(["has stopped applying", "has never caught up"])(
     "answers no stale reads itself when it %s",
     async (fault) => {
-      await using dc = await startDatacenter("6");
+      let isRefused = false;
+      await using dc = await startDatacenter("6", {
+        faultOfCommand: (data) =>
+          isRefused && Buffer.from(data).includes("value") ? "unknown" : undefined,
+      });
       if (fault === "has never caught up") dc.datacenter.crash(dc.follower);
       const partition = dc.datacenter.links.partition([dc.follower.host], [dc.leader.host]);
       await dc.call(dc.leader, "PUT /v1/kv/key", { body: "value" });
       const index = dc.lastIndexOf(dc.leader);
       // The other servers have stored this entry already.
-      using _refusal = vi
-        .spyOn(logCommand, "faultOfCommand")
-        .mockImplementation((data) =>
-          Buffer.from(data).includes("value") ? "unknown" : undefined,
-        );
+      isRefused = true;
       partition[Symbol.dispose]();
       await dc.clock.until(dc.datacenter.restart(dc.follower));
       await dc.clock.run(15_000);

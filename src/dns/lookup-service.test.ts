@@ -4,7 +4,6 @@ import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
-import * as compiler from "./compile.ts";
 import { createHandler } from "./handler.ts";
 import { FakeCatalog, query, showMessage, testConfig, testRecursors } from "./testkit.ts";
 
@@ -156,27 +155,28 @@ test("returns NXDOMAIN without results, and SERVFAIL after an error", async () =
   expect((await sendQuery("ghost.query.consul", "A")).rcode).toBe("SERVFAIL");
 });
 
-test.each(["A", "SRV"])("encodes a random selection of a huge service: %s", async (type) => {
-  const { sendQuery, delegate } = setUp();
-  const { value, meta } = await delegate.call("Health.ServiceNodes", {
-    ...DEFAULT_QUERY,
-    ServiceName: "web",
-    ServiceTags: [],
-    NodeMetaFilters: {},
-    Status: "any",
-  });
-  const first = value.Nodes[0] ?? expect.fail("no instance");
-  const Nodes = Array.from({ length: 20_000 }, (_, at) => ({
-    ...first,
-    Service: { ...first.Service, Address: `10.0.${at >> 8}.${at & 255}` },
-  }));
-  vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
-  using compile = vi.spyOn(compiler, "compileReply");
-  expect((await sendQuery("web.service.consul", type)).answer).toHaveLength(3);
-  const answers = compile.mock.calls[0]?.[0].answers ?? [];
-  expect(answers.length).toBe(16_384);
-  const addresses = answers.map(
-    ({ record, additional }) => (additional[0] ?? record).data as Uint8Array,
-  );
-  expect(addresses.some((ip) => ip[2] === 77)).toBe(true);
-});
+test.each(["A", "SRV"])(
+  "returns a random selection of all instances of a huge service: %s",
+  async (type) => {
+    const { sendQuery, delegate } = setUp();
+    const { value, meta } = await delegate.call("Health.ServiceNodes", {
+      ...DEFAULT_QUERY,
+      ServiceName: "web",
+      ServiceTags: [],
+      NodeMetaFilters: {},
+      Status: "any",
+    });
+    const first = value.Nodes[0] ?? expect.fail("no instance");
+    const Nodes = Array.from({ length: 20_000 }, (_, at) => ({
+      ...first,
+      Service: { ...first.Service, Address: `10.0.${at >> 8}.${at & 255}` },
+    }));
+    vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
+    const replies = [];
+    for (let left = 30; left > 0; left -= 1)
+      replies.push(await sendQuery("web.service.consul", type));
+    expect(replies[0]?.answer).toHaveLength(3);
+    // Instances after the first 16,384.
+    expect(JSON.stringify(replies)).toMatch(/10\.0\.(6[4-9]|7\d)\./);
+  },
+);

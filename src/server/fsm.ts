@@ -3,6 +3,7 @@ import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
 import { noLogger, type Clock, type Logger, type Random } from "../platform/index.ts";
 import { forDecoding, type Entry, type StateMachine } from "../raft/index.ts";
+import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
 import {
   ChunkCollector,
   decodeCommand,
@@ -20,6 +21,7 @@ import {
 } from "./state/index.ts";
 
 interface FsmOptions {
+  readonly rules?: Pick<ServerRules, "faultOfCommand">;
   readonly store: Store;
   readonly random: Random;
   /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
@@ -58,6 +60,7 @@ export function createFsm({
   random,
   clock,
   logger = noLogger,
+  rules = SERVER_RULES,
   apply = (index, command) => store.apply(index, command),
 }: FsmOptions): Fsm {
   const chunks = new ChunkCollector();
@@ -113,7 +116,7 @@ export function createFsm({
         }
       },
       faultOf: ({ data, extensions }) =>
-        isChunk(extensions) ? faultOfChunk(extensions) : faultOfCommand(data),
+        isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data),
       snapshot: () => encodeSnapshot(content()),
       restore: async (slices) => install(await decode(slices)),
       decode: async (slices) => {

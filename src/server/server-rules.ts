@@ -4,7 +4,7 @@
  */
 import { routingOf, type MethodName, type QueryOptions } from "../rpc/index.ts";
 import type { AcceptsFence } from "./endpoints/index.ts";
-import { Store } from "./state/index.ts";
+import { faultOfCommand, Store } from "./state/index.ts";
 
 /** An RPC call and the state of the server that receives it. */
 export interface IncomingCall {
@@ -21,6 +21,8 @@ export interface IncomingCall {
 
 export interface ServerRules {
   readonly newStore: () => Store;
+  /** Returns why a server must not store a command that it receives, or undefined. */
+  readonly faultOfCommand: (encoded: Uint8Array) => string | undefined;
   /** Whether the server answers from its own store, without asking the leader. */
   readonly answersLocally: (call: IncomingCall) => boolean;
   /**
@@ -35,6 +37,7 @@ export interface ServerRules {
 
 export const SERVER_RULES: ServerRules = {
   newStore: () => new Store(),
+  faultOfCommand,
   answersLocally: ({ method, consistency, isLeader, hasContact }) => {
     if (routingOf(method) === "any-server") return true;
     if (routingOf(method) !== "by-consistency") return false;

@@ -175,8 +175,8 @@ function isParseable(pem: string): boolean {
 export function certificatesIn(pem: string, file: string): readonly CertificateInfo[] {
   return certificateBlocks(pem).map((block) => {
     const { subject: given, subjectAltName = "", validTo } = new X509Certificate(block);
-    // Node returns undefined for an empty subject, which is in the certificates that Consul 1.16 issues.
-    const subject = (given as string | undefined) ?? subjectAltName;
+    // Node 20 returns undefined for an empty subject, which is in the certificates that Consul 1.16 issues.
+    const subject = given || subjectAltName;
     const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? subject.replaceAll("\n", ", ");
     return { file, subject: name, expiresAtWallMs: parseValidity(validTo) };
   });

@@ -36,7 +36,8 @@ test.each([
   const text = await received;
   expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
   expect(text).toContain("Transfer-Encoding: chunked\r\n");
-  expect(text).toContain(`9\r\n${Buffer.from("first é\n").toString("latin1")}\r\n7\r\nsecond`);
+  // Node 24 joins the chunks of one tick.
+  expect(text).toMatch(/\r\n(9\r\nfirst Ã©\n\r\n7\r\n|10\r\nfirst Ã©\n)second/);
   await expect.poll(() => source.sinks.size).toBe(0);
 });
 

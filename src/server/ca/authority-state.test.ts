@@ -95,7 +95,7 @@ test("a secondary datacenter signs with the intermediate of Consul 1.16, which h
   await tested.authority.maintain(stopped.signal);
   expect(store.lastIndex).toBe(lastIndex);
   const chain = await sign(tested, "dc2");
-  expect(chain.at(-1)?.subject).toBeUndefined();
+  expect(chain.at(-1)?.subject).toBeFalsy();
   expect(chain[0]?.verify((chain.at(-1) as X509Certificate).publicKey)).toBe(true);
 });
 

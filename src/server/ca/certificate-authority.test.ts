@@ -69,9 +69,10 @@ describe("a certificate", () => {
     const issued = await sign(tested, "fx-web");
     const [leaf, ...others] = certificatesIn(issued.CertPEM);
     expect(others).toEqual([]);
-    expect(leaf).toMatchObject({
+    const { ca, subject = "", subjectAltName, keyUsage } = leaf ?? expect.fail("no certificate");
+    expect({ ca, subject, subjectAltName, keyUsage }).toEqual({
       ca: false,
-      subject: undefined,
+      subject: "",
       subjectAltName: `URI:${serviceUri("fx-web")}`,
       keyUsage: ["1.3.6.1.5.5.7.3.2", "1.3.6.1.5.5.7.3.1"],
     });

@@ -52,7 +52,7 @@ export function fixedKeys(pems: readonly string[]): KeySet {
 
 export function isCertificate(pem: string): boolean {
   try {
-    return new X509Certificate(pem).subject !== undefined;
+    return new X509Certificate(pem).raw.length > 0;
   } catch {
     return false;
   }

@@ -74,7 +74,7 @@ export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnA
 }
 
 function createStoreFsm(
-  { platform: { clock, random }, logger, meter }: ServerSetup,
+  { platform: { clock, random }, logger, meter, rules }: ServerSetup,
   { store, lockDelays }: LocalState,
   onApplied: OnApplied,
 ): Fsm {
@@ -86,7 +86,14 @@ function createStoreFsm(
     onApplied(index, effects);
     return result;
   };
-  return createFsm({ store, random, clock, logger, apply: timeCommands(apply, { clock, meter }) });
+  return createFsm({
+    store,
+    random,
+    clock,
+    logger,
+    rules,
+    apply: timeCommands(apply, { clock, meter }),
+  });
 }
 
 function createTransport(

@@ -59,12 +59,3 @@ test("does not record what is denied, or only asked for", () => {
   expect(allowed.allowsAny("key", "read")).toBe(true);
   expect(recorder.record("a", 0)?.format()).toBe("");
 });
-
-test("limits the number of recorded tokens", () => {
-  const { time, recorder } = setUp();
-  for (let i = 0; i < 16; i++) expect(recorder.record(`${i}`, 1000)).toBeDefined();
-  expect(recorder.record("16", 1000)).toBeUndefined();
-  expect(recorder.record("0", 1000)).toBeDefined();
-  time.now = 1000;
-  expect(recorder.record("16", 1000)).toBeDefined();
-});

@@ -9,9 +9,6 @@ import type { Authorizer, Decision, ResolvedToken } from "./authorizer.ts";
 import type { AclAccess, AclResource, NameRule } from "./policy-rules.ts";
 import { UsedPermissions } from "./used-permissions.ts";
 
-/** Further recordings are refused. */
-const RECORDINGS_MAX = 16;
-
 interface Recording {
   readonly used: UsedPermissions;
   /** Recorded tokens by their original permissions: filtered results are cached for each authorizer. */
@@ -32,14 +29,13 @@ export class AccessRecorder {
   /**
    * Starts to record a token, or continues for `durationMs` from now.
    *
-   * @returns what the token used since the start; undefined if too many tokens are recorded
+   * @returns what the token used since the start
    */
-  record(accessor: string, durationMs: number): UsedPermissions | undefined {
+  record(accessor: string, durationMs: number): UsedPermissions {
     const now = this.#now();
     this.#removeEnded(now);
     let recording = this.#recordings.get(accessor);
     if (recording === undefined) {
-      if (this.#recordings.size === RECORDINGS_MAX) return undefined;
       recording = { used: new UsedPermissions(), tokens: new WeakMap(), endsAt: now };
       this.#recordings.set(accessor, recording);
     }

@@ -10,6 +10,7 @@
 import { refused, RollcallError } from "../errors/index.ts";
 import { parseHcl, type MapValue, type Value } from "../hcl/index.ts";
 import { goQuote } from "../go/index.ts";
+import { LimitError, LIMITS } from "../limits/index.ts";
 import {
   CLUSTER_RESOURCES,
   NAMED_RESOURCES,
@@ -60,16 +61,15 @@ const CLUSTER: Readonly<Record<RuleSyntax, readonly ClusterResource[]>> = {
   legacy: ["keyring", "operator"],
 };
 
-/** Enough for 10,000 rules, which are parsed in about 100 ms. */
-const RULES_MAX_CHARS = 512 * 1024;
-
 /**
  * Call this before you parse rules from a client. Stored rules have no limit, since Consul has none.
- * @throws {RollcallError} `request/refused`
+ * @throws {LimitError}
  */
-export function requireShortRules({ length }: string): void {
-  if (length <= RULES_MAX_CHARS) return;
-  throw refused(`ACL rules are too long (${length} > ${RULES_MAX_CHARS} characters)`);
+export function requireShortRules(lengthChars: number): void {
+  const { value } = LIMITS.acl_rules_size;
+  if (lengthChars <= value) return;
+  const text = `ACL rules are too long (${lengthChars} > ${value} characters); use fewer or shorter policies`;
+  throw new LimitError("acl_rules_size", text);
 }
 
 /**

@@ -1,5 +1,4 @@
 /** Collects the policies of a token: its own, and those of its roles, identities and legacy rules. */
-import { refused } from "../errors/index.ts";
 import type { AclPolicy, AclRole, AclToken } from "../model/index.ts";
 import type { NamedPolicy } from "./authorizer.ts";
 import {
@@ -8,7 +7,7 @@ import {
   templatedPolicy,
   TEMPLATES,
 } from "./built-in-policies.ts";
-import { parsePolicy } from "./parse-policy.ts";
+import { parsePolicy, requireShortRules } from "./parse-policy.ts";
 
 /** The records that a token can link to. */
 export interface PolicyRecords {
@@ -16,14 +15,12 @@ export interface PolicyRecords {
   role(id: string): AclRole | undefined;
 }
 
-/** Characters of all rules of a token. They are parsed and compiled without a pause at its first use. */
-const RULES_MAX_CHARS = 2 * 1024 * 1024;
 /** Counts as the length of the rules of an identity or a templated policy. */
 const IDENTITY_CHARS = 100;
 
 /**
  * Returns the policies that apply in a datacenter. Links to unknown records are ignored.
- * @throws {RollcallError} `request/refused` if their rules are too long together
+ * @throws {LimitError} if their rules are too long together
  */
 export function policiesOfToken(
   records: PolicyRecords,
@@ -71,10 +68,7 @@ function requireLimitedRules(
       chars += (identities?.length ?? 0) * IDENTITY_CHARS;
     }
   }
-  if (chars <= RULES_MAX_CHARS) return;
-  throw refused(
-    `the rules of the token have ${chars} characters, max: ${RULES_MAX_CHARS}; link fewer policies, roles or identities to it`,
-  );
+  requireShortRules(chars);
 }
 
 /** Returns the IDs of the policies that a token and its roles link to, without duplicates. */

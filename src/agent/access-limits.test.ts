@@ -1,6 +1,5 @@
 /** Behavior of a complete agent that SECURITY.md describes. */
 import { expect, test } from "vitest";
-import { startCpuTimer } from "../platform/testkit.ts";
 import { startTestAgent } from "./testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
@@ -49,30 +48,6 @@ test("lists an intention whose source is readable", async () => {
   expect(await agent.get("/v1/connect/intentions")).toMatchObject([
     { SourceName: "web", DestinationName: "secret" },
   ]);
-});
-
-test("refuses a large map in JSON", async () => {
-  await using agent = await startWith("");
-  const NodeMeta = Object.fromEntries(Array.from({ length: 2049 }, (_, at) => [`k${at}`, ""]));
-  const body = JSON.stringify({ NodeMeta });
-  const response = await agent.send({ method: "PUT", path: "/v1/catalog/register", body });
-  expect(response.body).toContain("NodeMeta has more than 2048 keys");
-});
-
-const LONG = `a${"İ".repeat(7990)}`;
-
-test.each([
-  ["/v1/catalog/register", { Node: LONG, Address: "10.0.0.1" }],
-  ["/v1/agent/service/register", { Name: "a", ID: LONG }],
-])("%s refuses a long name before it authorizes thousands of checks", async (path, fields) => {
-  await using agent = await startWith(
-    'node_prefix "a" { policy = "write" } service "a" { policy = "write" }',
-  );
-  const body = JSON.stringify({ ...fields, Checks: Array.from({ length: 16_000 }, () => ({})) });
-  const cpuSeconds = startCpuTimer();
-  const response = await agent.platform.clock.until(agent.send({ method: "PUT", path, body }));
-  expect(cpuSeconds()).toBeLessThan(1);
-  expect(response.body).toContain("is longer than 255 characters");
 });
 
 test("an alias check shows no new output after its permission was withdrawn", async () => {

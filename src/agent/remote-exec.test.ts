@@ -174,26 +174,6 @@ test("limits the rate of heartbeats", async () => {
   await remoteExec[Symbol.asyncDispose]();
 });
 
-test("omits output after 4 MiB, and sends heartbeats instead", async () => {
-  const { remoteExec, platform, results } = await underTest(async ({ print, sleep }) => {
-    for (let i = 0; i < 50; i++) {
-      print("x".repeat(3 * 1024 * 1024));
-      await sleep(100);
-    }
-    return 0;
-  });
-  remoteExec.start(EVENT);
-  await platform.clock.run(6000);
-  const { ack, exit, ...chunks } = await results();
-  expect(Object.values(chunks).filter((chunk) => chunk === "")).toHaveLength(2);
-  expect({ ack, exit }).toEqual({ ack: "", exit: "0" });
-  const output = Object.values(chunks).join("");
-  expect(output.indexOf("\n")).toBe(4 * 1024 * 1024);
-  expect(output.slice(4 * 1024 * 1024)).toBe(
-    "\n[more than 4 MiB of output: the rest is omitted]\n",
-  );
-});
-
 test("runs a job once, even if its event is received again", async () => {
   const { remoteExec, platform, runs } = await underTest(() => 0);
   for (let i = 0; i < 2; i++) {
@@ -201,39 +181,6 @@ test("runs a job once, even if its event is received again", async () => {
     await platform.clock.run(0);
   }
   expect(runs).toHaveLength(1);
-});
-
-test("runs at most 16 commands at the same time", async () => {
-  const { remoteExec, platform, lines } = await underTest(hang);
-  for (let i = 0; i < 17; i++) remoteExec.start(EVENT);
-  await platform.clock.settle();
-  expect(lines.filter((line) => line.includes("too many commands are running"))).toHaveLength(1);
-  await remoteExec[Symbol.asyncDispose]();
-});
-
-test("kills a command after a day", async () => {
-  const { remoteExec, platform, runs, results } = await underTest(
-    hang,
-    jobOf({ Command: "work", Wait: 60_000 * MILLISECOND }),
-  );
-  remoteExec.start(EVENT);
-  await platform.clock.run(24 * 60 * 60_000 - 1000);
-  expect(runs[0]?.signal.aborted).toBe(false);
-  await platform.clock.run(2000);
-  expect(runs[0]?.signal.aborted).toBe(true);
-  expect((await results())["exit"]).toBe("-1");
-});
-
-test("kills a command 10 minutes after its session has ended", async () => {
-  const { remoteExec, platform, runs, results, endSession } = await underTest(hang);
-  remoteExec.start(EVENT);
-  await platform.clock.run(1000);
-  endSession();
-  await platform.clock.run(10 * 60_000);
-  expect(runs[0]?.signal.aborted).toBe(false);
-  await platform.clock.run(2000);
-  expect(runs[0]?.signal.aborted).toBe(true);
-  expect(await results()).toEqual({});
 });
 
 test("lets a command finish if its output cannot be written, and reports exit code 255", async () => {
@@ -280,7 +227,6 @@ test.each([
   ["an event without JSON", eventOf("x"), undefined, "failed to decode remote exec event"],
   ["an unknown job", eventOf('{"Prefix":"a","Session":"b"}'), undefined, "job spec missing"],
   ["a job without JSON", EVENT, "x", "failed to get remote exec job"],
-  ["a large job", EVENT, jobOf({ Command: "x".repeat(1 << 20) }), "job of more than 1048576 bytes"],
 ])("does not run %s", async (_, event, job, reason) => {
   const { remoteExec, platform, runs, lines, results } = await underTest(() => 0, job);
   remoteExec.start(event);

@@ -2,7 +2,7 @@
  * Runs the jobs of `consul exec` on this node; `model/remote-exec.ts` describes the protocol. Created only if
  * `disable_remote_exec` is false.
  *
- * Anyone who can write keys and fire events can start jobs. All constants below limit what one of them can use.
+ * Anyone who can write keys and fire events can start jobs.
  */
 import { messageOf } from "../errors/index.ts";
 import { MILLISECOND } from "../go/index.ts";
@@ -18,14 +18,6 @@ import {
 import type { Clock, Logger, Platform } from "../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
 
-const JOBS_MAX = 16;
-const JOB_MAX_BYTES = 1024 * 1024;
-const RUNTIME_MAX_MS = 24 * 60 * 60_000;
-/** Runtime after the output could not be written, usually because the sender has exited. */
-const UNATTENDED_MAX_MS = 10 * 60_000;
-/** Maximum size of the whole output, since the servers keep it in memory. */
-const OUTPUT_MAX_BYTES = 4 * 1024 * 1024;
-const OUTPUT_OMITTED = Buffer.from("\n[more than 4 MiB of output: the rest is omitted]\n");
 /** Size of the parts in which the output is written, as in Consul. */
 const CHUNK_BYTES = 4096;
 /** Maximum time until output is written, as in Consul. */
@@ -68,13 +60,6 @@ export class RemoteExec implements AsyncDisposable {
   start({ ID: id, Payload }: UserEvent): void {
     const { logger } = this.#options;
     logger.debug("received remote exec event", { id });
-    if (this.#running.size >= JOBS_MAX) {
-      logger.warn("ignoring remote exec event: too many commands are running", {
-        id,
-        limit: JOBS_MAX,
-      });
-      return;
-    }
     const running = this.#run(Payload ?? NOTHING).finally(() => this.#running.delete(running));
     this.#running.add(running);
   }
@@ -110,7 +95,6 @@ export class RemoteExec implements AsyncDisposable {
       logger.debug("remote exec aborted, job spec missing");
       return undefined;
     }
-    if (value.length > JOB_MAX_BYTES) throw new Error(`job of more than ${JOB_MAX_BYTES} bytes`);
     // Members resend recent events to an agent that has restarted, for example because of this very job.
     if ((await this.#read(remoteExecKey(event, nodeName, "ack"), "default")) !== undefined) {
       logger.debug("remote exec aborted, this node has already run the job");
@@ -145,24 +129,19 @@ export class RemoteExec implements AsyncDisposable {
   async #runProgram(argv: Argv, { Wait }: RemoteExecJob, write: Write): Promise<number> {
     const { platform, logger } = this.#options;
     const { clock, processes } = platform;
-    const kill = new AbortController();
-    using _limit = clock.after(RUNTIME_MAX_MS, () => kill.abort());
-    let unattended: Disposable | undefined;
     const output = new OutputWriter({
       clock,
       heartbeatMs: Math.min(Math.max(Wait / MILLISECOND, HEARTBEAT_MIN_MS), HEARTBEAT_MAX_MS),
       write,
-      onFailure: () => (unattended = clock.after(UNATTENDED_MAX_MS, () => kill.abort())),
     });
     logger.info("remote exec", { command: argv.at(-1) });
     const result = await processes.run({
       argv,
       outputMaxBytes: 0,
       onOutput: (bytes) => output.push(bytes),
-      signal: AbortSignal.any([kill.signal, this.#closed.signal]),
+      signal: this.#closed.signal,
     });
     await output.end();
-    unattended?.[Symbol.dispose]();
     if (result.kind === "unstartable") throw new Error(result.message);
     if (result.kind === "killed") logger.warn("remote exec killed", { command: argv.at(-1) });
     if (output.hasFailed) return FAILED;
@@ -205,9 +184,8 @@ export class RemoteExec implements AsyncDisposable {
 interface OutputWriterOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
+  /** After the first failed write, output is discarded. */
   readonly write: Write;
-  /** Called after the first failed write. Later output is discarded. */
-  readonly onFailure: () => void;
 }
 
 /** Writes the output of a command in numbered chunks, one at a time, and heartbeats while there is none. */
@@ -215,7 +193,6 @@ class OutputWriter {
   readonly #options: OutputWriterOptions;
   #state: "open" | "failed" | "ended" = "open";
   #pending: Uint8Array = NOTHING;
-  #receivedBytes = 0;
   #chunkCount = 0;
   #timer: Disposable;
   #lastStep = Promise.resolve();
@@ -232,11 +209,10 @@ class OutputWriter {
   /** Resolves when less than a chunk is left to write. */
   push(bytes: Uint8Array): Promise<void> {
     return this.#enqueue(async () => {
-      const accepted = this.#limit(bytes);
       // Only the first output of a chunk and a full chunk restart the timer. Otherwise a program that constantly prints a
-      // little would delay its earlier output, and omitted output would delay the heartbeats.
-      const isFirst = this.#pending.length === 0 && accepted.length > 0;
-      this.#pending = Buffer.concat([this.#pending, accepted]);
+      // little would delay its earlier output.
+      const isFirst = this.#pending.length === 0 && bytes.length > 0;
+      this.#pending = Buffer.concat([this.#pending, bytes]);
       const isFull = this.#pending.length >= CHUNK_BYTES;
       while (this.#pending.length >= CHUNK_BYTES) await this.#writeChunk();
       if (isFirst || isFull) this.#restartTimer();
@@ -257,14 +233,6 @@ class OutputWriter {
     return this.#lastStep;
   }
 
-  #limit(bytes: Uint8Array): Uint8Array {
-    const leftBytes = Math.max(0, OUTPUT_MAX_BYTES - this.#receivedBytes);
-    this.#receivedBytes += bytes.length;
-    if (bytes.length <= leftBytes) return bytes;
-    const isFirst = this.#receivedBytes - bytes.length <= OUTPUT_MAX_BYTES;
-    return isFirst ? Buffer.concat([bytes.subarray(0, leftBytes), OUTPUT_OMITTED]) : NOTHING;
-  }
-
   async #writeChunk(): Promise<void> {
     const chunk = this.#pending.subarray(0, CHUNK_BYTES);
     this.#pending = this.#pending.subarray(CHUNK_BYTES);
@@ -273,7 +241,6 @@ class OutputWriter {
     if (await this.#options.write(`out/${number}`, chunk)) return;
     this.#state = "failed";
     this.#pending = NOTHING;
-    this.#options.onFailure();
   }
 
   #restartTimer(): void {

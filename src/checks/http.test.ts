@@ -312,17 +312,6 @@ describe("the request of an HTTP check", () => {
   });
 });
 
-test("is critical with thousands of headers, and sends no request", async () => {
-  const { platform, requests } = await withServer((_, response) => response.end());
-  const values = Array.from({ length: 600 }, () => "");
-  const { report } = await firstReport(platform, {
-    HTTP: "http://127.0.0.1/",
-    Header: { a: values, A: values },
-  });
-  expect(JSON.stringify(report)).toMatch(/critical.*the check has more than 1000 headers/);
-  expect(requests).toEqual([]);
-});
-
 test("truncates an output with a long status text", async () => {
   const { platform } = await withStreams((stream) => {
     stream.resume().end(`HTTP/1.1 200 ${"a".repeat(200_000)}\r\n\r\n`);

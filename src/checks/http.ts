@@ -31,8 +31,6 @@ import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts
 import { textOf } from "./output.ts";
 
 const MAX_REDIRECTS = 10;
-/** Each run encodes them without a pause. */
-const HEADER_VALUES_MAX = 1000;
 /** For a `Location` header, and for the URL that results from it. */
 const REDIRECT_MAX_CHARS = 16_384;
 const LONG_REDIRECT = `the URL of the redirect has more than ${REDIRECT_MAX_CHARS} characters`;
@@ -94,13 +92,9 @@ function buildRequest(
   if (parsed.kind === "invalid") return parsed.problem;
   const headers: Record<string, readonly string[]> = Object.create(null);
   let host: string | undefined;
-  let valueCount = 0;
   for (const [name, values] of Object.entries(definition.Header ?? {})) {
     const lowerName = name.toLowerCase();
     if (values === null || values.length === 0) continue;
-    valueCount += values.length;
-    if (valueCount > HEADER_VALUES_MAX)
-      return `the check has more than ${HEADER_VALUES_MAX} headers`;
     if (lowerName === "host") host = values[0] || undefined;
     if (RESERVED_HEADERS.has(lowerName)) continue;
     headers[lowerName] = [...(headers[lowerName] ?? []), ...values];

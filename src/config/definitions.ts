@@ -330,9 +330,6 @@ function validate(definition: ServiceDefinition, { errors }: Diagnostics): void 
     case "weights":
       errors.push(`Invalid weight definition for service ${Name}: ${problem.text}`);
       return;
-    case "name":
-      errors.push(problem.text);
-      return;
     case "proxy":
     case "ports":
       // Consul reports only this error. Its text is already a list of errors.

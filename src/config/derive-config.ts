@@ -1,5 +1,5 @@
 /** Derives the agent's configuration from merged settings. The effect of each key (keys.ts) says whether it is copied. */
-import { goQuote, SECOND } from "../go/index.ts";
+import { goQuote, PORT_MAX, SECOND } from "../go/index.ts";
 import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
 import { deriveAddresses, deriveRecursors } from "./addresses.ts";
@@ -288,8 +288,6 @@ function copySettings(settings: Settings, errors: string[]): Record<string, unkn
   }
   return result;
 }
-
-const PORT_MAX = 65535;
 
 function convertValue(
   row: KeyRow,

@@ -1,12 +1,12 @@
 /** The DNS settings of a configuration, parsed once: the zones that are served, and the recursors. */
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { PORT_MAX } from "../go/index.ts";
 import type { IpAddress, Labels } from "../platform/index.ts";
 import { encodeName, labelsOf, type Name } from "./names.ts";
 import type { Zones } from "./question.ts";
 
 const DNS_PORT = 53;
-const PORT_MAX = 65_535;
 const RECURSOR_TIMEOUT_DEFAULT_MS = 2000;
 
 /** How names outside our zones are resolved. */

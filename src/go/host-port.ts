@@ -25,3 +25,5 @@ export function splitHostPort(
   if (`${host}${port}`.includes("]")) return `address ${text}: unexpected ']' in address`;
   return { host, port };
 }
+
+export const PORT_MAX = 65_535;

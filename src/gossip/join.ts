@@ -1,5 +1,6 @@
 /** Joining a cluster: a push/pull with each of the given addresses. */
 import { messageOf, RollcallError } from "../errors/index.ts";
+import { PORT_MAX } from "../go/index.ts";
 import type { IpAddress, Logger, Network } from "../platform/index.ts";
 import type { PushPulls } from "./push-pull.ts";
 import { NO_KEY_TEXT } from "./wire/index.ts";
@@ -70,8 +71,6 @@ function allFailed(failures: readonly string[]): RollcallError {
   const list = failures.map((failure) => `\t* ${failure}`).join("\n");
   return new RollcallError("net/dial", `${heading} occurred:\n${list}\n\n`);
 }
-
-const PORT_MAX = 65_535;
 
 /**
  * Parses `host`, `host:port` or `[v6]:port`, each optionally after `name/` (memberlist: `resolveAddr`).

@@ -29,14 +29,3 @@ test("copies the bytes of a key", () => {
   bytes.fill(7);
   expect(firstBytes(keyring)).toEqual([1]);
 });
-
-test("installs at most 32 keys, but loads more", () => {
-  const keys = Array.from({ length: 40 }, (_, at) => key(at));
-  const keyring = new Keyring(keys.slice(0, 31));
-  keyring.install(key(31));
-  keyring.install(key(31));
-  expect(() => keyring.install(key(32))).toThrow("cannot have more than 32 keys");
-  keyring.remove(key(1));
-  keyring.install(key(32));
-  expect([keyring.keys.length, new Keyring(keys).keys.length]).toEqual([32, 40]);
-});

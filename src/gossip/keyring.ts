@@ -5,18 +5,12 @@
 import { RollcallError } from "../errors/index.ts";
 import { gossipKey, type GossipKey } from "./wire/index.ts";
 
-/** An invalid message is decrypted with each key, which takes 7 ms for the largest one. A rotation needs two keys. */
-const KEYS_MAX = 32;
-
 export class Keyring {
   #keys: readonly GossipKey[] = [];
 
-  /**
-   * @param keys may exceed `KEYS_MAX`, since the keyring file of Consul has no limit
-   * @throws {RollcallError} `wire/malformed` for a key that does not have 16, 24 or 32 bytes
-   */
+  /** @throws {RollcallError} `wire/malformed` for a key that does not have 16, 24 or 32 bytes */
   constructor(keys: readonly Uint8Array[] = []) {
-    for (const key of keys) this.#add(key);
+    for (const key of keys) this.install(key);
   }
 
   /** The primary key first. Replaced, not modified, on each change. */
@@ -26,17 +20,9 @@ export class Keyring {
 
   /**
    * Adds a key; the first becomes the primary. An installed key is ignored.
-   * @throws {RollcallError} as the constructor; `request/refused` if the keyring is full
+   * @throws {RollcallError} as the constructor
    */
   install(bytes: Uint8Array): void {
-    if (this.#keys.length >= KEYS_MAX && this.#find(bytes) === undefined) {
-      const text = `The keyring cannot have more than ${KEYS_MAX} keys. Remove old keys first`;
-      throw new RollcallError("request/refused", text);
-    }
-    this.#add(bytes);
-  }
-
-  #add(bytes: Uint8Array): void {
     const key = gossipKey(bytes.slice());
     if (this.#find(bytes) === undefined) this.#keys = [...this.#keys, key];
   }

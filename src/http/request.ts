@@ -4,19 +4,13 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { decodeKeyText } from "../go/index.ts";
 import {
-  HASHED_CHARS_MAX,
-  hasLongKey,
-  hasTooManyIntegerKeys,
-  INTEGER_KEYS_MAX,
-  LIST_MAX,
-  refuseLargeCollections,
-  refuseLongNames,
-  hasMoreValues,
-  jsonDecoder,
-  type DecodeOptions,
-  type Static,
-  type TSchema,
-} from "../model/index.ts";
+  checkJsonKeys,
+  checkJsonValues,
+  checkRequest,
+  LimitError,
+  LIMITS,
+} from "../limits/index.ts";
+import { jsonDecoder, type DecodeOptions, type Static, type TSchema } from "../model/index.ts";
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
 import type { HandlerMemory } from "./handler-memory.ts";
@@ -145,8 +139,6 @@ export class HttpRequest {
   }
 }
 
-/** Values in a JSON body. A registration with 10,000 checks has fewer. Decoding each takes a microsecond or more. */
-const VALUES_MAX = 262_144;
 /** Memory of a decoded object, with the default values of its fields. */
 const OBJECT_BYTES = 384;
 const OPEN_OBJECT = 0x7b;
@@ -155,44 +147,21 @@ const OPEN_OBJECT = 0x7b;
 export function estimateDecodedBytes(json: Uint8Array): number {
   let count = 0;
   // A body with more values is refused before it is decoded.
-  for (let at = 0; count < VALUES_MAX && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;) count++;
+  for (
+    let at = 0;
+    count < LIMITS.request_values.value && (at = json.indexOf(OPEN_OBJECT, at) + 1) > 0;
+  )
+    count++;
   return json.length + count * OBJECT_BYTES;
 }
 
 /**
- * Returns the text of a JSON body.
- * @throws {RollcallError} `request/bad` if decoding it would block the agent
+ * Decodes and checks a JSON body whose values were counted.
+ * @throws {LimitError}, or the error of `decode`
  */
-export function jsonText(body: Uint8Array): string {
-  requireFewValues(body);
-  return textWithSafeKeys(body);
-}
-
-function textWithSafeKeys(body: Uint8Array): string {
-  const text = decodeKeyText(body);
-  if (hasLongKey(text)) {
-    throw badRequest(`the JSON has a key with more than ${HASHED_CHARS_MAX} characters`);
-  }
-  if (!hasTooManyIntegerKeys(text)) return text;
-  throw new RollcallError(
-    "request/bad",
-    `the JSON has more than ${INTEGER_KEYS_MAX} keys that are integers`,
-  );
-}
-
-function requireFewValues(body: Uint8Array): void {
-  if (body.length > VALUES_MAX && hasMoreValues(body, VALUES_MAX)) {
-    throw badRequest(`the JSON has more than ${VALUES_MAX} values`);
-  }
-}
-
-/** The caller has counted the values. */
-function decodeUnusual<T>(body: Uint8Array, decode: (text: string) => T): T {
-  const value = decode(textWithSafeKeys(body));
-  if (body.length > HASHED_CHARS_MAX) {
-    refuseLongNames(value);
-    refuseLargeCollections(value);
-  }
+export function decodeChecked<T>(body: Uint8Array, decode: (text: string) => T): T {
+  const value = decode(checkJsonKeys(decodeKeyText(body)));
+  checkRequest(value, body.length, "write");
   return value;
 }
 
@@ -212,14 +181,14 @@ export function jsonBodyReader<T extends TSchema>(
   options: DecodeOptions<T> & BodyReaderOptions,
 ): (request: HttpRequest, limit?: BodyLimit) => Static<T> | Promise<Static<T>> {
   const { errorPrefix = "Request decode failed: ", emptyBody = "" } = options;
-  const parse = jsonDecoder(schema, { listMax: LIST_MAX, decodeUnusual, ...options });
+  const parse = jsonDecoder(schema, { decodeUnusual: decodeChecked, ...options });
   const decode = (request: HttpRequest, bytes: Uint8Array): Static<T> => {
     request.reserveMemory(estimateDecodedBytes(bytes));
     try {
-      requireFewValues(bytes);
+      checkJsonValues(bytes);
       return parse(bytes.length === 0 ? emptyBody : bytes);
     } catch (error) {
-      if (!(error instanceof RollcallError)) throw error;
+      if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
       throw badRequest(errorPrefix + error.message);
     }
   };
@@ -237,10 +206,11 @@ export function configuredBodyLimit(
   key: "kv_max_value_size" | "txn_max_req_len",
   maxBytes: number,
 ): BodyLimit {
-  const tooLarge = (): string => {
+  const tooLarge = (): RollcallError => {
     const size = contentLength === undefined ? "" : `(${contentLength} bytes)`;
     const url = `https://www.consul.io/docs/agent/options.html#${key}`;
-    return `Request body${size} too large, max size: ${maxBytes} bytes. See ${url}.`;
+    const text = `Request body${size} too large, max size: ${maxBytes} bytes. See ${url}.`;
+    return new RollcallError("request/too-large", text);
   };
   return { maxBytes, tooLarge };
 }

@@ -1,9 +1,19 @@
+export {
+  checkJsonKeys,
+  checkJsonValues,
+  checkRequest,
+  ELEMENTS_PER_LIST,
+  nameTooLong,
+  requestTooLarge,
+  tooManyValues,
+} from "./check-request.ts";
 export { expandedSize, memoryUpTo, sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
 export {
   codeOfLimitMessage,
   LimitError,
   LimitLog,
   replyTooLarge,
+  requireReplyFits,
   withPrefix,
 } from "./limit-log.ts";
 export { LIMITS } from "./limits.ts";

@@ -26,6 +26,17 @@ export class LimitError extends RollcallError {
 export const replyTooLarge = (): LimitError =>
   new LimitError("reply_size", "the response is too large: request a part of the data");
 
+/** Size of a check without its texts, in msgpack. */
+const RECORD_BYTES = 128;
+
+/**
+ * Refuses a result that repeats so many records that no reply can contain it. Call it while the result grows.
+ * @throws {LimitError}
+ */
+export function requireReplyFits(recordCount: number): void {
+  if (recordCount * RECORD_BYTES > LIMITS.reply_size.value) throw replyTooLarge();
+}
+
 /** Returns the error with a prefix before its text. A `LimitError` stays one; all others become `request/refused`. */
 export const withPrefix = (prefix: string, error: RollcallError): RollcallError =>
   error instanceof LimitError

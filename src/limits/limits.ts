@@ -3,6 +3,7 @@
  * The limits of protocols and of Consul are beside their codecs. Model: TigerBeetle's `src/constants.zig`.
  */
 import type { ErrorCode } from "../errors/index.ts";
+import { HASHED_CHARS_MAX, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
 
 export interface Limit {
   /** A text describes a value that follows from the machine or the configuration. */
@@ -20,16 +21,71 @@ export interface Limit {
 }
 
 const MIB = 1024 * 1024;
+/** Followers refuse messages of more than 65 MiB, and a long entry delays all others. */
+const COMMAND_BYTES = 8 * MIB;
 
 /** The names are the values of the label `limit` of the counter `limits.exceeded`. */
 export const LIMITS = {
   // Requests and replies.
+  request_size: {
+    value: 2 * COMMAND_BYTES,
+    unit: "bytes",
+    code: "request/too-large",
+    reason: "The body of an HTTP request, and the arguments of a write on port 8300.",
+  },
+  command_size: {
+    value: COMMAND_BYTES,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "One write in the Raft log, except that of a key. The names and tags of a service count once more for each of its checks.",
+  },
+  query_size: {
+    value: MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "The arguments of a read on port 8300. Servers copy them into the keys of their caches. A request to authorize can have a quarter.",
+  },
+  request_values: {
+    value: 262_144,
+    unit: "values",
+    code: "request/too-large",
+    reason: "All values in one request. One list can have an eighth of them.",
+  },
+  map_keys: {
+    value: INTEGER_KEYS_MAX,
+    unit: "keys",
+    code: "request/too-large",
+    reason:
+      "One map in a request, and all keys of a request that are integers. Large maps are slow in V8.",
+  },
+  name_length: {
+    value: HASHED_CHARS_MAX,
+    unit: "characters",
+    code: "request/too-large",
+    reason:
+      "Each name, ID, tag and address in a request, the keys of its maps, and new keys of the KV store. Longer texts collide in hash tables.",
+  },
+  txn_trees: {
+    value: 4,
+    unit: "operations",
+    code: "request/too-large",
+    reason: "The `get-tree` operations of one transaction that read the same key.",
+  },
+  waiting_requests: {
+    value: 128,
+    unit: "requests",
+    code: "request/overloaded",
+    reason:
+      "Logins that wait for one identity provider, and summaries of the catalog that wait for their turn. Both need no permission.",
+  },
   reply_size: {
     value: 256 * MIB,
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One reply of a server to another agent. A JSON response can have twice as much. Read less at once, for example with a filter.",
+      "One reply of a server to another agent. A JSON response can have twice as much, and an event of a watch half. Read less at once, for example with a filter.",
   },
 
   // Work that cannot yield.
@@ -38,17 +94,22 @@ export const LIMITS = {
     unit: "steps",
     code: "request/too-large",
     reason:
-      "Operators and steps of regular expressions that a filter applies to all records: about 200 ms. The size of an expression is limited too.",
+      "Operators and steps of regular expressions that a filter applies to all records: about 200 ms. An expression can have 65,536 characters.",
+  },
+  acl_rules_size: {
+    value: 2 * MIB,
+    unit: "characters",
+    code: "request/too-large",
+    reason:
+      "The rules of all policies of a token, which are parsed at its first use. An identity counts as 100.",
   },
   query_template_size: {
     value: 16_384,
     unit: "characters",
     code: "request/too-large",
     reason:
-      "Texts with expressions in a prepared query template, which each lookup evaluates. The rendered texts can have 64 times as many.",
+      "Texts with expressions in a prepared query template, which each lookup evaluates. Their results can have 64 times as many.",
   },
-
-  // Agents.
 
   // Storage.
   storage: {

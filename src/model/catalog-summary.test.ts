@@ -79,5 +79,5 @@ test("summarizes a service with 100,000 tags, and a node with thousands of check
   const passing = names.map((CheckID) => ({ ...check, CheckID, Status: "passing" }));
   const summary = summarizeCatalog([{ ...info, Services, Checks: [check, ...passing] }]);
   expect(numbers(summary)).toEqual(["web Critical 20000 Unreachable 20000"]);
-  expect(summary.Services?.[0]?.Tags).toHaveLength(16_384);
+  expect(summary.Services?.[0]?.Tags).toHaveLength(100_000);
 });

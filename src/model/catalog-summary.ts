@@ -8,7 +8,6 @@ import {
   type NodeInfo,
   type NodeService,
 } from "./catalog.ts";
-import { DistinctTags } from "./distinct-tags.ts";
 import { bool, int, list, nullableTime, omitEmpty, struct, text, type Static } from "./schema.ts";
 import type { GoTime } from "../msgpack/index.ts";
 
@@ -99,7 +98,6 @@ export function summarizeCatalog(
 /** Summarizes one node after the other, so that a large catalog can be summarized in portions. */
 export class CatalogSummarizer {
   readonly #services = new Map<string, MutableServiceState>();
-  readonly #tags = new DistinctTags();
   readonly #nodes: NodeState[] = [];
   readonly #failing: HealthCheck[] = [];
 
@@ -145,7 +143,7 @@ export class CatalogSummarizer {
       if (Services.length > 0 && Services.length % SERVICES_PER_STEP === 0) yield;
       Services.push({
         ...service,
-        Tags: nonEmpty(this.#tags.of(name)),
+        Tags: nonEmpty(service.Tags),
         ProxyFor: nonEmpty(service.ProxyFor),
         ExternalSources: nonEmpty(service.ExternalSources),
       });
@@ -167,7 +165,7 @@ export class CatalogSummarizer {
   #stateOf({ Service: name, Kind, Tags, Proxy, Meta }: NodeService): MutableServiceState {
     let service = this.#services.get(name);
     if (service === undefined) this.#services.set(name, (service = newService(name, Kind)));
-    this.#tags.add(name, Tags);
+    for (const tag of Tags ?? []) service.Tags.add(tag);
     service.ProxyFor.add(Proxy.DestinationServiceName);
     service.ExternalSources.add(Meta?.[EXTERNAL_SOURCE] ?? "");
     return service;
@@ -177,12 +175,14 @@ export class CatalogSummarizer {
 type MutableServiceState = Record<InstanceStatus | "Unreachable", number> & {
   readonly Name: string;
   readonly Kind: string;
+  readonly Tags: Set<string>;
   readonly ProxyFor: Set<string>;
   readonly ExternalSources: Set<string>;
 };
 const newService = (Name: string, Kind: string): MutableServiceState => ({
   Name,
   Kind,
+  Tags: new Set(),
   ProxyFor: new Set(),
   ExternalSources: new Set(),
   Critical: 0,

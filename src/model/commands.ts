@@ -1,5 +1,5 @@
 /** Commands of the Raft log. server/state/log-command.ts encodes them. */
-import { RollcallError } from "../errors/index.ts";
+import { LimitError, LIMITS } from "../limits/index.ts";
 import type { AutopilotRequest } from "./autopilot.ts";
 import type { DeregisterRequest, RegisterRequest } from "./catalog.ts";
 import type { CoordinateBatch } from "./coordinate.ts";
@@ -38,15 +38,12 @@ export type Command =
   | Readonly<{ type: "ExpireKeys"; body: ExpireKeysRequest }>
   | Readonly<{ type: OpaqueCommandType; body: OpaqueRecord }>;
 
-/**
- * Length of an encoded command. KV commands can be longer, since they are split. Followers refuse messages of more than
- * 65 MiB, and a long entry delays all others.
- */
-export const COMMAND_BYTES_MAX = 8 * 1024 * 1024;
+/** Length of an encoded command. KV commands can be longer, since they are split. */
+export const COMMAND_BYTES_MAX = LIMITS.command_size.value;
 
-export function commandTooLarge(bytes: number): RollcallError {
+export function commandTooLarge(bytes: number): LimitError {
   const text = `The request needs a log entry of ${bytes} bytes, max size: ${COMMAND_BYTES_MAX} bytes. Split it into several requests.`;
-  return new RollcallError("request/too-large", text);
+  return new LimitError("command_size", text);
 }
 
 /** Body of log command 2. */

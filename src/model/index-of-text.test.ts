@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { startCpuTimer } from "../platform/testkit.ts";
 import { compileFilter } from "./filter/index.ts";
 import { indexOfText } from "./index-of-text.ts";
-import { keyCutter, searchKeys } from "./kv.ts";
+import { searchKeys } from "./kv.ts";
 import { struct, text } from "./schema.ts";
 
 test("finds the same index as String.indexOf", () => {
@@ -32,12 +32,4 @@ test.each<[name: string, search: () => boolean]>([
   const cpuSeconds = startCpuTimer();
   expect(search()).toBe(false);
   expect(cpuSeconds()).toBeLessThan(2);
-});
-
-test("refuses a search in more than 64 Mi characters of keys", () => {
-  const keys = Array.from({ length: 34 }, () => LONG);
-  expect(searchKeys(keys.slice(1), "b")).toEqual([]);
-  expect(() => searchKeys(keys, "b")).toThrow("search below a longer prefix");
-  expect(keys.map(keyCutter("", "/"))).toHaveLength(34);
-  expect(() => keys.map(keyCutter("", "//"))).toThrow("search below a longer prefix");
 });

@@ -8,7 +8,6 @@ export { CATALOG_OVERVIEW, CatalogOverview, overviewOf } from "./catalog-overvie
 export * from "./catalog-summary.ts";
 export * from "./blake2b.ts";
 export * from "./catalog.ts";
-export * from "./repeated-records.ts";
 export * from "./commands.ts";
 export * from "./chain-entries.ts";
 export * from "./config-entry.ts";
@@ -21,7 +20,6 @@ export * from "./connect-ca.ts";
 export * from "./coordinate.ts";
 export * from "./definitions.ts";
 export * from "./discovery-chain.ts";
-export * from "./distinct-tags.ts";
 export * from "./intention.ts";
 export * from "./enforceable-intentions.ts";
 export * from "./legacy-intention.ts";
@@ -32,8 +30,6 @@ export * from "./json/decode.ts";
 export * from "./json/encode.ts";
 export * from "./json/parse.ts";
 export * from "./json/pretty.ts";
-export * from "./large-collections.ts";
-export * from "./long-names.ts";
 export * from "./repeated-inputs.ts";
 export * from "./key-path.ts";
 export * from "./index-of-text.ts";
@@ -68,9 +64,7 @@ export * from "./zero-value.ts";
 export {
   entriesOf,
   HASHED_CHARS_MAX,
-  hasLongKey,
   hasTooManyIntegerKeys,
-  INTEGER_KEYS_MAX,
   mapFromEntries,
 } from "../msgpack/index.ts";
 export { reportingUnknownFields, unknownFieldsOf, withUnknownFieldsOf } from "./unknown-fields.ts";

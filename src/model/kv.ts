@@ -1,5 +1,4 @@
 /** KV entries, sessions and KV replication (Consul HTTP API, "KV Store" and "Sessions"). */
-import { refused } from "../errors/index.ts";
 import { indexOfText } from "./index-of-text.ts";
 import {
   bool,
@@ -61,44 +60,17 @@ export type KvsOp = (typeof KVS_OPS)[number];
 /** @param verb of a KVS request or of a KV operation in a transaction */
 export const isKvWrite = (verb: string): boolean => KVS_OPS.some((op) => op === verb);
 
-/** Maximum characters of all keys in one search. Converting some characters to lower case takes 20 ns each. */
-const SEARCHED_MAX_CHARS = 64 * 1024 * 1024;
-
-/** Returns a function that counts the keys of one search, and throws `request/refused` beyond `SEARCHED_MAX_CHARS`. */
-function keyCounter(): (key: string) => void {
-  let searchedChars = 0;
-  return (key) => {
-    searchedChars += key.length;
-    if (searchedChars <= SEARCHED_MAX_CHARS) return;
-    throw refused(
-      `the keys have more than ${SEARCHED_MAX_CHARS} characters; search below a longer prefix`,
-    );
-  };
-}
-
-/**
- * Returns a function for one search, which throws as `keyCounter`.
- * @param search any part of the key; upper and lower case are equal
- */
+/** @param search any part of the key; upper and lower case are equal */
 export function keyMatcher(search: string): (key: string) => boolean {
   if (search === "") return () => true;
   const wanted = search.toLowerCase();
-  const count = keyCounter();
-  return (key) => {
-    count(key);
-    return indexOfText(key.toLowerCase(), wanted) !== -1;
-  };
+  return (key) => indexOfText(key.toLowerCase(), wanted) !== -1;
 }
 
-/**
- * Returns a function for one list. It returns a key up to the first separator that follows the prefix; the whole key without one.
- * With a separator of several characters, which is slow to find, it throws as `keyCounter`.
- */
+/** Returns a function that cuts a key after the first separator that follows the prefix. A key without one stays whole. */
 export function keyCutter(prefix: string, separator: string): (key: string) => string {
   if (separator === "") return (key) => key;
-  const count = keyCounter();
   return (key) => {
-    if (separator.length > 1) count(key);
     const at = indexOfText(key, separator, prefix.length);
     return at === -1 ? key : key.slice(0, at + separator.length);
   };

@@ -7,7 +7,6 @@ import { serviceOfMaintenance, type ConnectProxyConfig, type Weights } from "./c
 import { foldCase } from "./fold-case.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { validateMetadata } from "./metadata.ts";
-import { validateServiceLengths } from "./repeated-records.ts";
 import { validatePorts } from "./service-ports.ts";
 import { exposeProblems, upstreamProblems } from "./validate-upstreams.ts";
 
@@ -39,16 +38,11 @@ export function checkTypeOf(def: CheckDefinition): CheckType | undefined {
   return def.OSService !== "" && isScheduled ? "os_service" : undefined;
 }
 
-/** Each check of a service repeats its token, also on the disk. */
-const TOKEN_MAX_CHARS = 1024;
-
 /** @returns an error text, or undefined */
 export function validateCheckDefinition(def: CheckDefinition): string | undefined {
   const hasNewerType = def.UDP !== "" || def.H2PING !== "" || def.OSService !== "";
   const hasConsul18Type = hasScript(def) || def.HTTP !== "" || def.TCP !== "" || def.GRPC !== "";
   const isScheduled = hasConsul18Type || hasNewerType;
-  if (def.Token.length > TOKEN_MAX_CHARS)
-    return `Token is longer than ${TOKEN_MAX_CHARS} characters`;
   const maintained = serviceOfMaintenance(def.CheckID || def.Name) ?? def.ServiceID;
   if (foldCase(maintained) !== foldCase(def.ServiceID))
     return "the ID is reserved for the maintenance mode of another service";
@@ -81,14 +75,12 @@ const isAlias = (def: CheckDefinition): boolean => def.AliasNode !== "" || def.A
 
 /** The invalid part of a service definition, which determines the caller's prefix, and the error text. */
 export interface ServiceProblem {
-  readonly aspect: "meta" | "weights" | "proxy" | "ports" | "name";
+  readonly aspect: "meta" | "weights" | "proxy" | "ports";
   readonly text: string;
 }
 
 /** Does not validate the checks: see `checksOfService` and `validateCheckDefinition`. */
 export function validateServiceDefinition(def: ServiceDefinition): ServiceProblem | undefined {
-  const name = validateServiceLengths({ ID: def.ID, Service: def.Name });
-  if (name !== undefined) return { aspect: "name", text: name };
   const meta = validateMetadata(def.Meta, { allowConsulPrefix: false });
   if (meta !== undefined) return { aspect: "meta", text: meta };
   const weights = def.Weights === null ? undefined : validateWeights(def.Weights);

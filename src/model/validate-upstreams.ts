@@ -1,6 +1,6 @@
 /** Validates the upstreams and exposed paths of a sidecar, with Consul's error texts. */
 import type { ConnectProxyConfig, Upstream } from "./catalog.ts";
-import { goQuote } from "../go/index.ts";
+import { goQuote, PORT_MAX } from "../go/index.ts";
 
 /** Yields at most one error text for each upstream. */
 export function* upstreamProblems(upstreams: readonly Upstream[]): Iterable<string> {
@@ -65,8 +65,6 @@ function addressOf({ LocalBindAddress, LocalBindPort, LocalBindSocketPath }: Ups
   const host = LocalBindAddress || "127.0.0.1";
   return LocalBindSocketPath || `${host.includes(":") ? `[${host}]` : host}:${LocalBindPort}`;
 }
-
-const PORT_MAX = 65_535;
 
 export function* exposeProblems({ Paths }: ConnectProxyConfig["Expose"]): Iterable<string> {
   const ports = new Set<number>();

@@ -35,6 +35,8 @@ export class TruncatedError extends RollcallError {
   }
 }
 
+const tooManyElements = (): RollcallError => malformed("too many elements");
+
 /** Total elements of all lists and maps in a message. A push/pull sync of 50,000 members needs half of it. */
 export const ELEMENTS_MAX = 1_048_576;
 /** Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their own nesting. */
@@ -63,6 +65,8 @@ export class MsgpackReader {
   returnsViews = false;
   /** Limit of `mapCount`. */
   mapsMax = Infinity;
+  /** Returns the error for too many elements or maps. */
+  tooMany = tooManyElements;
   /** Called for each field that a struct does not have, before its value is skipped. It must not consume the value. */
   onUnknownField: ((name: string, from: MsgpackReader) => void) | undefined;
   readonly #end: number;
@@ -100,10 +104,10 @@ export class MsgpackReader {
     return Object.create(null) as Record<string, V>;
   }
 
-  /** @throws {RollcallError} `wire/malformed` above `mapsMax` */
+  /** @throws the error of `tooMany` above `mapsMax` */
   countMap(): void {
     this.#mapCount += 1;
-    if (this.#mapCount > this.mapsMax) throw malformed("too many maps or lists");
+    if (this.#mapCount > this.mapsMax) throw this.tooMany();
   }
 
   peek(): number {
@@ -220,12 +224,13 @@ export class MsgpackReader {
   /** Counts values that the message omits but that use memory once it is decoded. */
   countOmitted(count: number): void {
     this.#elementsLeft -= count;
-    if (this.#elementsLeft < 0) throw malformed("too many elements");
+    if (this.#elementsLeft < 0) throw this.tooMany();
   }
 
   /** Reads values that are encoded inside of a raw of this message. Their elements count as those of the message. */
   readEmbedded<T>(bytes: Uint8Array, shape: { read(from: MsgpackReader): T }): T {
     const inner = new MsgpackReader(bytes, 0, this.#elementsLeft);
+    inner.tooMany = this.tooMany;
     inner.mapsMax = this.mapsMax - this.#mapCount;
     inner.onUnknownField = this.onUnknownField;
     const value = shape.read(inner);
@@ -346,7 +351,7 @@ export class MsgpackReader {
 
   #elements(count: number, bytesEach: number): number {
     this.#elementsLeft -= count;
-    if (this.#elementsLeft < 0) throw malformed("too many elements");
+    if (this.#elementsLeft < 0) throw this.tooMany();
     this.#need(count * bytesEach);
     return count;
   }

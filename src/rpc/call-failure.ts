@@ -9,7 +9,6 @@ import { codeOfLimitMessage } from "../limits/index.ts";
 const PREFIX = "rpc error making call: ";
 
 const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later.";
-const TOO_MANY_SUMMARIES = "Too many summaries of the catalog at the same time. Retry later.";
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
 
@@ -46,10 +45,8 @@ const CODES: CodesByText = [
   ["Rate limit reached, try again later", "request/rate-limited"],
   [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
   [RATE_LIMIT_OF_LEADER, "request/overloaded"],
-  [TOO_MANY_SUMMARIES, "request/overloaded"],
   [TOO_MANY_WAITING, "request/overloaded"],
   [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
-  ["The request needs a log entry of", "request/too-large"],
 ];
 
 /** Returns the error that a server replied with. */
@@ -83,10 +80,6 @@ export function tooManyLargeReplies(): RollcallError {
 
 export function tooManyWaitingRequests(): RollcallError {
   return new RollcallError("request/overloaded", TOO_MANY_WAITING);
-}
-
-export function tooManySummaries(): RollcallError {
-  return new RollcallError("request/overloaded", TOO_MANY_SUMMARIES);
 }
 
 export function noServers(): RollcallError {

@@ -1,5 +1,6 @@
 /** The client side of an RPC stream: sends one call at a time. */
 import { RollcallError } from "../errors/index.ts";
+import { LimitError } from "../limits/index.ts";
 import type { MsgpackReader } from "../msgpack/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { CallFailure, errorOfText, tooManyLargeReplies, unknownOutcome } from "./call-failure.ts";
@@ -79,7 +80,7 @@ export class ClientStream implements StreamEvents {
           resolve(readWithSize(body, read));
           settle();
         } catch (error) {
-          onError(unknownOutcome(error));
+          onError(failureOf(error));
         }
       };
       signal?.addEventListener("abort", abort);
@@ -177,9 +178,13 @@ export class ClientStream implements StreamEvents {
 
   #fail(error: unknown): void {
     if (this.#pending === undefined) this.destroy();
-    else this.#pending.onError(unknownOutcome(error));
+    else this.#pending.onError(failureOf(error));
   }
 }
+
+/** Another server would send the same reply, so one that is too large is no failure of this server. */
+const failureOf = (error: unknown): RollcallError =>
+  error instanceof LimitError ? error : unknownOutcome(error);
 
 const unexpectedReply = (): RollcallError =>
   new RollcallError("wire/malformed", "unexpected reply");

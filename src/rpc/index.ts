@@ -39,7 +39,6 @@ export {
   notSent,
   outcomeOf,
   tooManyLargeReplies,
-  tooManySummaries,
   tooManyWaitingRequests,
 } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";

@@ -498,7 +498,7 @@ test("replies to a request with too many elements before it resets the stream", 
   writeRpcRequestHeader(writer, { Seq: 5n, ServiceMethod: "Catalog.Register" });
   stream.data(Buffer.concat([writer.finish(), Buffer.from("dd00100000", "hex")]));
   expect(peer.replies()).toEqual([
-    expect.stringMatching(/^5 rpc: cannot read request: .*elements/),
+    expect.stringMatching(/^5 rpc: cannot read request: .*limit: request_values/),
   ]);
   expect(peer.isDestroyed).toBe(true);
 });

@@ -214,6 +214,7 @@ export class ServerStream implements StreamEvents {
       return message;
     } catch (error) {
       this.#options.logger.debug("RPC stream closed", { error: messageOf(error) });
+      this.#options.limitLog.report(error, this.#options.from);
       const header = this.#nextHeader();
       // Without a reply, the client would have to assume that its write may have taken effect.
       if (header !== undefined)
@@ -249,6 +250,7 @@ export class ServerStream implements StreamEvents {
     try {
       decoded = decodeCall(serverCodecOf(header.ServiceMethod, scope), body);
     } catch (error) {
+      this.#options.limitLog.report(error, this.#options.from);
       this.#refuse(header, messageOf(error));
       return;
     }

@@ -1,6 +1,6 @@
 /** Records what a token uses on all servers of this datacenter, since any of them can answer a request. */
 import { UsedPermissions, parsePolicy, type AccessRecorder } from "../acl/index.ts";
-import { messageOf, refused } from "../errors/index.ts";
+import { messageOf } from "../errors/index.ts";
 import type { AclRecording } from "../model/index.ts";
 import type { AclRecordQuery, CallOptions, KnownServer, Methods } from "../rpc/index.ts";
 
@@ -28,7 +28,6 @@ export async function recordToken(
 ): Promise<AclRecording> {
   const { AccessorID, Forwarded } = query;
   const own = recorder.record(AccessorID, Math.min(query.DurationMs, DURATION_MAX_MS));
-  if (own === undefined) throw refused("Too many tokens are recorded at the same time");
   const others = Forwarded ? [] : servers().filter(({ name }) => name !== nodeName);
   const used = new UsedPermissions();
   const folded = new Set<string>(own.folded);

@@ -1,7 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { DEFAULT_SERVICE, ZERO_CHECK } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent } from "../testkit.ts";
 import { AliasedServices } from "./aliased-services.ts";
 import { LocalState } from "./local-state.ts";
 
@@ -28,17 +27,6 @@ test("aliases of different services read the checks of the node once after each 
   expect(mock.calls.flat()).toEqual(["", "a", "b", "c"]);
   state.putCheck({ ...check, ServiceID: "b" }, OPTIONS);
   expect(aliased.decisiveChecks("a")).toEqual([]);
-});
-
-test("refuses a long token, which each check of a service would repeat", async () => {
-  await using agent = await startTestAgent("");
-  const Token = "x".repeat(1025);
-  const service = { Name: "web", Check: { TTL: "1h" } };
-  const path = "/v1/agent/service/register";
-  await expect(agent.put(path, { ...service, Token })).rejects.toThrow("Token is longer than 1024");
-  await expect(agent.put(`${path}?token=${Token}`, service)).rejects.toThrow(
-    "Token is longer than 1024",
-  );
 });
 
 test("hashes a proxy whose settings contain integers of an RPC client", () => {

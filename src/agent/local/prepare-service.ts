@@ -28,7 +28,6 @@ const ERROR_PREFIXES = {
   meta: "Invalid Service Meta: ",
   weights: "Invalid Weights: ",
   proxy: "",
-  name: "",
   ports: "Validation failed: ",
 } as const;
 

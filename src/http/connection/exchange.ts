@@ -4,20 +4,17 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Writable } from "node:stream";
+import { LIMITS, requestTooLarge } from "../../limits/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSink, StreamSource } from "../response.ts";
 
-/** Consul does not limit most bodies. This is far above the size of any reasonable registration. */
-const BODY_MAX_BYTES = 16 * 1024 * 1024;
-
 export interface BodyLimit {
   readonly maxBytes: number;
-  /** Returns the text of the error. */
-  readonly tooLarge: () => string;
+  readonly tooLarge: () => Error;
 }
 export const DEFAULT_BODY_LIMIT: BodyLimit = {
-  maxBytes: BODY_MAX_BYTES,
-  tooLarge: () => `Request body too large, max size: ${BODY_MAX_BYTES} bytes.`,
+  maxBytes: LIMITS.request_size.value,
+  tooLarge: requestTooLarge,
 };
 
 export interface Exchange {

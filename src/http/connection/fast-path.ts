@@ -8,7 +8,6 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Duplex } from "node:stream";
-import { RollcallError } from "../../errors/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { malformedRequestResponse } from "../target.ts";
@@ -210,7 +209,7 @@ class FastPathExchange implements Exchange {
   }
   readBody(limit: BodyLimit): Uint8Array {
     if (this.#body.length > limit.maxBytes) {
-      throw new RollcallError("request/too-large", limit.tooLarge());
+      throw limit.tooLarge();
     }
     return this.#body;
   }

@@ -31,7 +31,7 @@ export function readBody(
   { declaredBytes, limit, budget, onComplete }: ReadOptions,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const tooLarge = (): void => reject(new RollcallError("request/too-large", limit.tooLarge()));
+    const tooLarge = (): void => reject(limit.tooLarge());
     if (declaredBytes > limit.maxBytes) {
       tooLarge();
       return;

@@ -10,6 +10,7 @@ import {
 } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { decodeKeyText } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   AclAuthorizationRequest,
   AclAuthorizationResponse,
@@ -68,8 +69,8 @@ async function getReplication(request: HttpRequest): Promise<HttpResponse> {
 /** Translates the rules in the body, or those of a legacy token. */
 async function translateRules(request: HttpRequest): Promise<HttpResponse> {
   const rules = decodeKeyText(await request.readBody());
+  requireShortRules(rules.length);
   try {
-    requireShortRules(rules);
     return respond(textBody(translateLegacyRules(rules)));
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
@@ -99,7 +100,10 @@ const readRequests = jsonBodyReader(REQUESTS, {
 });
 const REQUESTS_MAX = 64;
 /** Needs no permission, and the response repeats the request. */
-const REQUESTS_LIMIT = { maxBytes: 256 * 1024, tooLarge: () => "Request body too large" };
+const REQUESTS_LIMIT = {
+  maxBytes: LIMITS.query_size.value / 4,
+  tooLarge: () => new LimitError("query_size"),
+};
 const INVALID_REQUEST = /^Invalid (?:ACL resource|access level)/;
 
 async function authorize(request: HttpRequest): Promise<HttpResponse> {

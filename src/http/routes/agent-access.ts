@@ -8,12 +8,13 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
   checksOfService,
+  COMMAND_BYTES_MAX,
+  commandTooLarge,
   CONSUL_SERVICE,
   foldCase,
   isCheckOfNode,
   serviceOfMaintenance,
   sidecarDefinition,
-  validateServiceLengths,
   type CheckDefinition,
   type HealthCheck,
   type ServiceDefinition,
@@ -70,10 +71,11 @@ function requireRegistration(
     if (name !== "") requireAccess(caller, "service", name, "write");
   }
   requireServiceWrites(request, caller, id);
+  const checks = checksOfService(definition);
   // The ID of each check can repeat that of the service.
-  const tooLong = validateServiceLengths({ ID, Service: Name });
-  if (tooLong !== undefined) throw new RollcallError("request/bad", tooLong);
-  const checkIds = new Set(checksOfService(definition).map(({ CheckID }) => foldCase(CheckID)));
+  const idBytes = checks.reduce((sum, { CheckID }) => sum + CheckID.length, 0);
+  if (idBytes > COMMAND_BYTES_MAX) throw commandTooLarge(idBytes);
+  const checkIds = new Set(checks.map(({ CheckID }) => foldCase(CheckID)));
   for (const checkId of checkIds) requireCheckWrites(request, caller, checkId, id);
 }
 

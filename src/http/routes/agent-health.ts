@@ -5,6 +5,7 @@
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { encodeKeyText } from "../../go/index.ts";
+import { requireReplyFits } from "../../limits/index.ts";
 import {
   bool,
   duration,
@@ -13,8 +14,6 @@ import {
   map,
   NODE_MAINTENANCE,
   pointer,
-  RepeatedRecords,
-  summarizeChecks,
   SERVICE_MAINTENANCE_PREFIX,
   struct,
   text,
@@ -153,16 +152,12 @@ async function getHealthByName(request: HttpRequest): Promise<HttpResponse> {
     throw new RollcallError("request/refused", "Bad request: Missing service Name");
   const caller = await callerOf(request);
   const { agent } = request.context;
-  const { nodeName } = request.config;
   const checksOfNode = agent.checksOfService("");
-  const repeated = new RepeatedRecords();
-  const summary = [summarizeChecks(nodeName, checksOfNode)];
-  const instances = [...agent.services().values()]
-    .filter(({ service }) => service.Service === pathParameter)
-    .map(({ service }) => {
-      const listed = repeated.fits(checksOfNode) ? checksOfNode : summary;
-      return healthOf(request, caller, service, listed);
-    });
+  const services = [...agent.services().values()].filter(
+    ({ service }) => service.Service === pathParameter,
+  );
+  requireReplyFits(services.length * checksOfNode.length);
+  const instances = services.map(({ service }) => healthOf(request, caller, service, checksOfNode));
   // Of several statuses with the same code, the first is returned.
   let worst = instances[0]?.status;
   for (const { status } of instances) {

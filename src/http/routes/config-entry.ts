@@ -2,6 +2,7 @@
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseUint } from "../../go/index.ts";
+import { checkJsonValues, LimitError } from "../../limits/index.ts";
 import {
   alias,
   any,
@@ -14,8 +15,6 @@ import {
   list,
   map,
   MeshGatewayConfig,
-  refuseLargeCollections,
-  refuseLongNames,
   struct,
   text,
   zeroValue,
@@ -37,9 +36,9 @@ import {
 import { discoveryHeaders, indexHeaders, read, readCacheable } from "../read.ts";
 import {
   badRequest,
+  decodeChecked,
   estimateDecodedBytes,
   jsonBodyReader,
-  jsonText,
   type HttpRequest,
 } from "../request.ts";
 import { jsonBody, respond, type Body, type HttpResponse } from "../response.ts";
@@ -82,12 +81,10 @@ function expectedIndex({ query }: HttpRequest): number {
 
 function decodeBody(body: Uint8Array): ConfigEntry {
   try {
-    const entry = decodeConfigEntry(jsonText(body));
-    refuseLongNames(entry);
-    refuseLargeCollections(entry);
-    return entry;
+    checkJsonValues(body);
+    return decodeChecked(body, decodeConfigEntry);
   } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
+    if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     throw badRequest(`Bad request: Request decoding failed: ${messageOf(error)}`);
   }
 }

@@ -27,13 +27,6 @@ test.each([
   expect(sampleType.map(({ type }) => stringTable.strings[Number(type)])).toEqual(types);
 });
 
-test("creates at most two heap profiles at the same time", async () => {
-  const { profiles } = platform();
-  const outcomes = await Promise.allSettled([profiles.heap(), profiles.heap(), profiles.heap()]);
-  expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected"]);
-  await expect(profiles.heap()).resolves.toHaveProperty("head");
-});
-
 test("cmdline hides secrets", async () => {
   const profiles = {
     ...platform().profiles,

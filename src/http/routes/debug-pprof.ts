@@ -12,7 +12,6 @@ import { defineRoute } from "../route.ts";
 
 /** As in Go. */
 const DEFAULT_S = { profile: 30, trace: 1 } as const;
-const MAX_S = 3600;
 const BINARY = "application/octet-stream";
 /** Flags whose values can be secrets. */
 const SECRET_FLAGS = new Set(["encrypt", "hcl"]);
@@ -25,7 +24,7 @@ async function getProfile(request: HttpRequest): Promise<HttpResponse> {
   const { profiles } = context.platform;
   const recordCpu = (defaultS: number) => {
     const seconds = Number(query.get("seconds"));
-    return profiles.cpu(Math.min(seconds > 0 ? seconds : defaultS, MAX_S) * 1000, request.signal);
+    return profiles.cpu((seconds > 0 ? seconds : defaultS) * 1000, request.signal);
   };
   switch (name) {
     case "profile": {

@@ -261,7 +261,7 @@ test.each<[string, WireRequest, string]>([
   [
     "register with too many checks",
     put("/v1/catalog/register", `{"Checks":[{}${",{}".repeat(100_000)}]}`),
-    "400 Request decode failed: a list has 100001 elements, max: 16384",
+    "413 a list or map has more than 32768 elements (limit: request_values)",
   ],
   ["register without a body", put("/v1/catalog/register"), "400 Request decode failed: EOF"],
   [
@@ -630,15 +630,14 @@ describe("services of the agent", () => {
     }
   });
 
-  test("health: summarizes thousands of node checks for thousands of instances", async () => {
+  test("health: refuses to repeat thousands of node checks for thousands of instances", async () => {
     for (let i = 0; i < 3000; i++) {
       const ID = `web${i}`;
       agent.localServices.set(ID, { service: { ...aService, ID }, contentHash: "ff" });
       agent.localChecks.set(ID, { ...aCheck, CheckID: ID });
     }
     const response = await responseOf({ path: "/v1/agent/health/service/name/web" });
-    expect(response.length).toBeLessThan(100_000_000);
-    expect(response).toContain('"Output":"The node has 300');
+    expect(response).toMatch(/^413 .*limit: reply_size/);
   });
 
   test("health: maintenance is worse than critical", async () => {

@@ -1,7 +1,6 @@
 /** `/v1/internal/ui/services`: each service with the numbers of its instances and checks. */
 import {
   bool,
-  DistinctTags,
   int,
   list,
   omitEmpty,
@@ -84,7 +83,6 @@ function summarize(instances: Instances, links: readonly GatewayService[]): Serv
   );
   const linksOf = groupBy(links, ({ Gateway }) => Gateway.Name);
   const linked = new Set(links.map(({ Service }) => Service.Name));
-  const tags = tagsOf(instances);
   return [...new Set([...byName.keys(), ...proxiesOf.keys()])].toSorted().map((name) => {
     const own = byName.get(name) ?? [];
     const proxies = proxiesOf.get(name) ?? [];
@@ -94,7 +92,7 @@ function summarize(instances: Instances, links: readonly GatewayService[]): Serv
       ),
     );
     return {
-      ...summaryOf(name, own, tags, [...statuses.values()]),
+      ...summaryOf(name, own, [...statuses.values()]),
       GatewayConfig: { AssociatedServiceCount: linksOf.get(name)?.length ?? 0 },
       TransparentProxy:
         proxies.length > 0 && proxies.every(({ Service }) => Service.Proxy.Mode === "transparent"),
@@ -106,13 +104,12 @@ function summarize(instances: Instances, links: readonly GatewayService[]): Serv
 
 /** A node and its checks count once for each instance on it. */
 function summarizeLike18(instances: Instances): ServiceSummary[] {
-  const tags = tagsOf(instances);
   return [...groupBy(instances, ({ Service }) => Service.Service)]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, own]) => {
       const statuses = own.flatMap(({ Checks }) => (Checks ?? []).map(({ Status }) => Status));
       return {
-        ...summaryOf(name, own, tags, statuses),
+        ...summaryOf(name, own, statuses),
         Nodes: own.map(({ Node }) => Node.Node).toSorted(),
         ProxyFor: distinct(own.map(({ Service }) => Service.Proxy.DestinationServiceName)),
       };
@@ -122,14 +119,13 @@ function summarizeLike18(instances: Instances): ServiceSummary[] {
 function summaryOf(
   Name: string,
   instances: Instances,
-  tags: DistinctTags,
   statuses: readonly string[],
 ): ServiceSummary {
   const count = (status: string): number => statuses.filter((each) => each === status).length;
   return {
     Kind: instances[0]?.Service.Kind ?? "",
     Name,
-    Tags: distinct(tags.of(Name)),
+    Tags: distinct(instances.flatMap(({ Service }) => Service.Tags ?? [])),
     Nodes: distinct(instances.map(({ Node }) => Node.Node)),
     InstanceCount: instances.length,
     ProxyFor: null,
@@ -146,12 +142,6 @@ function summaryOf(
     ConnectedWithProxy: false,
     ConnectedWithGateway: false,
   };
-}
-
-function tagsOf(instances: Instances): DistinctTags {
-  const tags = new DistinctTags();
-  for (const { Service } of instances) tags.add(Service.Service, Service.Tags);
-  return tags;
 }
 
 function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, T[]> {

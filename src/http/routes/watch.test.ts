@@ -174,7 +174,7 @@ test("sends a slow client the whole state again, and disconnects one that stops 
 
 test.each([
   [5, '"Key":"a/4"'],
-  [300, "the watched data exceeds 134217728 characters"],
+  [300, "(limit: reply_size)"],
 ])(
   "encodes a watch of %i large values in the queue of large responses",
   async (length, expected) => {

@@ -2,7 +2,7 @@
  * `/v1/watch`: streams the current state and then each change in one response. Consul has no such endpoints; the data
  * is that of its blocking queries.
  */
-import { refused } from "../../errors/index.ts";
+import { LIMITS, replyTooLarge } from "../../limits/index.ts";
 import {
   entriesOf,
   CheckServiceNode,
@@ -73,12 +73,10 @@ function* keysOf({ Entries }: Value<"KVS.List">): LazyItems {
 }
 
 const AT_ONCE_MAX_CHARS = 1024 * 1024;
-/** The items of an event are joined without a pause. */
-const ITEMS_MAX_CHARS = 128 * 1024 * 1024;
 
 /**
  * Encodes a small result at once, and a large one in portions.
- * @throws {RollcallError} `request/refused` above `ITEMS_MAX_CHARS`
+ * @throws {LimitError}
  */
 function encodeItems<V>(
   queue: LargeResponses,
@@ -103,9 +101,8 @@ async function encodeLargeItems(lazy: LazyItems, pause: Pause): Promise<Items> {
   let sizeChars = 0;
   for (const [key, item] of lazy) {
     sizeChars += item.length;
-    if (sizeChars > ITEMS_MAX_CHARS) {
-      throw refused(`the watched data exceeds ${ITEMS_MAX_CHARS} characters: watch a part of it`);
-    }
+    // The items of an event are joined without a pause.
+    if (sizeChars > LIMITS.reply_size.value / 2) throw replyTooLarge();
     items.set(key, item);
     await pause();
   }

@@ -11,6 +11,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool, parseInt64, type Parsed } from "../../go/index.ts";
+import { LimitError, LIMITS, withPrefix } from "../../limits/index.ts";
 import {
   fieldKind,
   hasKeys,
@@ -41,7 +42,7 @@ interface Budget {
 /**
  * @param expression empty matches all records
  * @param schema the schema of the records
- * @returns a function that reports whether a record matches; throws {RollcallError} `request/refused` if it takes too long
+ * @returns a function that reports whether a record matches; throws {LimitError} if it takes too long
  * @throws {RollcallError} `request/refused`
  */
 export function compileFilter(expression: string, schema: TSchema): (record: object) => boolean {
@@ -56,7 +57,7 @@ export function compileFilter(expression: string, schema: TSchema): (record: obj
     };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    throw new RollcallError("request/refused", FILTER_ERROR_PREFIX + error.message);
+    throw withPrefix(FILTER_ERROR_PREFIX, error);
   }
 }
 
@@ -138,19 +139,19 @@ function invalidSelector(match: Match, depth: number): RollcallError {
   return new RollcallError("request/refused", `Selector ${goQuote(part)} is not valid`);
 }
 
-/** Operators that a filter can apply to all records together: about 200 ms. */
-const WORK_MAX = 10_000_000;
 /** Characters that count as one operator, for usual texts and for the slowest searches. */
 const USUAL_CHARS = 64;
 const SLOWEST_CHARS = 2;
 /** Searches of a filter that count as usual ones. Their time is proportional to the size of the records in any case. */
 const USUAL_SEARCHES_MAX = 4;
+/** Elements of a list that count as one operator. */
+const ELEMENTS_PER_OPERATOR = 4;
 /** Operators that a regular expression counts as, even for an empty text. */
 const PATTERN_WORK = 8;
 
 /** Limits the time for which one evaluation of a filter blocks the event loop. */
 class WorkBudget {
-  #left = WORK_MAX;
+  #left = LIMITS.filter_work.value;
   #searchCount = 0;
 
   /** Returns the number of characters that count as one operator, for the next operator of the expression. */
@@ -166,14 +167,15 @@ class WorkBudget {
     return result;
   }
 
-  /** @throws {RollcallError} `request/refused` */
+  /** @throws {LimitError} */
   take(count: number): void {
     // All records are filtered in one turn: it ends before the microtask runs.
-    if (this.#left === WORK_MAX) queueMicrotask(() => (this.#left = WORK_MAX));
+    if (this.#left === LIMITS.filter_work.value)
+      queueMicrotask(() => (this.#left = LIMITS.filter_work.value));
     this.#left -= count;
     if (this.#left >= 0) return;
     const text = "Filter takes too long: it has too many operators for these records, or slow ones";
-    throw new RollcallError("request/refused", text);
+    throw new LimitError("filter_work", text);
   }
 }
 
@@ -184,7 +186,7 @@ function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Tes
   const fixedWork = PATTERN.includes(match.operator) ? PATTERN_WORK : 1;
   return (value) => {
     const length = typeof value === "string" ? Math.floor(value.length / chars) : 0;
-    work.take(fixedWork + (Array.isArray(value) ? value.length : length));
+    work.take(fixedWork + (Array.isArray(value) ? value.length / ELEMENTS_PER_OPERATOR : length));
     return test(value);
   };
 }
@@ -263,10 +265,7 @@ function regex(pattern: string, budget: RegexBudget): (text: string) => boolean 
     return compileRegex(pattern, budget);
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    throw new RollcallError(
-      "request/refused",
-      `Failed to compile regular expression ${goQuote(pattern)}: ${error.message}`,
-    );
+    throw withPrefix(`Failed to compile regular expression ${goQuote(pattern)}: `, error);
   }
 }
 

@@ -12,6 +12,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { decodeKeyText } from "../../go/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import { Cursor } from "./cursor.ts";
 
 export const MATCH_OPERATORS = [
@@ -47,8 +48,8 @@ const MAX_DEPTH = 200;
 /** @throws {RollcallError} `request/refused`; the message has no prefix */
 export function parseExpression(text: string): Expression {
   if (text.length > MAX_EXPRESSION_LENGTH) {
-    throw new RollcallError(
-      "request/refused",
+    throw new LimitError(
+      "filter_work",
       `expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
     );
   }

@@ -328,8 +328,8 @@ test("rejects invalid patterns of captures with Go's error text", () => {
   expect(() => submatchFinder("(")).toThrow("error parsing regexp: missing closing ): `(`");
 });
 
-test("rejects thousands of groups, whose positions each step would copy", () => {
-  expect(() => submatchFinder("(.*)".repeat(2300))).toThrow("expression too large");
+test("counts thousands of groups, whose positions each step would copy", () => {
+  expect(() => submatchFinder("(.*)".repeat(2300))("a".repeat(10))).toThrow("(limit: filter_work)");
   expect(submatchFinder("(.)".repeat(100))("a".repeat(100))).toHaveLength(101);
 });
 

@@ -10,15 +10,13 @@
  */
 import { RE2JS, RE2JSException, RE2Set } from "re2js";
 import { RollcallError, messageOf } from "../../errors/index.ts";
-import { LimitError } from "../../limits/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 
-/** A step takes 50 to 100 ns. */
-const MAX_STEPS = 1_000_000;
+/** A step takes 50 to 100 ns, and an operator of a filter 20 ns. */
+const MAX_STEPS = LIMITS.filter_work.value / 10;
 const STEPS_PER_RECORD = 4_000;
 /** Maximum size of all patterns that share a budget. */
 const MAX_INSTRUCTIONS = 10_000;
-/** Each step copies the positions of all groups, also without a text. */
-const MAX_GROUPS = 100;
 /** Copying the positions of this many groups counts as one more step. */
 const GROUPS_PER_STEP = 32;
 /** A new transition compares its character with each instruction of its state. */
@@ -55,7 +53,7 @@ export class RegexBudget {
     left.transition = Math.min(MAX_STEPS, left.transition + STEPS_PER_RECORD);
   }
 
-  /** @throws {RollcallError} `request/refused` */
+  /** @throws {LimitError} */
   takeSteps(count: number, kind: "search" | "transition" = "search"): void {
     this.#stepsLeft[kind] -= count;
     if (this.#stepsLeft[kind] >= 0) return this.#onSteps(count);
@@ -70,7 +68,7 @@ export class RegexBudget {
 /**
  * Compiles a pattern that shares a budget with others.
  *
- * @returns whether a text contains a match; throws {RollcallError} `request/refused` when the budget is used up
+ * @returns whether a text contains a match; throws {LimitError} when the budget is used up
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function compileRegex(pattern: string, budget: RegexBudget): (text: string) => boolean {
@@ -149,7 +147,7 @@ export function regexMatcher(pattern: string): (text: string) => boolean {
  * Compiles a pattern with capture groups.
  *
  * @returns a function that returns the groups of the leftmost match, or undefined without one. Group 0 is the whole match;
- *   a group that did not match is "". Throws {RollcallError} `request/refused` when the budget is used up
+ *   a group that did not match is "". Throws {LimitError} when the budget is used up
  * @throws {RollcallError} `request/refused`, with Go's error text
  */
 export function submatchFinder(pattern: string): (text: string) => readonly string[] | undefined {
@@ -157,11 +155,10 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
   const compiled = weakly(() => parse(pattern, size));
   const groupCount = compiled().regex.groupCount();
   const { addedGroups } = compiled();
-  if (groupCount - addedGroups > MAX_GROUPS) throw tooLarge(pattern);
   const stepsPerChar = compiled().regex.programSize() * (1 + groupCount / GROUPS_PER_STEP);
   return (text) => {
-    // Each text is a request, which must not use up the budget of others.
-    new RegexBudget().takeSteps(stepsPerChar * text.length);
+    // Each text is a request, which must not use up the budget of others. An empty text needs steps too.
+    new RegexBudget().takeSteps(stepsPerChar * (text.length + 1));
     const groups = compiled().regex.exec(text) as readonly (string | undefined)[] | null;
     if (groups === null) return undefined;
     return Array.from(groups, (group) => group ?? "").toSpliced(1, addedGroups);

@@ -46,7 +46,7 @@ const PARTS = [
   .map((part) => Buffer.from(part))
   .concat([Buffer.of(0xff)]);
 
-const fast = fastDecoder(Outer as TSchema, { listMax: 3 });
+const fast = fastDecoder(Outer as TSchema);
 const decode = jsonDecoder(Outer, { unknown: "refuse" });
 /** Only the full decoder ignores what follows the value. */
 const full = (json: Uint8Array): unknown => decode(`${decodeKeyText(json)} x`);

@@ -3,10 +3,10 @@
  * NOT_DECODED at the first unusual key or value. json-decode.ts then decodes the text again, and finds Go's error text. A property test
  * checks that both return the same records.
  */
+import { ELEMENTS_PER_LIST, LIMITS } from "../../limits/index.ts";
 import { isIntegerKey, numbered, specialize, type GeneratedCode } from "../../msgpack/index.ts";
 import { parseDuration, parseTime } from "../../go/index.ts";
 import { JsonReader, NOT_DECODED } from "./reader.ts";
-import { MAP_KEYS_MAX } from "../large-collections.ts";
 import { fieldKind, valuesOf, type FieldKind, type FieldSchema } from "../schema.ts";
 import { zeroFactory, zeroRecordFactory } from "../zero-value.ts";
 
@@ -20,17 +20,9 @@ const CLOSE_OBJECT = 0x7d;
 
 type Decode = (from: JsonReader) => unknown;
 
-interface FastOptions {
-  /** Values of missing and null fields, if not Go's zero value. */
-  readonly initial?: object | undefined;
-  readonly listMax?: number | undefined;
-}
-
-export function fastDecoder(
-  schema: FieldSchema,
-  options: FastOptions,
-): (json: Uint8Array) => unknown {
-  const decode = compile(schema, options);
+/** @param initial values of missing and null fields, if not Go's zero value */
+export function fastDecoder(schema: FieldSchema, initial?: object): (json: Uint8Array) => unknown {
+  const decode = compile(schema, initial);
   return (json) => {
     const from = new JsonReader(json);
     const value = decode(from);
@@ -39,18 +31,17 @@ export function fastDecoder(
 }
 
 /** Returns a decoder that also accepts null. */
-function compile(schema: FieldSchema, options: FastOptions): Decode {
-  const decode = compileValue(schema, options);
+function compile(schema: FieldSchema, initial?: object): Decode {
+  const decode = compileValue(schema, initial);
   const zero = zeroFactory(schema);
   return (from) => (from.takeNull() ? zero() : decode(from));
 }
 
-function compileValue(schema: FieldSchema, options: FastOptions): Decode {
+function compileValue(schema: FieldSchema, initial?: object): Decode {
   const kind = fieldKind(schema);
-  const { listMax = Infinity } = options;
-  if (kind === "struct") return structDecoder(schema, options);
-  if (kind === "list") return listDecoder(compile(schema.items ?? {}, { listMax }), listMax);
-  return kind === "map" ? mapDecoder(compile(valuesOf(schema), { listMax })) : SCALARS[kind];
+  if (kind === "struct") return structDecoder(schema, initial);
+  if (kind === "list") return listDecoder(compile(schema.items ?? {}));
+  return kind === "map" ? mapDecoder(compile(valuesOf(schema))) : SCALARS[kind];
 }
 
 function parseText(from: JsonReader, parse: (text: string) => unknown): unknown {
@@ -77,14 +68,14 @@ const SCALARS: Readonly<Record<Exclude<FieldKind, "struct" | "list" | "map">, De
   },
 };
 
-function listDecoder(decode: Decode, listMax: number): Decode {
+function listDecoder(decode: Decode): Decode {
   return (from) => {
     if (!from.take(OPEN_LIST)) return NOT_DECODED;
     const list: unknown[] = [];
     if (from.take(CLOSE_LIST)) return list;
     do {
       const item = decode(from);
-      if (item === NOT_DECODED || list.length === listMax) return NOT_DECODED;
+      if (item === NOT_DECODED || list.length === ELEMENTS_PER_LIST) return NOT_DECODED;
       list.push(item);
     } while (from.take(COMMA));
     return from.take(CLOSE_LIST) ? list : NOT_DECODED;
@@ -101,7 +92,7 @@ function mapDecoder(decode: Decode): Decode {
       const key = from.text();
       if (key === NOT_DECODED || isIntegerKey(key) || !from.take(COLON)) return NOT_DECODED;
       const item = decode(from);
-      if (item === NOT_DECODED || count++ === MAP_KEYS_MAX) return NOT_DECODED;
+      if (item === NOT_DECODED || count++ === LIMITS.map_keys.value) return NOT_DECODED;
       map[key] = item;
     } while (from.take(COMMA));
     return from.take(CLOSE_OBJECT) ? map : NOT_DECODED;
@@ -116,12 +107,12 @@ interface Field {
   readonly ifNull: () => unknown;
 }
 
-function structDecoder(schema: FieldSchema, { initial = {}, listMax }: FastOptions): Decode {
+function structDecoder(schema: FieldSchema, initial: object = {}): Decode {
   const fields = Object.entries(schema.properties ?? {}).map(([name, field]): Field => {
     const zero = zeroFactory(field);
     const ifMissing = name in initial ? () => initial[name as keyof typeof initial] : zero;
     const ifNull = field["x-nullable"] === true ? zero : ifMissing;
-    return { name, decode: compileValue(field, { listMax }), ifMissing, ifNull };
+    return { name, decode: compileValue(field), ifMissing, ifNull };
   });
   const keys = fields.map(({ name }) => Buffer.from(JSON.stringify(name)));
   const newRecord = zeroRecordFactory(schema);

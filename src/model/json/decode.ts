@@ -37,11 +37,9 @@ export interface DecodeOptions<T extends TSchema> {
   readonly unknown: "refuse" | "ignore";
   /** Values of fields that are missing or null in the JSON, if not Go's zero value. */
   readonly initial?: Partial<Static<T>>;
-  /** Maximum length of each list; unlimited by default. */
-  readonly listMax?: number;
   /**
-   * Replaces `decode(decodeKeyText(json))` for unusual JSON, to check its limits. Usual JSON has neither long texts nor keys that are long
-   * integers.
+   * Replaces `decode(decodeKeyText(json))` for unusual JSON, to check its limits. Usual JSON has no long texts, no large lists or
+   * maps, and no keys that are long integers.
    */
   readonly decodeUnusual?: (json: Uint8Array, decode: (text: string) => Static<T>) => Static<T>;
 }
@@ -55,38 +53,22 @@ export function jsonDecoder<T extends TSchema>(
   schema: T,
   options: DecodeOptions<T>,
 ): (json: string | Uint8Array) => Static<T> {
-  const { unknown, initial, listMax, decodeUnusual } = options;
+  const { unknown, initial, decodeUnusual } = options;
   let fast: ((json: Uint8Array) => unknown) | undefined;
   let full: ((value: JsonValue) => unknown) | undefined;
   const decodeText = (text: string): Static<T> => {
     const json = parseJson(text);
-    // A list has at least one character for each element and each comma.
-    if (listMax !== undefined && text.length > 2 * listMax) requireShortLists(json, listMax);
     full ??= fullDecoder(schema, unknown, initial);
     return full(json) as Static<T>;
   };
   return (json) => {
     const bytes = typeof json === "string" ? encodeKeyText(json) : json;
-    fast ??= fastDecoder(schema, { initial, listMax });
+    fast ??= fastDecoder(schema, initial);
     const record = fast(bytes);
     if (record !== NOT_DECODED) return record as Static<T>;
     if (decodeUnusual !== undefined) return decodeUnusual(bytes, decodeText);
     return decodeText(typeof json === "string" ? json : decodeKeyText(json));
   };
-}
-
-/** An empty object in a list has two characters, and becomes a record of several hundred bytes. */
-function requireShortLists(json: JsonValue, listMax: number): void {
-  const left: JsonValue[] = [json];
-  for (let value = left.pop(); value !== undefined; value = left.pop()) {
-    if (typeof value !== "object" || value === null) continue;
-    const values = Object.values(value) as readonly JsonValue[];
-    if (Array.isArray(value) && values.length > listMax) {
-      const text = `a list has ${values.length} elements, max: ${listMax}`;
-      throw new RollcallError("request/bad", text);
-    }
-    for (const inner of values) left.push(inner);
-  }
 }
 
 function fullDecoder(

@@ -120,19 +120,6 @@ function mayNestTooDeeply(text: string, maxDepth: number): boolean {
   return opened > maxDepth;
 }
 
-/** Counts the commas and opening brackets outside of strings, without parsing the text. */
-export function hasMoreValues(json: Uint8Array, max: number): boolean {
-  let count = 1;
-  let isInString = false;
-  for (let at = 0; at < json.length && count <= max; at++) {
-    const code = json[at];
-    if (code === QUOTE) isInString = !isInString;
-    else if (isInString) at += code === BACKSLASH ? 1 : 0;
-    else if (code === COMMA || code === OPEN_LIST || code === OPEN_OBJECT) count++;
-  }
-  return count > max;
-}
-
 type Container = { readonly items: JsonValue[] } | { readonly entries: Entries; key: string };
 type Entries = Record<string, JsonValue>;
 

@@ -11,8 +11,6 @@ const CPU_INTERVAL_US = 10_000;
 const CPU_PROFILES_MAX = 2;
 /** As in Go: one sample for so many allocated bytes. */
 const HEAP_INTERVAL_BYTES = 512 * 1024;
-/** Concurrent heap profiles. Each causes a full garbage collection, and those that wait for the first samples run without a pause. */
-const HEAP_PROFILES_MAX = 2;
 const FIRST_HEAP_PROFILE_MS = 1000;
 
 function openSession(): Session {
@@ -23,7 +21,6 @@ function openSession(): Session {
 }
 
 let cpuProfileCount = 0;
-let heapProfileCount = 0;
 /** Samples allocations. Stays open, so that a later profile shows what is still in use. */
 let heapSession: Promise<Session> | undefined;
 
@@ -54,14 +51,8 @@ export const nodeProfiles: Profiles = {
     }
   },
   heap: async () => {
-    if (heapProfileCount === HEAP_PROFILES_MAX) throw refused("heap profiling already in use");
-    heapProfileCount += 1;
-    try {
-      const session = await (heapSession ??= startHeapSession());
-      return (await session.post("HeapProfiler.getSamplingProfile")).profile;
-    } finally {
-      heapProfileCount -= 1;
-    }
+    const session = await (heapSession ??= startHeapSession());
+    return (await session.post("HeapProfiler.getSamplingProfile")).profile;
   },
   resources: () => process.getActiveResourcesInfo(),
   commandLine: [process.argv0, ...process.argv.slice(2)],

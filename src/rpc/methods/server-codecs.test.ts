@@ -48,29 +48,28 @@ test("counts a nil like the record that it stands for", async () => {
 });
 
 test("refuses large maps and lists before any handler uses them", async () => {
-  const keys = Array.from({ length: 16_385 }, (_, at) => `key${at}`);
+  const keys = Array.from({ length: 32_769 }, (_, at) => `key${at}`);
   const NodeMeta = Object.fromEntries(keys.slice(0, 2049).map((key) => [key, ""]));
   await expect(call("Catalog.Register", { NodeMeta })).rejects.toThrow(
     "NodeMeta has more than 2048 keys",
   );
   const router = configEntry({ Kind: "service-router", Routes: keys.map(() => ({})) });
   await expect(call("ConfigEntry.Apply", router)).rejects.toThrow(
-    "Routes has more than 16384 elements",
+    "Routes has more than 32768 elements",
   );
-  await expect(call("ACL.TokenBatchRead", { AccessorIDs: keys })).rejects.toThrow(TypeError);
 });
 
 test("refuses a query of megabytes before it becomes a cache key", async () => {
   await expect(call("KVS.List", { Key: "\0".repeat(2_000_000) })).rejects.toThrow(
-    "the request has more than 1048576 bytes",
+    "(limit: query_size)",
   );
 });
 
 test.each(["KVS.Apply", "Txn.Read"])(
   "refuses a request far above the size of a command: %s",
   async (method) => {
-    await expect(call(method, { Token: "x".repeat(13_000_000) })).rejects.toThrow(
-      "the request has more than 12582912 bytes",
+    await expect(call(method, { Token: "x".repeat(17_000_000) })).rejects.toThrow(
+      "(limit: request_size)",
     );
   },
 );

@@ -1,13 +1,7 @@
 /** The methods that a server decodes and responds to, by their names in Consul's protocol. */
 import { RollcallError } from "../../errors/index.ts";
-import {
-  COMMAND_BYTES_MAX,
-  HASHED_CHARS_MAX,
-  isScopeField,
-  refuseLargeCollections,
-  refuseLongNames,
-  requireLocalScope,
-} from "../../model/index.ts";
+import { checkRequest } from "../../limits/index.ts";
+import { isScopeField, requireLocalScope } from "../../model/index.ts";
 import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
 import { DERIVED_METHODS } from "./derived.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
@@ -19,19 +13,13 @@ import { UNSUPPORTED_METHODS } from "./unsupported.ts";
 type Definition = Encoding<unknown, unknown> &
   Partial<Method<unknown, unknown> & ServerMethod<unknown, unknown> & MethodAlias<string>>;
 
-/** Servers copy the arguments of a query into several cache keys. */
-const QUERY_MAX_BYTES = 1024 * 1024;
-/** Servers copy and forward a write before its authorization. The margin lets the leader report the size of a command that is slightly too large. */
-const WRITE_MAX_BYTES = 1.5 * COMMAND_BYTES_MAX;
-
 function serverCodec(name: string, definition: Definition): ServerCodec {
   const { args, reply } = definition;
   return {
     args: args.codec,
     reply: reply.codec,
     toWire: reply.toWire?.bind(reply),
-    requestMaxBytes:
-      definition.isQuery === true && name !== "Txn.Read" ? QUERY_MAX_BYTES : undefined,
+    kind: definition.isQuery === true && name !== "Txn.Read" ? "query" : "write",
     respond: (server, wire, signal) => {
       const given = args.fromWire(wire);
       if (definition.handle !== undefined) return definition.handle(server.hooks, given, signal);
@@ -46,7 +34,7 @@ const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
     .filter(([, { wireName }]) => wireName === undefined)
     .map(([name, definition]) => [name, serverCodec(name, definition)] as const),
   ...Object.entries(DERIVED_METHODS).map(
-    ([name, codec]) => [name, { ...codec, requestMaxBytes: QUERY_MAX_BYTES }] as const,
+    ([name, codec]) => [name, { ...codec, kind: "query" }] as const,
   ),
   ...Object.entries(UNSUPPORTED_METHODS),
 ]);
@@ -98,14 +86,9 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
   from.onUnknownField = checkUnknownField;
   const args = codec.args.read(from);
   const { offset: sizeBytes } = from;
-  const { requestMaxBytes = WRITE_MAX_BYTES } = codec;
+  const { kind = "write" } = codec;
   return async (server, signal) => {
-    if (sizeBytes > requestMaxBytes)
-      throw refused(`the request has more than ${requestMaxBytes} bytes`);
-    if (sizeBytes > HASHED_CHARS_MAX) {
-      refuseLongNames(args);
-      refuseLargeCollections(args);
-    }
+    checkRequest(args, sizeBytes, kind);
     const reply = await codec.respond(server, args, signal);
     // Converts only when it writes, so that waiting replies share a cached result.
     const write: WriteReply = (into) =>

@@ -100,8 +100,8 @@ export interface RpcHandlers {
 export interface ServerCodec<A = unknown, R = unknown> {
   readonly args: Codec<A>;
   readonly reply: Codec<R>;
-  /** Limit of a request, if it is lower than that of a write. */
-  readonly requestMaxBytes?: number | undefined;
+  /** Selects the limit of a request. Default: that of a write. */
+  readonly kind?: "query" | "write";
   respond(server: RpcHandlers, args: A, signal: AbortSignal): unknown;
   /** Converts the result of `respond`, unless `reply` encodes it as it is. */
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;

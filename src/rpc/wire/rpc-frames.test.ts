@@ -17,10 +17,10 @@ function decodeMaps(count: number, lead = 0x80): number {
 
 test("refuses a reply with millions of maps", () => {
   expect(decodeMaps(100_000)).toBe(100_000);
-  expect(() => decodeMaps(2_100_000)).toThrow("too many maps");
+  expect(() => decodeMaps(2_100_000)).toThrow("(limit: reply_size)");
 }, 60_000);
 
 test("refuses a reply with millions of free-form lists", () => {
   expect(decodeMaps(100_000, 0x90)).toBe(100_000);
-  expect(() => decodeMaps(2_100_000, 0x90)).toThrow("too many maps or lists");
+  expect(() => decodeMaps(2_100_000, 0x90)).toThrow("(limit: reply_size)");
 }, 60_000);

@@ -7,10 +7,16 @@
  * Messages have no length. Their end is found by skipping values as data arrives; each byte is examined once.
  */
 import {
+  LIMITS,
+  replyTooLarge,
+  requestTooLarge,
+  tooManyValues,
+  type LimitError,
+} from "../../limits/index.ts";
+import {
   ByteArena,
   codecOf,
   TruncatedError,
-  malformed,
   MsgpackReader,
   struct,
   text,
@@ -47,25 +53,28 @@ export interface RpcMessage<Header> {
   readonly elementCount: number;
 }
 
-/** Limits of a message; larger ones are `wire/malformed`. */
+/** Limits of a message, and their errors. */
 export interface RpcBounds {
   readonly messageBytes: number;
+  readonly tooLarge: () => LimitError;
   /** Total number of elements of all lists and maps, since they use more memory than bytes on the wire. */
   readonly elements: number;
+  readonly tooMany: () => LimitError;
 }
-/** A transaction with 64 operations of 512 KiB is half of that. */
 export const RPC_REQUEST_BOUNDS: RpcBounds = {
-  messageBytes: 64 * 1024 * 1024,
-  // An empty record has one byte here, and several hundred in memory and in the log.
-  elements: 262_144,
+  // A request that is somewhat too large is read to its end, so that its stream stays usable.
+  messageBytes: 4 * LIMITS.request_size.value,
+  tooLarge: requestTooLarge,
+  elements: LIMITS.request_values.value,
+  tooMany: tooManyValues,
 };
-/** Higher for responses, since a reply may contain a whole key/value tree. */
 export const RPC_RESPONSE_BOUNDS: RpcBounds = {
-  messageBytes: 512 * 1024 * 1024,
-  elements: 16 * 1_048_576,
+  // The servers of Consul have no limit.
+  messageBytes: 2 * LIMITS.reply_size.value,
+  tooLarge: replyTooLarge,
+  elements: LIMITS.reply_size.value / 8,
+  tooMany: replyTooLarge,
 };
-/** Limit for each message. An empty map has one byte, and needs 200 bytes and a microsecond when it is decoded. */
-const MAPS_MAX = 2 * 1_048_576;
 
 /**
  * Decodes the messages of one direction of a stream.
@@ -111,7 +120,7 @@ export class RpcMessageReader<Header> {
     this.#end += chunk.length;
   }
 
-  /** @throws {RollcallError} `wire/malformed`: nothing more can be read */
+  /** @throws {RollcallError} `wire/malformed`, or a `LimitError`: nothing more can be read */
   take(): RpcMessage<Header> | undefined {
     if (this.lengthBytes === 0) {
       this.#buffer = NOTHING;
@@ -126,7 +135,9 @@ export class RpcMessageReader<Header> {
     this.#scan.elements = 0;
     this.#neededBytes = 1;
     const body = new MsgpackReader(bytes, 0, this.#bounds.elements, decodedBytes);
-    body.mapsMax = MAPS_MAX;
+    // An empty map has one byte, and needs 200 bytes and a microsecond when it is decoded.
+    body.mapsMax = RPC_RESPONSE_BOUNDS.elements / 16;
+    body.tooMany = this.#bounds.tooMany;
     return { header: this.#header.read(body), body, elementCount };
   }
 
@@ -145,10 +156,10 @@ export class RpcMessageReader<Header> {
     const neededBytes = skipValues(
       viewOf(this.#buffer, this.#start, this.#end),
       this.#scan,
-      this.#bounds.elements,
+      this.#bounds,
     );
     if (Math.max(neededBytes, this.#scan.offset) > this.#bounds.messageBytes) {
-      throw malformed("message too large");
+      throw this.#bounds.tooLarge();
     }
     this.#neededBytes = neededBytes;
     return neededBytes === 0;
@@ -194,12 +205,17 @@ interface ScanProgress {
  *
  * @returns 0 at the end of the message, or else the number of bytes that the next attempt needs
  */
-function skipValues(bytes: Uint8Array, scan: ScanProgress, elementsMax: number): number {
-  const from = new MsgpackReader(bytes, scan.offset, elementsMax - scan.elements);
+function skipValues(
+  bytes: Uint8Array,
+  scan: ScanProgress,
+  { elements, tooMany }: RpcBounds,
+): number {
+  const from = new MsgpackReader(bytes, scan.offset, elements - scan.elements);
+  from.tooMany = tooMany;
   try {
     while (scan.valuesLeft > 0) {
       scan.valuesLeft = from.skipShort(scan.valuesLeft + from.skipOne() - 1);
-      scan.elements = elementsMax - from.elementsLeft;
+      scan.elements = elements - from.elementsLeft;
       scan.offset = from.offset;
     }
     return 0;

@@ -265,15 +265,6 @@ test("a token can write its service while others are written on the same node", 
   expect(await outcomeOf(WEB, sameNode, inFlight)).toBe("written");
 });
 
-test("a write is refused while its record is getting many different owners", async () => {
-  const ops = Array.from({ length: 17 }, (_, at) =>
-    serviceOp("set", { ID: "web-1", Service: `web${at}` }),
-  );
-  expect(await outcomeOf(WEB, sameNode, [commandOf(txn(...ops))])).toBe(
-    "too many changes of this service are in progress",
-  );
-});
-
 test("a refused write tells that a record exists, but not its name", async () => {
   const { delegate, token } = await setUp(WEB);
   const target = { Datacenter: "", Node: "n1", ServiceID: "db-1", CheckID: "", Token: token };

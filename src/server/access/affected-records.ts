@@ -11,8 +11,6 @@ import {
   isCheckOfNode,
   sameRecord,
   serviceOfMaintenance,
-  validateNodeLengths,
-  validateServiceLengths,
   type DeregisterRequest,
   type HealthCheck,
   type Node,
@@ -60,9 +58,6 @@ export function requireRegistration(
   records: Records,
 ): void {
   const { Node: node, Service, Check, Checks } = request;
-  // The lookups of each check repeat these names.
-  const tooLong = validateNodeLengths(request) ?? (Service && validateServiceLengths(Service));
-  if (tooLong) throw refused(tooLong);
   const { view, pending } = records;
   const known = view.node(node);
   // Otherwise any caller could fill the log with fields that are skipped.

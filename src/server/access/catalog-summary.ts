@@ -1,4 +1,5 @@
 /** Summarizes the catalog in portions: 10,000 services take about 50 ms, and other requests must not wait that long. */
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   CatalogSummarizer,
   oncePer,
@@ -7,7 +8,6 @@ import {
   type StatusTimes,
 } from "../../model/index.ts";
 import { yieldToEvents, type Clock } from "../../platform/index.ts";
-import { tooManySummaries } from "../../rpc/index.ts";
 import { nodeInfo, type ReadView } from "../state/index.ts";
 
 /** Services and checks that are summarized at once, in about 2 ms. */
@@ -46,7 +46,6 @@ export async function summarizeInPortions(
   }
 }
 
-const WAITING_MAX = 128;
 /** Returns the queue for a clock, which stands for a process. */
 const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
 
@@ -60,7 +59,12 @@ export function summarizeAfterOthers(
   options: SummaryOptions,
 ): Promise<CatalogSummary> {
   const queue = queueOf(clock);
-  if (queue.count >= WAITING_MAX) throw tooManySummaries();
+  if (queue.count >= LIMITS.waiting_requests.value) {
+    throw new LimitError(
+      "waiting_requests",
+      "Too many summaries of the catalog at the same time. Retry later.",
+    );
+  }
   queue.count += 1;
   const summary = queue.last.then(() => summarizeInPortions(view, clock, options));
   const finish = (): void => void (queue.count -= 1);

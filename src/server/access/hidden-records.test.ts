@@ -303,9 +303,9 @@ test("a transaction cannot read hidden trees many times, whether they exist or n
   const errorsOf = async (...prefixes: string[]) =>
     (await delegate.call("Txn.Read", query({ Ops: prefixes.map(tree), Token }))).value.Errors;
   expect(await errorsOf("s", "sa", "sab", "sabc", "sb", "sc", "sd", "t")).toBeNull();
-  expect(await errorsOf("sabcd", "s", "sb", "sa", "sab", "sabc")).toMatchObject([
-    { OpIndex: 0, What: expect.stringContaining("more than 4 get-tree operations") },
-  ]);
+  await expect(errorsOf("sabcd", "s", "sb", "sa", "sab", "sabc")).rejects.toThrow(
+    "more than 4 get-tree operations",
+  );
 });
 
 test.each(["Catalog.NodeServices", "Catalog.NodeServiceList"] as const)(

@@ -2,13 +2,19 @@
 import { expect, test } from "vitest";
 import {
   HealthCheck,
+  PreparedQuery,
+  ZERO_CHECK,
+  ZERO_KV_ENTRY,
   ZERO_POLICY,
   ZERO_QUERY,
   ZERO_SESSION,
   ZERO_TOKEN,
+  type Command,
+  type TxnOp,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { kvs, query, registration } from "../endpoints/testkit.ts";
+import { encodeCommand } from "../state/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
 
 async function tokenWith({ call }: AclUnderTest, Rules: string): Promise<string> {
@@ -151,4 +157,51 @@ test("the summary of the catalog counts only the instances that the caller may s
     Services: [{ Name: "web", Unchecked: 1 }],
     Nodes: [{ Node: "n1", Instances: 1 }],
   });
+});
+
+const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };
+
+test("writes that need no permission append only small commands", async () => {
+  const { delegate, store } = await aclUnderTest();
+  const commands: Command[] = [];
+  const apply = store.apply.bind(store);
+  store.apply = (index, command) => {
+    commands.push(command);
+    return apply(index, command);
+  };
+  const large = "x".repeat(100_000);
+  const Session = { ...ZERO_SESSION, ID: "11111111-1111-4111-8111-111111111111", Name: large };
+  await delegate.call("Session.Apply", { Datacenter: "dc1", Op: "destroy", Session });
+  const DirEnt = { ...ZERO_KV_ENTRY, Key: "a", Session: large };
+  const Ops = [{ ...NO_OP, KV: { Verb: "get-tree", DirEnt, HasEmptyResult: false } }];
+  await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  const { Service, ...zero } = zeroValue(PreparedQuery);
+  const Query = {
+    ...zero,
+    Session: Session.ID,
+    Service: { ...Service, Service: "a", Tags: [large] },
+  };
+  await expect(
+    delegate.call("PreparedQuery.Apply", { Datacenter: "dc1", Op: "create", Query }),
+  ).rejects.toThrow("invalid session");
+  expect(commands.map((command) => encodeCommand(command).length < 1000)).toEqual([true, true]);
+});
+
+test("a registration that only skips its node needs permission for it", async () => {
+  const { apply, delegate } = await aclUnderTest();
+  apply({ type: "Register", body: registration("n1") });
+  const request = { ...registration("n1"), SkipNodeUpdate: true, NodeMeta: { a: "x".repeat(500) } };
+  await expect(delegate.call("Catalog.Register", request)).rejects.toThrow("Permission denied");
+});
+
+test("refuses a transaction without permissions whose names are long as JSON", async () => {
+  const { delegate } = await aclUnderTest();
+  const long = "\x01".repeat(3900);
+  const Ops = Array.from({ length: 1000 }, (_, at) => {
+    const Check = { ...ZERO_CHECK, Node: `ж${long}`, CheckID: `${long}${1000 + at}` };
+    return { KV: null, Node: null, Service: null, Check: { Verb: "delete", Check } };
+  });
+  const { Errors } = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
+  expect(Errors).toHaveLength(1000);
+  expect(JSON.stringify(Errors).length).toBeLessThan(2_000_000);
 });

@@ -3,7 +3,6 @@
  * is proposed, and applied after all those commands. So it needs the permissions for these owners, too: otherwise it could replace
  * a record that another caller creates meanwhile. Consul checks only the applied state.
  */
-import { refused } from "../../errors/index.ts";
 import {
   foldCase,
   isTxnWrite,
@@ -20,8 +19,6 @@ import type { PendingRecords } from "./access-rule.ts";
 import { changesNode, idOfCheck, idOfService } from "./affected-records.ts";
 import { hasName } from "./prepared-query.ts";
 
-/** Different owners of one record that a write is checked against. */
-const OWNERS_MAX = 16;
 const NONE: readonly string[] = [];
 
 /** A record, and the owner that a command gives it. For a node, the second part is its data as JSON. */
@@ -72,7 +69,6 @@ export class PendingOwners implements PendingRecords {
   mayChangeNode(node: Node): boolean {
     const versions = this.#counts.get(recordKey("node", node.Node));
     if (versions === undefined) return false;
-    if (versions.size > OWNERS_MAX) return true;
     return [...versions.keys()].some((json) => changesNode(JSON.parse(json) as Node, node));
   }
 
@@ -83,7 +79,6 @@ export class PendingOwners implements PendingRecords {
   #owners(kind: string, name: string, id?: string): readonly string[] {
     const owners = this.#counts.get(recordKey(kind, name, id));
     if (owners === undefined) return NONE;
-    if (owners.size > OWNERS_MAX) throw refused(`too many changes of this ${kind} are in progress`);
     return [...owners.keys()];
   }
 

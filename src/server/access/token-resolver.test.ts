@@ -112,7 +112,7 @@ test("refuses a token whose policies and identities have megabytes of rules toge
     await tokenWith(acl, { Policies, ServiceIdentities: identities(1000) }),
   ];
   expect(() => acl.context.tokens.resolve(fitting)).not.toThrow();
-  expect(() => acl.context.tokens.resolve(large)).toThrow("have 2100008 characters, max: 2097152");
+  expect(() => acl.context.tokens.resolve(large)).toThrow("(2100008 > 2097152 characters)");
 });
 
 test("caches a limited number of rules of tokens", async () => {

@@ -62,9 +62,10 @@ export const aclLoginHandlers: Pick<
   },
   "ACL.Login": async (context, { Auth }) => {
     const method = authMethodOf(context, Auth);
-    const Description = describeLogin("token created via login", Auth?.Meta ?? {});
     const logins = await aclOf(context).logins();
     const identity = await logins.authenticate(method, Auth?.BearerToken ?? "");
+    // After the authentication, because long metadata is slow to encode.
+    const Description = describeLogin("token created via login", Auth?.Meta ?? {});
     return createLoginToken(context, logins, { method, identity, Description });
   },
   "ACL.OIDCAuthURL": async (context, { Auth }) => {
@@ -107,21 +108,9 @@ function authMethodOf(
 }
 
 const encodeMeta = jsonEncoder(map(text()));
-/** Every list of tokens contains their descriptions, also the one for the replication. */
-const META_MAX_CHARS = 2048;
 
-/** @throws {RollcallError} `request/refused` if the metadata is too long */
-function describeLogin(title: string, meta: Readonly<Record<string, string>>): string {
-  const parts = Object.entries(meta).flat();
-  if (parts.length === 0) return title;
-  // Escapes can multiply the length, so a long text is refused before it is encoded.
-  const isShort = parts.reduce((sum, { length }) => sum + length, 0) <= META_MAX_CHARS;
-  const json = isShort ? encodeMeta(meta) : undefined;
-  if (json === undefined || json.length > META_MAX_CHARS) {
-    throw refused(`Meta has more than ${META_MAX_CHARS} characters`);
-  }
-  return `${title}: ${json}`;
-}
+const describeLogin = (title: string, meta: Readonly<Record<string, string>>): string =>
+  Object.keys(meta).length === 0 ? title : `${title}: ${encodeMeta(meta)}`;
 
 /** @throws {RollcallError} `request/forbidden` if no binding rule gives the identity permissions */
 async function createLoginToken(

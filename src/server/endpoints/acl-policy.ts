@@ -75,7 +75,7 @@ function checkPolicy({ store }: EndpointContext, policy: AclPolicy): AclPolicy |
   if (name !== undefined && policy.Rules !== known?.Rules) {
     throw refused(`Changing the Rules for the builtin ${name} policy is not permitted`);
   }
-  requireShortRules(policy.Rules);
+  requireShortRules(policy.Rules.length);
   parsePolicy(policy.Rules);
   return known;
 }

@@ -302,3 +302,12 @@ test("templates and rules of later versions grant nothing, and the rest of the t
     ["web", "wor", "api"].filter((name) => authorizer.allows("service", name, "write")),
   ).toEqual(["api"]);
 });
+
+test("returns a policy once, however often its ID is repeated", async () => {
+  const { call, delegate } = await aclUnderTest();
+  const policy = await call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p" } });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
+  const { SecretID: Token } = await call("ACL.TokenSet", { ACLToken, Create: true });
+  const args = query({ PolicyIDs: Array.from({ length: 1000 }, () => policy.ID), Token });
+  expect((await delegate.call("ACL.PolicyResolve", args)).value.Policies).toEqual([policy]);
+});

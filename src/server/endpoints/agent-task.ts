@@ -3,15 +3,10 @@ import { refused } from "../../errors/index.ts";
 import { isAgentAction } from "../../model/index.ts";
 import type { Handlers } from "./handler.ts";
 
-/** The leader keeps the reason of each pending task in memory. */
-const REASON_MAX_CHARS = 16_384;
-
 export const agentTaskHandlers: Handlers<"AgentTask"> = {
   "AgentTask.Request": async ({ store, agentTasks }, { Node, Action, ServiceID, Reason }) => {
     if (!isAgentAction(Action)) throw refused(`Unknown action "${Action}"`);
     if (Action === "deregister" && ServiceID === "") throw refused("ServiceID missing");
-    if (Reason.length > REASON_MAX_CHARS)
-      throw refused(`The reason has more than ${REASON_MAX_CHARS} characters`);
     const view = store.view();
     const node = view.node(Node);
     if (node === undefined) throw refused(`Unknown node "${Node}"`);

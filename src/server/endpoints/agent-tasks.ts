@@ -6,7 +6,6 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { createUuid, foldCase, ZERO_AGENT_TASK, type AgentTask } from "../../model/index.ts";
 import type { Clock, Random } from "../../platform/index.ts";
 
-const TASKS_MAX = 256;
 /** For an agent that can reach the servers, a task takes some milliseconds. */
 const TIMEOUT_MS = 8000;
 
@@ -35,7 +34,6 @@ export class AgentTasks {
   /** Resolves when the agent of the node has reported success. @throws {RollcallError} its error, or that of the timeout */
   run(node: string, change: Omit<AgentTask, "ID">): Promise<void> {
     const { clock, random, notify } = this.#options;
-    if (this.#pending.size >= TASKS_MAX) throw new RollcallError("request/rate-limited");
     const ID = createUuid(random.bytes(16));
     return new Promise((resolve, reject) => {
       const timer = clock.after(TIMEOUT_MS, () => pending.settle(timedOut(pending)));

@@ -257,11 +257,10 @@ test("limits the cached results", () => {
 });
 const dependencyCount = (store: Store): number => store.watchedDependencyCount;
 
-test("refuses queries with long arguments, which cached results would contain", async () => {
+test("the cache counts the long arguments that its results contain", async () => {
   const { delegate, store } = endpointsUnderTest();
   const list = (length: number) =>
     delegate.call("KVS.ListKeys", query({ Prefix: "x".repeat(length), Seperator: "" }));
-  await expect(list(1_000_000)).rejects.toThrow("have more than 262144 characters");
   for (let i = 0; i < 1000; i++) await list(200_000 + i);
   expect(store.watchedDependencyCount).toBeLessThan(400);
 });

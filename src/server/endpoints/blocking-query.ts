@@ -12,7 +12,7 @@ import {
   type ReadView,
   type ResultWaiter,
 } from "../state/index.ts";
-import { metaOf, refused, type EndpointContext, type HandlerContext } from "./handler.ts";
+import { metaOf, type EndpointContext, type HandlerContext } from "./handler.ts";
 import type { Expiring, TimerBucket } from "./timer-buckets.ts";
 
 export interface Query<T extends object> {
@@ -57,9 +57,6 @@ export function queryHandler<A extends QueryOptions, T extends object>(
   ): Answer<T> | Promise<Answer<T>> => run(context, compile(args, caller), args, signal);
 }
 
-/** Each cached result contains the arguments several times. */
-const ARGUMENTS_MAX_CHARS = 256 * 1024;
-
 const permissionKeys = new WeakMap<Authorizer, string>();
 let permissionCount = 0;
 
@@ -79,9 +76,6 @@ function run<T extends object>(
   options: QueryOptions,
   signal: AbortSignal | undefined,
 ): Answer<T> | Promise<Answer<T>> {
-  if (query.cacheKey.length > ARGUMENTS_MAX_CHARS) {
-    throw refused(`the arguments of the query have more than ${ARGUMENTS_MAX_CHARS} characters`);
-  }
   const first = evaluate(context, query);
   if (options.MinQueryIndex === 0 || first.index > options.MinQueryIndex) {
     return toAnswer(context, first);

@@ -199,4 +199,65 @@ test("refuses a write whose checks would repeat megabytes of tags", async () => 
     Check: { Verb: "set", Check },
   }));
   await expect(own.call("Txn.Apply", { Datacenter: "", Ops })).rejects.toThrow("Split it into");
+  // The 50 stored checks would get the new tags.
+  const Tags = Array.from({ length: 300 }, () => "x".repeat(1000));
+  const longer = registration("n", { service: { ...service, Tags } });
+  await expect(own.call("Catalog.Register", longer)).rejects.toThrow("(limit: command_size)");
+});
+
+test.each([
+  ["service", { service: { ID: "", Service: "" } }],
+  ["check", { checks: [{ CheckID: "", Name: "" }] }],
+])(
+  "refuses a %s without an ID, whose deregistration would remove the node",
+  async (kind, records) => {
+    await expect(
+      endpointsUnderTest().delegate.call("Catalog.Register", registration("n", records)),
+    ).rejects.toThrow(`failed inserting ${kind}: object missing primary index`);
+  },
+);
+
+test("the reasons of excluded instances repeat only the start of a long argument", async () => {
+  const { delegate: own } = endpointsUnderTest(1);
+  await own.call("Catalog.Register", registration("n1", { service: { Service: "web" } }));
+  const long = "x".repeat(20_000);
+  const { value } = await own.call(
+    "Health.ServiceNodes",
+    query({
+      ServiceName: "web",
+      Status: "any" as const,
+      ServiceTags: [long],
+      NodeMetaFilters: { [long]: long },
+      Filter: `Service.ID == "${long}"`,
+    }),
+  );
+  expect(value.Excluded[0]?.Reasons.map(({ Kind }) => Kind)).toEqual([
+    "tag",
+    "node-meta",
+    "filter",
+  ]);
+  expect(JSON.stringify(value).length).toBeLessThan(3000);
+});
+
+test.each(["", "ServicePort == 0"])("lists all tags of a service (filter: %j)", async (Filter) => {
+  const { apply, delegate: own } = endpointsUnderTest();
+  for (const ID of ["a", "b"]) {
+    const Tags = ["shared", ...Array.from({ length: 10_000 }, (_, at) => `${ID}${at}`)];
+    apply({ type: "Register", body: registration("n", { service: { ID, Service: "web", Tags } }) });
+  }
+  const { value } = await own.call("Catalog.ListServices", query({ NodeMetaFilters: {}, Filter }));
+  expect(value.Services["web"]).toHaveLength(20_001);
+});
+
+test("all changes during a summary of the catalog share the next summary", async () => {
+  const { apply, delegate: own, platform } = endpointsUnderTest();
+  const checks = Array.from({ length: 2000 }, (_, at) => ({ CheckID: `c${at}` }));
+  apply({ type: "Register", body: registration("n", { checks }) });
+  const pending = Array.from({ length: 10 }, (_, at) => {
+    apply({ type: "Register", body: registration(`n${at}`) });
+    return own.call("Internal.CatalogSummary", query({}));
+  });
+  const answers = await platform.clock.until(Promise.all(pending));
+  expect(new Set(answers.map(({ value }) => value)).size).toBeLessThanOrEqual(2);
+  expect(answers.at(-1)?.value.Nodes).toHaveLength(11);
 });

@@ -6,18 +6,13 @@ import {
   COMMAND_BYTES_MAX,
   commandTooLarge,
   foldCase,
-  DistinctTags,
   Node as NodeSchema,
-  RepeatedRecords,
   NodeService as NodeServiceSchema,
   ServiceNode as ServiceNodeSchema,
   validateMeshFields,
-  validateNodeLengths,
   validatePorts,
-  validateServiceLengths,
   validateUuid,
   withDefaultPort,
-  withoutMetadata,
   type HealthCheck,
   type Node,
   type NodeService,
@@ -60,8 +55,6 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
-    const tooLong = validateNodeLengths(request);
-    if (tooLong !== undefined) throw refused(tooLong);
     const service = request.Service && serviceWithDefaults(request.Service);
     const Checks = checksWithDefaults(request);
     // A deregistration with an empty ID would remove the whole node.
@@ -69,7 +62,11 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     if (Checks.some(({ CheckID }) => CheckID === "")) {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
-    requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
+    requireFewRepeatedTags(
+      context.store.view(),
+      service === null ? [] : [{ Node: request.Node, Service: service }],
+      Checks,
+    );
     const result = await context.apply({
       type: "Register",
       body: {
@@ -243,7 +240,7 @@ const describeMissingId = (kind: "service" | "check"): string =>
   `failed inserting ${kind}: failed inserting ${kind}: object missing primary index`;
 
 function serviceWithDefaults(given: NodeService): NodeService {
-  const fault = validateServiceLengths(given) ?? validateMeshFields(given) ?? validatePorts(given);
+  const fault = validateMeshFields(given) ?? validatePorts(given);
   if (fault !== undefined) throw refused(fault);
   const service = withDefaultPort(given);
   const ID = service.ID === "" ? service.Service : service.ID;
@@ -277,15 +274,15 @@ function tagsByService(
   instances: readonly ServiceRecord[],
   nodes: ReadonlySet<string> | undefined,
 ): Record<string, string[]> {
-  const tags = new DistinctTags();
-  const names = new Set<string>();
+  const tags = new Map<string, Set<string>>();
   for (const { Node, Service } of instances) {
     if (nodes !== undefined && !nodes.has(Node)) continue;
-    names.add(Service.Service);
-    tags.add(Service.Service, Service.Tags);
+    const distinct = tags.get(Service.Service) ?? new Set();
+    tags.set(Service.Service, distinct);
+    for (const tag of Service.Tags ?? []) distinct.add(tag);
   }
   const byService = Object.create(null) as Record<string, string[]>;
-  for (const name of names) byService[name] = tags.of(name);
+  for (const [name, distinct] of tags) byService[name] = [...distinct];
   return byService;
 }
 
@@ -316,7 +313,6 @@ function instancesQuery(
       centralConfigKeyOf(args, caller),
     ),
     evaluate: (view) => {
-      const repeated = new RepeatedRecords();
       const found = withCentralConfig(view, args, caller, instances(view))
         .filter(
           ({ Node, Service }) =>
@@ -325,7 +321,7 @@ function instancesQuery(
         .flatMap((record) => {
           const node = view.nodeOf(record);
           if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return [];
-          return [serviceNode(repeated.fits(node) ? node : withoutMetadata(node), record.Service)];
+          return [serviceNode(node, record.Service)];
         })
         .filter(matches);
       return { ServiceNodes: sortByDistance(view, nearNodeOf(args), found, ({ Node }) => Node) };
@@ -388,23 +384,38 @@ const serviceFilter = (expression: string, caller: ResolvedToken | undefined) =>
 const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
   isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
 
+/** Returns the size of the texts that each check of a service repeats. */
+const repeatedBytesOf = ({ Service, Tags }: NodeService): number =>
+  (Tags ?? []).reduce((sum, tag) => sum + tag.length + 1, Service.length);
+
 /**
- * The state machine copies the tags of a service to each of its checks, and snapshots contain the copies. So they count as part of the
- * command that writes these services and checks.
- * @throws {RollcallError} `request/too-large`
+ * The state machine copies the name and the tags of a service to each of its checks, and snapshots contain the copies. So they count as
+ * part of the command that writes these services and checks.
+ * @throws {LimitError}
  */
 export function requireFewRepeatedTags(
   view: ReadView,
-  services: readonly NodeService[],
+  services: readonly ServiceRecord[],
   checks: readonly HealthCheck[],
 ): void {
   let totalBytes = 0;
-  for (const { Node, ServiceID } of checks) {
-    const stored = view.service(Node, ServiceID)?.Service;
-    const written = services.filter(({ ID }) => foldCase(ID) === foldCase(ServiceID));
-    for (const { Tags } of written.length === 0 && stored !== undefined ? [stored] : written) {
-      for (const tag of Tags ?? []) totalBytes += tag.length + 1;
-    }
+  const storedBytesOf = (node: string, id: string): number => {
+    const stored = view.service(node, id);
+    return stored === undefined ? 0 : repeatedBytesOf(stored.Service);
+  };
+  const add = (bytes: number): void => {
+    totalBytes += bytes;
     if (totalBytes > COMMAND_BYTES_MAX) throw commandTooLarge(totalBytes);
+  };
+  const writtenBytes = new Map<string, number>();
+  for (const { Node, Service } of services) {
+    const bytes = repeatedBytesOf(Service);
+    const id = foldCase(Service.ID);
+    writtenBytes.set(id, Math.max(bytes, writtenBytes.get(id) ?? 0));
+    const addedBytes = bytes - storedBytesOf(Node, Service.ID);
+    if (addedBytes > 0) add(addedBytes * view.checksOf(Node, Service.ID).length);
+  }
+  for (const { Node, ServiceID } of checks) {
+    add(Node.length + (writtenBytes.get(foldCase(ServiceID)) ?? storedBytesOf(Node, ServiceID)));
   }
 }

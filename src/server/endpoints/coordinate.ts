@@ -8,14 +8,10 @@ const COORDINATE_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.coordinates),
 };
 
-/** Coordinates wait in memory before they are written. */
-const NAMES_MAX_CHARS = 1024;
-
 export const coordinateHandlers: Handlers<"Coordinate"> = {
   "Coordinate.Update": ({ coordinates }, { Node, Segment, Coord }) => {
     const fault = validateCoordinate(Coord);
     if (fault !== undefined) throw refused(fault);
-    if (Node.length + Segment.length > NAMES_MAX_CHARS) throw refused("the names are too long");
     coordinates.update({ Node, Segment, Coord });
   },
   "Coordinate.ListNodes": queryHandler(() => ({

@@ -21,10 +21,7 @@ function setUp(checkCount: number, instanceCount: number, service: Partial<NodeS
     Status: "passing",
     ServiceID,
   });
-  const checks = Array.from({ length: checkCount }, (_, i) => ({
-    ...check(`c${i}`),
-    Status: i === 1000 ? "warning" : "passing",
-  }));
+  const checks = Array.from({ length: checkCount }, (_, i) => check(`c${i}`));
   // Metadata is in the results that have no checks.
   const meta = { text: "x".repeat(checkCount * 100) };
   apply({ type: "Register", body: registration("n1", { meta, checks }) });
@@ -73,42 +70,21 @@ const READS: Readonly<Record<string, (delegate: Delegate) => Promise<unknown>>> 
 };
 const native = { Connect: { Native: true, SidecarService: null, PeerMeta: null } } as never;
 
-test("summarizes thousands of checks and large metadata of a node for thousands of instances", async () => {
-  const delegate = setUp(4500, 4500, native);
+test("refuses a result that would repeat thousands of checks for thousands of instances", async () => {
+  const delegate = setUp(1500, 1500, native);
   for (const [method, read] of Object.entries(READS)) {
-    const { value } = (await read(delegate)) as { value: Record<string, readonly object[]> };
-    const instances = value["Nodes"] ?? value["ServiceNodes"] ?? [];
-    expect(instances, method).toHaveLength(4500);
-    const sizeBytes = instances.reduce((sum, each) => sum + JSON.stringify(each).length, 0);
-    expect(sizeBytes, method).toBeLessThan(100_000_000);
+    if (method.startsWith("Catalog.")) continue;
+    await expect(read(delegate), method).rejects.toThrow("(limit: reply_size)");
   }
-  const { value } = await delegate.call("Health.ServiceNodes", query(INSTANCES));
-  const checks = value.Nodes.at(-1)?.Checks ?? [];
-  expect(checks.map(({ CheckID, Status }) => [CheckID, Status])).toEqual([
-    ["_node_checks", "warning"],
-    ["s999", "passing"],
-  ]);
-  expect(checks[0]?.Output).toContain("4500 checks");
 });
 
-test("lists other nodes completely", async () => {
-  const { apply, delegate } = endpointsUnderTest();
-  const checksOf = (count: number) =>
-    Array.from({ length: count }, (_, i) => ({ CheckID: `c${i}`, Status: "passing" }));
-  for (const [node, count] of [
-    ["n1", 5000],
-    ["n2", 100],
-  ] as const) {
-    apply({ type: "Register", body: registration(node, { checks: checksOf(count) }) });
-    for (let i = 0; i < 20; i++) {
-      const service = { ID: `s${i}`, Service: "many" };
-      apply({ type: "Register", body: registration(node, { service }) });
-    }
-  }
+test("repeats thousands of checks and large metadata of a node for each instance", async () => {
+  const delegate = setUp(5000, 50);
   const { value } = await delegate.call("Health.ServiceNodes", query(INSTANCES));
-  const counts = value.Nodes.map(({ Checks }) => Checks?.length);
-  expect(new Set(counts.slice(0, 20))).toEqual(new Set([5000, 1]));
-  expect(new Set(counts.slice(20))).toEqual(new Set([100]));
+  const sizes = value.Nodes.map(
+    ({ Node, Checks }) => `${Node.Meta?.["text"]?.length} ${Checks?.length}`,
+  );
+  expect(sizes).toEqual(Array.from({ length: 50 }, () => "500000 5001"));
 });
 
 test("returns thousands of instances on a node with some checks", async () => {

@@ -150,27 +150,6 @@ test("the end of a waiting session does not stop the others", async () => {
   await ended;
 });
 
-test("requests beyond 10,000 places do not wait, until places are free again", async () => {
-  const last = 10_002;
-  const { acquire, platform } = setUp({ sessions: last });
-  const { clock } = platform;
-  await acquire(ANN);
-  let endedCount = 0;
-  const wait = (at: number): void => void acquire(sessionId(at), 1000).then(() => endedCount++);
-  for (let at = 2; at <= last; at += 1) wait(at);
-  await clock.run(999);
-  expect(endedCount).toBe(1);
-  // A session that has kept its place can wait again.
-  await clock.run(1);
-  wait(2);
-  await clock.run(999);
-  expect(endedCount).toBe(10_001);
-  await clock.run(20_000);
-  wait(last);
-  await clock.run(999);
-  expect(endedCount).toBe(10_002);
-});
-
 test("a request that is repeated while its session acquires the lock reports the lock", async () => {
   const { acquire, others, platform } = setUp();
   others.commitMs = 10;

@@ -2,6 +2,7 @@
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { goQuote, startsWith } from "../../go/index.ts";
+import { LIMITS, nameTooLong } from "../../limits/index.ts";
 import {
   isKvWrite,
   keyCutter,
@@ -11,7 +12,6 @@ import {
   type KvsOp,
   type TxnOp,
   type TxnResponse,
-  KEY_MAX_CHARS,
 } from "../../model/index.ts";
 import type { LockReply, Methods } from "../../rpc/index.ts";
 import { canReadKey, requireKeyWrite } from "../access/index.ts";
@@ -180,11 +180,13 @@ function readerOf(caller: ResolvedToken | undefined, prefix: string): KeyReader 
 /** The state machine increments it, and snapshots contain only safe integers. No lock is acquired that often. */
 const LOCK_INDEX_MAX = 2 ** 48;
 
-/** @returns an error text for an entry that no client may write */
+/**
+ * @returns an error text for an entry that no client may write
+ * @throws {LimitError} for a long key
+ */
 export function entryFault({ Key, LockIndex }: DirEntry): string | undefined {
-  if (LockIndex > LOCK_INDEX_MAX) return `Invalid LockIndex ${LockIndex}`;
-  if (Key.length <= KEY_MAX_CHARS) return undefined;
-  return `Key has ${Key.length} characters, max: ${KEY_MAX_CHARS}`;
+  if (Key.length > LIMITS.name_length.value) throw nameTooLong("Key");
+  return LockIndex > LOCK_INDEX_MAX ? `Invalid LockIndex ${LockIndex}` : undefined;
 }
 
 /** @throws {RollcallError} if the request is invalid, or the key belongs to another datacenter */

@@ -4,13 +4,9 @@
  *
  * A new leader starts with empty queues: the waiting requests of the previous one end without the lock.
  */
-import { KEY_MAX_CHARS } from "../../model/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import type { LockReply } from "../../rpc/index.ts";
 import { escapeKeyPart, type ResultWaiter, type Store } from "../state/index.ts";
-
-/** Places in all queues together. Beyond this limit, requests do not wait. */
-const PLACES_MAX = 10_000;
 
 /** A session keeps its place for this time after its request has ended, so that the client can send the next one. */
 const KEPT_MS = 10_000;
@@ -32,7 +28,6 @@ interface LockQueuesOptions {
 export class LockQueues {
   readonly #options: LockQueuesOptions;
   readonly #queues = new Map<string, LockQueue>();
-  #placeCount = 0;
 
   constructor(options: LockQueuesOptions) {
     this.#options = options;
@@ -40,12 +35,7 @@ export class LockQueues {
 
   /** Resolves when the session has acquired the lock, or without it after `waitMs`. */
   wait(request: LockRequest): Promise<LockReply> {
-    const { key, session } = request;
-    const queue = this.#queues.get(key);
-    if (queue?.has(session) === true) return queue.wait(request);
-    if (this.#placeCount >= PLACES_MAX || key.length > KEY_MAX_CHARS) return request.acquire();
-    this.#placeCount += 1;
-    return (queue ?? this.#addQueue(key)).wait(request);
+    return (this.#queues.get(request.key) ?? this.#addQueue(request.key)).wait(request);
   }
 
   /** Ends all requests without the lock, because this server no longer leads. */
@@ -55,7 +45,6 @@ export class LockQueues {
 
   #addQueue(key: string): LockQueue {
     const queue = new LockQueue(this.#options, key, (leftCount) => {
-      this.#placeCount -= 1;
       if (leftCount === 0) this.#queues.delete(key);
     });
     this.#queues.set(key, queue);
@@ -93,10 +82,6 @@ class LockQueue {
     this.#options = options;
     this.#key = key;
     this.#onDelete = onDelete;
-  }
-
-  has(session: string): boolean {
-    return this.#places.has(session);
   }
 
   wait({ session, waitMs, signal, acquire }: LockRequest): Promise<LockReply> {

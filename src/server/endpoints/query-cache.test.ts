@@ -5,6 +5,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { startTestServer, type Handlers, type TestServer } from "../../http/testkit.ts";
+import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Answer, Delegate, MethodName, Methods } from "../../rpc/index.ts";
 import { Store } from "../state/index.ts";
@@ -18,7 +19,7 @@ import {
   SESSIONS,
   STATUSES,
 } from "./random-commands.testkit.ts";
-import { endpointsUnderTest, query, uncachedDelegate } from "./testkit.ts";
+import { endpointsUnderTest, query, registration, uncachedDelegate } from "./testkit.ts";
 
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<object> ? M : never;
@@ -278,4 +279,39 @@ test("returns the same response bodies as without a cache", async () => {
     { numRuns: 12 },
   );
   expect(bodies).toBeGreaterThan(500);
+});
+
+test("a stale result does not keep replaced records in memory", () => {
+  const { apply, store } = endpointsUnderTest();
+  const result = store.read(
+    "web",
+    (view) => view.instances("web"),
+    () => 1,
+  );
+  apply({ type: "Register", body: registration("n", { service: { Service: "web" } }) });
+  expect(() => result.value).toThrow("released");
+});
+
+const OF_WEB = { ServiceName: "web", ServiceTags: [], NodeMetaFilters: {} };
+
+test.each([
+  ["Health.ServiceNodes", (Near: string) => ({ ...OF_WEB, Status: "passing", Near })],
+  ["Catalog.ServiceNodes", (Near: string) => ({ ...OF_WEB, MergeCentralConfig: true, Near })],
+  ["Internal.NodeInfo", (Node: string) => ({ Node })],
+] as const)("the cache counts the copies in the results of %s", async (method, argsOf) => {
+  const { apply, delegate } = endpointsUnderTest(1, new Store(undefined, 256));
+  const Config = { list: Array.from({ length: 10_000 }, () => "a") };
+  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "db", Config };
+  const service: Partial<NodeService> = { ID: "web", Service: "web", Kind: "connect-proxy", Proxy };
+  const checks = Array.from({ length: 10_000 }, (_, at) => ({ CheckID: `c${at}` }));
+  apply({ type: "Register", body: registration("node", { service, checks }) });
+  // The cache key of a node has its spelling, and that of `Near` does not.
+  const names =
+    method === "Internal.NodeInfo" ? ["Node", "nOde", "noDe", "nodE"] : ["a", "b", "c", "d"];
+  const read = async (name: string): Promise<object> =>
+    (await delegate.call(method, query(argsOf(name)) as never)).value;
+  const first = await read("node");
+  expect((await read("node")) === first).toBe(true);
+  for (const name of names) await read(name);
+  expect((await read("node")) === first).toBe(false);
 });

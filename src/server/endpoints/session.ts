@@ -1,13 +1,11 @@
 /** Session: sessions, which hold locks. */
 import { durationError, formatDuration, HOUR, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { createUuid, validateUuidPrefix, ZERO_SESSION, type Session } from "../../model/index.ts";
-import { checksOfSession, indexRow, type IndexView } from "../state/index.ts";
+import { indexRow, type IndexView } from "../state/index.ts";
 import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
 const TTL_MAX_NS = 24 * HOUR;
-/** The store has a row for each check of a session, and one write can end all sessions of a node. */
-const CHECKS_MAX = 32;
 
 /** Index of results that consist of sessions. */
 const SESSION_RESULT = {
@@ -52,20 +50,12 @@ export const sessionHandlers: Handlers<"Session"> = {
   },
 };
 
-/** Each new leader parses the TTLs of all sessions. */
-const TTL_MAX_CHARS = 32;
-
 function validate({ limits }: EndpointContext, session: Session): void {
   if (session.Node === "") throw refused("Must provide Node");
   if (!["", "release", "delete"].includes(session.Behavior)) {
     throw refused(`Invalid Behavior setting '${session.Behavior}'`);
   }
-  if (checksOfSession(session).length > CHECKS_MAX) {
-    throw refused(`A session can have at most ${CHECKS_MAX} checks`);
-  }
   if (session.TTL === "") return;
-  if (session.TTL.length > TTL_MAX_CHARS)
-    throw refused(`Session TTL is longer than ${TTL_MAX_CHARS} characters`);
   const ttlNs = parseDuration(session.TTL);
   if (ttlNs === undefined) {
     throw refused(`Session TTL '${session.TTL}' invalid: ${durationError(session.TTL)}`);

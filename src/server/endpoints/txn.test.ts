@@ -1,11 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  DEFAULT_SERVICE,
-  Node as NodeSchema,
-  ZERO_CHECK,
-  ZERO_KV_ENTRY,
-  type TxnOp,
-} from "../../model/index.ts";
+import { Node as NodeSchema, ZERO_CHECK, ZERO_KV_ENTRY, type TxnOp } from "../../model/index.ts";
 import { zeroValue } from "../../model/zero-value.ts";
 import { endpointsUnderTest, query, registration, session } from "./testkit.ts";
 
@@ -16,28 +10,21 @@ const kv = (Verb: string, Key: string): TxnOp => ({
   Check: null,
 });
 
-test("limits the size of the trees that a transaction returns", async () => {
+test("returns trees of any size, but each only a few times", async () => {
   const { delegate, apply } = endpointsUnderTest(1);
   const Value = Buffer.alloc(500_000);
-  for (let i = 0; i < 10; i += 1) {
+  for (let i = 0; i < 70; i += 1) {
     const DirEnt = { ...ZERO_KV_ENTRY, Key: `tree/${i}`, Value };
     apply({ type: "KVS", body: { Datacenter: "dc1", Op: "set", DirEnt } });
   }
-  const read = async (treeCount: number) => {
-    const Ops = Array.from({ length: treeCount }, () => kv("get-tree", "tree/"));
-    return (await delegate.call("Txn.Read", query({ Ops }))).value;
-  };
-  expect(await read(6)).toMatchObject({ Results: { length: 60 }, Errors: null });
-  const Errors = [
-    { OpIndex: 6, What: "the records that the transaction reads are larger than 33554432 bytes" },
-  ];
-  expect(await read(7)).toEqual({ Results: null, Errors });
-
-  const Ops = [...Array.from({ length: 7 }, () => kv("get-tree", "tree/")), kv("set", "new")];
-  const written = await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops });
-  expect(written).toEqual({ Results: null, Errors });
-  const { value } = await delegate.call("KVS.Get", query({ Key: "new" }));
-  expect(value.Entries).toEqual([]);
+  const trees = (length: number) => Array.from({ length }, () => kv("get-tree", "tree/"));
+  const { value } = await delegate.call("Txn.Read", query({ Ops: trees(4) }));
+  expect([value.Results?.length, value.Errors]).toEqual([280, null]);
+  const Ops = [...trees(5), kv("set", "new")];
+  await expect(delegate.call("Txn.Apply", { Datacenter: "dc1", Ops })).rejects.toThrow(
+    "(limit: txn_trees)",
+  );
+  expect((await delegate.call("KVS.Get", query({ Key: "new" }))).value.Entries).toEqual([]);
 });
 
 test("get-or-empty returns an empty entry for a missing key, also after other operations", async () => {
@@ -119,50 +106,9 @@ test("limits the operations of a transaction", async () => {
   await expect(delegate.call("Txn.Apply", request)).rejects.toThrow("too many operations");
 });
 
-test("limits the size of a service that a transaction reads many times", async () => {
-  const { delegate, apply } = endpointsUnderTest(1);
-  const service = { ID: "web", Service: "web", Tags: ["x".repeat(1_000_000)] };
-  apply({ type: "Register", body: registration("n1", { service }) });
-  const op = { Verb: "get", Node: "n1", Service: { ...DEFAULT_SERVICE, ...service } };
-  const Ops = Array.from({ length: 100 }, () => ({ ...kv("get", ""), KV: null, Service: op }));
-  const { value } = await delegate.call("Txn.Read", query({ Ops }));
-  expect(value.Errors).toMatchObject([{ What: expect.stringContaining("are larger than") }]);
-});
-
 test("a read-only transaction refuses writes", async () => {
   const { delegate } = endpointsUnderTest(1);
   const Ops = [kv("get-tree", "a"), kv("delete-tree", "a")];
   const { value } = await delegate.call("Txn.Read", query({ Ops }));
   expect(value.Errors).toEqual([{ OpIndex: 1, What: "cannot write in a read-only transaction" }]);
-});
-
-test.each([
-  ["lists", []],
-  ["maps", {}],
-  ["numbers", 0],
-  ["integers of an RPC client", 0n],
-])("refuses a transaction that repeats a record with thousands of small %s", async (_, item) => {
-  const { delegate } = endpointsUnderTest(1);
-  const Config = { items: Array.from({ length: 50_000 }, () => item) };
-  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", Config };
-  const Service = {
-    ...DEFAULT_SERVICE,
-    Kind: "connect-proxy",
-    ID: "p",
-    Service: "p",
-    Port: 1,
-    Proxy,
-  };
-  await delegate.call("Catalog.Register", { ...registration("n"), Service });
-  const get: TxnOp = {
-    KV: null,
-    Node: null,
-    Service: { Verb: "get", Node: "n", Service },
-    Check: null,
-  };
-  const read = async (count: number) =>
-    (await delegate.call("Txn.Read", query({ Ops: Array.from({ length: count }, () => get) })))
-      .value;
-  expect((await read(2)).Results?.length).toBe(2);
-  expect((await read(128)).Errors?.[0]?.What).toContain("larger than 33554432 bytes");
 });

@@ -4,23 +4,19 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
-import { memoryUpTo, stringifyFreeForm } from "../../limits/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   isTxnWrite,
   validateMeshFields,
-  validateNodeLengths,
   validatePorts,
-  validateServiceLengths,
   validateUuid,
   withDefaultPort,
-  type DirEntry,
   type TxnError,
   type TxnOp,
   type TxnResponse,
-  foldCase,
 } from "../../model/index.ts";
-import { canReadKey, isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
-import { faultOfCheckKey, type ReadView } from "../state/index.ts";
+import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
+import { faultOfCheckKey } from "../state/index.ts";
 import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
@@ -28,15 +24,6 @@ import { entryFault, replicatedKeyFault } from "./kv.ts";
 
 /** More than agents accept from their clients. Each takes the leader several microseconds. */
 const OPS_MAX = 1000;
-/**
- * Size of the records that the operations of a transaction read together. Each can read the same ones: without a limit, a small
- * request would make the leader encode gigabytes.
- */
-const READ_MAX_BYTES = 32 * 1024 * 1024;
-/** Limits the work for keys that do not count, because the caller may not read them. */
-const SAME_TREES_MAX = 4;
-/** Approximate size of a record without its texts. */
-const RECORD_BYTES = 100;
 /** Each is an entry in the log. */
 const ATTEMPTS_MAX = 5;
 
@@ -51,7 +38,7 @@ export const txnHandlers: Handlers<"Txn"> = {
       .filter((key) => caller?.authorizer.allows("key", key, "write") !== false);
     // A lock must not overtake a command in flight that starts a lock delay.
     for (let wait; (wait = context.pendingLockDelay(keysToLock, Ops)) !== undefined;) await wait;
-    const Errors = validate(context, Ops, caller) ?? sizeFaults(context, Ops, caller);
+    const Errors = validate(context, Ops, caller);
     if (Errors !== undefined) return { Results: null, Errors };
     if (!Ops.some(isTxnWrite)) {
       // Reads need no permission, so they must not fill the log. An empty command shows that this server is still the leader.
@@ -61,10 +48,9 @@ export const txnHandlers: Handlers<"Txn"> = {
       return read(context, Ops, caller);
     }
     const applied = withoutIgnored(caller, Ops);
-    requireFewRespellings(applied);
     requireFewRepeatedTags(
       context.store.view(),
-      applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op.Service] : [])),
+      applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op] : [])),
       applied.flatMap(({ Check: op }) => (isUpsert(op) ? [op.Check] : [])),
     );
     const exists = expectedKeys(context.store.view(), applied);
@@ -105,35 +91,34 @@ export const txnHandlers: Handlers<"Txn"> = {
 };
 
 function read(context: EndpointContext, ops: readonly TxnOp[], caller: Caller): TxnResponse {
-  // Single keys cost little until they are encoded. Measuring their results saves a second search for each.
-  const readsKeys = ops.every(({ KV }) => KV?.Verb === "get");
-  const Errors =
-    validate(context, ops, caller) ?? (readsKeys ? undefined : sizeFaults(context, ops, caller));
+  const Errors = validate(context, ops, caller);
   if (Errors !== undefined) return { Results: null, Errors };
   const applied = withoutIgnored(caller, ops);
   const exists = expectedKeys(context.store.view(), applied);
   const response = context.store.readTxn(withoutGetOrEmpty(applied, exists));
-  const tooLarge = readsKeys && !isSmall(response) ? sizeFaults(context, ops, caller) : undefined;
-  if (tooLarge !== undefined) return { Results: null, Errors: tooLarge };
   return readable(caller, response, ops, applied);
 }
 
-const entryBytes = ({ Key, Value }: DirEntry): number =>
-  RECORD_BYTES + Key.length + (Value?.length ?? 0);
-
-/** Small values are short as JSON, but slow to decode. So a record counts with half of its memory at least, which equals the length of its texts. */
-const recordBytes = (record: object): number =>
-  Math.max(stringifyFreeForm(record).length, memoryUpTo(record, 2 * READ_MAX_BYTES) / 2);
-
-function isSmall({ Results }: TxnResponse): boolean {
-  let totalBytes = 0;
-  for (const { KV } of Results ?? []) if (KV !== null) totalBytes += entryBytes(KV);
-  return totalBytes <= READ_MAX_BYTES;
+function requireFewOps(ops: readonly TxnOp[]): void {
+  if (ops.length > OPS_MAX) {
+    throw refused(`Transaction contains too many operations (${ops.length} > ${OPS_MAX})`);
+  }
+  if (ops.length > LIMITS.txn_trees.value) requireDistinctTrees(ops);
 }
 
-function requireFewOps({ length }: readonly TxnOp[]): void {
-  if (length <= OPS_MAX) return;
-  throw refused(`Transaction contains too many operations (${length} > ${OPS_MAX})`);
+/** Reads need no permission, and each `get-tree` has a result for each key. The check uses no state, so it tells nothing about hidden keys. */
+function requireDistinctTrees(ops: readonly TxnOp[]): void {
+  const prefixes = ops
+    .filter(({ KV }) => KV?.Verb === "get-tree")
+    .map(({ KV }) => KV?.DirEnt.Key ?? "");
+  /** In the order of the keys, each tree follows those that contain it. */
+  let containing: readonly string[] = [];
+  for (const prefix of prefixes.toSorted(compareKeys)) {
+    containing = [...containing.filter((other) => startsWith(prefix, other)), prefix];
+    if (containing.length <= LIMITS.txn_trees.value) continue;
+    const text = `the transaction reads the same keys with more than ${LIMITS.txn_trees.value} get-tree operations`;
+    throw new LimitError("txn_trees", text);
+  }
 }
 
 /** The caller is undefined if access control is disabled. */
@@ -185,109 +170,6 @@ function validate(
   return faults;
 }
 
-/**
- * Returns an error for the first operation that exceeds a limit. Records that the caller may not read do not count: otherwise the
- * error would tell their names and sizes.
- */
-function sizeFaults(
-  { store }: EndpointContext,
-  ops: readonly TxnOp[],
-  caller: Caller,
-): TxnError[] | undefined {
-  const overlapping = caller === undefined ? undefined : findOverlappingTree(caller, ops);
-  if (overlapping !== undefined) {
-    const What = `the transaction reads the same keys with more than ${SAME_TREES_MAX} get-tree operations`;
-    return [{ OpIndex: overlapping, What }];
-  }
-  const view = store.view();
-  const sizes = new Map<object, number>();
-  const sizeOf = (record: object): number => {
-    const known = sizes.get(record) ?? recordBytes(record);
-    sizes.set(record, known);
-    return known;
-  };
-  const ownWrites = new OwnWrites();
-  let totalBytes = 0;
-  for (const [OpIndex, op] of ops.entries()) {
-    if (caller !== undefined && isIgnored(caller, op)) continue;
-    for (const entry of entriesReadBy(view, op)) {
-      if (caller === undefined || canReadKey(caller, entry.Key)) totalBytes += entryBytes(entry);
-    }
-    const record = catalogRecordReadBy(view, op);
-    if (record !== undefined) totalBytes += sizeOf(record);
-    totalBytes += ownWrites.bytesReadBy(op, sizeOf);
-    if (totalBytes > READ_MAX_BYTES) {
-      const What = `the records that the transaction reads are larger than ${READ_MAX_BYTES} bytes`;
-      return [{ OpIndex, What }];
-    }
-  }
-  return undefined;
-}
-
-/** The keys and catalog records that a transaction writes, and that its later operations can read. */
-class OwnWrites {
-  /** Measured only if a read follows. */
-  readonly #unmeasured: object[] = [];
-  #largestBytes = 0;
-  readonly #entries: DirEntry[] = [];
-
-  /** Returns the size of the largest earlier write for a read of the catalog, and that of the written keys for a read of keys. */
-  bytesReadBy({ KV, Node, Service, Check }: TxnOp, sizeOf: (record: object) => number): number {
-    if (KV !== null) return this.#keyBytesReadBy(KV);
-    const part = Node ?? Service ?? Check;
-    if (part?.Verb === "set" || part?.Verb === "cas") this.#unmeasured.push(part);
-    if (part?.Verb !== "get") return 0;
-    this.#largestBytes = Math.max(this.#largestBytes, ...this.#unmeasured.splice(0).map(sizeOf));
-    return this.#largestBytes;
-  }
-
-  #keyBytesReadBy({ Verb, DirEnt }: NonNullable<TxnOp["KV"]>): number {
-    if (Verb !== "get" && Verb !== GET_OR_EMPTY && Verb !== "get-tree") {
-      this.#entries.push(DirEnt);
-      return 0;
-    }
-    return this.#entries
-      .filter(({ Key }) => (Verb === "get-tree" ? startsWith(Key, DirEnt.Key) : Key === DirEnt.Key))
-      .reduce((sum, entry) => sum + entryBytes(entry), 0);
-  }
-}
-
-/** Returns the index of a `get-tree` whose keys too many operations read, although the caller may not see all of them. */
-function findOverlappingTree(
-  { authorizer }: ResolvedToken,
-  ops: readonly TxnOp[],
-): number | undefined {
-  const trees = ops.flatMap(({ KV }, at) => {
-    if (KV?.Verb !== "get-tree") return [];
-    const { Key: prefix } = KV.DirEnt;
-    return authorizer.allowsPrefix("key", prefix, "read") ? [] : [{ prefix, at }];
-  });
-  /** In the order of the keys, each tree follows those that contain it. */
-  let containing: readonly string[] = [];
-  for (const { prefix, at } of trees.toSorted((a, b) => compareKeys(a.prefix, b.prefix))) {
-    containing = [...containing.filter((other) => startsWith(prefix, other)), prefix];
-    if (containing.length > SAME_TREES_MAX) return at;
-  }
-  return undefined;
-}
-
-function entriesReadBy(view: ReadView, { KV }: TxnOp): readonly DirEntry[] {
-  if (KV === null) return [];
-  const { Verb, DirEnt } = KV;
-  if (Verb === "get-tree") return view.keysUnder(DirEnt.Key);
-  const entry = Verb === "get" || Verb === GET_OR_EMPTY ? view.key(DirEnt.Key) : undefined;
-  return entry === undefined ? [] : [entry];
-}
-
-function catalogRecordReadBy(view: ReadView, { Node, Service, Check }: TxnOp): object | undefined {
-  if (Node?.Verb === "get") {
-    const { ID, Node: name } = Node.Node;
-    return ID === "" ? view.node(name) : view.nodeById(ID);
-  }
-  if (Service?.Verb === "get") return view.service(Service.Node, Service.Service.ID)?.Service;
-  return Check?.Verb === "get" ? view.check(Check.Check.Node, Check.Check.CheckID) : undefined;
-}
-
 function faultOf(context: EndpointContext, op: TxnOp): string | undefined {
   // Permissions could be checked for another part than the one that is applied.
   if (countParts(op) > 1) return "several operations specified as one";
@@ -333,8 +215,7 @@ function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefin
   if (Verb === "get") return undefined;
   if (Node.Node === "") return "Must provide node";
   const fault = Node.ID === "" ? undefined : validateUuid(Node.ID);
-  if (fault !== undefined) return `Bad node ID: ${fault}`;
-  return isDeletion(Verb) ? undefined : validateNodeLengths(Node);
+  return fault === undefined ? undefined : `Bad node ID: ${fault}`;
 }
 
 /** A snapshot of Consul can contain records that cannot be written here. They can still be deleted. */
@@ -342,8 +223,7 @@ const isDeletion = (verb: string): boolean => verb === "delete" || verb === "del
 
 function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string | undefined {
   if (Verb === "get") return undefined;
-  const tooLong = isDeletion(Verb) ? undefined : validateServiceLengths(Service);
-  const fault = tooLong ?? validateMeshFields(Service) ?? validatePorts(Service);
+  const fault = validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return "Must provide service name with ID";
   // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it cannot be deregistered.
@@ -368,20 +248,3 @@ function withDefaults(op: TxnOp): TxnOp {
 
 const isUpsert = <Op extends { readonly Verb: string }>(op: Op | null): op is Op =>
   op?.Verb === "set" || op?.Verb === "cas";
-
-/** Each change of the case in a node's name rewrites all its services and checks. */
-const RESPELLINGS_MAX = 2;
-
-/** @throws {RollcallError} `request/refused` */
-function requireFewRespellings(ops: readonly TxnOp[]): void {
-  const spellings = new Map<string, string>();
-  let count = 0;
-  for (const { Node: op } of ops) {
-    if (!isUpsert(op)) continue;
-    const name = op.Node.Node;
-    if ((spellings.get(foldCase(name)) ?? name) !== name) count += 1;
-    spellings.set(foldCase(name), name);
-  }
-  if (count > RESPELLINGS_MAX)
-    throw refused("the transaction changes the case of node names too often");
-}

@@ -28,9 +28,6 @@ export interface ExternalNodesOptions extends Omit<ExternalNodeOptions, "timetab
   readonly servers: () => readonly string[];
 }
 
-/** Each node needs a hash for each server, and a gossip member can announce thousands of false ones. */
-const SERVERS_MAX = 32;
-
 export class ExternalNodes implements Disposable {
   readonly #options: ExternalNodesOptions;
   readonly #timetable: Timetable;
@@ -77,7 +74,7 @@ export class ExternalNodes implements Disposable {
       platform: { clock },
     } = this.#options;
     // Searches all members of the pool.
-    const names = this.#nodes.length === 0 ? [] : servers().toSorted().slice(0, SERVERS_MAX);
+    const names = this.#nodes.length === 0 ? [] : servers().toSorted();
     const wanted = new Map<string, Node>();
     await runInPortions(clock, this.#hasEsm === false ? this.#nodes : [], (node) => {
       if (responsibleServer(node.Node, names) === ownName) wanted.set(node.Node, node);

@@ -40,7 +40,7 @@ const COMMAND_BYTES_MAX = 256 * 1024;
 /** Two rounds of another loop. */
 const LINKS_WAIT_MS = 1000;
 /** The errors for a reply above the limits of its sender or its receiver. */
-const TOO_LONG = /limit: reply_size|message too large|too many elements/;
+const TOO_LONG = /limit: reply_size/;
 
 export interface AclReplicatorOptions {
   readonly platform: Pick<Platform, "clock" | "random">;

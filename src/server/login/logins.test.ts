@@ -94,8 +94,10 @@ test("logins continue for an hour while the provider does not respond", async ()
 test("limits the logins that wait for a provider", async () => {
   const { platform, provider, login } = await loginsUnderTest();
   provider.documents["/jwks"] = undefined;
-  const waiting = Promise.all(Array.from({ length: 100 }, () => login()));
-  expect(await login()).toContain("100 other logins wait for the identity provider");
+  const waiting = Promise.all(Array.from({ length: 128 }, () => login()));
+  expect(await login()).toContain(
+    "128 other logins wait for the identity provider; try again later (limit: waiting_requests)",
+  );
   const startedAt = platform.clock.now();
   expect(new Set(await platform.clock.until(waiting)).size).toBe(1);
   expect(platform.clock.now() - startedAt).toBeLessThan(11_000);

@@ -1,5 +1,6 @@
 /** The auth methods of a server: checks their settings and their binding rules, and authenticates logins. */
 import { refused } from "../../errors/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import type {
   AclAuthMethod,
   AclBindingRule,
@@ -23,9 +24,6 @@ const TYPES: ReadonlyMap<string, AuthMethodType> = new Map<string, AuthMethodTyp
   ["kubernetes", kubernetes],
   ["oidc", oidc],
 ]);
-
-/** Logins with one auth method that wait for its provider, or for the threads that verify signatures. Anyone can attempt a login. */
-const PENDING_MAX = 100;
 
 /** The type of an auth method, and its settings. */
 type LoginSettings = Pick<AclAuthMethod, "Type" | "Config">;
@@ -97,8 +95,9 @@ export class Logins {
       open = { authenticator, pendingCount: 0 };
       this.#open.set(method, open);
     }
-    if (open.pendingCount === PENDING_MAX) {
-      throw refused(`${PENDING_MAX} other logins wait for the identity provider; try again later`);
+    if (open.pendingCount === LIMITS.waiting_requests.value) {
+      const text = `${open.pendingCount} other logins wait for the identity provider; try again later`;
+      throw new LimitError("waiting_requests", text);
     }
     open.pendingCount += 1;
     try {

@@ -172,11 +172,6 @@ test.each(["${1+7#}", "${07#}", '${1+"7#"}'])("rejects a million digits at once:
   expect(() => renderLong(text.replace("#", "7".repeat(1e6)))).toThrow(RollcallError);
 });
 
-test("limits the size of a template", () => {
-  const Tags = ["a".repeat(1 << 20), "b"];
-  expect(() => compileQuery(template({ Tags }))).toThrow("Template is too large");
-});
-
 test("limits the size of a rendered query", () => {
   const Service = "${name.full}".repeat(1000);
   const { render } = compileQuery(template({ Service }));
@@ -195,10 +190,8 @@ test("parses a text with many parts", () => {
   expect(() => parseTemplate(`\${"" "${"${1}".repeat(300_000)}"}`)).not.toThrow(RangeError);
 });
 
-test.each([
-  ["expressions", Array.from({ length: 3 }, () => "${1}".repeat(1990))],
-  ["texts", Array.from({ length: 2000 }, () => "a")],
-])("refuses thousands of %s, which each lookup would evaluate", (_, Tags) => {
+test("refuses thousands of expressions, which each lookup would evaluate", () => {
+  const Tags = Array.from({ length: 3 }, () => "${1}".repeat(1990));
   expect(() => compileQuery(template({ Tags }))).toThrow("Template is too large");
 });
 

@@ -3,7 +3,7 @@
  * requested name (Consul docs: "Prepared Query Templates").
  */
 import { RollcallError, refused } from "../../errors/index.ts";
-import { LimitError, withPrefix } from "../../limits/index.ts";
+import { LimitError, LIMITS, withPrefix } from "../../limits/index.ts";
 import { submatchFinder } from "../../model/filter/index.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import {
@@ -21,13 +21,8 @@ export interface CompiledQuery {
 }
 
 const PREFIX_MATCH = "name_prefix_match";
-/** Maximum size of all texts of a query, before and after rendering: a template can repeat a long name many times. */
-const TEXTS_MAX_CHARS = 1 << 20;
-/** For all texts with a dollar sign. Each lookup evaluates their expressions, which takes about 1 µs per character. */
-const EXPRESSIONS_MAX_CHARS = 16_384;
-const TEXTS_MAX = 1024;
-/** Also counts texts in expressions, which can contain each other. */
-const RENDERED_MAX_CHARS = 4 * TEXTS_MAX_CHARS;
+/** A template can repeat a long name many times. */
+const RENDERED_CHARS = 64 * LIMITS.query_template_size.value;
 
 /** Weak, because expressions need up to 300 times the memory of their text. */
 const compiled = new WeakMap<PreparedQuery, WeakRef<CompiledQuery>>();
@@ -58,22 +53,13 @@ export function requireValidTemplate(query: PreparedQuery): void {
 }
 
 function requireSmallTemplate({ Service }: PreparedQuery): void {
-  let [textCount, textChars, expressionChars] = [0, 0, 0];
+  let expressionChars = 0;
   mapTexts(Service, (text) => {
-    textCount += 1;
-    textChars += text.length;
     if (text.includes("$")) expressionChars += text.length;
-    if (
-      textCount > TEXTS_MAX ||
-      textChars > TEXTS_MAX_CHARS ||
-      expressionChars > EXPRESSIONS_MAX_CHARS
-    )
-      throw new LimitError(
-        "query_template_size",
-        "failed compiling template: Template is too large",
-      );
     return text;
   });
+  if (expressionChars <= LIMITS.query_template_size.value) return;
+  throw new LimitError("query_template_size", "failed compiling template: Template is too large");
 }
 
 const compileAndTry = (query: PreparedQuery): CompiledQuery =>
@@ -106,14 +92,9 @@ function compile(query: PreparedQuery): CompiledQuery {
   return {
     render(name) {
       const scope = scopeOf(query.Name, name, captures(name) ?? []);
-      let sizeChars = 0;
       const Service = mapTexts(query.Service, (given, path) => {
         const parsed = templates.get(path);
-        const text = parsed === undefined ? given : render(parsed, scope);
-        sizeChars += text.length;
-        if (sizeChars > TEXTS_MAX_CHARS)
-          throw new LimitError("query_template_size", "Rendered query is too large");
-        return text;
+        return parsed === undefined ? given : render(parsed, scope);
       });
       if (!RemoveEmptyTags || Service.Tags === null) return { ...query, Service };
       const Tags = Service.Tags.filter((tag) => tag !== "");
@@ -134,7 +115,7 @@ function scopeOf(prefix: string, name: string, matches: readonly string[]): Scop
       "agent.segment": "",
     },
     functions: { match: (group) => matches[group] ?? "" },
-    charsLeft: RENDERED_MAX_CHARS,
+    charsLeft: RENDERED_CHARS,
   };
 }
 

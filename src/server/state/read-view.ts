@@ -7,7 +7,6 @@ import { compareKeys } from "../../go/index.ts";
 import {
   addressOfVirtualIp,
   clipIntervals,
-  DistinctTags,
   scanIntervals,
   SYSTEM_METADATA,
   validateUuidPrefix,
@@ -38,9 +37,6 @@ import {
   type Tables,
 } from "./tables.ts";
 import { dependency, isOfNode } from "./watch-registry.ts";
-
-/** Characters of a requested name, which regular expressions of templates examine. */
-const QUERY_NAME_MAX_CHARS = 8192;
 
 const RANGE_WORK = 8;
 /** Expired ranges must fit into one log entry. */
@@ -161,7 +157,7 @@ export class ReadView extends IndexView {
       .filter(({ property }) => kind === undefined || property[2] === kind);
     return [...new Set(groups.map(({ property: [, name] }) => name))];
   }
-  /** Returns the tags of all services by their names, both sorted. `DistinctTags` limits those of long lists. */
+  /** Returns the tags of all services by their names, both sorted. */
   tagsByService(): Readonly<Record<string, readonly string[]>> {
     const tags = Object.create(null) as Record<string, string[]>;
     const { services } = this.#tables;
@@ -169,15 +165,14 @@ export class ReadView extends IndexView {
     for (const { property } of services.propertiesOf(counted.tag)) {
       tags[property[1]]?.push(property[2]);
     }
-    const merged = new DistinctTags();
-    const names = new Set<string>();
+    const merged = new Map<string, Set<string>>();
     for (const { property } of services.propertiesOf(counted.tagList)) {
-      const [, name, , list = null] = property;
-      if (!names.has(name)) merged.add(name, tags[name] ?? null);
-      names.add(name);
-      merged.add(name, list);
+      const [, name, , list] = property;
+      const distinct = merged.get(name) ?? new Set(tags[name]);
+      merged.set(name, distinct);
+      for (const tag of list ?? []) distinct.add(tag);
     }
-    for (const name of names) tags[name] = merged.of(name).toSorted();
+    for (const [name, distinct] of merged) tags[name] = [...distinct].toSorted();
     return tags;
   }
   /** Sorted by name and kind. */
@@ -444,7 +439,7 @@ export class ReadView extends IndexView {
   resolveQuery(idOrName: string): PreparedQuery | undefined {
     this.#dependencies.add(dependency.row(indexRow.preparedQueries));
     const { preparedQueries } = this.#tables;
-    if (idOrName === "" || idOrName.length > QUERY_NAME_MAX_CHARS) return undefined;
+    if (idOrName === "") return undefined;
     const isId = validateUuidPrefix(idOrName) === undefined;
     const byId = isId ? preparedQueries.get(foldCase(idOrName)) : undefined;
     if (byId !== undefined) {

@@ -1,7 +1,7 @@
 /** A complete agent refuses requests beyond the limits of requests and replies, and counts them. */
 import { expect, test } from "vitest";
 import { LIMITS, type LimitName } from "../limits/index.ts";
-import { signJwt, startProvider } from "../server/login/testkit.ts";
+import { publicJwk, signJwt, startProvider } from "../server/login/testkit.ts";
 import { startTestAgent } from "./testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
@@ -34,17 +34,26 @@ const readRepeatedChecks: Request = async (agent) => {
 };
 
 const floodLogins: Request = async (agent) => {
-  // The provider never responds.
-  await startProvider(agent.platform);
+  const { documents } = await startProvider(agent.platform);
+  documents["/jwks"] = { keys: [publicJwk("rsa")] };
   const Config = { JWKSURL: "http://127.0.0.1/jwks" };
   await agent.put(`/v1/acl/auth-method?token=${ROOT}`, { Name: "m", Type: "jwt", Config });
+  // The provider responds no more.
+  documents["/jwks"] = undefined;
+  await agent.platform.clock.run(600_000);
   const login = write("/v1/acl/login", { AuthMethod: "m", BearerToken: signJwt({}) }, "POST");
   return Promise.race(listOf(129, () => login(agent)));
 };
 
 test.each<[LimitName, Request]>([
   ["request_size", register({ NodeMeta: { a: "x".repeat(17_000_000) } })],
-  ["command_size", register({ NodeMeta: { a: "x".repeat(9_000_000) } })],
+  [
+    "command_size",
+    register({
+      Service: { Service: "web", Tags: listOf(100, () => "x".repeat(1000)) },
+      Checks: listOf(100, (at) => ({ Name: `c${at}`, ServiceID: "web" })),
+    }),
+  ],
   ["query_size", write("/v1/internal/acl/authorize", "x".repeat(300_000), "POST")],
   ["request_values", register({ Checks: listOf(40_000, () => ({})) })],
   ["map_keys", register({ NodeMeta: Object.fromEntries(listOf(2049, (at) => [`k${at}`, ""])) })],

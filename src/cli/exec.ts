@@ -59,7 +59,7 @@ Usage: rollcall exec [options] [-|command...]
   configuration; others do not appear in the output.
 
   Exits with code 2 if a command failed or did not finish. If you interrupt it,
-  running commands continue for up to 10 minutes.
+  running commands continue.
 
       $ rollcall exec uptime
       $ rollcall exec -service=web 'systemctl reload nginx'

@@ -79,7 +79,7 @@ test.each([
   ["a long text", { Text: "x".repeat(8001) }],
   ["a long key", { Map: { ["x".repeat(8001)]: null } }],
   ["a key that is a long integer", { Map: { 12_345: null } }],
-  ["a long list", { List: [{}, {}, {}, {}] }],
+  ["a long list", { List: Array.from({ length: 32_769 }, () => ({})) }],
 ])("leaves %s to the caller, which has limits for it", (_, value) => {
   expect(fast(Buffer.from(JSON.stringify(value)))).toBe(NOT_DECODED);
 });

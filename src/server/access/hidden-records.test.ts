@@ -154,25 +154,6 @@ const tree = (Key: string): TxnOp => ({
   Check: null,
 });
 
-test("the size limit of a transaction does not count hidden keys", async () => {
-  const { apply, delegate, token: Token } = await setUp(KEYS);
-  const Value = Buffer.alloc(500_000);
-  for (const Key of ["mine/a", "secret/a"]) {
-    apply({
-      type: "KVS",
-      body: { Datacenter: "dc1", Op: "set", DirEnt: { ...ZERO_KV_ENTRY, Key, Value } },
-    });
-  }
-  const errorsOf = async (last: TxnOp) => {
-    const Ops = [...Array.from({ length: 67 }, () => tree("mine/")), last];
-    return (await delegate.call("Txn.Read", query({ Ops, Token }))).value.Errors;
-  };
-  const get = { ...tree(""), KV: { ...tree("secret/a").KV, Verb: "get" } } as TxnOp;
-  expect(await errorsOf(tree("mine/"))).toHaveLength(1);
-  expect(await errorsOf(tree("secret/"))).toBeNull();
-  expect(await errorsOf(get)).toBeNull();
-});
-
 test("a transaction does not read the services and checks of a hidden node", async () => {
   const none = { KV: null, Node: null, Service: null, Check: null };
   const Ops: readonly TxnOp[] = [

@@ -40,9 +40,9 @@ const floodLogins: Request = async (agent) => {
   await agent.put(`/v1/acl/auth-method?token=${ROOT}`, { Name: "m", Type: "jwt", Config });
   // The provider responds no more.
   documents["/jwks"] = undefined;
-  await agent.platform.clock.run(600_000);
   const login = write("/v1/acl/login", { AuthMethod: "m", BearerToken: signJwt({}) }, "POST");
-  return Promise.race(listOf(129, () => login(agent)));
+  const responses = await Promise.all(listOf(129, () => login(agent)));
+  return responses.find(({ status }) => status === 503) ?? expect.fail(responses[0]?.body);
 };
 
 test.each<[LimitName, Request]>([

@@ -41,9 +41,6 @@ const MAX_DEPTH = 10_000;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
-const COMMA = 0x2c;
-const OPEN_LIST = 0x5b;
-const OPEN_OBJECT = 0x7b;
 
 const SURROGATE = /[\ud800-\udfff]/;
 const ESCAPED_SURROGATE = /\\u[dD]/;

@@ -2,7 +2,7 @@
  * The tasks of agents, on the leader; `model/agent-task.ts` describes them. They are in memory only, and for some seconds:
  * a client knows the outcome, and no forgotten task changes anything later.
  */
-import { refused, RollcallError } from "../../errors/index.ts";
+import { refused, type RollcallError } from "../../errors/index.ts";
 import { createUuid, foldCase, ZERO_AGENT_TASK, type AgentTask } from "../../model/index.ts";
 import type { Clock, Random } from "../../platform/index.ts";
 

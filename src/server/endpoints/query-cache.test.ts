@@ -283,11 +283,7 @@ test("returns the same response bodies as without a cache", async () => {
 
 test("a stale result does not keep replaced records in memory", () => {
   const { apply, store } = endpointsUnderTest();
-  const result = store.read(
-    "web",
-    (view) => view.instances("web"),
-    () => 1,
-  );
+  const result = store.read("web", (view) => view.instances("web"));
   apply({ type: "Register", body: registration("n", { service: { Service: "web" } }) });
   expect(() => result.value).toThrow("released");
 });
@@ -299,7 +295,7 @@ test.each([
   ["Catalog.ServiceNodes", (Near: string) => ({ ...OF_WEB, MergeCentralConfig: true, Near })],
   ["Internal.NodeInfo", (Node: string) => ({ Node })],
 ] as const)("the cache counts the copies in the results of %s", async (method, argsOf) => {
-  const { apply, delegate } = endpointsUnderTest(1, new Store(undefined, 256));
+  const { apply, delegate } = endpointsUnderTest(1, new Store(undefined, 64 * 1024));
   const Config = { list: Array.from({ length: 10_000 }, () => "a") };
   const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "db", Config };
   const service: Partial<NodeService> = { ID: "web", Service: "web", Kind: "connect-proxy", Proxy };

@@ -32,7 +32,7 @@ const MODULES = {
   "connect/proxy-config": ["connect/discovery-chain", "model", "go", "errors"],
   "connect/intentions": ["model", "go", "errors"],
   "connect/proxy": ["connect/csr", "tls", "model", "go", ...BASE],
-  "connect/xds": ["grpc", "connect/config-entries", "connect/csr", "connect/discovery-chain", "model", "go", ...BASE],
+  "connect/xds": ["grpc", "connect/config-entries", "connect/csr", "connect/discovery-chain", "connect/intentions", "model", "go", ...BASE],
   "http-client": ["model", "go", ...BASE],
   discover: ["http-client", "dns", "model", "go", ...BASE],
   checks: ["grpc", "http-client", "model", "go", ...BASE],

@@ -21,6 +21,7 @@ import {
   terminatingResources,
 } from "../src/connect/xds/index.ts";
 import { Mesh, randomSnapshot, randomTerminating, runSteps } from "../src/connect/xds/testkit.ts";
+import { testMemory } from "../src/limits/testkit.ts";
 import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
@@ -605,7 +606,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         return { [Symbol.dispose]: () => {} };
       },
     };
-    using server = createAdsServer({ clock: platform.clock, logger, source });
+    using server = createAdsServer({ ...platform, memory: testMemory(), logger, source });
     await using _listener = await platform.network.listen(
       { host: "127.0.26.9", port: 8502 },
       (stream) => server.accept(stream),

@@ -231,7 +231,10 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   );
   const { roots, leaves } = mesh;
   const { clock } = platform;
-  await startGrpcListeners({ ...core, clock, roots, leaves, state, delegate }, scope);
+  await startGrpcListeners(
+    { ...core, meter: core.metrics, clock, roots, leaves, state, delegate },
+    scope,
+  );
   scope.use(watches).update(core.config());
   if (config.autoReload) {
     scope.use(watchConfig({ ...options, clock: platform.clock, logger, reload }));

@@ -325,6 +325,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
       "Maximum age of service discovery results. Above 0, any server may answer.",
     session_ttl_min: "Minimum TTL of a session.",
     "limits.http_max_conns_per_client": "Maximum number of HTTP connections per IP address.",
+    "limits.transparent_proxy_max_services":
+      "Maximum number of services that intentions may permit a transparent proxy to reach.",
     "limits.kv_max_value_size": "Maximum size of a KV value, in bytes.",
     "limits.kv_versions":
       "Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none.",

@@ -9,6 +9,7 @@
  * A key that restricts access, selects records or exists for an outage has its effect, or is refused.
  * The table has the keys of Consul 1.8.7, of 1.16.4, and some of later releases. All others are errors.
  */
+import { LIMITS } from "../limits/index.ts";
 import { struct, type Shape, type StructShape } from "./decode.ts";
 import {
   copied,
@@ -223,6 +224,12 @@ export const KEYS: readonly KeyRow[] = [
   copied("discovery_max_stale", "duration", "0s", "discoveryMaxStaleMs"),
   copied("session_ttl_min", "duration", "10s", "sessionTtlMinMs"),
   copied("limits.http_max_conns_per_client", "int", 200, "limits.httpMaxConnsPerClient"),
+  copied(
+    "limits.transparent_proxy_max_services",
+    "int",
+    LIMITS.transparent_proxy_services.value,
+    "limits.transparentProxyMaxServices",
+  ),
   copied("limits.kv_max_value_size", "uint64", 524288, "limits.kvMaxValueSizeBytes"),
   copied("limits.kv_versions", "int", 20, "limits.kvVersions"),
   copied("limits.memory_max_bytes", "uint64", 0, "limits.memoryMaxBytes"),

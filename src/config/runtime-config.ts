@@ -269,6 +269,7 @@ export interface RuntimeConfig {
     /** Time for a server to respond to a call that does not wait for a change. 0: no limit. */
     readonly rpcClientTimeoutMs: number;
     readonly kvMaxValueSizeBytes: number;
+    readonly transparentProxyMaxServices: number;
     /** Versions of each key that servers keep in memory. */
     readonly kvVersions: number;
     /** Size of the memory budget. 0: it follows from the machine. */

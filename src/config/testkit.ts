@@ -152,6 +152,7 @@ export const testConfig: RuntimeConfig = {
     rpcHandshakeTimeoutMs: 5000,
     rpcClientTimeoutMs: 0,
     kvMaxValueSizeBytes: 524_288,
+    transparentProxyMaxServices: 10_000,
     kvVersions: 20,
     memoryMaxBytes: 0,
     storageMaxBytes: 0,

@@ -39,6 +39,10 @@ export class FrameReader {
     return this.#buffer.length;
   }
 
+  get isEmpty(): boolean {
+    return this.#start === this.#end;
+  }
+
   append(chunk: Uint8Array): void {
     if (this.#end + chunk.length > this.#buffer.length) {
       const buffer = Buffer.allocUnsafeSlow(2 * (this.#end + chunk.length));

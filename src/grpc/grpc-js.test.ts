@@ -3,7 +3,9 @@ import { once } from "node:events";
 import * as grpc from "@grpc/grpc-js";
 import { afterEach, describe, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
-import { DisposableScope, noLogger, type IpAddress } from "../platform/index.ts";
+import { LimitLog } from "../limits/index.ts";
+import { testMemory } from "../limits/testkit.ts";
+import { DisposableScope, noLogger, noMeter, type IpAddress } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { toFrames } from "./frames.ts";
 import { GrpcClient, type CallRequest } from "./grpc-client.ts";
@@ -11,7 +13,8 @@ import { GrpcServer } from "./grpc-server.ts";
 import { routeCalls, type Route } from "./routes.ts";
 import { GrpcError } from "./status.ts";
 
-const { clock, network } = nodePlatform();
+const { clock, scheduler, network } = nodePlatform();
+const limitLog = new LimitLog({ clock, logger: noLogger, meter: noMeter });
 const same = (bytes: Buffer): Buffer => bytes;
 /** Larger than the windows and the frames of HTTP/2. */
 const LARGE = Buffer.from(Array.from({ length: 300_000 }, (_, at) => at % 251));
@@ -27,12 +30,14 @@ describe("the server", () => {
   async function serve(handle: Route["handle"]) {
     const routes = [{ path: "/a.B/C", handle }];
     const start = routeCalls({
-      clock,
+      scheduler,
+      limitLog,
       logger: noLogger,
       routes,
       refusalOf: (path) => `no ${path}`,
     });
-    const server = scope.use(new GrpcServer({ clock, start, messageMaxBytes: 1e6, callsMax: 4 }));
+    const options = { clock, scheduler, memory: testMemory(), start };
+    const server = scope.use(new GrpcServer({ ...options, messageMaxBytes: 1e6, callsMax: 4 }));
     const sockets: Parameters<GrpcServer["accept"]>[0][] = [];
     const listener = await network.listen({ host: "127.0.0.1", port: 0 }, (socket) => {
       sockets.push(socket);

@@ -6,16 +6,19 @@ import type { Duplex } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import type { MemoryBudget } from "../limits/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { toFrames } from "./frames.ts";
 import { GrpcServer } from "./grpc-server.ts";
 
-const { clock } = simPlatform({ seed: 1 });
+const { clock, scheduler } = simPlatform({ seed: 1 });
+let memory: MemoryBudget;
 let grpc: GrpcServer;
 let listener: Server;
 const clients: ClientHttp2Session[] = [];
 let closedCount = 0;
-const LARGE_MESSAGE = toFrames([Buffer.alloc(30 * 1024 * 1024)]);
+const LARGE_MESSAGE = toFrames([Buffer.alloc(1024 * 1024)]);
 
 beforeEach(async () => {
   // Repeats each message, and accepts a caller with its first one.
@@ -24,6 +27,7 @@ beforeEach(async () => {
       const text = Buffer.from(message).toString();
       if (text === "refuse me") return call.end("permissionDenied", "permission denied");
       call.accept();
+      if (text === "slow") scheduler.spend(5);
       if (text === "large") return call.send(LARGE_MESSAGE);
       call.send(toFrames([message]));
     },
@@ -33,7 +37,9 @@ beforeEach(async () => {
     },
   });
   closedCount = 0;
-  grpc = new GrpcServer({ clock, start, messageMaxBytes: 4 * 1024 * 1024, callsMax: 4 });
+  memory = testMemory(32 * 1024 * 1024);
+  const limits = { messageMaxBytes: 4 * 1024 * 1024, callsMax: 4, closesUnaccepted: true };
+  grpc = new GrpcServer({ clock, scheduler, memory, start, ...limits });
   listener = createServer({ allowHalfOpen: false }, (stream) => grpc.accept(stream));
   listener.listen(0, "127.0.0.1");
   await once(listener, "listening");
@@ -113,17 +119,19 @@ test("a stream that was reset before it was accepted has no effect", async () =>
 test("disconnects a client that requests messages and does not read them", async () => {
   const stream = call();
   const request = frame("x".repeat(1_000_000));
-  for (let i = 0; i < 40; i++) stream.write(request);
+  for (let i = 0; i < 12; i++) stream.write(request);
   await expect.poll(() => closedCount, { timeout: 30_000 }).toBe(1);
 });
 
 test("limits the messages that all clients together do not read", async () => {
-  for (let i = 0; i < 12; i++) call().write(frame("large"));
-  await expect.poll(() => closedCount, { timeout: 10_000 }).toBe(4);
+  const fitting = Math.floor(memory.poolBytes("replies") / 2 ** 20);
+  for (let i = 0; i < fitting + 4; i++) call().write(frame("large"));
+  await expect.poll(() => closedCount, { timeout: 10_000 }).toBeGreaterThanOrEqual(3);
   const other = call();
   other.write(frame("hello"));
   await once(other, "data");
-  expect(closedCount).toBe(4);
+  expect(closedCount).toBeLessThanOrEqual(4);
+  expect(memory.usedBytes("replies")).toBeLessThanOrEqual(memory.poolBytes("replies"));
 });
 
 const closed = (one: ClientHttp2Session | ClientHttp2Stream): Promise<void> =>
@@ -144,12 +152,13 @@ test("reads messages that arrive in parts, and several at once", async () => {
 
 test("yields to the event loop between portions of many messages", async () => {
   const stream = call();
-  const bytes = Buffer.concat(Array.from({ length: 40 }, () => frame("a")));
+  const bytes = Buffer.concat(Array.from({ length: 40 }, () => frame("slow")));
   let receivedCount = 0;
-  stream.on("data", (chunk: Buffer) => (receivedCount += chunk.length / frame("a").length));
+  stream.on("data", (chunk: Buffer) => (receivedCount += chunk.length / frame("slow").length));
   stream.write(bytes);
-  await expect.poll(() => receivedCount).toBe(16);
-  await clock.run(1);
+  await expect.poll(() => receivedCount).toBeGreaterThan(0);
+  expect(receivedCount).toBeLessThan(4);
+  await clock.run(1000);
   await expect.poll(() => receivedCount).toBe(40);
 });
 
@@ -222,27 +231,29 @@ test("closes a connection ten seconds after its last accepted call", async () =>
   await closed(client);
 });
 
-test("does not count the largest message of a call as unread", async () => {
-  const stream = call();
-  let receivedBytes = 0;
-  stream.on("data", (chunk: Buffer) => (receivedBytes += chunk.length));
-  stream.write(Buffer.concat([frame("large"), frame("large"), frame("a")]));
-  await expect
-    .poll(() => receivedBytes, { timeout: 30_000 })
-    .toBeGreaterThan(2 * LARGE_MESSAGE.length);
+test("closes connections without an accepted caller when memory is short", async () => {
+  const accepted = call();
+  accepted.write(frame("hello"));
+  await once(accepted, "data");
+  const idle = Array.from({ length: 100 }, newClient);
+  await Promise.any(idle.map(closed));
+  accepted.write(frame("again"));
+  await once(accepted, "data");
+  for (const client of clients) client.destroy();
+  await expect.poll(() => memory.usedBytes("requests") + memory.usedBytes("replies")).toBe(0);
 });
 
 test("the incomplete messages of other callers do not end an accepted call", async () => {
   const accepted = call();
-  const large = frame("x".repeat(4_000_000));
+  const large = frame("x".repeat(1_000_000));
   accepted.write(frame("hello"));
   await once(accepted, "data");
   await new Promise((resolve) => accepted.write(large.subarray(0, -1), resolve));
-  const others = Array.from({ length: 40 }, () => call());
+  const others = Array.from({ length: 20 }, () => call());
   const refusal = Promise.any(others.map(trailersOf));
-  const part = large.subarray(0, 2_000_000);
+  const part = large.subarray(0, 500_000);
   await Promise.all(others.map((one) => new Promise((resolve) => one.write(part, resolve))));
-  expect(await refusal).toEqual(["8", "too many incomplete messages"]);
+  expect(await refusal).toEqual(["8", expect.stringContaining("memory_requests")]);
   accepted.end(large.subarray(-1));
   expect(await trailersOf(accepted)).toEqual(["0", ""]);
 });

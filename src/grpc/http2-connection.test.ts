@@ -2,10 +2,11 @@
 import { readFileSync } from "node:fs";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
+import { LimitLog } from "../limits/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { RandomBytes } from "../msgpack/testkit.ts";
-import { noLogger } from "../platform/index.ts";
+import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { MemoryLimiter } from "../rpc/memory-limits.ts";
 import { toFrames } from "./frames.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { encodeHeaders, HeaderDecoder } from "./hpack.ts";
@@ -31,9 +32,12 @@ const initialWindow = (size: number): Buffer =>
 const PING = frame(FRAME.ping, 0, 0, Buffer.alloc(8));
 
 /** Each call gets a message of this size, and continues. */
-function serverUnderTest(responseBytes = 95) {
-  const { clock } = simPlatform({ seed: 1 });
-  const limiter = new MemoryLimiter({ maxBytes: 1_000_000, maxStreams: 1000 });
+const SMALL_BUDGET_BYTES = 4_000_000;
+
+function serverUnderTest(responseBytes = 95, memoryBytes?: number) {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const memory = testMemory(memoryBytes);
+  const limitLog = new LimitLog({ clock, logger: noLogger, meter: noMeter });
   const response = toFrames([Buffer.alloc(responseBytes)]);
   const running = new Set<AbortSignal>();
   const handle: Route["handle"] = (_, one, signal) => {
@@ -43,8 +47,15 @@ function serverUnderTest(responseBytes = 95) {
     return new Promise(() => {});
   };
   const routes = [{ path: PATH, handle }];
-  const start = routeCalls({ clock, logger: noLogger, routes, refusalOf: () => "" });
-  const server = new GrpcServer({ clock, start, messageMaxBytes: 1000, callsMax: 2 ** 31 - 1 });
+  const start = routeCalls({ scheduler, limitLog, logger: noLogger, routes, refusalOf: () => "" });
+  const server = new GrpcServer({
+    clock,
+    scheduler,
+    memory,
+    start,
+    messageMaxBytes: 1000,
+    callsMax: 2 ** 31 - 1,
+  });
   function connect({ from = "attacker", isReading = true } = {}) {
     const written: Buffer[] = [];
     const socket = new Duplex({
@@ -54,9 +65,7 @@ function serverUnderTest(responseBytes = 95) {
         if (isReading) done();
       },
     });
-    const memory = limiter.addConnection(() => socket.destroy(), from);
-    socket.once("close", () => limiter.remove(memory));
-    server.accept(socket, from, memory);
+    server.accept(socket, from);
     /** Returns the payloads of the frames of this type that the server has sent. */
     const received = (type: number): Buffer[] => {
       const payloads: Buffer[] = [];
@@ -69,7 +78,6 @@ function serverUnderTest(responseBytes = 95) {
     };
     return {
       socket,
-      memory,
       received,
       dataBytes: () => Buffer.concat(received(FRAME.data)).length,
       statuses: () =>
@@ -82,7 +90,7 @@ function serverUnderTest(responseBytes = 95) {
       },
     };
   }
-  return { clock, connect, running };
+  return { memory, clock, connect, running };
 }
 
 test("sends no more than the windows of the stream and of the connection allow", async () => {
@@ -133,7 +141,7 @@ test.each([
 });
 
 test("ends a call at its deadline, and releases it although the client does not read", async () => {
-  const { clock, connect, running } = serverUnderTest();
+  const { clock, connect, running, memory } = serverUnderTest();
   const client = connect();
   await client.send(PREFACE, call(1, { "grpc-timeout": "5S" }));
   await client.send(initialWindow(0), call(3, { "grpc-timeout": "5000m" }));
@@ -141,7 +149,7 @@ test("ends a call at its deadline, and releases it although the client does not 
   expect(running.size).toBe(2);
   await clock.run(2200);
   expect([client.statuses(), running.size]).toEqual([["timed out"], 0]);
-  expect([client.memory.bytes, client.memory.streams]).toEqual([0, 0]);
+  expect([memory.usedBytes("requests"), memory.usedBytes("replies")]).toEqual([0, 0]);
 });
 
 test("keeps a connection while the client responds to pings", async () => {
@@ -162,23 +170,24 @@ test("stops reading a client that does not read the replies to its pings", async
   expect(client.socket.readableLength).toBeGreaterThan(4000 * PING.length);
 });
 
-test("refuses calls beyond the streams of the port, but not those of other clients", async () => {
-  const { connect, running } = serverUnderTest(0);
+test.each([
+  ["calls", calls(1100)],
+  ["headers", Array.from({ length: 100 }, (_, n) => call(2 * n + 1, { a: "x".repeat(15_000) }))],
+])("refuses %s beyond the memory budget, but not those of other clients", async (_, frames) => {
+  const { connect, memory } = serverUnderTest(0, SMALL_BUDGET_BYTES);
   const [attacker, other] = [connect(), connect({ from: "other" })];
-  await attacker.send(PREFACE, ...calls(1100));
+  await attacker.send(PREFACE, ...frames);
   await other.send(PREFACE, call(1));
-  expect(attacker.statuses()).toEqual(Array.from({ length: 100 }, () => "too many calls"));
-  expect([running.size, other.dataBytes()]).toEqual([1001, 5]);
+  expect([...new Set(attacker.statuses())]).toEqual([expect.stringContaining("memory_requests")]);
+  expect(memory.usedBytes("requests")).toBeLessThanOrEqual(memory.poolBytes("requests"));
+  expect([other.statuses(), other.dataBytes()]).toEqual([[], 5]);
 });
 
-test.each([
-  ["unread messages", 100_000, [initialWindow(0), ...calls(20)]],
-  ["headers", 0, Array.from({ length: 100 }, (_, n) => call(2 * n + 1, { a: "x".repeat(15_000) }))],
-])("closes the connection whose %s exceed the memory of the port", async (_, size, frames) => {
-  const { connect, running } = serverUnderTest(size);
+test("closes the connection whose unread messages exceed the memory budget", async () => {
+  const { connect, running } = serverUnderTest(100_000, SMALL_BUDGET_BYTES);
   const [attacker, other] = [connect(), connect({ from: "other" })];
   await other.send(PREFACE, call(1));
-  await attacker.send(PREFACE, ...frames);
+  await attacker.send(PREFACE, initialWindow(0), ...calls(20));
   expect([attacker.socket.destroyed, other.socket.destroyed, running.size]).toEqual([
     true,
     false,
@@ -187,14 +196,16 @@ test.each([
 });
 
 test("releases the calls that a client resets at once", async () => {
-  const { connect, running } = serverUnderTest();
+  const { connect, running, memory } = serverUnderTest();
   const client = connect();
   const resets = calls(2000).flatMap((one, n) => [
     one,
     frame(FRAME.reset, 0, 2 * n + 1, uint32(8)),
   ]);
   await client.send(PREFACE, ...resets);
-  expect([client.memory.bytes, client.memory.streams, running.size]).toEqual([0, 0, 0]);
+  expect([memory.usedBytes("requests"), memory.usedBytes("replies"), running.size]).toEqual([
+    0, 0, 0,
+  ]);
   expect([client.socket.destroyed, client.dataBytes()]).toEqual([false, 0]);
 });
 

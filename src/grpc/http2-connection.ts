@@ -274,10 +274,6 @@ export class Http2Stream implements Outgoing {
     return this.#isClosed;
   }
 
-  get unsentBytes(): number {
-    return this.#unsentBytes;
-  }
-
   /** @param headers must fit into one frame, like those of `end` */
   respond(headers: Readonly<Record<string, string>>): void {
     if (!this.isOpen) return;

@@ -1,6 +1,7 @@
 /** Selects the handler of a call by its method, and decodes the request of methods that have only one. */
 import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
-import { RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
+import type { LimitLog } from "../limits/index.ts";
+import type { Logger, Scheduler } from "../platform/index.ts";
 import { toFrames } from "./frames.ts";
 import type { Call, CallHandler } from "./server-call.ts";
 import { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
@@ -34,18 +35,18 @@ export const unaryRoute = <Request, Response>(
   });
 
 export interface RoutingOptions {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
+  readonly limitLog: LimitLog;
   readonly routes: readonly Route[];
   /** Returns why a method without a route is not served. */
   readonly refusalOf: (path: string) => string;
 }
 
-/** Returns the `start` function of a server. Handlers start in portions, round robin by method and address. */
+/** Returns the `start` function of a server. Each handler starts as a job of its client. */
 export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler {
-  const { logger, refusalOf } = options;
+  const { scheduler, logger, limitLog, refusalOf } = options;
   const routes = new Map(options.routes.map((route) => [route.path, route]));
-  const scheduler = new RequestScheduler(options.clock);
   return (call) => {
     const route = routes.get(call.method);
     if (route === undefined) {
@@ -54,6 +55,7 @@ export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler
     }
     let running: AbortController | undefined;
     const fail = (error: unknown): void => {
+      limitLog.report(error, call.from);
       if (error instanceof GrpcError) return call.end(error.status, error.description);
       if (error instanceof RollcallError) return call.end(statusOf(error), error.message);
       const stack = error instanceof Error ? error.stack : undefined;
@@ -67,8 +69,8 @@ export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler
         call.retain(request.buffer.byteLength);
         const { signal } = running;
         scheduler
-          .waitForStart(route.path, call.from, signal)
-          .then(() => route.handle(request, call, signal))
+          .wait("normal", call.from, signal)
+          .then(() => (signal.aborted ? undefined : route.handle(request, call, signal)))
           .then(() => call.end("ok", ""), fail);
       },
       ended: () => {
@@ -84,6 +86,7 @@ const CLOSED = new RollcallError("request/aborted");
 const STATUS_OF_CODE: { readonly [Code in ErrorCode]?: Status } = {
   "request/bad": "invalidArgument",
   "request/forbidden": "permissionDenied",
+  "request/too-large": "resourceExhausted",
   "request/rate-limited": "resourceExhausted",
   "request/overloaded": "unavailable",
   "raft/no-leader": "unavailable",

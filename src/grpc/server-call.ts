@@ -1,15 +1,14 @@
 /** One call of a gRPC server: its messages, metadata, deadline and status on a stream of HTTP/2. */
-import { yieldToEvents, type Clock } from "../platform/index.ts";
+import type { Account, MemoryBudget } from "../limits/index.ts";
+import type { Clock, Scheduler } from "../platform/index.ts";
 import { FrameReader, type Frames } from "./frames.ts";
 import type { Headers, Http2Stream, StreamHandler } from "./http2-connection.ts";
 import { GrpcError, statusHeaders, type Status } from "./status.ts";
 
-/** Limit of the messages that a client has not read, besides its largest one. Beyond it, its call ends. */
-const UNSENT_MAX_BYTES = 32 * 1024 * 1024;
-/** Messages of one call in one iteration of the event loop. A small message can take milliseconds. */
-const MESSAGES_PER_ITERATION = 16;
 /** For a client to read the last messages of a call that has ended. */
 const CLOSE_WITHIN_MS = 2000;
+/** The memory of a call that waits, besides its headers and messages. */
+const CALL_BYTES = 2048;
 /** The memory of a header, besides its text. */
 const HEADER_BYTES = 64;
 
@@ -23,10 +22,10 @@ export interface Call {
   readonly from: string;
   /** Returns a header of the request; "" if it has none. */
   header(name: string): string;
-  /** Accepts the caller: its connection has no time limit until the call ends. */
+  /** Accepts the caller: its connection has no time limit until the call ends, and other callers cannot take its memory. */
   accept(): void;
-  /** Counts memory that the handler keeps until the call ends. */
-  retain(sizeBytes: number): void;
+  /** Counts a change of the memory that the handler holds. Ends the call if there is no room. */
+  retain(moreBytes: number): void;
   /** Sends the headers of the response. Call it before `send`, if at all. */
   sendMetadata(metadata: Readonly<Record<string, string>>): void;
   send(frames: Frames): void;
@@ -41,28 +40,18 @@ export interface CallHandler {
   closed(): void;
 }
 
-/** The limits that a connection shares with the other connections of its port. */
-export interface SharedLimits {
-  readonly hasRoomForStream: boolean;
-  addStream(more: 1 | -1): void;
-  /** Can close the connection. */
-  add(bytes: number): void;
-}
-
 /** The connection of a call. */
 export interface CallOwner {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   readonly start: (call: Call) => CallHandler;
   readonly messageMaxBytes: number;
   readonly from: string;
-  readonly limits: SharedLimits;
-  /** Can end this call or another one. */
-  countIncomplete(call: ServerCall, moreBytes: number): void;
   countAccepted(more: 1 | -1): void;
 }
 
 export class ServerCall implements Call, StreamHandler {
-  isAccepted = false;
   readonly #owner: CallOwner;
   readonly #stream: Http2Stream;
   readonly #headers: Headers;
@@ -70,9 +59,9 @@ export class ServerCall implements Call, StreamHandler {
   #handler: CallHandler | undefined;
   /** Of the call, and after its end that of its last messages. */
   #deadline: Disposable | undefined;
-  #retainedBytes = 0;
+  #account: Account;
+  #isAccepted = false;
   #incompleteBytes = 0;
-  #largestBytes = 0;
   #hasResponded = false;
   #hasClientEnded = false;
   #isYielding = false;
@@ -82,21 +71,20 @@ export class ServerCall implements Call, StreamHandler {
     this.#stream = stream;
     this.#headers = headers;
     this.#reader = new FrameReader(owner.messageMaxBytes);
+    this.#account = this.#openAccount(owner.from);
   }
 
   start(): void {
-    const { clock, limits, start } = this.#owner;
-    const hasRoom = limits.hasRoomForStream;
+    const { clock, start } = this.#owner;
     this.#stream.handler = this;
-    limits.addStream(1);
     const isGrpc = this.header("content-type").startsWith("application/grpc");
     if (this.header(":method") !== "POST" || !isGrpc) return this.#stream.end({ ":status": "415" });
-    if (!hasRoom) return this.end("resourceExhausted", "too many calls");
     let headerBytes = 0;
     for (const [name, value] of this.#headers) {
       headerBytes += HEADER_BYTES + name.length + value.length;
     }
-    this.retain(headerBytes);
+    this.retain(CALL_BYTES + headerBytes);
+    if (!this.#stream.isOpen) return;
     const [, count, unit] = /^(\d{1,8})([HMSmun])$/.exec(this.header("grpc-timeout")) ?? [];
     if (unit !== undefined) {
       const timeoutMs = Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
@@ -118,15 +106,22 @@ export class ServerCall implements Call, StreamHandler {
   }
 
   accept(): void {
-    if (this.isAccepted || this.#stream.isClosed) return;
-    this.isAccepted = true;
+    if (this.#isAccepted || !this.#stream.isOpen) return;
+    this.#isAccepted = true;
     this.#owner.countAccepted(1);
+    // Another client, since callers without a token can have the same address.
+    const { sizeBytes } = this.#account;
+    this.#account[Symbol.dispose]();
+    this.#account = this.#openAccount(`${this.from} (accepted)`);
+    this.retain(sizeBytes);
   }
 
-  retain(sizeBytes: number): void {
-    if (this.#stream.isClosed) return;
-    this.#retainedBytes += sizeBytes;
-    this.#owner.limits.add(sizeBytes);
+  retain(moreBytes: number): void {
+    if (!this.#stream.isOpen) return;
+    const account = this.#account;
+    if (!account.resize(account.sizeBytes + moreBytes)) {
+      this.end("resourceExhausted", account.exceeded().message);
+    }
   }
 
   sendMetadata(metadata: Readonly<Record<string, string>>): void {
@@ -135,8 +130,6 @@ export class ServerCall implements Call, StreamHandler {
   }
 
   send(frames: Frames): void {
-    if (this.#stream.unsentBytes > UNSENT_MAX_BYTES + this.#largestBytes) this.#stream.cancel();
-    this.#largestBytes = Math.max(this.#largestBytes, frames.length);
     if (!this.#hasResponded) this.sendMetadata({});
     this.#stream.send(frames);
   }
@@ -164,42 +157,46 @@ export class ServerCall implements Call, StreamHandler {
   }
 
   closed(): void {
-    const { limits } = this.#owner;
     this.#release();
-    limits.addStream(-1);
-    limits.add(-this.#retainedBytes);
-    if (this.isAccepted) this.#owner.countAccepted(-1);
+    if (this.#isAccepted) this.#owner.countAccepted(-1);
     queueMicrotask(() => this.#handler?.closed());
   }
 
+  #openAccount(client: string): Account {
+    const evict = ({ message }: Error): void => this.end("resourceExhausted", message);
+    return this.#owner.memory.open("requests", client, evict);
+  }
+
+  /** A small message can take milliseconds, and one chunk can contain thousands. */
   #receiveMessages(): void {
+    const { scheduler, from } = this.#owner;
     this.#isYielding = false;
-    for (let count = 0; count < MESSAGES_PER_ITERATION; count += 1) {
-      if (!this.#stream.isOpen) return;
+    while (this.#stream.isOpen) {
       const next = this.#reader.next();
       if (next instanceof GrpcError) return this.end(next.status, next.description);
       if (next === undefined) {
         this.#reader.shrink();
         this.#countIncomplete();
-        if (this.#hasClientEnded) this.#handler?.ended();
+        if (this.#hasClientEnded && this.#stream.isOpen) this.#handler?.ended();
         return;
       }
       this.#handler?.receive(next);
+      if (this.#reader.isEmpty || scheduler.mayStart("normal")) continue;
+      this.#isYielding = true;
+      this.#countIncomplete();
+      return scheduler.add({ client: from, run: () => this.#receiveMessages() });
     }
-    this.#isYielding = true;
-    this.#countIncomplete();
-    void yieldToEvents(this.#owner.clock).then(() => this.#receiveMessages());
   }
 
   #countIncomplete(): void {
     const moreBytes = this.#reader.capacity - this.#incompleteBytes;
     this.#incompleteBytes += moreBytes;
-    if (moreBytes !== 0) this.#owner.countIncomplete(this, moreBytes);
+    if (moreBytes !== 0) this.retain(moreBytes);
   }
 
   #release(): void {
     this.#deadline?.[Symbol.dispose]();
     this.#reader.clear();
-    this.#countIncomplete();
+    this.#account[Symbol.dispose]();
   }
 }

@@ -165,11 +165,61 @@ export const LIMITS = {
   // Scheduler.
 
   // Service mesh.
-  discovery_chain_size: {
-    value: 16 * MIB,
-    unit: "characters",
+  transparent_proxy_services: {
+    value: 10_000,
+    unit: "services",
     code: "request/too-large",
-    reason: "A compiled discovery chain, with the settings that each route repeats.",
+    key: "limits.transparent_proxy_max_services",
+    reason:
+      "Services that intentions permit a transparent proxy to reach. Each needs two blocking queries. Beyond it, the proxy keeps its clusters and routes.",
+  },
+  xds_request_size: {
+    value: 8 * MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "One request of an Envoy, which lists all its clusters: about 20,000. A proxy that would need more keeps its clusters and routes.",
+  },
+  envoy_json_values: {
+    value: 200_000,
+    unit: "values",
+    code: "request/too-large",
+    reason:
+      "All `envoy_…_json` settings of a proxy and its upstreams, which are parsed without a pause. Beyond it, the agent ignores them.",
+  },
+  intention_rules_size: {
+    value: 64 * MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "The intentions for one service as rules of Envoy: about 60,000 sources, or 400 permissions of one source. The proxy denies all further sources.",
+  },
+  pending_certificates: {
+    value: 8192,
+    unit: "requests",
+    code: "request/rate-limited",
+    reason:
+      "Certificates for services that an agent waits for. One token can have a quarter. The agent caches the same number.",
+  },
+  repeated_mesh_records: {
+    value: 100_000,
+    unit: "records",
+    code: "request/too-large",
+    reason:
+      "Records that wildcards repeat in one result: the services of a gateway, or the intentions that match several names.",
+  },
+  merged_settings_size: {
+    value: 128 * MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason: "The settings of all proxies in one result with `?merge-central-config`.",
+  },
+  discovery_chain_size: {
+    value: 64 * MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "One discovery chain, which is compiled without a pause: about 20,000 routes, 8,000 subsets or 1,000 splitters.",
   },
 } as const satisfies Readonly<Record<string, Limit>>;
 

@@ -1,5 +1,4 @@
 /** Config entries: cluster-wide settings of the service mesh (Consul docs: "Configuration Entries"). */
-import { stringifyFreeForm } from "../limits/index.ts";
 import {
   ApiGateway,
   BoundApiGateway,
@@ -101,14 +100,6 @@ export const ServiceDefaults = struct("ServiceConfigEntry", {
   ...ENTRY_TAIL,
 });
 export type ServiceDefaults = Static<typeof ServiceDefaults>;
-
-const ACCESS_LOGS_MAX_CHARS = 16_384;
-
-/** Returns why the settings of access logs are too long. Each listener and filter of a proxy repeats them. */
-export const faultOfAccessLogs = (settings: unknown): string | undefined =>
-  stringifyFreeForm(settings ?? null).length > ACCESS_LOGS_MAX_CHARS
-    ? `AccessLogs has more than ${ACCESS_LOGS_MAX_CHARS} characters`
-    : undefined;
 
 /** Settings of all proxies. Its name is always `global`. */
 export const ProxyDefaults = struct(

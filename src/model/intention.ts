@@ -2,7 +2,6 @@
  * Intentions: which services may connect to which (Consul HTTP API, "Intentions - Connect"). Servers store one config entry
  * `service-intentions` for each destination. An `Intention` is the view of one of its sources.
  */
-import { expandedSize } from "../limits/index.ts";
 import { blake2b256 } from "./blake2b.ts";
 import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
 import { foldCase } from "./fold-case.ts";
@@ -202,17 +201,4 @@ export function intentionText(one: Intention): string {
     `${one.SourceNS}/${one.SourceName} => ${one.DestinationNS}/${one.DestinationName} ` +
     `(${id}Precedence: ${one.Precedence}, ${decision})`
   );
-}
-
-/** For all intentions of a proxy together, in the unit of `expandedSize`. About 400 permissions of one source reach it. */
-export const PERMISSIONS_SIZE_MAX = 16 * 1024 * 1024;
-
-/** Returns the size of permissions in the rules of Envoy, where each one that allows repeats all before it. */
-export function permissionsSize(permissions: readonly { readonly Action: string }[]): number {
-  let [before, total] = [0, 0];
-  for (const permission of permissions) {
-    before += expandedSize(permission);
-    if (permission.Action === "allow") total += before;
-  }
-  return total + before;
 }

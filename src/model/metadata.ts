@@ -4,9 +4,10 @@
  */
 import { compareKeys } from "../go/index.ts";
 
-const MAX_PAIRS = 64;
-const MAX_KEY_LENGTH = 128;
-const MAX_VALUE_BYTES = 512;
+/** Consul has the same limits for the metadata of config entries and intentions. */
+export const META_PAIRS_MAX = 64;
+export const META_KEY_MAX_CHARS = 128;
+export const META_VALUE_MAX_BYTES = 512;
 const RESERVED_PREFIX = "consul-";
 
 const encoder = new TextEncoder();
@@ -18,8 +19,8 @@ export function validateMetadata(
 ): string | undefined {
   if (meta === null) return undefined;
   const keys = Object.keys(meta);
-  if (keys.length > MAX_PAIRS) {
-    return `Node metadata cannot contain more than ${MAX_PAIRS} key/value pairs`;
+  if (keys.length > META_PAIRS_MAX) {
+    return `Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`;
   }
   for (const key of keys.sort(compareKeys)) {
     const value = meta[key] ?? "";
@@ -32,12 +33,13 @@ export function validateMetadata(
 function validatePair(key: string, value: string, allowConsulPrefix: boolean): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[A-Za-z0-9_-]+$/.test(key)) return "Key contains invalid characters";
-  if (key.length > MAX_KEY_LENGTH) return `Key is too long (limit: ${MAX_KEY_LENGTH} characters)`;
+  if (key.length > META_KEY_MAX_CHARS)
+    return `Key is too long (limit: ${META_KEY_MAX_CHARS} characters)`;
   if (key.startsWith(RESERVED_PREFIX) && !allowConsulPrefix) {
     return `Key prefix '${RESERVED_PREFIX}' is reserved for internal use`;
   }
-  if (isLongerThan(value, MAX_VALUE_BYTES)) {
-    return `Value is too long (limit: ${MAX_VALUE_BYTES} characters)`;
+  if (isLongerThan(value, META_VALUE_MAX_BYTES)) {
+    return `Value is too long (limit: ${META_VALUE_MAX_BYTES} characters)`;
   }
   return undefined;
 }

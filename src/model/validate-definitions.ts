@@ -98,24 +98,13 @@ type MeshFields = Pick<ServiceDefinition, "Kind" | "Port" | "SocketPath"> & {
 
 /** Also used by the catalog. @returns a text with all errors, or undefined */
 export function validateMeshFields(def: MeshFields): string | undefined {
-  const ofMode = validateGatewayMode(def.Proxy?.MeshGateway.Mode ?? "");
   const problems = [
     ...(def.Kind === "connect-proxy" ? proxyProblems(def) : []),
     ...(GATEWAY_KINDS.has(def.Kind) ? gatewayProblems(def) : []),
-    ...(ofMode === undefined ? [] : [ofMode]),
     ...sidecarProblems(def.Connect?.SidecarService),
   ];
   return problems.length === 0 ? undefined : formatErrorList(problems);
 }
-
-/** Consul accepts unknown modes. Each upstream of a proxy repeats the mode. */
-const GATEWAY_MODE_MAX_CHARS = 32;
-
-/** @returns an error text, or undefined */
-export const validateGatewayMode = (mode: string): string | undefined =>
-  mode.length > GATEWAY_MODE_MAX_CHARS
-    ? "MeshGateway.Mode must be none, local or remote"
-    : undefined;
 
 function* proxyProblems({ Port, SocketPath, Proxy, Connect }: MeshFields): Iterable<string> {
   if ((Proxy?.DestinationServiceName ?? "").trim() === "") {

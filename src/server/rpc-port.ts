@@ -47,10 +47,9 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
   let loadingGrpc: Promise<GrpcServer> | undefined;
   let grpc: GrpcServer | undefined;
   const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {
-    const memory = server.limitMemory(stream, from);
     try {
       grpc = await (loadingGrpc ??= options.loadGrpc());
-      grpc.accept(stream, from, memory);
+      grpc.accept(stream, from);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });

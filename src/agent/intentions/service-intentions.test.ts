@@ -86,14 +86,6 @@ describe.each([
     expect(body).toContain("filtering not supported for config entry kind=service-intentions");
   });
 
-  test("refuses a long destination, which each source would repeat", async () => {
-    await using agent = await startTestAgent(hcl);
-    const write = (length: number) =>
-      put(agent, "/v1/config", { ...intentions(API, DB), Name: "a".repeat(length) });
-    expect(await write(256)).toBe("true");
-    expect(await write(257)).toContain("Name exceeds maximum length 256");
-  });
-
   test("a filter does not prevent the deletion of an intention by its names", async () => {
     await using agent = await startTestAgent(hcl);
     await agent.put("/v1/config", intentions(API));

@@ -88,8 +88,8 @@ test("after a restart, the settings are those of the config entries and not of t
   expect(await clock.until(protocols(agent))).toEqual({ agent: undefined, catalog: undefined });
 });
 
-test("logs once that the servers refuse the changed settings of a running proxy", async () => {
-  await using agent = await startTestAgent("");
+test("logs once that the changed settings of a running proxy do not fit into memory", async () => {
+  await using agent = await startTestAgent("limits { memory_max_bytes = 25000000 }");
   const Upstreams = Array.from({ length: 30 }, (_, i) => ({
     DestinationName: `db${i}`,
     LocalBindPort: 9000 + i,
@@ -99,6 +99,42 @@ test("logs once that the servers refuse the changed settings of a running proxy"
   await agent.put("/v1/config", { ...DEFAULTS, UpstreamConfig: { Defaults } });
   await agent.platform.clock.run(20_000);
   expect(agent.lines.filter((line) => line.includes("Cannot read the settings"))).toEqual([
-    expect.stringContaining("the settings of the upstreams have more than"),
+    expect.stringContaining("limit: memory_mesh"),
   ]);
+});
+
+test("limits the large settings of all proxies together", async () => {
+  await using agent = await startTestAgent("limits { memory_max_bytes = 50000000 }");
+  const { clock } = agent.platform;
+  const put = (path: string, body: object) => clock.until(agent.put(path, body));
+  const setDefaults = (Name: string, EnvoyClusterJSON: string) =>
+    put("/v1/config", {
+      Kind: "service-defaults",
+      Name,
+      UpstreamConfig: { Defaults: { EnvoyClusterJSON } },
+    });
+  // With the upstream `*`, each proxy has five copies of the defaults.
+  const Upstreams = [1, 2, 3, 4].map((i) => ({ DestinationName: `db${i}`, LocalBindPort: i }));
+  const register = (Name: string, DestinationServiceName: string) =>
+    put("/v1/agent/service/register", {
+      Kind: "connect-proxy",
+      Name,
+      Port: 21_000,
+      Proxy: { DestinationServiceName, Upstreams },
+    });
+  const hasSettings = async (id: string): Promise<boolean> =>
+    JSON.stringify(await clock.until(agent.get(`/v1/agent/service/${id}`))).includes("xxx");
+
+  await setDefaults("web", "x".repeat(400_000));
+  await setDefaults("api", "xxx");
+  for (let i = 1; i <= 4; i += 1) await register(`web-${i}`, "web");
+  await register("api-1", "api");
+  // The pool has 10 MB, and the settings of each of these proxies 4 MB.
+  expect(await hasSettings("web-2")).toBe(true);
+  expect(await hasSettings("web-4")).toBe(false);
+  expect(await hasSettings("api-1")).toBe(true);
+
+  for (const id of ["web-1", "web-2", "web-4"]) await put(`/v1/agent/service/deregister/${id}`, {});
+  await register("web-5", "web");
+  expect(await hasSettings("web-5")).toBe(true);
 });

@@ -4,9 +4,9 @@
  */
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { expandedSize } from "../../limits/index.ts";
+import { memoryUpTo, type Account, type MemoryBudget } from "../../limits/index.ts";
 import { type ServiceConfig } from "../../model/index.ts";
-import { clientOfToken, pause, RequestScheduler } from "../../platform/index.ts";
+import { clientOfToken, pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
@@ -15,13 +15,12 @@ import { runInBatches } from "./run-in-batches.ts";
 type Request = Methods["ConfigEntry.ResolveServiceConfig"]["args"];
 
 const RETRY_MS = 5000;
-/** Limit of the large settings of all proxies together: each has its own copy of the same config entries. */
-const SETTINGS_MAX_CHARS = 64 * 1024 * 1024;
-/** Settings up to this size do not count, so that the proxies of one service cannot stop the updates of ordinary ones. */
-const SMALL_SETTINGS_CHARS = 32 * 1024;
+/** Settings up to this size open no account, so that the proxies of one service cannot stop the updates of ordinary ones. */
+const SMALL_SETTINGS_BYTES = 64 * 1024;
 
 export interface ProxySettingsOptions extends RegistrationContext {
   readonly delegate: Delegate;
+  readonly memory: MemoryBudget;
   /** Called when a change of config entries changed a registration. */
   readonly onChange: () => void;
 }
@@ -31,14 +30,11 @@ export class ProxySettings implements Disposable {
   readonly #stopped = new AbortController();
   /** The requests that are watched, as JSON, by service ID. */
   readonly #watched = new Map<string, string>();
-  /** The sizes of the large settings, by service ID. Can contain deregistered proxies. */
-  readonly #sizes = new Map<string, number>();
-  /** The queries of hundreds of proxies can be due together. */
-  readonly #scheduler: RequestScheduler;
+  /** For large settings, by service ID: each proxy has its own copy of the same config entries. */
+  readonly #accounts = new Map<string, Account>();
 
   constructor(options: ProxySettingsOptions) {
     this.#options = options;
-    this.#scheduler = new RequestScheduler(options.platform.clock);
   }
 
   /**
@@ -55,6 +51,7 @@ export class ProxySettings implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stopped.abort();
+    for (const id of this.#accounts.keys()) this.#release(id);
   }
 
   async #configure(id: string): Promise<void> {
@@ -105,31 +102,22 @@ export class ProxySettings implements Disposable {
     };
   }
 
+  /** A proxy whose new settings do not fit into memory keeps its last ones. */
   #apply(id: string, settings: ServiceConfig): boolean {
-    const { state, logger } = this.#options;
-    if (this.#reserve(id, expandedSize(settings))) {
-      return state.configureProxy(id, (proxy) => mergeServiceConfig(proxy, settings));
+    const { state, memory } = this.#options;
+    const sizeBytes = memoryUpTo(settings, memory.poolBytes("mesh"));
+    if (sizeBytes <= SMALL_SETTINGS_BYTES || !state.services.has(id)) this.#release(id);
+    else {
+      const account = this.#accounts.get(id) ?? memory.open("mesh", id);
+      this.#accounts.set(id, account);
+      if (!account.resize(sizeBytes)) throw account.exceeded();
     }
-    logger.warn("The settings of all proxies are too large; a proxy keeps its last ones", {
-      service: id,
-    });
-    return false;
+    return state.configureProxy(id, (proxy) => mergeServiceConfig(proxy, settings));
   }
 
-  /** Replaces the size of a proxy's settings. @returns false if it does not fit */
-  #reserve(id: string, sizeChars: number): boolean {
-    if (sizeChars <= SMALL_SETTINGS_CHARS) {
-      this.#sizes.delete(id);
-      return true;
-    }
-    let totalChars = sizeChars;
-    for (const [other, otherChars] of this.#sizes) {
-      if (!this.#options.state.services.has(other)) this.#sizes.delete(other);
-      else if (other !== id) totalChars += otherChars;
-    }
-    if (totalChars > SETTINGS_MAX_CHARS) return false;
-    this.#sizes.set(id, sizeChars);
-    return true;
+  #release(id: string): void {
+    this.#accounts.get(id)?.[Symbol.dispose]();
+    this.#accounts.delete(id);
   }
 
   /**
@@ -144,6 +132,7 @@ export class ProxySettings implements Disposable {
     using _subscription = state.onChange(id, () => {
       const entry = state.services.get(id);
       if (entry !== undefined && JSON.stringify(this.#requestOf(entry)) === key) return;
+      if (entry === undefined) this.#release(id);
       replaced.abort();
       if (this.#watched.get(id) === key) this.#watched.delete(id);
     });
@@ -153,8 +142,8 @@ export class ProxySettings implements Disposable {
     let isRefused = firstIndex === undefined;
     while (!signal.aborted) {
       try {
-        if (!this.#scheduler.mayStart())
-          await this.#scheduler.waitForStart("", clientOfToken(request.Token), signal);
+        // The queries of hundreds of proxies can be due together.
+        await platform.scheduler.yield("normal", clientOfToken(request.Token), signal);
         const { index, isChanged } = await this.#refresh(id, { ...request, MinQueryIndex }, signal);
         // A lower index: the servers have restored a snapshot.
         MinQueryIndex = index < MinQueryIndex ? 0 : index;

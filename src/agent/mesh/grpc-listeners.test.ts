@@ -130,16 +130,15 @@ test("a proxy of the configuration reads with config_file_service_registration",
   expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 }, "root")).toBe("local_app");
 });
 
-test("refuses a proxy whose configuration would block the agent", async () => {
-  await using agent = await startTestAgent("");
-  const Upstreams = Array.from({ length: 1001 }, (_, i) => ({
-    DestinationName: `db${i}`,
-    LocalBindPort: 1 + i,
-  }));
-  const web = { ...WEB, Connect: { SidecarService: { Proxy: { Upstreams } } } };
-  await agent.platform.clock.until(agent.put("/v1/agent/service/register", web));
-  const address = { host: "127.0.0.1", port: 8502 };
-  expect(await requestClusters(agent, address)).toBe("more than 1000 upstreams and exposed paths");
+test("limits.transparent_proxy_max_services limits the services of a transparent proxy", async () => {
+  await using agent = await startTestAgent("limits { transparent_proxy_max_services = 1 }");
+  const { clock } = agent.platform;
+  const Connect = { SidecarService: { Proxy: { Mode: "transparent" } } };
+  for (const Name of ["web", "api", "db"]) {
+    await clock.until(agent.put("/v1/agent/service/register", { Name, Port: 1, Connect }));
+  }
+  expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 })).toBe("local_app");
+  expect(agent.lines.join()).toContain("raise limits.transparent_proxy_max_services");
 });
 
 test("a proxy with an invalid setting is configured after its correction", async () => {

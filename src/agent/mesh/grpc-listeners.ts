@@ -5,12 +5,13 @@
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import { removeStaleSocket } from "../../http/index.ts";
-import {
-  type DisposableScope,
-  type IpAddress,
-  type Platform,
-  type SocketPath,
-  yieldToEvents,
+import { LimitLog } from "../../limits/index.ts";
+import type {
+  DisposableScope,
+  IpAddress,
+  Platform,
+  SocketPath,
+  Meter,
 } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
@@ -19,7 +20,11 @@ import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 
 const UNIX_PREFIX = "unix://";
 
-export interface GrpcListenersOptions extends Omit<ProxyConfigurationsOptions, "config"> {
+export interface GrpcListenersOptions extends Omit<
+  ProxyConfigurationsOptions,
+  "config" | "scheduler" | "limitLog"
+> {
+  readonly meter: Meter;
   readonly platform: Platform;
   readonly tls: Pick<TlsConfigurator, "acceptGrpc">;
   readonly config: () => RuntimeConfig;
@@ -33,11 +38,11 @@ export async function startGrpcListeners(
   const { platform, logger, tls, config } = options;
   const { ports, grpcAddrs, grpcTlsAddrs } = config();
   let server: Promise<GrpcServer> | undefined;
-  const serve = async (stream: Duplex): Promise<void> => {
+  const serve = async (stream: Duplex, peer: IpAddress): Promise<void> => {
     server ??= loadServer(options, scope);
     stream.on("error", () => {});
     try {
-      (await server).accept(stream);
+      (await server).accept(stream, peer.host);
     } catch (error) {
       // An update can have replaced the files.
       logger.error("Cannot start the gRPC server", { error: messageOf(error) });
@@ -47,7 +52,7 @@ export async function startGrpcListeners(
   };
   const serveSecured = async (stream: Duplex, peer: IpAddress): Promise<void> => {
     const secured = await tls.acceptGrpc(stream, peer);
-    if (secured !== undefined) await serve(secured);
+    if (secured !== undefined) await serve(secured, peer);
   };
   const listeners = [
     { addresses: grpcAddrs, port: ports.grpc, accept: serve },
@@ -72,9 +77,11 @@ async function loadServer(
     import("../../connect/xds/index.ts"),
     import("./proxy-configurations.ts"),
   ]);
-  await loadMessageTypes(() => yieldToEvents(options.platform.clock));
-  const source = scope.use(new ProxyConfigurations(options));
-  return scope.use(createAdsServer({ ...options, source }));
+  const { scheduler } = options.platform;
+  await loadMessageTypes(() => scheduler.yield("bulk", "proxies"));
+  const limitLog = new LimitLog(options);
+  const source = scope.use(new ProxyConfigurations({ ...options, scheduler, limitLog }));
+  return scope.use(createAdsServer({ ...options, scheduler, source }));
 }
 
 const toLocal = (

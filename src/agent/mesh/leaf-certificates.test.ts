@@ -176,7 +176,7 @@ test("limits the certificates that wait, for each token and in total", async () 
       agent.get({ service: `s${i}`, token: `t${i % tokenCount}` }).then(() => "", String),
     );
     const errors = await agent.clock.until(Promise.all(requests));
-    return errors.filter((text) => text.includes("Too many pending")).length;
+    return errors.filter((text) => text.includes("limit: pending_certificates")).length;
   };
   expect(await countRefused(2, 4100)).toBe(4);
   expect(await countRefused(10, 8200)).toBe(8);

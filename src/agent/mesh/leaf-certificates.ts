@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { createCertificateRequest, spiffeUri, type ServiceId } from "../../connect/csr/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import type { IssuedCertificate } from "../../model/index.ts";
 import { Deadline, type Platform } from "../../platform/index.ts";
 import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
@@ -19,7 +20,6 @@ const RENEWAL = { earliest: 0.6, latest: 0.9 } as const;
 const ROTATION_SPREAD_MS = 30_000;
 /** A certificate that cannot be renewed is used until it expires. */
 const RETRY_MS = 30_000;
-const CERTIFICATES_MAX = 8192;
 /** Limit of the cache key: a token and the names of a certificate. The servers would refuse a request with longer names. */
 const NAMES_MAX_CHARS = 12_288;
 /**
@@ -27,8 +27,6 @@ const NAMES_MAX_CHARS = 12_288;
  * second. Without the limit, most requests of an agent with many sidecars fail together, and are repeated together.
  */
 const SIGNING_MAX = 8;
-/** Certificates that are being issued. Their requests continue after the client has disconnected. */
-const PENDING_MAX = { ofToken: 2048, total: 8192 } as const;
 
 export interface LeafCertificatesOptions {
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -108,7 +106,7 @@ export class LeafCertificates implements Disposable {
     if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
     const known = this.#entries.get(key);
     if (known !== undefined) return known;
-    if (this.#entries.size >= CERTIFICATES_MAX) this.#removeUnused();
+    if (this.#entries.size >= LIMITS.pending_certificates.value) this.#removeUnused();
     const entry: Entry = { leaf: undefined, issuing: undefined, waiters: new Set() };
     this.#entries.set(key, entry);
     return entry;
@@ -156,11 +154,11 @@ export class LeafCertificates implements Disposable {
       counts.set(token, (counts.get(token) ?? 0) + step);
       if (counts.get(token) === 0) counts.delete(token);
     };
-    if (counts.get(token) === PENDING_MAX.ofToken || this.#pendingCount === PENDING_MAX.total) {
-      throw new RollcallError(
-        "request/rate-limited",
-        "Too many pending certificate requests: try again later",
-      );
+    // A request continues after its client has disconnected.
+    const limit = LIMITS.pending_certificates.value;
+    if (counts.get(token) === limit / 4 || this.#pendingCount === limit) {
+      const text = "Too many pending certificate requests: try again later";
+      throw new LimitError("pending_certificates", text);
     }
     addCount(1);
     return this.#issue(request).finally(() => addCount(-1));

@@ -1,18 +1,23 @@
-/** The configuration of one proxy. Follows everything that it depends on, as long as an Envoy uses it. */
+/**
+ * The configuration of one proxy. Follows everything that it depends on, as long as an Envoy uses it.
+ *
+ * The owners of its upstreams decide about their size, and must not keep intentions and certificates from the proxy. So if its services
+ * exceed a limit, it keeps their previous resources, and only its own ones are updated.
+ */
 import {
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
   encodeNextResources,
-  faultOfGatewayAddresses,
   ingressResources,
   meshGatewayResources,
-  omitLargeServices,
   nextGeneration,
   sidecarResources,
   terminatingResources,
-  translateWithinLimit,
   withoutCustomMessages,
+  encodeOwnResources,
+  hasTooManyRules,
+  measureRequest,
   type Generation,
   type ProxySnapshot,
   type ProxySubscriber,
@@ -21,20 +26,14 @@ import {
   type Translate,
 } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import {
-  faultOfAccessLogs,
-  oncePer,
-  unsupportedFieldOf,
-  type NodeService,
-} from "../../model/index.ts";
+import { LimitError, LIMITS, memoryUpTo, type Account } from "../../limits/index.ts";
+import { oncePer, unsupportedFieldOf, type NodeService } from "../../model/index.ts";
 import type { LocalState, ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
 import { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SnapshotContext } from "./read-upstream.ts";
-import type { RebuildQueue } from "./rebuild-queue.ts";
 import { Dependencies, type SharedSources } from "./shared-sources.ts";
-import { TargetBudget } from "./target-budget.ts";
 
 /** Functions that translate the state of the mesh into resources, by the kind of the proxy. */
 const TRANSLATORS: Readonly<Record<string, Translate>> = {
@@ -44,11 +43,10 @@ const TRANSLATORS: Readonly<Record<string, Translate>> = {
   "mesh-gateway": meshGatewayResources,
 };
 
-/** The agent needs about a second for the configuration of so many, after each change that concerns one of them. */
-const LISTENERS_MAX = 1000;
-
-/** Streams of one proxy. A proxy has one Envoy, or two during a hot restart. */
-const SUBSCRIBERS_MAX = 32;
+/** Collects changes that come together. */
+const REBUILD_DELAY_MS = 50;
+/** Other proxies can have released memory by then. */
+const RETRY_MS = 60_000;
 
 /** How long the first configuration waits for services that it could omit, such as those of an unreachable datacenter. */
 const FIRST_WAIT_MS = 10_000;
@@ -64,80 +62,88 @@ function findFault(service: NodeService): Fault | undefined {
     return ["unimplemented", `services of kind "${Kind}" have no configuration`];
   }
   const field = unsupportedFieldOf(Proxy);
-  if (field !== undefined) {
-    return ["unimplemented", `${field} is not supported: remove it from the registration`];
-  }
-  const sizeFault = faultOfAccessLogs(Proxy.AccessLogs) ?? faultOfGatewayAddresses(service);
-  if (sizeFault !== undefined) return ["resourceExhausted", sizeFault];
-  const count = (Proxy.Upstreams?.length ?? 0) + (Proxy.Expose.Paths?.length ?? 0);
-  if (count <= LISTENERS_MAX) return undefined;
-  return ["resourceExhausted", `more than ${LISTENERS_MAX} upstreams and exposed paths`];
+  if (field === undefined) return undefined;
+  return ["unimplemented", `${field} is not supported: remove it from the registration`];
 }
 
-export interface ProxyConfigurationOptions extends Omit<SnapshotContext, "budget" | "previous"> {
-  readonly id: string;
+export interface MeshOptions extends Omit<SnapshotContext, "isTooLarge" | "refuse" | "previous"> {
   readonly state: Pick<
     LocalState,
     "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
   >;
+}
+
+export interface ProxyConfigurationOptions extends MeshOptions {
+  readonly id: string;
   readonly sources: SharedSources;
-  readonly queue: RebuildQueue;
-  /** The endpoints that any proxy has encoded last. The proxies that a change concerns are rebuilt one after the other. */
-  readonly recent: { endpoints?: ResourceSet["endpoints"] };
+  /** The last rebuild of any proxy, and the endpoints that it has encoded. One runs at a time, since it can need the whole pool. */
+  readonly recent: { rebuild: Promise<void>; endpoints?: ResourceSet["endpoints"] };
   /** Called when the last Envoy has disconnected. */
   readonly onUnused: () => void;
 }
 
-/** `refuse` must dispose of the subscription. */
-type AcceptedSubscriber = Omit<ProxySubscriber, "accept">;
+type AcceptedSubscriber = Pick<ProxySubscriber, "update">;
 
 interface Encoded {
   readonly resources: ResourceSet;
-  /** The snapshot from which the resources follow; missing if they lack services of it, or have older clusters. */
+  /** The snapshot from which the resources follow; missing if they have older clusters. */
   readonly snapshot?: ProxySnapshot;
 }
+
+const tooLarge = (): LimitError =>
+  new LimitError("memory_mesh", "the services of the proxy do not fit into memory");
+
+/** The memory of a resource, without its name and content. */
+const RESOURCE_BYTES = 256;
+
+function measureResources(resources: ResourceSet): number {
+  let sizeBytes = 0;
+  for (const ofType of Object.values(resources)) {
+    for (const [name, { bytes }] of ofType)
+      sizeBytes += RESOURCE_BYTES + name.length + bytes.length;
+  }
+  return sizeBytes;
+}
+
+type Services = Pick<ProxySnapshot, "upstreams" | "dialed">;
 
 export class ProxyConfiguration implements Disposable {
   readonly #options: ProxyConfigurationOptions;
   readonly #subscribers = new Set<AcceptedSubscriber>();
   readonly #dependencies: Dependencies;
   readonly #registration: Disposable;
-  readonly #rebuild = (): Steps<void> => this.#update();
+  /** For the encoded resources. */
+  readonly #account: Account;
   /** By the service that a terminating gateway represents; "" for other proxies. */
   #generations = new Map<string, Generation>();
-  #previous: Pick<ProxySnapshot, "upstreams" | "dialed"> = { upstreams: [] };
+  /** Undefined before the first configuration, and while the services exceed a limit. */
+  #previous: Services | undefined;
   #encoded: Encoded | undefined;
-  #firstWait: Disposable | undefined;
-  #isFirstWaitOver = false;
+  /** Set while a rebuild waits for its start. */
+  #delay: Disposable | undefined;
+  #retry: Disposable | undefined;
+  #waitEndsAt: number | undefined;
+  #isDisposed = false;
   /** Of the last snapshot. */
   #token = "";
 
   constructor(options: ProxyConfigurationOptions) {
+    const { id, sources, state, memory } = options;
     this.#options = options;
-    const changed = (): void => options.queue.add(this.#rebuild);
-    this.#dependencies = new Dependencies(options.sources, changed);
-    this.#registration = options.state.onChange(options.id, changed);
-    changed();
+    this.#account = memory.open("mesh", id);
+    this.#dependencies = new Dependencies(sources, memory.poolBytes("mesh"), this.#rebuildSoon);
+    this.#registration = state.onChange(id, this.#rebuildSoon);
+    this.#rebuildSoon();
   }
 
   /** Reads everything again if the agent has got another token for the registration. */
   followToken(): void {
-    const { state, id, queue } = this.#options;
-    const entry = state.services.get(id);
-    if (entry !== undefined && tokenOf(this.#options, entry) !== this.#token)
-      queue.add(this.#rebuild);
+    const entry = this.#options.state.services.get(this.#options.id);
+    if (entry !== undefined && tokenOf(this.#options, entry) !== this.#token) this.#rebuildSoon();
   }
 
   subscribe(subscriber: AcceptedSubscriber): Disposable {
     this.#subscribers.add(subscriber);
-    if (this.#subscribers.size > SUBSCRIBERS_MAX) {
-      // The oldest stream is the most likely one to belong to an Envoy that no longer runs.
-      const [oldest] = this.#subscribers;
-      oldest?.refuse(
-        "resourceExhausted",
-        `the proxy has more than ${SUBSCRIBERS_MAX} streams: register a separate proxy for each Envoy`,
-      );
-    }
     if (this.#encoded !== undefined) subscriber.update(this.#encoded.resources);
     return {
       [Symbol.dispose]: () => {
@@ -148,18 +154,31 @@ export class ProxyConfiguration implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#options.queue.delete(this.#rebuild);
-    this.#firstWait?.[Symbol.dispose]();
-    this.#registration[Symbol.dispose]();
-    this.#dependencies[Symbol.dispose]();
+    this.#isDisposed = true;
+    const owned = [this.#delay, this.#retry, this.#registration, this.#dependencies, this.#account];
+    for (const one of owned) one?.[Symbol.dispose]();
   }
 
-  /** Never throws: the settings of one proxy must not end the agent. */
-  *#update(): Steps<void> {
+  readonly #rebuildSoon = (): void => {
+    const { clock, recent } = this.#options;
+    this.#delay ??= clock.after(REBUILD_DELAY_MS, () => {
+      recent.rebuild = recent.rebuild.then(() => this.#rebuild());
+    });
+  };
+
+  #rebuildAfter(delayMs: number): void {
+    this.#retry?.[Symbol.dispose]();
+    this.#retry = this.#options.clock.after(delayMs, this.#rebuildSoon);
+  }
+
+  /** Never rejects: the settings of one proxy must not end the agent. */
+  async #rebuild(): Promise<void> {
+    const { id: proxy, logger, scheduler } = this.#options;
     try {
-      yield* this.#updateResources();
+      const steps = this.#update();
+      do await scheduler.yield("bulk", "proxies");
+      while (!this.#isDisposed && steps.next().done !== true);
     } catch (error) {
-      const { id: proxy, logger } = this.#options;
       logger.error("Cannot update a proxy, not even its intentions: correct its settings", {
         proxy,
         error: messageOf(error),
@@ -167,39 +186,59 @@ export class ProxyConfiguration implements Disposable {
     }
   }
 
-  *#updateResources(): Steps<void> {
-    const entry = this.#options.state.services.get(this.#options.id);
+  *#update(): Steps<void> {
+    const { state, id, limitLog } = this.#options;
+    this.#delay = undefined;
+    const entry = state.services.get(id);
     const resourcesOf = TRANSLATORS[entry?.service.Kind ?? ""];
     if (entry === undefined || resourcesOf === undefined || faultOf(entry.service)) return;
     // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
-    const isFirst = this.#encoded === undefined;
-    if (isFirst && this.#options.state.unconfiguredProxies.has(this.#options.id)) return;
-    const budget = new TargetBudget();
-    const snapshot = this.#readSnapshot(entry, budget);
+    const last = this.#encoded?.resources;
+    if (last === undefined && state.unconfiguredProxies.has(id)) return;
+    const { snapshot, refusal } = this.#readSnapshot(entry);
     if (snapshot === undefined) return;
-    if (isFirst && this.#dependencies.hasUnknownValues && !this.#isFirstWaitOver) {
-      this.#startFirstWait();
-      return;
+    const mustWait = refusal === undefined && this.#mustWaitForServices();
+    if (mustWait && last === undefined) return;
+    if ((snapshot.identities ?? [snapshot]).some(hasTooManyRules)) {
+      limitLog.exceeded("intention_rules_size", id, "the proxy denies all further sources");
     }
-    const { state, id, config } = this.#options;
-    const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
-    const { proxy, omitted } = yield* omitLargeServices({ ...snapshot, checks });
-    this.#previous = proxy;
-    this.#logOmitted([...budget.omitted, ...omitted]);
-    const encoded = yield* this.#encodeWithFallback(proxy, resourcesOf);
+    let encoded: Encoded | undefined;
+    try {
+      if (refusal !== undefined) throw refusal;
+      if (!mustWait) encoded = yield* this.#encodeAll(snapshot, resourcesOf);
+    } catch (error) {
+      if (!(error instanceof LimitError)) throw error;
+      this.#refuseServices(error);
+    }
+    encoded ??= yield* this.#withValidSettings(snapshot, function* (valid) {
+      return { resources: yield* encodeOwnResources(valid, resourcesOf, last) };
+    });
     this.#encoded = encoded;
     for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
   }
 
-  #readSnapshot(entry: ServiceEntry, budget: TargetBudget): ProxySnapshot | undefined {
+  /** With a refusal, the snapshot lacks services. */
+  #readSnapshot(entry: ServiceEntry): {
+    readonly snapshot?: ProxySnapshot;
+    readonly refusal?: LimitError | undefined;
+  } {
+    const { state, id, config } = this.#options;
+    const dependencies = this.#dependencies;
     this.#token = tokenOf(this.#options, entry);
-    using previous = new PreviousUpstreams(this.#previous);
+    using previous = new PreviousUpstreams(this.#previous ?? { upstreams: [] });
+    let refusal: LimitError | undefined;
+    const context: SnapshotContext = {
+      ...this.#options,
+      previous,
+      isTooLarge: () => dependencies.isTooLarge,
+      refuse: (error) => (refusal = error),
+    };
     const generations = new Map<string, Generation>();
-    const snapshot = this.#dependencies.run(() =>
+    const snapshot = dependencies.run(() =>
       readSnapshot(
-        { ...this.#options, budget, previous },
+        context,
         entry,
-        (key, source) => this.#dependencies.read(key, source),
+        (key, source) => dependencies.read(key, source),
         ({ identity = "", ...access }) => {
           const generation = nextGeneration(this.#generations.get(identity), access);
           generations.set(identity, generation);
@@ -207,45 +246,73 @@ export class ProxyConfiguration implements Disposable {
         },
       ),
     );
-    if (snapshot !== undefined) this.#generations = generations;
-    return snapshot;
+    if (snapshot === undefined) return {};
+    this.#generations = generations;
+    if (dependencies.isTooLarge) refusal ??= tooLarge();
+    const checks = { paths: state.checkPathsOf(id), agentAddress: config().advertiseAddr };
+    return { snapshot: { ...snapshot, checks }, refusal };
   }
 
-  #logOmitted(names: readonly string[]): void {
-    const largest = names.at(-1);
-    if (largest === undefined) return;
-    const { id: proxy, logger } = this.#options;
-    logger.error(
-      "Omitting the largest services of a proxy: reduce their routes, subsets or instances",
-      { proxy, count: new Set(names).size, largest },
+  /** Reports whether the proxy waits for unknown services, because there are no previous ones to replace them. */
+  #mustWaitForServices(): boolean {
+    if (this.#previous !== undefined || !this.#dependencies.hasUnknownValues) return false;
+    const now = this.#options.clock.now();
+    this.#waitEndsAt ??= now + FIRST_WAIT_MS;
+    if (now < this.#waitEndsAt) this.#rebuildAfter(this.#waitEndsAt - now);
+    return now < this.#waitEndsAt;
+  }
+
+  #refuseServices(error: LimitError): void {
+    const { id: proxy, logger, limitLog } = this.#options;
+    limitLog.report(error, proxy);
+    // The warning about a limit names only one proxy in a minute.
+    if (this.#previous !== undefined || this.#encoded === undefined) {
+      logger.error("A proxy keeps its clusters and routes, or gets none: reduce its services", {
+        proxy,
+        error: error.message,
+      });
+    }
+    this.#previous = undefined;
+    this.#waitEndsAt = undefined;
+    this.#rebuildAfter(RETRY_MS);
+  }
+
+  /** @throws {LimitError} if the resources do not fit into memory, or their names into a request of Envoy */
+  *#encodeAll(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
+    const encoded = yield* this.#withValidSettings(snapshot, (valid) =>
+      this.#encode(valid, resourcesOf),
     );
-  }
-
-  #startFirstWait(): void {
-    const { clock, queue } = this.#options;
-    this.#firstWait ??= clock.after(FIRST_WAIT_MS, () => {
-      this.#isFirstWaitOver = true;
-      queue.add(this.#rebuild);
-    });
+    // During a change, Envoy has the old and the new names.
+    if (2 * measureRequest(encoded.resources) > LIMITS.xds_request_size.value) {
+      throw new LimitError("xds_request_size", "an Envoy could not list all clusters of the proxy");
+    }
+    if (!this.#account.resize(measureResources(encoded.resources))) throw this.#account.exceeded();
+    this.#previous = snapshot;
+    return encoded;
   }
 
   /** @throws if a setting has a value that Envoy's messages cannot contain. The last resources stay in use then. */
-  *#encodeWithFallback(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
+  *#withValidSettings(
+    snapshot: ProxySnapshot,
+    encode: (snapshot: ProxySnapshot) => Steps<Encoded>,
+  ): Steps<Encoded> {
     try {
-      return yield* this.#encode(snapshot, resourcesOf);
+      return yield* encode(snapshot);
     } catch (error) {
+      if (error instanceof LimitError && error.limit === "memory_mesh") throw error;
       // The proxy must still get new intentions and certificates.
-      const { id: proxy, logger } = this.#options;
+      const { id: proxy, logger, limitLog } = this.#options;
+      limitLog.report(error, proxy);
       logger.error("Ignoring all envoy_..._json settings of a proxy: correct the invalid one", {
         proxy,
         error: messageOf(error),
       });
     }
-    return yield* this.#encode(withoutCustomMessages(snapshot), resourcesOf);
+    return yield* encode(withoutCustomMessages(snapshot));
   }
 
   *#encode(snapshot: ProxySnapshot, resourcesOf: Translate): Steps<Encoded> {
-    const { id: proxy, logger, recent } = this.#options;
+    const { id: proxy, logger, memory, recent } = this.#options;
     const last = this.#encoded;
     // Most changes concern only instances.
     if (last?.snapshot !== undefined && differsOnlyInInstances(last.snapshot, snapshot)) {
@@ -254,9 +321,11 @@ export class ProxyConfiguration implements Disposable {
       return { resources: { ...last.resources, endpoints: recent.endpoints }, snapshot };
     }
     yield;
-    const { messages, omitted } = yield* translateWithinLimit(snapshot, resourcesOf);
-    this.#logOmitted(omitted);
-    let isComplete = omitted.length === 0;
+    const messages = resourcesOf(snapshot);
+    // The messages refer to repeated settings, and only their encoding copies them. Intentions have their own limit.
+    const maxBytes = memory.poolBytes("mesh");
+    if (memoryUpTo({ ...messages, extension: [] }, maxBytes) > maxBytes) throw tooLarge();
+    let isComplete = true;
     const onInvalid = (error: unknown): void => {
       isComplete = false;
       logger.error("A proxy keeps its clusters and routes: correct the settings of its upstreams", {

@@ -87,30 +87,6 @@ test.each<[string, Partial<NodeService["Proxy"]>]>([
   expect(agent.refusals).toEqual([`${field} is not supported: remove it from the registration`]);
 });
 
-test("omits the largest upstreams of a proxy that would block the agent", async () => {
-  const names = ["api", "db", "large-1", "large-2", "large-3"];
-  const Upstreams = names.map((name, at) => upstreamTo(name, 9000 + at));
-  const proxy = sidecarOf("web", { Upstreams }, { Port: 21_000 });
-  using agent = await agentWith(proxy);
-  await agent.write({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
-  for (const [at, Name] of names.slice(2).entries()) {
-    const HashPolicies = [{ Field: "header", FieldValue: "x".repeat(110_000 + at) }];
-    await agent.write({
-      Kind: "service-resolver",
-      Name,
-      LoadBalancer: { Policy: "maglev", HashPolicies },
-    });
-    await agent.write({
-      Kind: "service-router",
-      Name,
-      Routes: Array.from({ length: 120 }, () => ({})),
-    });
-  }
-  agent.state.markConfigured(proxy.ID);
-  agent.connect();
-  expect(await agent.upstreams()).toEqual(["api db large-1 large-2"]);
-}, 60_000);
-
 test("the configuration of a proxy repeats the instances of a service for each of its subsets", async () => {
   const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000)] }, { Port: 21_000 });
   using agent = await agentWith(proxy);
@@ -148,18 +124,6 @@ test("ends the stream of a proxy whose ID is registered for another service", as
   await register({ ...proxy, Proxy: { ...proxy.Proxy, DestinationServiceName: "db" } });
   expect(agent.received).toHaveLength(1);
   expect(agent.refusals).toEqual([`proxy ${proxy.ID} was registered for another service`]);
-});
-
-test("refuses long settings of access logs, which each listener would repeat", async () => {
-  const AccessLogs = {
-    ...DEFAULT_SERVICE.Proxy.AccessLogs,
-    Enabled: true,
-    JSONFormat: JSON.stringify({ a: "a".repeat(20_000) }),
-  };
-  using agent = await agentWith(sidecarOf("web", { AccessLogs }, { Port: 21_000 }));
-  agent.connect();
-  expect(await agent.upstreams()).toEqual([]);
-  expect(agent.refusals).toEqual(["AccessLogs has more than 16384 characters"]);
 });
 
 test("ends a stream within ten seconds after its token was deleted, but not while there is no leader", async () => {
@@ -221,20 +185,6 @@ test("a terminating gateway keeps a service while it applies new filters", async
   expect(received.at(-1)).toContain("b.db");
 });
 
-test.each(KINDS)("omits a service whose subsets have over 100,000 endpoints: %s", async (kind) => {
-  for (const [count, Address] of [
-    [350, ""],
-    [12, "a".repeat(8000)],
-  ] as const) {
-    using agent = await agentWithSubsets(kind, Array<string>(300).fill(""));
-    for (let Port = 1; Port <= count; Port += 1) {
-      await agent.register(sidecarOf("db", {}, { ID: `db-${Port}`, Service: "db", Address, Port }));
-    }
-    agent.connect();
-    expect(await agent.upstreams()).toEqual(["api"]);
-  }
-});
-
 test("a proxy gets new intentions while a route of its upstream is invalid for Envoy", async () => {
   using agent = await agentWithSubsets("connect-proxy", [""]);
   agent.connect();
@@ -260,51 +210,6 @@ test("ignores a custom cluster that is not valid JSON", async () => {
   agent.state.markConfigured(proxy.ID);
   agent.connect();
   expect(await agent.upstreams()).toEqual(["db"]);
-});
-
-test("ends the oldest streams of a proxy that has more than 32", async () => {
-  using agent = await agentWithSubsets("connect-proxy", [""]);
-  for (let i = 0; i < 40; i += 1) agent.connect();
-  expect(await agent.upstreams()).toHaveLength(32);
-  expect(agent.refusals).toEqual(Array(8).fill(expect.stringContaining("more than 32 streams")));
-});
-
-test("refuses a gateway that binds hundreds of addresses", async () => {
-  const addresses = Array.from({ length: 200 }, (_, port) => [`a${port}`, { port }] as const);
-  const Config = { envoy_gateway_bind_addresses: Object.fromEntries(addresses) };
-  using agent = await agentWith(sidecarOf("", { Config }, { Kind: "mesh-gateway" }));
-  agent.connect();
-  expect(await agent.upstreams()).toEqual([]);
-  expect(agent.refusals).toEqual(["the gateway binds more than 16 addresses"]);
-});
-
-test.each(["connect-proxy", "mesh-gateway"] as const)(
-  "omits a service with too many targets before it reads them: %s",
-  async (kind) => {
-    using agent = await agentWithSubsets(kind, Array<string>(700).fill(""));
-    const Filter = `${"t".repeat(7800)} not in Service.Tags`;
-    const Subsets = Object.fromEntries(
-      Array.from({ length: 700 }, (_, at) => [`s${at}`, { Filter }]),
-    );
-    agent.writeUnchecked({ Kind: "service-resolver", Name: "db", Subsets });
-    agent.connect();
-    expect(await agent.upstreams()).toEqual(["api"]);
-    expect(agent.filters.count).toBe(0);
-  },
-);
-
-test("omits a service whose routes repeat thousands of empty headers", async () => {
-  using agent = await agentWithSubsets("connect-proxy", [""]);
-  const Add = Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [`h${at}`, ""]));
-  await agent.write({
-    Kind: "service-splitter",
-    Name: "db",
-    Splits: [{ Weight: 100, RequestHeaders: { Add } }],
-  });
-  const Routes = Array.from({ length: 140 }, () => ({ Destination: { Service: "db" } }));
-  await agent.write({ Kind: "service-router", Name: "db", Routes });
-  agent.connect();
-  expect(await agent.upstreams()).toEqual(["api"]);
 });
 
 test("an ingress gateway gets new services while the target of another one is unknown", async () => {

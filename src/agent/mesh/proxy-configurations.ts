@@ -3,15 +3,13 @@ import type { PermissionSource } from "../../acl/index.ts";
 import type { ProxySource, ProxySubscriber } from "../../connect/xds/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { NodeService } from "../../model/index.ts";
-import { every, RequestScheduler } from "../../platform/index.ts";
-import type { LocalState } from "../local/local-state.ts";
+import { every } from "../../platform/index.ts";
 import {
   faultOf,
   ProxyConfiguration,
+  type MeshOptions,
   type ProxyConfigurationOptions,
 } from "./proxy-configuration.ts";
-import type { SnapshotContext } from "./read-upstream.ts";
-import { RebuildQueue } from "./rebuild-queue.ts";
 import { SharedSources } from "./shared-sources.ts";
 
 /** A token can lose its permission while nothing changes. Until the next check, its stream receives new private keys. */
@@ -28,14 +26,7 @@ const identityOf = ({ Proxy, Service }: NodeService): string =>
 const hasSameIdentity = (a: NodeService, b: NodeService | undefined): boolean =>
   a.Kind === b?.Kind && a.Service === b.Service && identityOf(a) === identityOf(b);
 
-export interface ProxyConfigurationsOptions extends Omit<
-  SnapshotContext,
-  "scheduler" | "budget" | "previous"
-> {
-  readonly state: Pick<
-    LocalState,
-    "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
-  >;
+export interface ProxyConfigurationsOptions extends MeshOptions {
   /** undefined: access control is disabled */
   readonly permissions: PermissionSource | undefined;
 }
@@ -43,9 +34,7 @@ export interface ProxyConfigurationsOptions extends Omit<
 export class ProxyConfigurations implements ProxySource, Disposable {
   readonly #options: ProxyConfigurationsOptions;
   readonly #sources: SharedSources;
-  readonly #recent: ProxyConfigurationOptions["recent"] = {};
-  readonly #queue: RebuildQueue;
-  readonly #scheduler: RequestScheduler;
+  readonly #recent: ProxyConfigurationOptions["recent"] = { rebuild: Promise.resolve() };
   readonly #proxies = new Map<string, ProxyConfiguration>();
   /** Ends the checks of a configuration that no Envoy uses, by proxy ID. */
   readonly #unused = new Map<string, () => void>();
@@ -53,8 +42,6 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   constructor(options: ProxyConfigurationsOptions) {
     this.#options = options;
     this.#sources = new SharedSources(options);
-    this.#queue = new RebuildQueue(options.clock);
-    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   /** An Envoy of an unknown proxy waits until it is registered. */
@@ -87,10 +74,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       else if (subscription === undefined) {
         accepted = entry.service;
         subscriber.accept();
-        subscription = this.#configurationOf(entry.service).subscribe({
-          update: (resources) => subscriber.update(resources),
-          refuse,
-        });
+        subscription = this.#configurationOf(entry.service).subscribe(subscriber);
       } else this.#proxies.get(proxy.id)?.followToken();
     };
     const registration = state.onChange(proxy.id, () => {
@@ -167,8 +151,6 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       ...this.#options,
       id,
       sources: this.#sources,
-      queue: this.#queue,
-      scheduler: this.#scheduler,
       recent: this.#recent,
       onUnused: () => this.#removeAfterOutage(service),
     });

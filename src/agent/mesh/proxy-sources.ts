@@ -1,5 +1,5 @@
 /** Sources of the values that the configuration of proxies depends on: queries of the servers, and certificates. */
-import { memoryUpTo } from "../../limits/index.ts";
+import { memoryUpTo, type MemoryBudget, type LimitLog } from "../../limits/index.ts";
 import { type CaRoots, type IssuedCertificate } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
@@ -7,7 +7,7 @@ import {
   pause,
   type Clock,
   type Logger,
-  type RequestScheduler,
+  type Scheduler,
 } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
@@ -20,7 +20,7 @@ import {
 } from "../../rpc/index.ts";
 import type { CaRootsCache } from "./ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "./leaf-certificates.ts";
-import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
+import type { Dependencies, Source } from "./shared-sources.ts";
 import { requiredExtensionsOf } from "./unsupported-restrictions.ts";
 
 const WAIT_MS = 600_000;
@@ -28,11 +28,12 @@ const WAIT_MS = 600_000;
 export interface SourceOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly limitLog: LimitLog;
   readonly delegate: Delegate;
   readonly roots: CaRootsCache;
   readonly leaves: LeafCertificates;
-  /** Starts queries in portions. One proxy can need thousands, and on a server they pass no other scheduler. */
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
 }
 
 /** Methods that can block until their result changes. */
@@ -72,7 +73,7 @@ export const querySource = <M extends QueryName>(
       const answer = await options.delegate.call(method, query, { signal });
       const { value, meta } = answer as Answer<ValueOf<M>>;
       if (meta.Index !== minIndex) {
-        resize(memoryUpTo(value, VALUES_MAX_BYTES));
+        resize(memoryUpTo(value, options.memory.poolBytes("mesh")));
         emit(value);
       }
       // A lower index: the servers have restored a snapshot.
@@ -158,10 +159,10 @@ export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.
 
 /**
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value stays in use.
- * @param value its name for the log, and the token that reads it. Tokens and their methods are served round robin.
+ * @param value its name for the log, and the token that reads it. Tokens are served round robin.
  */
 export function repeat(
-  { clock, logger, scheduler }: SourceOptions,
+  { clock, logger, limitLog, scheduler }: SourceOptions,
   value: { readonly name: string; readonly token?: string | undefined },
   signal: AbortSignal,
   read: (minIndex: number) => Promise<number>,
@@ -169,13 +170,16 @@ export function repeat(
   const { name, token = "" } = value;
   return followQuery(clock, signal, {
     read: async (minIndex) => {
-      await scheduler.waitForStart(clientOfToken(token), name, signal);
+      // One proxy can need thousands of queries, and on a server they pass no other queue.
+      await scheduler.wait("normal", clientOfToken(token), signal);
       return read(minIndex);
     },
-    onError: (error) =>
+    onError: (error) => {
+      limitLog.report(error, name);
       logger.warn("Cannot read the state of the service mesh; proxies keep their configuration", {
         name,
         error: messageOf(error),
-      }),
+      });
+    },
   });
 }

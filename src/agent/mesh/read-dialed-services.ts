@@ -1,16 +1,16 @@
 /** Reads the upstreams of a transparent proxy: those of its registration, and all services that intentions permit it to reach. */
-import { allowsConnectionsByDefault } from "../../config/index.ts";
 import {
   isService,
   mergeServiceConfig,
   serviceConfigRequest,
 } from "../../connect/proxy-config/index.ts";
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import {
-  foldCase,
   virtualIpFor,
   type CheckServiceNode,
   type NodeService,
+  type Upstream,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
@@ -22,8 +22,8 @@ import {
   type SnapshotContext,
 } from "./read-upstream.ts";
 
-/** Each needs a blocking query, and can need a filter chain. */
-const CANDIDATES_MAX = 1000;
+/** The list of upstreams in a request has a limit. */
+const UPSTREAMS_PER_QUERY = 1000;
 
 /** A terminating gateway has no address for the services that only its wildcard covers. */
 const hasAddressFor = (service: string, { Service }: CheckServiceNode): boolean =>
@@ -40,7 +40,7 @@ export function readDialedServices(
   registered: readonly UpstreamSnapshot[],
   read: Read,
 ): readonly DialedService[] | undefined {
-  const { datacenter } = context.config();
+  const { datacenter, limits } = context.config();
   const source = proxy.Proxy.DestinationServiceName;
   const inCatalog = readServiceNames(context, Token, read);
   if (inCatalog === undefined) return undefined;
@@ -48,11 +48,14 @@ export function readDialedServices(
   const query = { ...DEFAULT_QUERY, Token, ServiceName: source };
   const listed = readRequiredQuery(context, "Internal.IntentionUpstreams", query, read)?.Services;
   if (listed === undefined) return undefined;
-  const virtual = new Set(listed.map(({ Name }) => Name));
   // The wildcard of a terminating gateway has a virtual IP too.
-  for (const name of [...inCatalog, "*"]) virtual.delete(name);
-  const permitted = readPermittedNames(context, source, [...inCatalog, ...virtual], Token, read);
-  if (permitted === undefined) return undefined;
+  const permitted = listed.map(({ Name }) => Name).filter((name) => name !== "*");
+  if (permitted.length > limits.transparentProxyMaxServices) {
+    const text = `intentions permit ${permitted.length} services: deny some, or raise limits.transparent_proxy_max_services`;
+    context.refuse(new LimitError("transparent_proxy_services", text));
+    return [];
+  }
+  const registeredNames = new Set(inCatalog);
   const explicit = new Map(
     registered
       .filter(
@@ -60,7 +63,9 @@ export function readDialedServices(
       )
       .map((one) => [one.upstream.DestinationName, one]),
   );
-  const others = permitted.filter((name) => !explicit.has(name)).slice(0, CANDIDATES_MAX);
+  // The list lacks the service itself.
+  const own = registeredNames.has(source) ? [source] : [];
+  const others = [...permitted, ...own].filter((name) => !explicit.has(name));
   const readInstances = (service: string) =>
     readProxies(context, { service, datacenter, Token, Filter: "" }, read)?.filter((one) =>
       hasAddressFor(service, one),
@@ -69,15 +74,12 @@ export function readDialedServices(
     [...explicit.keys(), ...others].map((name) => [name, readInstances(name)]),
   );
   const instancesOf = (name: string) => instances.get(name) ?? [];
-  const inMesh = others.filter((name) => virtual.has(name) || instancesOf(name).length > 0);
-  const withUpstreams = {
-    ...proxy,
-    Proxy: { ...proxy.Proxy, Upstreams: inMesh.map(upstreamNamed) },
-  };
-  const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(withUpstreams) };
-  const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
-  if (settings === undefined) return undefined;
-  const implicit = (mergeServiceConfig(withUpstreams, settings).Proxy.Upstreams ?? []).flatMap(
+  const inMesh = others.filter(
+    (name) => !registeredNames.has(name) || instancesOf(name).length > 0,
+  );
+  const upstreams = withSettings(context, { proxy, Token }, inMesh, read);
+  if (upstreams === undefined) return undefined;
+  const implicit = upstreams.flatMap(
     (upstream) =>
       readUpstream(context, upstream, Token, read) ?? context.previous.reuse(upstream) ?? [],
   );
@@ -87,34 +89,19 @@ export function readDialedServices(
   }));
 }
 
-/**
- * Returns the services to which the source may connect, or send some requests. Those that an intention names are first, and the usual
- * names of sidecars last.
- */
-function readPermittedNames(
+/** Returns an upstream for each name, with the settings of config entries; undefined until they are known. */
+function withSettings(
   context: SnapshotContext,
-  source: string,
+  { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
   names: readonly string[],
-  Token: string,
   read: Read,
-): readonly string[] | undefined {
-  const match = { ...DEFAULT_QUERY, Token, By: "source", Names: [source] } as const;
-  const intentions = readRequiredQuery(context, "Intention.Match", match, read)?.Matches[0];
-  if (intentions === undefined) return undefined;
-  // Of several for the same destination, the first one decides.
-  const decisions = new Map(
-    intentions
-      .toReversed()
-      .map(({ DestinationName, Action, Permissions }) => [
-        foldCase(DestinationName),
-        Action === "allow" || Boolean(Permissions?.length),
-      ]),
-  );
-  const fallback = decisions.get("*") ?? allowsConnectionsByDefault(context.config());
-  const rankOf = (name: string): number =>
-    decisions.has(foldCase(name)) ? 0 : name.endsWith("-sidecar-proxy") ? 2 : 1;
-  return names
-    .filter((name) => decisions.get(foldCase(name)) ?? fallback)
-    .toSorted()
-    .toSorted((a, b) => rankOf(a) - rankOf(b));
+): readonly Upstream[] | undefined {
+  const parts = Array.from({ length: Math.ceil(names.length / UPSTREAMS_PER_QUERY) }, (_, at) => {
+    const part = names.slice(at * UPSTREAMS_PER_QUERY, (at + 1) * UPSTREAMS_PER_QUERY);
+    const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams: part.map(upstreamNamed) } };
+    const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(service) };
+    const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
+    return settings && mergeServiceConfig(service, settings).Proxy.Upstreams;
+  });
+  return parts.includes(undefined) ? undefined : parts.flatMap((part) => part ?? []);
 }

@@ -44,6 +44,8 @@ export function readIngress(
         return upstream ? [{ hosts: service.Hosts ?? [], headers: service, upstream }] : [];
       };
       if (service.Name !== ALL) return reach(service.Name);
+      // Thousands of listeners can each have a wildcard for thousands of services.
+      if (context.isTooLarge()) return [];
       // A service with settings of its own must not appear twice: Envoy refuses repeated hosts.
       const others = allNames.filter((name) => !named.has(name));
       return others.flatMap(reach).filter((one) => isReachableBy(protocol, one));

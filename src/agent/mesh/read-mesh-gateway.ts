@@ -1,6 +1,6 @@
 /** Reads where a mesh gateway passes connections on: to the proxies of its datacenter, and to the gateways of the others. */
 import type { GatewayDestination } from "../../connect/xds/index.ts";
-import { oncePer, type ServiceResolver } from "../../model/index.ts";
+import type { ServiceResolver } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import {
@@ -9,10 +9,8 @@ import {
   repeat,
   type SourceOptions,
 } from "./proxy-sources.ts";
-import { readGateways } from "./read-gateways.ts";
-import { readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
+import { readGateways, readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
 import type { Source } from "./shared-sources.ts";
-import { countTarget } from "./target-budget.ts";
 
 const DATACENTERS_EVERY_MS = 30_000;
 
@@ -30,13 +28,6 @@ const datacentersSource = (options: SourceOptions): Source<readonly string[]> =>
     });
   },
 });
-
-const countSubsets = oncePer(({ Name, Subsets }: ServiceResolver) =>
-  Object.values(Subsets ?? {}).reduce(
-    (sum, { Filter }) => sum + countTarget(Name.length + Filter.length),
-    0,
-  ),
-);
 
 /** Returns what is known: a datacenter that does not respond does not affect the others. */
 export function readMeshGateway(
@@ -61,9 +52,6 @@ export function readMeshGateway(
   const resolversByService = new Map(resolvers.map((one) => [one.Name, one]));
   const local = services.flatMap((service) => {
     const resolver = resolversByService.get(service);
-    const count =
-      countTarget(service.length) + (resolver === undefined ? 0 : countSubsets(resolver));
-    if (!context.budget.take(service, count)) return [];
     const all = [
       ["", { Filter: "", OnlyPassing: false }] as const,
       ...Object.entries(resolver?.Subsets ?? {}),

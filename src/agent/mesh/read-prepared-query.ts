@@ -12,7 +12,7 @@ import {
 } from "../../rpc/index.ts";
 import { repeat, type SourceOptions } from "./proxy-sources.ts";
 import { protocolIn } from "./read-upstream.ts";
-import { VALUES_MAX_BYTES, type Dependencies, type Source } from "./shared-sources.ts";
+import type { Dependencies, Source } from "./shared-sources.ts";
 
 /** As in Consul. The result of a prepared query cannot be watched. */
 const REPEAT_MS = 10_000;
@@ -33,7 +33,7 @@ const resultSource = (options: SourceOptions, query: PreparedQueryExecution): So
       async () => {
         try {
           const { value } = await options.delegate.call("PreparedQuery.Execute", query, { signal });
-          resize(memoryUpTo(value, VALUES_MAX_BYTES));
+          resize(memoryUpTo(value, options.memory.poolBytes("mesh")));
           emit(value);
         } catch (error) {
           const isMissing = error instanceof RollcallError && error.code === "request/not-found";

@@ -62,9 +62,9 @@ export function readSnapshot(
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";
-  const linked = isTerminating
+  const terminating = isTerminating
     ? readTerminating(context, service, Token, read, (one) => identify(one, [], one))
-    : [];
+    : {};
   const proxy = identify(name, ingress?.dnsNames ?? []);
   const { datacenter } = context.config();
   const names = { Token, datacenter, trustDomain: proxy?.trustDomain ?? "" };
@@ -75,7 +75,7 @@ export function readSnapshot(
         : readUpstream(context, upstream, Token, read);
     return current ?? context.previous.reuse(upstream) ?? [];
   });
-  if (proxy === undefined || ingress === undefined || linked === undefined) return undefined;
+  if (proxy === undefined || ingress === undefined || terminating === undefined) return undefined;
   const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
     ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
@@ -89,7 +89,7 @@ export function readSnapshot(
     upstreams: [...upstreams, ...gatewayUpstreams],
     ingress: ingress.listeners,
     ...(isTransparent ? { dialed } : {}),
-    linked,
+    ...terminating,
     destinations:
       service.Kind === "mesh-gateway"
         ? readMeshGateway(context, Token, proxy.trustDomain, read)

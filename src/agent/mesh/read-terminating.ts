@@ -1,5 +1,5 @@
 /** Reads which services a terminating gateway represents: its config entry has the gateway's name. */
-import { ENDPOINTS_MAX, type LinkedService, type ProxySnapshot } from "../../connect/xds/index.ts";
+import type { LinkedService, ProxySnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
@@ -37,7 +37,7 @@ export function readTerminating(
   Token: string,
   read: Read,
   identify: (service: string) => ProxySnapshot | undefined,
-): readonly LinkedService[] | undefined {
+): Pick<ProxySnapshot, "linked" | "identities"> | undefined {
   const query = { ...DEFAULT_QUERY, Token, Kind: "terminating-gateway", Name };
   const answer = readRequiredQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
@@ -47,14 +47,16 @@ export function readTerminating(
   const others = wildcard === undefined ? [] : readOthers(context, wildcard, named, Token, read);
   if (others === undefined) return undefined;
   // A service without a certificate, or that the token may not read, does not affect the others.
-  return [...named, ...others].flatMap((entry): readonly LinkedService[] => {
-    const proxy = identify(entry.Name);
+  // The intentions of all services are read first, so that they are known even if the instances do not fit into memory.
+  const identified = [...named, ...others].map((entry) => ({ entry, proxy: identify(entry.Name) }));
+  const linked = identified.flatMap(({ entry, proxy }): readonly LinkedService[] => {
     const chain = readChain(context, { Name: entry.Name, Token }, read);
     const key = JSON.stringify(["subsets", entry.Name, Token]);
     const subsets = read(key, subsetsSource(context, entry.Name, Token));
     if (proxy === undefined || chain === undefined || subsets === undefined) return [];
     return [{ proxy, chain, ...subsets, settings: entry }];
   });
+  return { linked, identities: identified.flatMap(({ proxy }) => proxy ?? []) };
 }
 
 /**
@@ -95,13 +97,11 @@ const subsetsSource = (context: SnapshotContext, Name: string, Token: string): S
         const subsets = new Map<string, readonly CheckServiceNode[]>();
         let count = 0;
         for (const [name, { Filter }] of Object.entries(resolver?.Subsets ?? {})) {
-          await context.scheduler.waitForStart(clientOfToken(Token), "subsets", signal);
+          await context.scheduler.wait("bulk", clientOfToken(Token), signal);
           const matching = filterInstances(instances, Filter);
           subsets.set(name, matching);
           count += matching.length;
           resizePart("subsets", REFERENCE_BYTES * count);
-          // The gateway omits the service.
-          if (count > ENDPOINTS_MAX) break;
         }
         emit({ instances, resolver, subsets });
       }

@@ -2,6 +2,7 @@
 import type { RuntimeConfig } from "../../config/index.ts";
 import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { MILLISECOND } from "../../go/index.ts";
+import type { LimitError } from "../../limits/index.ts";
 import {
   oncePer,
   type CheckServiceNode,
@@ -11,14 +12,14 @@ import {
 import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
 import type { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
-import { readGateways } from "./read-gateways.ts";
 import type { Dependencies } from "./shared-sources.ts";
-import { countTarget, type TargetBudget } from "./target-budget.ts";
 import { isForeignTarget } from "./unsupported-restrictions.ts";
 
 export interface SnapshotContext extends SourceOptions {
-  /** New for each snapshot. */
-  readonly budget: TargetBudget;
+  /** Reports whether the snapshot is beyond the memory budget. Only required values are known from then on. */
+  readonly isTooLarge: () => boolean;
+  /** Marks the snapshot as incomplete, so that the proxy keeps its previous services. */
+  readonly refuse: (error: LimitError) => void;
   /** Valid only while the snapshot is read. */
   readonly previous: PreviousUpstreams;
   readonly config: () => Pick<
@@ -29,6 +30,7 @@ export interface SnapshotContext extends SourceOptions {
     | "defaultIntentionPolicy"
     | "dnsDomain"
     | "enableCentralServiceConfig"
+    | "limits"
     | "tokens"
   >;
 }
@@ -57,13 +59,6 @@ export const upstreamNamed = (DestinationName: string): Upstream => ({
 
 const NO_INSTANCES: readonly CheckServiceNode[] = [];
 
-const countTargets = oncePer(({ Targets }: DiscoveryChain) =>
-  Object.values(Targets ?? {}).reduce(
-    (sum, { ID, Subset }) => sum + countTarget(ID.length + Subset.Filter.length),
-    0,
-  ),
-);
-
 /** Reads how a proxy reaches a service. Returns undefined until everything is known. */
 export function readUpstream(
   context: SnapshotContext,
@@ -84,9 +79,6 @@ export function readUpstream(
   const chain = readChain(context, request, read);
   if (chain === undefined) return undefined;
   const instances = new Map<string, readonly CheckServiceNode[]>();
-  if (!context.budget.take(DestinationName, countTargets(chain))) {
-    return { upstream, chain, instances, isOmitted: true };
-  }
   for (const target of Object.values(chain.Targets ?? {})) {
     const found = isForeignTarget(target)
       ? NO_INSTANCES
@@ -140,6 +132,17 @@ function readInstances(
   // Envoy cannot see the health of instances behind gateways.
   if (!hasHealthy(proxies)) return [];
   return isLocal ? withoutWanAddresses(gateways) : gateways;
+}
+
+/** Returns the mesh gateways of a datacenter; undefined until they are known. */
+export function readGateways(
+  context: SourceOptions,
+  Datacenter: string,
+  Token: string,
+  read: Read,
+): readonly CheckServiceNode[] | undefined {
+  const query = { ...DEFAULT_QUERY, Token, Datacenter, Filter: 'Service.Kind == "mesh-gateway"' };
+  return readQuery(context, "Internal.ServiceDump", query, read)?.Nodes;
 }
 
 /** Thousands of targets can have the same instances. */

@@ -4,12 +4,13 @@ import { testConfig } from "../../config/testkit.ts";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";
+import { LimitLog, MemoryBudget } from "../../limits/index.ts";
 import { DEFAULT_SERVICE, type NodeService } from "../../model/index.ts";
-import { noLogger, pause, type Instant } from "../../platform/index.ts";
+import { noLogger, pause, noMeter, type Meter } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { authorityUnderTest } from "../../server/ca/testkit.ts";
 import { endpointsUnderTest } from "../../server/endpoints/testkit.ts";
-import { configEntryCommand } from "../../server/state/index.ts";
+import { configEntryCommand, finishMigrationCommand } from "../../server/state/index.ts";
 import { CaRootsCache } from "./ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "./leaf-certificates.ts";
 import { LocalState } from "../local/local-state.ts";
@@ -22,17 +23,19 @@ const FILTER_MS = 100;
 /**
  * An agent that has just started, with one proxy. The catalog has the services `api` and `db`.
  * @param wrap replaces some replies of the server
+ * @param memoryBytes the budget of the agent
  */
 export async function agentWith(
   proxy: NodeService,
   permissions?: PermissionSource,
   wrap = (delegate: Delegate): Delegate => delegate,
+  memoryBytes = 2 ** 30,
 ) {
   const servers = endpointsUnderTest(1, undefined, undefined, ({ platform, store }) => {
     const { authority } = authorityUnderTest(store, { platform });
     return { authority: async () => authority, created: () => authority.initialize() };
   });
-  const { clock } = servers.platform;
+  const { clock, scheduler } = servers.platform;
   await servers.delegate.call("ConnectCA.Roots", DEFAULT_QUERY);
   const register = (Service: NodeService) => {
     const node = { Datacenter: "dc1", ID: "", Node: "n", Address: "10.0.0.1", Locality: null };
@@ -45,14 +48,19 @@ export async function agentWith(
     };
     return servers.delegate.call("Catalog.Register", { ...node, ...rest, Service });
   };
-  for (const name of ["api", "db"])
-    await register(sidecarOf(name, {}, { Service: name, Port: 21_001 }));
+  /** Registers a service, and a sidecar with the same name. */
+  const addService = async (Service: string, Port = 21_001): Promise<void> => {
+    await register({ ...DEFAULT_SERVICE, ID: Service, Service });
+    await register(sidecarOf(Service, {}, { Service, Port }));
+  };
+  for (const name of ["api", "db"]) await addService(name);
   /** Each filter that reads the tags of an instance takes `FILTER_MS`. */
   const filters = { count: 0, togetherMax: 0 };
   let togetherCount = 0;
   const countFilter = (): readonly string[] => {
     if (togetherCount === 0) clock.after(0, () => (togetherCount = 0));
     filters.count += 1;
+    scheduler.spend(FILTER_MS);
     filters.togetherMax = Math.max(filters.togetherMax, ++togetherCount);
     return [];
   };
@@ -80,7 +88,7 @@ export async function agentWith(
       const Nodes = value.Nodes.map((one) => ({
         ...one,
         Service: Object.defineProperty({ ...one.Service }, "Tags", {
-          get: countFilter,
+          get: () => (one.Service.Kind === "" ? [] : countFilter()),
           enumerable: false,
         }),
       }));
@@ -97,12 +105,17 @@ export async function agentWith(
   state.putService(proxy, { token: "", origin: "api" });
   const roots = new CaRootsCache({ clock, delegate: wrap(delegate) });
   let config = testConfig;
+  /** The names of the limits that were exceeded. */
+  const exceeded = new Set<string>();
+  const count: Meter["count"] = (_name, _value, labels) =>
+    void exceeded.add(labels?.[0]?.[1] ?? "");
+  const limitLog = new LimitLog({ clock, logger: noLogger, meter: { ...noMeter, count } });
+  const memory = new MemoryBudget(memoryBytes, limitLog);
   const configurations = new ProxyConfigurations({
-    clock: {
-      after: clock.after.bind(clock),
-      now: () => (clock.now() + FILTER_MS * filters.count) as Instant,
-      wallMs: () => clock.wallMs(),
-    },
+    clock,
+    scheduler,
+    memory,
+    limitLog,
     logger: noLogger,
     delegate: wrap(delegate),
     roots,
@@ -120,6 +133,12 @@ export async function agentWith(
     refusals,
     filters,
     register,
+    addService,
+    memory,
+    exceeded,
+    setMaxServices(transparentProxyMaxServices: number): void {
+      config = { ...config, limits: { ...config.limits, transparentProxyMaxServices } };
+    },
     setDefaultToken(token: string): void {
       config = { ...config, tokens: { ...config.tokens, default: token } };
     },
@@ -148,6 +167,7 @@ export async function agentWith(
         Op: "upsert",
         Entry: decodeConfigEntry(JSON.stringify(entry)),
       }),
+    migrateIntentions: () => servers.apply(finishMigrationCommand()),
     /** Writes like a server of Consul, which accepts more. */
     writeUnchecked: (entry: object) =>
       servers.apply(configEntryCommand("upsert", decodeConfigEntry(JSON.stringify(entry)))),
@@ -167,12 +187,16 @@ export async function agentWith(
 export const KINDS = ["connect-proxy", "mesh-gateway", "terminating-gateway"] as const;
 
 /** An agent whose proxy leads to `api`, and to each subset of `db`. */
-export async function agentWithSubsets(Kind: (typeof KINDS)[number], filters: readonly string[]) {
+export async function agentWithSubsets(
+  Kind: (typeof KINDS)[number],
+  filters: readonly string[],
+  memoryBytes?: number,
+) {
   const proxy =
     Kind === "connect-proxy"
       ? sidecarOf("web", { Upstreams: [upstreamTo("api", 9000), upstreamTo("db", 9001)] })
       : { ...DEFAULT_SERVICE, Kind, ID: "gateway", Service: "gateway", Port: 8443 };
-  const agent = await agentWith(proxy);
+  const agent = await agentWith(proxy, undefined, undefined, memoryBytes);
   const Subsets = Object.fromEntries(filters.map((Filter, at) => [`s${at}`, { Filter }]));
   const Routes = Object.keys(Subsets).map((ServiceSubset) => ({ Destination: { ServiceSubset } }));
   const Services = [{ Name: "api" }, { Name: "db" }];

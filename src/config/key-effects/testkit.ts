@@ -15,9 +15,10 @@ export const below = (parent: string, names: string): readonly string[] =>
 
 /** Keys with an effect, by the file that tests this effect. `*` stands for any name. */
 export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
-  "src/agent/mesh/grpc-listeners.test.ts": words(
-    "ports.grpc ports.grpc_tls addresses.grpc addresses.grpc_tls",
-  ),
+  "src/agent/mesh/grpc-listeners.test.ts": [
+    ...words("ports.grpc ports.grpc_tls addresses.grpc addresses.grpc_tls"),
+    "limits.transparent_proxy_max_services",
+  ],
   "src/agent/containers/watch-containers.test.ts": below("containers", "enabled host"),
   "src/agent/settings.test.ts": [
     ...words(`datacenter primary_datacenter acl_datacenter node_name node_id disable_host_node_id node_meta

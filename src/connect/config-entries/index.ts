@@ -7,9 +7,8 @@ export {
   unsupportedFeatureOf,
   unsupportedPartOf,
 } from "./later-fields.ts";
-export { parseBootstrapEntries } from "./parse-bootstrap-entries.ts";
 export type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
 export { validateConfigEntryChange, validateLikeConsul } from "./validate-change.ts";
-export { normalizeConfigEntry } from "./validate-entry.ts";
+export { normalizeConfigEntry, parseBootstrapEntries } from "./validate-entry.ts";
 export { ENVOY_CIPHER_SUITES } from "./validate-mesh.ts";
 export { listenerTls } from "./validate-gateway.ts";

@@ -25,16 +25,9 @@ const ingress = (service: object, listener: object = {}, gateway: object = {}) =
   ...gateway,
 });
 const logging = (AccessLogs: object) => ({ Kind: "proxy-defaults", AccessLogs });
-const LARGE_META = Object.fromEntries(
-  Array.from({ length: 64 }, (_, i) => [`k${i}`, "x".repeat(512)]),
-);
 
 test.each([
   [permitted(get), "true"],
-  [
-    intentions({ Name: "a", Permissions: Array.from({ length: 3000 }, () => get) }),
-    "Sources[0].Permissions are too many or too long",
-  ],
   [intentions(), "At least one source is required"],
   [intentions({ Action: "allow" }), "Sources[0].Name is required"],
   [
@@ -45,10 +38,6 @@ test.each([
   [
     intentions({ Name: "a", Action: "deny" }, { Name: "a", Action: "deny" }),
     'Sources[1] defines "a" more than once',
-  ],
-  [
-    { ...intentions(...Array.from({ length: 1000 }, () => ({ Name: "a" }))), Meta: LARGE_META },
-    "The intentions for 1000 sources are larger than 2500000 bytes",
   ],
   [
     intentions({ Name: "a", Action: "deny", Permissions: [get] }),
@@ -205,6 +194,12 @@ test("headers cannot contain the environment of the proxy", () => {
   expect(entries.put(setting("%ENVIRONMENT(CONSUL_HTTP_TOKEN)%")).body).toBe(
     'Route[0] RequestHeaders value of "a" must not contain environment variables',
   );
+});
+
+test("refuses permissions that would not fit into the rules of Envoy", () => {
+  const Permissions = Array.from({ length: 1000 }, () => get);
+  const response = new EntryList().put(intentions({ Name: "a", Permissions }));
+  expect(response).toEqual({ status: 413, body: expect.stringContaining("intention_rules_size") });
 });
 
 test("two kinds of gateways cannot have the same name", () => {

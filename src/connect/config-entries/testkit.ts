@@ -48,5 +48,5 @@ function responseOf(error: unknown): { readonly status: number; readonly body: s
   if (!(error instanceof RollcallError)) throw error;
   return error.code === "request/bad"
     ? { status: 400, body: `Request decoding failed: ${messageOf(error)}` }
-    : { status: 500, body: messageOf(error) };
+    : { status: error.status, body: messageOf(error) };
 }

@@ -1,6 +1,13 @@
-/** Normalizes and validates `service-defaults`: how its proxies reach their upstreams. */
+/** Normalizes and validates `service-defaults` and `proxy-defaults`: how proxies reach their upstreams, and what they log. */
 import { formatErrorList } from "../../errors/index.ts";
-import type { ServiceDefaults, UpstreamConfig } from "../../model/index.ts";
+import {
+  isJsonObject,
+  parseJson,
+  type ServiceDefaults,
+  type UpstreamConfig,
+  type ProxyDefaults,
+} from "../../model/index.ts";
+import { validateFormat } from "./validate-format.ts";
 
 export const normalizeDefaults = (entry: ServiceDefaults): ServiceDefaults => ({
   ...entry,
@@ -17,17 +24,11 @@ const normalizeUpstream = (config: UpstreamConfig): UpstreamConfig => ({
   ConnectTimeoutMs: Math.max(0, config.ConnectTimeoutMs),
 });
 
-/** Each proxy of the service repeats the paths, and has a listener for each. */
-const EXPOSED_PATHS_MAX = 256;
-
 export function validateDefaults(entry: ServiceDefaults): string | undefined {
   if (entry.Name === "*")
     return "service-defaults name must be the name of a service, and not a wildcard";
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
-  if ((entry.Expose.Paths?.length ?? 0) > EXPOSED_PATHS_MAX) {
-    return `Expose.Paths has more than ${EXPOSED_PATHS_MAX} elements`;
-  }
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
@@ -96,4 +97,30 @@ export function limitErrors({
     [isNegative(Limits?.MaxConcurrentRequests), "max concurrent requests cannot be negative"],
   ];
   return rules.flatMap(([isBroken, text]) => (isBroken ? [text] : []));
+}
+
+const FORMAT_DEPTH_MAX = 16;
+
+/** With invalid `AccessLogs`, every Envoy would refuse its listeners. */
+export function validateAccessLogs({ AccessLogs }: ProxyDefaults): string | undefined {
+  const { Type, Path, JSONFormat, TextFormat } = AccessLogs;
+  if (!["", "stdout", "stderr", "file"].includes(Type)) return `invalid access log type: ${Type}`;
+  if (Type === "file" && Path === "")
+    return "path must be specified when using file type access logs";
+  if (Type !== "file" && Path !== "") return "path is only valid for file type access logs";
+  if (JSONFormat !== "" && TextFormat !== "")
+    return "cannot specify both access log JSONFormat and TextFormat";
+  if (JSONFormat !== "" && !isObjectText(JSONFormat))
+    return "invalid access log json for JSON format";
+  const error = validateFormat(JSONFormat + TextFormat);
+  return error === undefined ? undefined : `access log format ${error}`;
+}
+
+function isObjectText(text: string): boolean {
+  try {
+    return isJsonObject(parseJson(text, FORMAT_DEPTH_MAX));
+  } catch {
+    // The caller reports it.
+    return false;
+  }
 }

@@ -1,18 +1,22 @@
 /** Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go). */
-import { formatErrorList, refused } from "../../errors/index.ts";
+import { formatErrorList, refused, messageOf, RollcallError } from "../../errors/index.ts";
 import {
   unknownFieldsOf,
-  validateGatewayMode,
   type ConfigEntry,
   type ConfigEntryKind,
   type ConfigEntryOf,
 } from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
+import { decodeConfigEntry } from "./decode-entry.ts";
 import { unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
-import { validateAccessLogs } from "./validate-access-logs.ts";
-import { normalizeDefaults, validateDefaults, validateProxyMode } from "./validate-defaults.ts";
+import {
+  normalizeDefaults,
+  validateAccessLogs,
+  validateDefaults,
+  validateProxyMode,
+} from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
-import { normalizeIntentions, validateIntentions } from "../intentions/index.ts";
+import { normalizeIntentions, validateIntentions, metaErrorsOf } from "../intentions/index.ts";
 import { validateMesh } from "./validate-mesh.ts";
 import { validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
@@ -25,10 +29,7 @@ interface Rules<E> {
 }
 
 const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
-  "service-defaults": {
-    normalize: normalizeDefaults,
-    validate: (entry) => validateDefaults(entry) ?? validateGatewayMode(entry.MeshGateway.Mode),
-  },
+  "service-defaults": { normalize: normalizeDefaults, validate: validateDefaults },
   "proxy-defaults": {
     normalize: (entry) => ({ ...entry, Name: entry.Name || GLOBAL }),
     validate: (entry) =>
@@ -59,10 +60,6 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
 /** The name of the only entry of the kind `mesh`. */
 const MESH = "mesh";
 
-const META_PAIRS_MAX = 64;
-const META_KEY_MAX = 128;
-const META_VALUE_MAX = 512;
-
 /**
  * Returns the entry as servers store it.
  *
@@ -76,7 +73,7 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   const unsupported = isKept ? undefined : unsupportedPartOf(normalized);
   if (unsupported !== undefined)
     throw refused(`Rollcall does not support ${unsupported}: remove it from the config entry`);
-  const metaErrors = validateMeta(entry.Meta ?? {});
+  const metaErrors = metaErrorsOf(entry.Meta);
   if (metaErrors.length > 0) throw refused(formatErrorList(metaErrors));
   const error =
     (normalized.Name === "" ? "Name is required" : undefined) ??
@@ -86,17 +83,17 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
   return normalized;
 }
 
-function validateMeta(meta: Readonly<Record<string, string>>): readonly string[] {
-  const pairs = Object.entries(meta);
-  if (pairs.length > META_PAIRS_MAX) {
-    return [`Meta exceeds maximum element count ${META_PAIRS_MAX}`];
-  }
-  return pairs.flatMap(([key, value]) => [
-    ...(key.length > META_KEY_MAX
-      ? [`Meta key "${key}" exceeds maximum length ${META_KEY_MAX}`]
-      : []),
-    ...(value.length > META_VALUE_MAX
-      ? [`Meta value for key "${key}" exceeds maximum length ${META_VALUE_MAX}`]
-      : []),
-  ]);
+/**
+ * Returns the entries of `config_entries.bootstrap` as servers store them. Validates each by itself: only the leader knows the other entries.
+ * @throws {RollcallError} `config/invalid` with Consul's text
+ */
+export function parseBootstrapEntries(blocks: readonly object[]): readonly ConfigEntry[] {
+  return blocks.map((block, index) => {
+    try {
+      return normalizeConfigEntry(decodeConfigEntry(JSON.stringify(block)));
+    } catch (error) {
+      const text = `config_entries.bootstrap[${index}]: ${messageOf(error)}`;
+      throw new RollcallError("config/invalid", text, { cause: error });
+    }
+  });
 }

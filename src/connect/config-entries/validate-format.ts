@@ -27,11 +27,8 @@ export function validateFormat(text: string): string | undefined {
     if (single !== undefined)
       return "contains a % that starts no supported variable; write %% for the character";
     if (name !== undefined && !FORMAT_VARIABLES.has(name)) {
-      return `contains the unsupported variable %${name.slice(0, NAME_MAX)}%`;
+      return `contains the unsupported variable %${name}%`;
     }
   }
   return undefined;
 }
-
-/** Characters of a name in an error text. */
-const NAME_MAX = 200;

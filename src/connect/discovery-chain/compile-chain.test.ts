@@ -4,8 +4,10 @@ import { expect, test } from "vitest";
 import { withoutNewFields } from "../../http/api-changes.ts";
 import { parseDuration } from "../../go/index.ts";
 import { DiscoveryChain, jsonEncoder } from "../../model/index.ts";
+import { decodeConfigEntry } from "../config-entries/index.ts";
 import { EntryList } from "../config-entries/testkit.ts";
 import { compileDiscoveryChain } from "./compile-chain.ts";
+import type { FindEntry } from "./entry-lookup.ts";
 
 interface Recording {
   readonly title: string;
@@ -82,4 +84,25 @@ test("an override that disables a splitter changes the hash, even with the servi
   const request = { service: "a", datacenter: "dc1", trustDomain: "" };
   const chain = compileDiscoveryChain({ ...request, overrides: { protocol: "tcp" } }, entries.find);
   expect(chain.CustomizationHash).not.toBe("");
+});
+
+test.each([
+  ["multiply", 20, ["a", "b"]],
+  ["are nested thousands of times", 5000, ["a"]],
+])("refuses splitters that %s", (_, depth, sides) => {
+  const NO_HEADERS = { ServiceSubset: "", RequestHeaders: null, ResponseHeaders: null };
+  const find = (kind: string, Name: string) => {
+    const level = Number.parseInt(Name, 10);
+    if (kind !== "service-splitter" || level === 0) return undefined;
+    const Splits = sides.map((side) => ({ Weight: 50, Service: level - 1 + side, ...NO_HEADERS }));
+    return { Name, Splits };
+  };
+  const withHttp = (kind: string, name: string) =>
+    kind === "proxy-defaults"
+      ? decodeConfigEntry(JSON.stringify({ Kind: kind, Config: { protocol: "http" } }))
+      : find(kind, name);
+  const request = { service: `${depth}a`, datacenter: "dc1", trustDomain: "t" };
+  expect(() => compileDiscoveryChain(request, withHttp as FindEntry)).toThrow(
+    "limit: discovery_chain_size",
+  );
 });

@@ -6,7 +6,6 @@
  */
 import { refused } from "../../errors/index.ts";
 import { SECOND } from "../../go/index.ts";
-import { LimitError } from "../../limits/index.ts";
 import {
   hasKeys,
   type ServiceRoute,
@@ -17,22 +16,23 @@ import {
   type ServiceRouter,
   type ServiceSplitter,
 } from "../../model/index.ts";
-import { customizationHash, type ChainOverrides } from "./chain-overrides.ts";
 import {
   DEFAULT_SCOPE,
   nextDestination,
   redirect,
   sniOf,
   targetId,
+  customizationHash,
   type Destination,
+  type ChainOverrides,
 } from "./destination.ts";
 import { GLOBAL, isHttpLike, protocolOf, relatedServices, type FindEntry } from "./entry-lookup.ts";
 import {
-  CHAIN_SIZE_MAX,
-  chainSize,
+  ChainSize,
   flattenSplitters,
   reachableFrom,
   requireNoCycle,
+  STEP_BYTES,
 } from "./node-graph.ts";
 
 export interface ChainRequest {
@@ -48,12 +48,9 @@ export interface ChainRequest {
   readonly overrides?: ChainOverrides;
 }
 
-/** Limits the time and the depth of the recursion, also for targets and redirects. */
-const NODES_MAX = 1000;
-/** Limits the time for routes, splits, failover targets and redirects. They can repeat without adding a node. */
-const STEPS_MAX = 100_000;
-/** A longer ID counts as several steps. */
-const CHARS_PER_STEP = 256;
+/** A splitter counts as this size, which limits the depth of the recursion to about 1,000. */
+const SPLITTER_BYTES = 64 * 1024;
+const TARGET_BYTES = 4096;
 const DEFAULT_CONNECT_TIMEOUT = 5 * SECOND;
 
 type Resolver = NonNullable<DiscoveryNode["Resolver"]>;
@@ -62,15 +59,9 @@ interface Resolved {
   readonly entry: ServiceResolver | undefined;
 }
 
-/** @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each other */
-export function compileDiscoveryChain(request: ChainRequest, find: FindEntry): DiscoveryChain {
-  const chain = new ChainCompiler(request, find).compile();
-  if (chainSize(chain) <= CHAIN_SIZE_MAX) return chain;
-  throw new LimitError(
-    "discovery_chain_size",
-    `the discovery chain has more than ${CHAIN_SIZE_MAX} characters, with the settings that its routes repeat`,
-  );
-}
+/** @throws {RollcallError} `request/refused` with Consul's text if the entries contradict each other; {LimitError} */
+export const compileDiscoveryChain = (request: ChainRequest, find: FindEntry): DiscoveryChain =>
+  new ChainCompiler(request, find).compile();
 
 class ChainCompiler {
   readonly #request: ChainRequest;
@@ -83,13 +74,14 @@ class ChainCompiler {
   #protocol = "";
   /** The overrides that changed something. */
   #effective: ChainOverrides = {};
-  #stepCount = 0;
+  readonly #size: ChainSize;
   readonly #partition: string;
   #related: ReadonlySet<string> | undefined;
 
   constructor(request: ChainRequest, find: FindEntry) {
     this.#request = request;
     this.#find = find;
+    this.#size = new ChainSize(request.service);
     this.#partition = request.legacyDatacenter === undefined ? DEFAULT_SCOPE : "";
   }
 
@@ -103,7 +95,11 @@ class ChainCompiler {
         `discovery chain "${service}" uses a protocol "${this.#protocol}" that does not permit advanced routing or splitting behavior`,
       );
     }
-    const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes), start);
+    const { nodes, targetIds } = reachableFrom(flattenSplitters(this.#nodes, this.#size), start);
+    const Targets = Object.fromEntries([...this.#targets].filter(([id]) => targetIds.has(id)));
+    // In the configuration of a proxy, each route repeats its next node.
+    const repeated = (nodes.get(start)?.Routes ?? []).map(({ NextNode }) => nodes.get(NextNode));
+    this.#size.addValue([Targets, [...nodes.values()], repeated]);
     const protocol = overrides.protocol || this.#protocol;
     if (protocol !== this.#protocol) this.#effective = { ...this.#effective, protocol };
     const { Default = false, Target = "" } = nodes.get(start)?.Resolver ?? {};
@@ -123,7 +119,7 @@ class ChainCompiler {
       EnvoyExtensions: extensions.length === 0 ? null : extensions,
       StartNode: start,
       Nodes: Object.fromEntries(nodes),
-      Targets: Object.fromEntries([...this.#targets].filter(([id]) => targetIds.has(id))),
+      Targets,
       AutoVirtualIPs: null,
       ManualVirtualIPs: null,
     };
@@ -138,32 +134,15 @@ class ChainCompiler {
     return this.#router(router);
   }
 
-  #add(key: string, node: DiscoveryNode): void {
-    this.#nodes.set(key, node);
-    this.#requireAtMost(this.#nodes.size);
-  }
-  #requireAtMost(count: number): void {
-    if (count <= NODES_MAX) return;
-    throw new LimitError(
-      "discovery_chain_size",
-      `discovery chain "${this.#request.service}" has more than ${NODES_MAX} nodes`,
-    );
-  }
-
   /** Counts the step to a destination, and returns its ID. */
   #visit(destination: Destination): string {
     const id = targetId(destination);
-    this.#countStep(id.length, "failover targets and redirects");
+    this.#countStep(id);
     return id;
   }
 
-  #countStep(lengthChars: number, what: string): void {
-    this.#stepCount += Math.ceil(lengthChars / CHARS_PER_STEP);
-    if (this.#stepCount <= STEPS_MAX) return;
-    throw new LimitError(
-      "discovery_chain_size",
-      `discovery chain "${this.#request.service}" has too many ${what}`,
-    );
+  #countStep(names: string): void {
+    this.#size.add(STEP_BYTES + 2 * names.length);
   }
 
   /** An override with another protocol disables routers and splitters, which changes the chain. */
@@ -184,7 +163,7 @@ class ChainCompiler {
       LoadBalancer: null,
     } as const;
     const key = `router:${node.Name}`;
-    this.#add(key, {
+    this.#nodes.set(key, {
       ...node,
       Routes: [...(Routes ?? []), routeToAll(this.#local({ Service: Name }))].map((Definition) => {
         const name = Definition.Destination?.Service || service;
@@ -193,7 +172,7 @@ class ChainCompiler {
           destination.ServiceSubset === ""
             ? this.#splitterOrResolver(destination)
             : this.#resolver(destination);
-        this.#countStep(name.length + NextNode.length, "routes");
+        this.#countStep(name + NextNode);
         return { Definition, NextNode };
       }),
     });
@@ -218,9 +197,10 @@ class ChainCompiler {
     } as const;
     const key = `splitter:${node.Name}`;
     if (this.#nodes.has(key)) return key;
+    this.#size.add(SPLITTER_BYTES);
     // Known before its splits, which can lead back to it.
-    this.#add(key, { ...node, Splits: null });
-    this.#add(key, {
+    this.#nodes.set(key, { ...node, Splits: null });
+    this.#nodes.set(key, {
       ...node,
       Splits: (Splits ?? []).map((split) => {
         const { Weight, Service, ServiceSubset, RequestHeaders, ResponseHeaders } = split;
@@ -230,7 +210,7 @@ class ChainCompiler {
           name !== Name && ServiceSubset === ""
             ? this.#splitterOrResolver(destination)
             : this.#resolver(destination);
-        this.#countStep(name.length + NextNode.length, "splits");
+        this.#countStep(name + NextNode);
         const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
         return {
           Definition: changesHeaders || this.#partition !== "" ? split : null,
@@ -253,7 +233,7 @@ class ChainCompiler {
       Target: target.ID,
       Failover: this.#failover(target, entry),
     };
-    this.#add(key, {
+    this.#nodes.set(key, {
       Type: "resolver",
       Name: target.ID,
       Routes: null,
@@ -276,7 +256,7 @@ class ChainCompiler {
         const path = [...visited, id].join(" -> ");
         throw refused(`detected circular resolver redirect: [${path}]`);
       }
-      this.#requireAtMost(visited.add(id).size);
+      visited.add(id);
       const entry = this.#findFor("service-resolver", destination);
       const next = nextDestination(destination, entry, this.#request.datacenter);
       if (targetId(next) === id) resolved = { target: this.#target(destination, entry), entry };
@@ -328,7 +308,7 @@ class ChainCompiler {
         Peer === "" ? (entry?.PrioritizeByLocality ?? global?.PrioritizeByLocality ?? null) : null,
     };
     this.#targets.set(ID, target);
-    this.#requireAtMost(this.#targets.size);
+    this.#size.add(TARGET_BYTES);
     return target;
   }
 

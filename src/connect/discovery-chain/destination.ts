@@ -1,5 +1,13 @@
 /** Destinations of requests in a discovery chain, their IDs, and how resolvers change them. */
-import type { DiscoveryTarget, ServiceResolver } from "../../model/index.ts";
+import {
+  duration,
+  MeshGatewayConfig,
+  struct,
+  structHash,
+  text,
+  type DiscoveryTarget,
+  type ServiceResolver,
+} from "../../model/index.ts";
 
 export const DEFAULT_SCOPE = "default";
 
@@ -65,4 +73,33 @@ export function nextDestination(
   if (targetId(redirected) !== targetId(from)) return redirected;
   if (from.ServiceSubset !== "" || entry.DefaultSubset === "") return from;
   return redirect(from, { ServiceSubset: entry.DefaultSubset }, datacenter);
+}
+
+/** Settings of a proxy that replace those of config entries in its discovery chains. */
+export interface ChainOverrides {
+  readonly protocol?: string;
+  /** Nanoseconds. */
+  readonly connectTimeout?: number;
+  readonly meshGatewayMode?: string;
+}
+
+const Customization = struct("", {
+  OverrideMeshGateway: MeshGatewayConfig,
+  OverrideProtocol: text(),
+  OverrideConnectTimeout: duration(),
+});
+
+/**
+ * Returns eight hexadecimal digits, or "" without overrides. Names of clusters in Envoy begin with it, so that chains of one
+ * service with different overrides do not share them.
+ */
+export function customizationHash(overrides: ChainOverrides): string {
+  const { protocol = "", connectTimeout = 0, meshGatewayMode = "" } = overrides;
+  if (protocol === "" && connectTimeout === 0 && meshGatewayMode === "") return "";
+  const hash = structHash(Customization, {
+    OverrideMeshGateway: { Mode: meshGatewayMode },
+    OverrideProtocol: protocol,
+    OverrideConnectTimeout: connectTimeout,
+  });
+  return hash.toString(16).slice(0, 8);
 }

@@ -1,6 +1,5 @@
 /** The discovery chains of services, compiled from config entries. */
 export { compileDiscoveryChain, type ChainRequest } from "./compile-chain.ts";
-export type { ChainOverrides } from "./chain-overrides.ts";
 export {
   GLOBAL,
   globalProtocolOf,
@@ -10,4 +9,4 @@ export {
   relatedServices,
   type FindEntry,
 } from "./entry-lookup.ts";
-export { CHAIN_SIZE_MAX, chainSize, HEADERS_MAX, isHashBased, roundWeight } from "./node-graph.ts";
+export { HEADERS_MAX, isHashBased, roundWeight } from "./node-graph.ts";

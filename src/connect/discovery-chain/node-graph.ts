@@ -1,12 +1,33 @@
 /** The nodes of a discovery chain as a graph: cycles, splitters behind splitters, and nodes that no request reaches. */
 import { refused } from "../../errors/index.ts";
-import { expandedSize, LimitError } from "../../limits/index.ts";
-import {
-  type DiscoveryChain,
-  type DiscoveryNode,
-  type HeaderModifiers,
-  type LoadBalancer,
-} from "../../model/index.ts";
+import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
+import type { DiscoveryNode, HeaderModifiers, LoadBalancer } from "../../model/index.ts";
+
+/** A route, split, failover target or redirect counts as this size, besides its names. They can repeat without adding a node. */
+export const STEP_BYTES = 512;
+
+/** Limits the time and the memory of one compilation, which cannot yield. */
+export class ChainSize {
+  readonly #service: string;
+  #leftBytes: number = LIMITS.discovery_chain_size.value;
+
+  constructor(service: string) {
+    this.#service = service;
+  }
+
+  /** @throws {LimitError} */
+  add(sizeBytes: number): void {
+    this.#leftBytes -= sizeBytes;
+    if (this.#leftBytes >= 0) return;
+    const text = `discovery chain "${this.#service}" has too many routes, splits, subsets or failover targets`;
+    throw new LimitError("discovery_chain_size", text);
+  }
+
+  /** Counts shared parts each time, since encodings repeat them. @throws {LimitError} */
+  addValue(value: unknown): void {
+    this.add(memoryUpTo(value, this.#leftBytes));
+  }
+}
 
 export type NodesByKey = ReadonlyMap<string, DiscoveryNode>;
 
@@ -41,9 +62,6 @@ const HASH_POLICIES: ReadonlySet<string> = new Set(["ring_hash", "maglev"]);
 export const isHashBased = (balancer: LoadBalancer | null): boolean =>
   HASH_POLICIES.has(balancer?.Policy ?? "");
 
-/** Limit of the splits of all splitters together: nested ones multiply, and each route can lead to another one. */
-const SPLITS_MAX = 10_000;
-
 /**
  * Returns the load balancer whose hash policies apply to the requests of a splitter. A route has only one list of them, so that it is
  * that of the first resolver with such policies that follows the splitter directly.
@@ -55,8 +73,6 @@ function loadBalancerOf(nodes: NodesByKey, splits: DiscoveryNode["Splits"]): Loa
 
 type Split = NonNullable<DiscoveryNode["Splits"]>[number];
 
-/** Each nested split repeats the headers of the splits before it. */
-const NESTED_HEADERS_MAX_CHARS = 1024 * 1024;
 /** Envoy's limit for one route or split. */
 export const HEADERS_MAX = 1000;
 
@@ -92,22 +108,10 @@ function mergeModifiers(
 
 /**
  * Replaces each split whose next node is a splitter by that node's splits. The graph has no cycle.
- * @throws {RollcallError} `request/refused` if there are too many
+ * @throws {LimitError} if there are too many: nested splitters multiply, and each split repeats the headers of those before it
  */
-export function flattenSplitters(nodes: NodesByKey): NodesByKey {
+export function flattenSplitters(nodes: NodesByKey, size: ChainSize): NodesByKey {
   const flat = new Map<string, DiscoveryNode["Splits"]>();
-  let count = 0;
-  let headerChars = 0;
-  const requireFewHeaders = (definition: Split["Definition"]): void => {
-    const { RequestHeaders = null, ResponseHeaders = null } = definition ?? {};
-    if (RequestHeaders === null && ResponseHeaders === null) return;
-    headerChars += JSON.stringify([RequestHeaders, ResponseHeaders]).length;
-    if (headerChars <= NESTED_HEADERS_MAX_CHARS) return;
-    throw new LimitError(
-      "discovery_chain_size",
-      `the headers of nested splitters have more than ${NESTED_HEADERS_MAX_CHARS} characters`,
-    );
-  };
   const splitsOf = (key: string, { Splits }: DiscoveryNode): DiscoveryNode["Splits"] => {
     const known = flat.get(key);
     if (known !== undefined) return known;
@@ -115,17 +119,11 @@ export function flattenSplitters(nodes: NodesByKey): NodesByKey {
     for (const split of Splits ?? []) {
       const next = nodes.get(split.NextNode);
       const nested = next?.Type === "splitter" ? splitsOf(split.NextNode, next) : null;
-      count += nested?.length ?? 1;
-      if (count > SPLITS_MAX) {
-        throw new LimitError(
-          "discovery_chain_size",
-          `${key} splits requests into more than ${SPLITS_MAX} parts`,
-        );
-      }
       if (nested === null) splits.push(split);
       for (const inner of nested ?? []) {
         const Definition = mergeDefinitions(split.Definition, inner.Definition);
-        requireFewHeaders(Definition);
+        size.add(STEP_BYTES);
+        size.addValue(Definition);
         const Weight = roundWeight((split.Weight * inner.Weight) / 100);
         splits.push({ Definition, Weight, NextNode: inner.NextNode });
       }
@@ -159,20 +157,4 @@ export function reachableFrom(
   };
   visit(start);
   return { nodes: reached, targetIds };
-}
-
-/** Limits the time and the memory in which an agent translates a chain for Envoy. */
-export const CHAIN_SIZE_MAX = 16 * 1024 * 1024;
-
-/**
- * Returns the `expandedSize` of a chain in the configuration of a proxy. Hundreds of nodes and targets can share the settings of
- * one entry, and each of thousands of routes repeats its next node.
- */
-export function chainSize({ Nodes, Targets }: DiscoveryChain): number {
-  const known = new WeakMap<object, number>();
-  let size = expandedSize(Nodes, known) + expandedSize(Targets, known);
-  for (const { Routes } of Object.values(Nodes ?? {})) {
-    for (const { NextNode } of Routes ?? []) size += expandedSize(Nodes?.[NextNode], known);
-  }
-  return size;
 }

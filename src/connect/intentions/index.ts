@@ -22,10 +22,13 @@ export {
 export { conflictingSourceOf, mutateIntentions, withCreateTimes } from "./mutate-intentions.ts";
 export { normalizeIntention } from "./validate-intention.ts";
 export {
+  metaErrorsOf,
   normalizeIntentions,
   validateEntry,
   validateIntentions,
-  validateSourceCount,
-  validateSourceLimits,
 } from "./validate-intentions.ts";
-export { validateHttpMatch } from "./validate-permissions.ts";
+export {
+  measurePermissions,
+  requireFewPermissions,
+  validateHttpMatch,
+} from "./validate-permissions.ts";

@@ -3,15 +3,21 @@ import { formatErrorList } from "../../errors/index.ts";
 import { encodeKeyText, goQuote } from "../../go/index.ts";
 import {
   foldCase,
-  PERMISSIONS_SIZE_MAX,
-  permissionsSize,
+  META_KEY_MAX_CHARS,
+  META_PAIRS_MAX,
+  META_VALUE_MAX_BYTES,
   type JwtRequirement,
   type ServiceIntentions,
   type SourceIntention,
 } from "../../model/index.ts";
 import { validateServiceName } from "./intention-names.ts";
 import { precedenceOf, WILDCARD } from "./match-intentions.ts";
-import { isAction, normalizePermissions, validatePermissions } from "./validate-permissions.ts";
+import {
+  isAction,
+  normalizePermissions,
+  requireFewPermissions,
+  validatePermissions,
+} from "./validate-permissions.ts";
 
 /** Only writes by ID keep the legacy fields. */
 export type WriteStyle = "by ID" | "by name";
@@ -42,36 +48,19 @@ export function normalizeIntentions(
 type Meta = ServiceIntentions["Meta"];
 const countOf = (meta: Meta): number => Object.keys(meta ?? {}).length;
 
-/** Approximate size of an intention without the name and the metadata of its entry. */
-const INTENTION_BYTES = 1000;
-/** In a list of intentions, each source repeats the name and the metadata. */
-const INTENTIONS_MAX_BYTES = 2_500_000;
-/** A longer name does not fit into the SNI of a connection. */
-const NAME_MAX = 256;
-
-/** Each write of a source processes its whole entry, on all servers. */
-export function validateSourceCount({
-  Name,
-  Meta,
-  Sources,
-}: ServiceIntentions): string | undefined {
-  const count = Sources?.length ?? 0;
-  return count * (INTENTION_BYTES + JSON.stringify([Name, Meta]).length) > INTENTIONS_MAX_BYTES
-    ? `The intentions for ${count} sources are larger than ${INTENTIONS_MAX_BYTES} bytes`
-    : undefined;
-}
-
-/** Returns the first error of an entry that a client writes: Consul's rules, and the limits of the leader. */
+/**
+ * Returns the first error of an entry that a client writes: Consul's rules, and those of the leader.
+ * @throws {LimitError}
+ */
 export function validateIntentions(entry: ServiceIntentions): string | undefined {
   const { Name } = entry;
   const sources = entry.Sources ?? [];
-  if (Name.length > NAME_MAX) return `Name exceeds maximum length ${NAME_MAX}`;
-  const error =
-    validateSourceCount(entry) ?? validateServiceName(Name) ?? validateEntry(entry, "by name");
+  const error = validateServiceName(Name) ?? validateEntry(entry, "by name");
   if (error !== undefined) return error;
   const names = new Set<string>();
   for (const [i, source] of sources.entries()) {
-    const fault = validateSourceLimits(source);
+    requireFewPermissions(source);
+    const fault = validateServiceName(source.Name);
     if (fault !== undefined) return `Sources[${i}].${fault}`;
     const name = `${source.Peer}/${foldCase(source.Name)}`;
     if (names.has(name)) return `Sources[${i}] defines ${goQuote(source.Name)} more than once`;
@@ -79,12 +68,6 @@ export function validateIntentions(entry: ServiceIntentions): string | undefined
   }
   return undefined;
 }
-
-/** Returns why the leader refuses a source that Consul accepts. */
-export const validateSourceLimits = ({ Name, Permissions }: SourceIntention): string | undefined =>
-  permissionsSize(Permissions ?? []) > PERMISSIONS_SIZE_MAX
-    ? "Permissions are too many or too long"
-    : validateServiceName(Name);
 
 /** Returns Consul's first error for a normalized entry. The state machine uses it, so it has no further rules. */
 export function validateEntry(entry: ServiceIntentions, style: WriteStyle): string | undefined {
@@ -165,15 +148,13 @@ function validateDecision(
   return Type === "consul" ? validatePermissions(permissions) : "Type must be set to 'consul'";
 }
 
-const META_PAIRS_MAX = 64;
-const META_KEY_MAX = 128;
-const TEXT_MAX = 512;
-
 const isLonger = (text: string, maxBytes: number): boolean =>
   3 * text.length > maxBytes && encodeKeyText(text).length > maxBytes;
 
 export const descriptionErrorOf = (description: string): string | undefined =>
-  isLonger(description, TEXT_MAX) ? `Description exceeds maximum length ${TEXT_MAX}` : undefined;
+  isLonger(description, META_VALUE_MAX_BYTES)
+    ? `Description exceeds maximum length ${META_VALUE_MAX_BYTES}`
+    : undefined;
 
 export function metaErrorsOf(meta: Meta): readonly string[] {
   const pairs = Object.entries(meta ?? {});
@@ -181,11 +162,11 @@ export function metaErrorsOf(meta: Meta): readonly string[] {
     return [`Meta exceeds maximum element count ${META_PAIRS_MAX}`];
   }
   return pairs.flatMap(([key, value]) => [
-    ...(isLonger(key, META_KEY_MAX)
-      ? [`Meta key ${goQuote(key)} exceeds maximum length ${META_KEY_MAX}`]
+    ...(isLonger(key, META_KEY_MAX_CHARS)
+      ? [`Meta key ${goQuote(key)} exceeds maximum length ${META_KEY_MAX_CHARS}`]
       : []),
-    ...(isLonger(value, TEXT_MAX)
-      ? [`Meta value for key ${goQuote(key)} exceeds maximum length ${TEXT_MAX}`]
+    ...(isLonger(value, META_VALUE_MAX_BYTES)
+      ? [`Meta value for key ${goQuote(key)} exceeds maximum length ${META_VALUE_MAX_BYTES}`]
       : []),
   ]);
 }

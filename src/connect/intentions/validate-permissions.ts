@@ -1,5 +1,12 @@
 /** Validates the permissions of intentions, and the conditions of which HTTP requests they apply to. */
-import { type Intention, type IntentionPermission, type ServiceRoute } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
+import type {
+  Intention,
+  IntentionPermission,
+  ServiceRoute,
+  SourceIntention,
+} from "../../model/index.ts";
 
 type RouteMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
 type Header = NonNullable<RouteMatch["Header"]>[number] & { readonly Contains?: string };
@@ -73,3 +80,20 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
 
 const countSet = (...values: readonly (string | boolean)[]): number =>
   values.filter((value) => value !== "" && value !== false).length;
+
+/** Returns the memory of permissions in the rules of Envoy, where each one that allows repeats all before it. */
+export function measurePermissions(permissions: readonly { readonly Action: string }[]): number {
+  let [before, total] = [0, 0];
+  for (const permission of permissions) {
+    before += memoryUpTo(permission, Infinity);
+    if (permission.Action === "allow") total += before;
+  }
+  return total + before;
+}
+
+/** @throws {LimitError} if proxies would deny the source because of the size of its permissions */
+export function requireFewPermissions({ Name, Permissions }: SourceIntention): void {
+  if (measurePermissions(Permissions ?? []) <= LIMITS.intention_rules_size.value) return;
+  const text = `The permissions of the source ${goQuote(Name)} are too many or too long`;
+  throw new LimitError("intention_rules_size", text);
+}

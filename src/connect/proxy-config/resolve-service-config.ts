@@ -1,5 +1,4 @@
 /** Collects the settings of a service's proxies from config entries (Consul: agent/configentry/resolve.go). */
-import { refused } from "../../errors/index.ts";
 import { formatDuration } from "../../go/index.ts";
 import {
   AccessLogsConfig,
@@ -69,8 +68,7 @@ export function resolveServiceConfig(
     local_request_timeout_ms: own?.LocalRequestTimeoutMs,
     balance_inbound_connections: own?.BalanceInboundConnections,
   });
-  // `expandedSize` counts empty values only in objects without a prototype.
-  const ProxyConfig = { __proto__: null, ...global?.Config, ...ofService };
+  const ProxyConfig = { ...global?.Config, ...ofService };
   return {
     ProxyConfig: Object.keys(ProxyConfig).length === 0 ? null : ProxyConfig,
     AccessLogs: global?.AccessLogs ?? zeroValue(AccessLogsConfig),
@@ -116,7 +114,6 @@ function upstreamConfigs(
     .filter(([key]) => !requested.has(key))
     .map(([, { Name, Peer }]) => upstreamName(Name, Peer));
   const globalProtocol = globalProtocolOf(global)?.toLowerCase();
-  let length = 0;
   const configs = [...requested.values(), ...others].map((Upstream) => {
     const { Name } = Upstream.ServiceName;
     const override = overrides.get(keyOfUpstream(Name, Upstream.Peer));
@@ -126,12 +123,6 @@ function upstreamConfigs(
       ...shared,
       ...(override === undefined ? {} : upstreamSettings(override)),
     };
-    length += textLength(Config);
-    if (length > SETTINGS_MAX_CHARS) {
-      throw refused(
-        `the settings of the upstreams have more than ${SETTINGS_MAX_CHARS} characters`,
-      );
-    }
     return { Config, Upstream };
   });
   return [{ Config: shared, Upstream: upstreamName("*") }, ...configs].filter(
@@ -148,15 +139,6 @@ export const mergeTransparent = (
 });
 
 type Settings = Readonly<Record<string, unknown>>;
-
-/** Each upstream repeats the defaults of the service, which can contain long messages for Envoy. Each proxy writes the result to the catalog. */
-const SETTINGS_MAX_CHARS = 2 * 1024 * 1024;
-
-function textLength(value: unknown): number {
-  if (typeof value === "string") return value.length;
-  const parts: readonly unknown[] = Object.values(value ?? {});
-  return parts.reduce<number>((sum, part) => sum + textLength(part), 0);
-}
 
 /** Without Go's zero values, which would replace the settings of other entries. */
 const withoutZeros = (settings: Settings): Settings =>

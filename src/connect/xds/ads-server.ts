@@ -10,13 +10,14 @@ import {
   type CallHandler,
   type Status,
 } from "../../grpc/index.ts";
+import { LIMITS, type MemoryBudget } from "../../limits/index.ts";
 import { HASHED_CHARS_MAX } from "../../model/index.ts";
 import {
   clientOfToken,
-  EventLoopQueue,
   type Clock,
   type Job,
   type Logger,
+  type Scheduler,
 } from "../../platform/index.ts";
 import { DeltaStream, type DeltaRequest, type ResourceSet } from "./delta-stream.ts";
 import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
@@ -24,16 +25,9 @@ import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./mes
 const SERVICE = "envoy.service.discovery.v3";
 const METHOD = `/${SERVICE}.AggregatedDiscoveryService/DeltaAggregatedResources`;
 const TOKEN_HEADER = "x-consul-token";
-/** The first message of an Envoy lists its extensions and resources. This is the default limit of gRPC. */
-const MESSAGE_MAX_BYTES = 4 * 1024 * 1024;
 const CALLS_PER_CONNECTION = 4;
-/** Limit of the requests of one call that wait, for the check of its token or in the queue. */
-const WAITING_MAX_BYTES = 12 * 1024 * 1024;
 /** The memory of a waiting request, besides its bytes. */
 const REQUEST_BYTES = 256;
-
-/** Limit of the `sizeChars` of all streams together. */
-const STREAMS_MAX_CHARS = 128 * 1024 * 1024;
 
 export interface ProxySubscriber {
   /** Called when the proxy is registered, and the token allows to configure it. */
@@ -53,48 +47,22 @@ export interface ProxySource {
 
 export interface AdsServerOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   readonly logger: Logger;
   readonly source: ProxySource;
 }
 
-export function createAdsServer(options: AdsServerOptions): GrpcServer {
-  const { clock } = options;
-  const queue = new EventLoopQueue(clock, "pause after slow jobs");
-  const context = { ...options, sizes: new StreamSizes(), waitingSizes: new StreamSizes(), queue };
-  return new GrpcServer({
-    clock,
-    start: (call) => startCall(context, call),
-    messageMaxBytes: MESSAGE_MAX_BYTES,
+export const createAdsServer = (options: AdsServerOptions): GrpcServer =>
+  new GrpcServer({
+    ...options,
+    start: (call) => startCall(options, call),
+    messageMaxBytes: LIMITS.xds_request_size.value,
     callsMax: CALLS_PER_CONNECTION,
+    closesUnaccepted: true,
   });
-}
 
-interface CallContext extends AdsServerOptions {
-  readonly sizes: StreamSizes;
-  /** Separate from `sizes`, so that callers without a token cannot displace the streams of proxies. */
-  readonly waitingSizes: StreamSizes;
-  /** Decodes requests and creates responses. One can have megabytes, and thousands of calls can need one in the same instant. */
-  readonly queue: EventLoopQueue;
-}
-
-/** Ends the largest calls while all together are too large. */
-export class StreamSizes {
-  readonly #sizes = new Map<Pick<Call, "end">, number>();
-  #totalChars = 0;
-
-  /** @param sizeChars 0 after the end of the call */
-  set(call: Pick<Call, "end">, sizeChars: number): void {
-    this.#totalChars += sizeChars - (this.#sizes.get(call) ?? 0);
-    if (sizeChars === 0) this.#sizes.delete(call);
-    else this.#sizes.set(call, sizeChars);
-    if (this.#totalChars <= STREAMS_MAX_CHARS) return;
-    const [largest] = [...this.#sizes].reduce((a, b) => (b[1] > a[1] ? b : a));
-    this.set(largest, 0);
-    largest.end("resourceExhausted", "the proxies of this agent request too many resources");
-  }
-}
-
-export function startCall(context: CallContext, call: Call): CallHandler {
+export function startCall(context: AdsServerOptions, call: Call): CallHandler {
   if (call.method === METHOD) return new AdsCall(context, call);
   call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
   return { receive: () => {}, ended: () => {}, closed: () => {} };
@@ -102,17 +70,19 @@ export function startCall(context: CallContext, call: Call): CallHandler {
 
 /** The call of one Envoy. Until its token is accepted, only the ID of the proxy is decoded. */
 class AdsCall implements CallHandler, ProxySubscriber {
-  readonly #context: CallContext;
+  readonly #context: AdsServerOptions;
   readonly #call: Call;
   readonly #stream = new DeltaStream();
+  /** Decodes requests and creates responses. One can have megabytes, and thousands of calls can need one in the same instant. */
   readonly #job: Job;
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
+  #retainedBytes = 0;
   #state: "new" | "accepted" | "ended" = "new";
   #proxyId = "";
   #subscription: Disposable | undefined;
 
-  constructor(context: CallContext, call: Call) {
+  constructor(context: AdsServerOptions, call: Call) {
     this.#context = context;
     this.#call = call;
     const run = (): void => this.#endOnError(() => this.#respond());
@@ -123,13 +93,9 @@ class AdsCall implements CallHandler, ProxySubscriber {
     // The bytes can be a small part of a large buffer.
     this.#waiting.push(Buffer.from(new Uint8Array(bytes).buffer));
     this.#waitingBytes += REQUEST_BYTES + bytes.length;
-    if (this.#waitingBytes > WAITING_MAX_BYTES) {
-      this.end("resourceExhausted", "too many waiting requests");
-    } else if (this.#subscription === undefined) this.#endOnError(() => this.#subscribe(bytes));
+    if (this.#subscription === undefined) this.#endOnError(() => this.#subscribe(bytes));
     else this.#respondSoon();
-    const { sizes, waitingSizes } = this.#context;
-    if (this.#state === "new") waitingSizes.set(this, this.#waitingBytes);
-    if (this.#state === "accepted") sizes.set(this, this.#stream.sizeChars + this.#waitingBytes);
+    this.#countMemory();
   }
 
   accept(): void {
@@ -163,12 +129,15 @@ class AdsCall implements CallHandler, ProxySubscriber {
   }
 
   #release(): void {
-    const { queue, sizes, waitingSizes } = this.#context;
     this.#state = "ended";
     this.#waiting.length = 0;
-    queue.delete(this.#job);
-    sizes.set(this, 0);
-    waitingSizes.set(this, 0);
+    this.#context.scheduler.delete(this.#job);
+  }
+
+  #countMemory(): void {
+    const moreBytes = this.#stream.sizeBytes + this.#waitingBytes - this.#retainedBytes;
+    this.#retainedBytes += moreBytes;
+    this.#call.retain(moreBytes);
   }
 
   #endOnError(run: () => void): void {
@@ -194,15 +163,14 @@ class AdsCall implements CallHandler, ProxySubscriber {
   }
 
   #respondSoon(): void {
-    if (this.#state === "accepted") this.#context.queue.add(this.#job);
+    if (this.#state === "accepted") this.#context.scheduler.add(this.#job);
   }
 
   #respond(): void {
-    const { logger, sizes, waitingSizes } = this.#context;
+    const { logger } = this.#context;
     const stream = this.#stream;
     const proxy = this.#proxyId;
     this.#waitingBytes = 0;
-    waitingSizes.set(this, 0);
     for (const bytes of this.#waiting.splice(0)) {
       const request = decodeMessage(DELTA_REQUEST, bytes) as unknown as DeltaRequest;
       const error = stream.receive(request);
@@ -217,6 +185,6 @@ class AdsCall implements CallHandler, ProxySubscriber {
       this.#call.send(toFrames([encodeDecoded(`${SERVICE}.DeltaDiscoveryResponse`, response)]));
     }
     if (stream.isSettled) logger.debug("Envoy uses its latest configuration", { proxy });
-    sizes.set(this, stream.sizeChars);
+    this.#countMemory();
   }
 }

@@ -5,8 +5,10 @@
  * close all connections then. Only if a source loses its access, they must close. `nextGeneration` tells when.
  */
 import { createHash } from "node:crypto";
+import { LIMITS } from "../../limits/index.ts";
 import { spiffeUri } from "../csr/index.ts";
-import { foldCase, oncePer, PERMISSIONS_SIZE_MAX, permissionsSize } from "../../model/index.ts";
+import { foldCase, oncePer } from "../../model/index.ts";
+import { measurePermissions } from "../intentions/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
@@ -16,12 +18,8 @@ const FILTERS = {
   http: "envoy.extensions.filters.http.rbac.v3.RBAC",
 } as const;
 const WILDCARD = "*";
-/** Characters of all source names of a service. Each name becomes several regular expressions. */
-const SOURCES_MAX_CHARS = 512 * 1024;
-/** Shorter names count as this length, which limits the number of sources. */
-const SOURCE_MIN_CHARS = 32;
-/** Of the rule for one source, without its name and permissions. */
-const SOURCE_SIZE = 256;
+/** The memory of the rule for one source, without its name and permissions. */
+const SOURCE_BYTES = 1024;
 
 export type Access = Pick<ProxySnapshot, "intentions" | "isAllowedByDefault" | "trustDomain">;
 
@@ -42,13 +40,8 @@ export function authorizationConfig(
   layer: keyof typeof FILTERS,
   access: Access & Pick<ProxySnapshot, "identity">,
 ): TypedMessage {
-  let size = 0;
   const policies = Object.fromEntries(
     decidingIntentions(access).flatMap((intention, index, all) => {
-      const ownSize = permissionsSize(intention.Permissions ?? []);
-      // Denies a source whose permissions do not fit any more: the rules would block the agent.
-      if (size + ownSize > PERMISSIONS_SIZE_MAX) return [];
-      size += ownSize;
       const permission = permissionOf(intention, layer, access.isAllowedByDefault);
       if (permission === undefined) return [];
       const earlier = intention.SourceName === WILDCARD ? all.slice(0, index) : [];
@@ -64,34 +57,35 @@ export function authorizationConfig(
   });
 }
 
-/** Returns the approximate size of the rules, in the unit of `expandedSize`. */
-export const measureIntentions = oncePer((intentions: Access["intentions"]) =>
-  intentions.reduce(
-    (sum, { SourceName, Permissions }) =>
-      sum + SOURCE_SIZE + SourceName.length + permissionsSize(Permissions ?? []),
-    0,
-  ),
-);
+/** Returns how many of the first intentions fit into the rules of a service. */
+const countFitting = oncePer((intentions: Access["intentions"]): number => {
+  let sizeBytes = 0;
+  const end = intentions.findIndex(({ SourceName, Permissions }) => {
+    sizeBytes += SOURCE_BYTES + 2 * SourceName.length + measurePermissions(Permissions ?? []);
+    return sizeBytes > LIMITS.intention_rules_size.value;
+  });
+  return end < 0 ? intentions.length : end;
+});
+
+/** Reports whether the rules deny sources because their intentions do not fit. */
+export const hasTooManyRules = ({ intentions }: Pick<Access, "intentions">): boolean =>
+  countFitting(intentions) < intentions.length;
 
 /** Whether an intention decides about single requests. */
 export const hasPermissions = oncePer(({ intentions }: Pick<ProxySnapshot, "intentions">) =>
   intentions.some(({ Permissions }) => (Permissions ?? []).length > 0),
 );
 
-/** Returns one intention for each named source, and at last one for all others. Denies those beyond `SOURCES_MAX_CHARS`. */
+/** Returns one intention for each named source, and at last one for all others. Denies those that do not fit. */
 function decidingIntentions(access: Access): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();
-  let chars = 0;
-  for (const intention of access.intentions) {
-    chars += Math.max(SOURCE_MIN_CHARS, intention.SourceName.length);
-    if (chars > SOURCES_MAX_CHARS)
-      return [...bySource.values(), { SourceName: WILDCARD, Action: "deny" }];
+  for (const intention of access.intentions.slice(0, countFitting(access.intentions))) {
     const source = foldCase(intention.SourceName);
     if (!bySource.has(source)) bySource.set(source, intention);
     // It applies to everything that is left.
     if (source === WILDCARD) return [...bySource.values()];
   }
-  const Action = access.isAllowedByDefault ? "allow" : "deny";
+  const Action = access.isAllowedByDefault && !hasTooManyRules(access) ? "allow" : "deny";
   return [...bySource.values(), { SourceName: WILDCARD, Action }];
 }
 

@@ -49,25 +49,3 @@ test.each([
   expect(() => sidecarResources(snapshot)).toThrow(error);
   expect(sidecarResources(withoutCustomMessages(snapshot)).listener).toHaveLength(1);
 });
-
-test.each([
-  [
-    "more than 100 filter chains",
-    {
-      envoy_public_listener_json: jsonOf("listener.v3.Listener", {
-        filter_chains: Array.from({ length: 101 }, () => ({})),
-      }),
-    },
-  ],
-  ["more than 200000 values", { envoy_listener_tracing_json: "{},".repeat(4000) }],
-  [
-    "too long for so many upstreams",
-    { protocol: "http", envoy_listener_tracing_json: " ".repeat(100_000) },
-  ],
-])("refuses a custom message that the agent would multiply: %s", async (error, Config) => {
-  const mesh = await Mesh.create(1_767_225_600_000);
-  const Upstreams = Array.from({ length: 30 }, (_, i) => upstreamTo(`db${i}`, 9000 + i));
-  expect(() => sidecarResources(mesh.snapshot(sidecarOf("web", { Config, Upstreams })))).toThrow(
-    error,
-  );
-});

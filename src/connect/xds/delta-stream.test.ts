@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
-import { EventLoopQueue, noLogger } from "../../platform/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startCall, StreamSizes, type ProxySubscriber } from "./ads-server.ts";
+import { startCall, type ProxySubscriber } from "./ads-server.ts";
 import {
   DeltaStream,
   type DeltaResponse,
@@ -143,29 +144,13 @@ test("waits for the acknowledgment before it sends further changes of a type", (
   expect(envoy.answer()).toBe("listener: a@3");
 });
 
-test("limits the number and the length of requested names", () => {
+test("measures the names that Envoy has requested, each once", () => {
   const envoy = new TestEnvoy();
-  const names = (prefix: string): string =>
-    Array.from({ length: 20_000 }, (_, at) => prefix + at).join(" ");
-  envoy.request("endpoints", names("a"));
-  envoy.request("endpoints", names("a"));
-  expect(() => envoy.request("endpoints", names("b"))).toThrow("too many requested resources");
-  expect(() => envoy.request("routes", "a".repeat(8001))).toThrow("name of a resource is too long");
-});
-
-test("ends the largest streams when all together keep too many names", () => {
-  const sizes = new StreamSizes();
-  const ended: number[] = [];
-  const add = (mebi: number): Parameters<StreamSizes["set"]>[0] => {
-    const call = { end: () => void ended.push(mebi) };
-    sizes.set(call, mebi * 2 ** 20);
-    return call;
-  };
-  sizes.set(add(100), 0);
-  for (const mebi of [20, 24, 21, 22, 23, 18]) add(mebi);
-  expect(ended).toEqual([]);
-  add(1);
-  expect(ended).toEqual([24]);
+  const sizes = ["a", "a", "b".repeat(1000)].map((name) => {
+    envoy.request("endpoints", name);
+    return envoy.stream.sizeBytes;
+  });
+  expect(sizes).toEqual([129, 129, 1257]);
 });
 
 test("decodes only the fields of a request that it uses", () => {
@@ -189,17 +174,21 @@ test("decodes only the fields of a request that it uses", () => {
 });
 
 function callsUnderTest() {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const subscribers: ProxySubscriber[] = [];
   const subscribe = (_: unknown, subscriber: ProxySubscriber): Disposable => {
     subscribers.push(subscriber);
     return { [Symbol.dispose]: () => {} };
   };
-  const sizes = { sizes: new StreamSizes(), waitingSizes: new StreamSizes() };
-  const queue = new EventLoopQueue(clock);
-  const context = { clock, logger: noLogger, source: { subscribe }, queue, ...sizes };
+  const context = {
+    clock,
+    scheduler,
+    memory: testMemory(),
+    logger: noLogger,
+    source: { subscribe },
+  };
   const sent: string[] = [];
-  const ended: string[] = [];
+  const retained: number[] = [];
   const start = (id: string, fields: object = {}): void => {
     const request = { node: { id }, type_url: `type.googleapis.com/${TYPES.cluster}`, ...fields };
     startCall(context, {
@@ -207,13 +196,16 @@ function callsUnderTest() {
       from: "",
       header: () => "",
       accept: () => {},
-      retain: () => {},
+      retain: (moreBytes) => void retained.push(moreBytes),
       sendMetadata: () => {},
-      send: () => void sent.push(id),
-      end: () => void ended.push(id),
+      send: () => {
+        scheduler.spend(1);
+        sent.push(id);
+      },
+      end: () => {},
     }).receive(encodeDecoded(DELTA_REQUEST, request));
   };
-  return { clock, subscribers, sent, ended, start };
+  return { clock, subscribers, sent, retained, start };
 }
 
 test("creates the responses for many calls in portions, and none for a refused call", async () => {
@@ -222,19 +214,15 @@ test("creates the responses for many calls in portions, and none for a refused c
   for (const subscriber of subscribers) subscriber.update(resources({ cluster: "a@1" }));
   expect(sent).toEqual([]);
   for (const subscriber of subscribers) subscriber.accept();
-  expect(sent).toHaveLength(32);
+  await clock.settle();
+  expect(sent.length).toBeLessThanOrEqual(10);
   subscribers.at(-1)?.refuse("permissionDenied", "permission denied");
-  await clock.run(10);
+  await clock.run(1000);
   expect(sent).toHaveLength(99);
 });
 
-test("the requests of callers without a token do not displace the stream of a large proxy", () => {
-  const { subscribers, ended, start } = callsUnderTest();
-  const namesOf = (length: number) => ({
-    resource_names_subscribe: Array.from({ length }, (_, at) => String(at).padEnd(5000, "x")),
-  });
-  start("web", namesOf(600));
-  subscribers[0]?.accept();
-  for (let i = 0; i < 150; i += 1) start("outsider", namesOf(200));
-  expect(new Set(ended)).toEqual(new Set(["outsider"]));
+test("counts the requests that wait for the check of their token", () => {
+  const { retained, start } = callsUnderTest();
+  start("outsider", { resource_names_subscribe: ["x".repeat(100_000)] });
+  expect(retained[0]).toBeGreaterThan(100_000);
 });

@@ -11,8 +11,7 @@
  *      cluster only when it has them.
  *   3. A refused resource is sent again only after it has changed.
  */
-import { refused } from "../../errors/index.ts";
-import { entriesOf, HASHED_CHARS_MAX } from "../../model/index.ts";
+import { entriesOf } from "../../model/index.ts";
 
 /** Resources by name. */
 export type Resources = ReadonlyMap<string, Resource>;
@@ -50,23 +49,17 @@ const MISSING = "";
 /** Envoy requests all resources of these types. */
 const WILDCARD: ReadonlySet<ResourceType> = new Set(["cluster", "listener"]);
 
-/** Limit of the requested names of one type. Each counts with its length and `ENTRY_CHARS`. */
-const NAMES_CHARS_MAX = 4 * 1024 * 1024;
-const ENTRY_CHARS = 128;
+/** The memory of a name in a set or map, besides its text. */
+const ENTRY_BYTES = 128;
 /** A version, and the tags and lengths of protobuf. */
 const VERSION_BYTES = 32;
 
-/** Limit of `measureName` for a proxy's resources of one type. During a change, Envoy requests the old and the new names. */
-export const PROXY_NAMES_MAX = NAMES_CHARS_MAX / 2;
-
-/**
- * Returns the size of a name in the stream or in a request, whichever is larger; Infinity if the stream would refuse it.
- * An Envoy that reconnects sends each name twice, all in one message.
- */
-export const measureName = (name: string): number =>
-  name.length > HASHED_CHARS_MAX
-    ? Infinity
-    : Math.max(name.length + ENTRY_CHARS, 2 * Buffer.byteLength(name) + VERSION_BYTES);
+/** Returns the size of the largest request of an Envoy with these resources. After it reconnects, it sends each name twice. */
+export function measureRequest(resources: ResourceSet): number {
+  const measureNames = (ofType: Resources): number =>
+    [...ofType.keys()].reduce((sum, name) => sum + 2 * Buffer.byteLength(name) + VERSION_BYTES, 0);
+  return Math.max(...Object.values(resources).map(measureNames));
+}
 
 export interface DeltaRequest {
   readonly type_url: string;
@@ -90,7 +83,6 @@ export interface DeltaResponse {
 interface Subscription {
   readonly isWildcard: boolean;
   readonly names: Set<string>;
-  namesChars: number;
   /** Versions by name of what Envoy has, or has refused. */
   readonly sent: Map<string, string>;
   /** Nonce of the response that is not acknowledged yet. */
@@ -101,12 +93,10 @@ export class DeltaStream {
   readonly #subscriptions = new Map<ResourceType, Subscription>();
   #resources: ResourceSet | undefined;
   #nonce = 0;
-  #initialChars = 0;
+  /** Of the names and versions that Envoy has sent. */
+  #receivedBytes = 0;
 
-  /**
-   * @returns why Envoy has refused a resource, if it has
-   * @throws {RollcallError} `request/refused` for too many or too long names
-   */
+  /** @returns why Envoy has refused a resource, if it has */
   receive(request: DeltaRequest): string | undefined {
     const type = ORDER.find((one) => URL_PREFIX + TYPES[one] === request.type_url);
     if (type === undefined) return undefined;
@@ -125,11 +115,11 @@ export class DeltaStream {
     return [...this.#subscriptions.values()].every(({ pending }) => pending === undefined);
   }
 
-  /** The size of the names and versions that Envoy has sent, and that the stream keeps. */
-  get sizeChars(): number {
-    let sizeChars = this.#initialChars;
-    for (const { namesChars } of this.#subscriptions.values()) sizeChars += namesChars;
-    return sizeChars;
+  /** The memory that the stream holds, without the resources. */
+  get sizeBytes(): number {
+    let sizeBytes = this.#receivedBytes;
+    for (const { sent } of this.#subscriptions.values()) sizeBytes += ENTRY_BYTES * sent.size;
+    return sizeBytes;
   }
 
   #isPending(types: ReadonlySet<ResourceType>): boolean {
@@ -140,29 +130,23 @@ export class DeltaStream {
     const { resource_names_subscribe: added, resource_names_unsubscribe: removed } = request;
     let subscription = this.#subscriptions.get(type);
     if (subscription === undefined) {
-      const versions = entriesOf(request.initial_resource_versions);
-      if (versions.length * ENTRY_CHARS > NAMES_CHARS_MAX)
-        throw refused("too many known resources");
       subscription = {
         isWildcard: WILDCARD.has(type) && added.every((name) => name === "*"),
         names: new Set(),
-        namesChars: 0,
-        sent: new Map(versions),
+        sent: new Map(entriesOf(request.initial_resource_versions)),
         pending: undefined,
       };
       this.#subscriptions.set(type, subscription);
       for (const [name, version] of subscription.sent) {
-        this.#initialChars += name.length + version.length + ENTRY_CHARS;
+        this.#receivedBytes += name.length + version.length;
       }
     }
     for (const name of removed) {
-      if (subscription.names.delete(name)) subscription.namesChars -= name.length + ENTRY_CHARS;
+      if (subscription.names.delete(name)) this.#receivedBytes -= ENTRY_BYTES + name.length;
       subscription.sent.delete(name);
     }
     for (const name of added) {
-      if (name.length > HASHED_CHARS_MAX) throw refused("the name of a resource is too long");
-      if (!subscription.names.has(name)) subscription.namesChars += name.length + ENTRY_CHARS;
-      if (subscription.namesChars > NAMES_CHARS_MAX) throw refused("too many requested resources");
+      if (!subscription.names.has(name)) this.#receivedBytes += ENTRY_BYTES + name.length;
       // Envoy expects a resource that it requests again, unless it has told its version.
       if (request.initial_resource_versions[name] === undefined) subscription.sent.delete(name);
       subscription.names.add(name);

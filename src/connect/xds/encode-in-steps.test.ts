@@ -9,7 +9,7 @@ import { encodeMessage, parseTyped, typed, typeOf, type TypedMessage } from "./m
 import { routeConfiguration } from "./routes.ts";
 import { runSteps, TRUST_DOMAIN } from "./testkit.ts";
 
-const NAMES = Array.from({ length: 2000 }, (_, at) => `é${at}`);
+const NAMES = Array.from({ length: 700 }, (_, at) => `é${at}`);
 const routes = NAMES.map((cluster) => ({ match: { prefix: "/" }, route: { cluster } }));
 const virtual_hosts = [{ name: "a", domains: NAMES, routes }];
 const filters = [httpConnections({ statPrefix: "a", protocol: "http", routes: { virtual_hosts } })];

@@ -1,4 +1,5 @@
 /** Endpoints: the instances of a cluster, with their health and their shares of the traffic. */
+import { PORT_MAX } from "../../go/index.ts";
 import type { CheckServiceNode, DiscoveryTarget, ServiceAddress } from "../../model/index.ts";
 import { socketAddress, targetClusters } from "./clusters.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
@@ -6,7 +7,6 @@ import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 /** Envoy's limits of weights. */
 const WEIGHT = { min: 1, max: 128 };
-const PORT_MAX = 65_535;
 
 export const upstreamEndpoints = (
   { datacenter }: ProxySnapshot,
@@ -40,25 +40,6 @@ export function endpointOf(
     health_status: isHealthy && hasPort ? "HEALTHY" : "UNHEALTHY",
     load_balancing_weight: Math.min(Math.max(weight, WEIGHT.min), WEIGHT.max),
   };
-}
-
-/** The characters of an address, and the checks, that count as one more endpoint. */
-const CHARS_PER_ENDPOINT = 256;
-const CHECKS_PER_ENDPOINT = 256;
-const counts = new WeakMap<readonly CheckServiceNode[], number>();
-
-/** Returns the number of endpoints. An instance with a long address or hundreds of checks counts several times. */
-export function countEndpoints(instances: readonly CheckServiceNode[]): number {
-  const count =
-    counts.get(instances) ??
-    instances.reduce((sum, { Node, Service, Checks }) => {
-      const lengthOf = (isRemote: boolean): number =>
-        addressOf(Node, Service, isRemote).Address.length;
-      const ofAddress = Math.floor(Math.max(lengthOf(false), lengthOf(true)) / CHARS_PER_ENDPOINT);
-      return sum + 1 + ofAddress + Math.floor((Checks?.length ?? 0) / CHECKS_PER_ENDPOINT);
-    }, 0);
-  counts.set(instances, count);
-  return count;
 }
 
 /** Returns the address at which an instance is reached, from another datacenter if `isRemote`. */

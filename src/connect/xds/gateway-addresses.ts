@@ -1,5 +1,4 @@
 /** The listeners of terminating and mesh gateways, one for each address (Consul docs: "Gateway Options"). */
-import { HASHED_CHARS_MAX, oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
@@ -14,9 +13,7 @@ interface BoundAddress {
   readonly port: number;
 }
 
-const boundAddresses = oncePer(findAddresses);
-
-function findAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
+function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddress[] {
   const { Address, Port, Proxy, TaggedAddresses } = service;
   const { Config } = Proxy;
   const additional = Object.keys(blockIn(Config, "envoy_gateway_bind_addresses") ?? {}).map(
@@ -39,21 +36,7 @@ function findAddresses(service: ProxySnapshot["service"]): readonly BoundAddress
   const all = [...(hasOwn ? [own] : []), ...tagged, ...additional];
   // A tagged address is often the default one.
   const seen = new Set<string>();
-  return all.filter(
-    ({ address, port }) =>
-      seen.size < seen.add(`${port} ${address.slice(0, HASHED_CHARS_MAX)}`).size,
-  );
-}
-
-/** Each listener repeats the filter chains of all services. */
-const ADDRESSES_MAX = 16;
-
-/** @returns an error text if a mesh or terminating gateway has too many addresses */
-export function faultOfGatewayAddresses(service: ProxySnapshot["service"]): string | undefined {
-  if (service.Kind !== "mesh-gateway" && service.Kind !== "terminating-gateway") return undefined;
-  return boundAddresses(service).length > ADDRESSES_MAX
-    ? `the gateway binds more than ${ADDRESSES_MAX} addresses`
-    : undefined;
+  return all.filter(({ address, port }) => seen.size < seen.add(`${port} ${address}`).size);
 }
 
 /** Returns a listener for each address. They choose a filter chain by the name in the TLS handshake. */

@@ -1,5 +1,5 @@
 /** Listeners: where a proxy accepts connections of other proxies, and those of its service to upstreams. */
-import { refused } from "../../errors/index.ts";
+import { oncePer } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
@@ -31,7 +31,7 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
           hasPermissions: hasPermissions(proxy),
           hidesClientCertificate: proxy.mesh?.HTTP?.SanitizeXForwardedClientCert ?? false,
           routes: localRoutes("public_listener", proxy),
-          tracing: tracingOf(proxy),
+          tracing: tracingOf(proxy.service),
           log: accessLog(proxy),
         }),
       ]
@@ -49,15 +49,10 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
 const balancingOf = (setting: string): Message =>
   setting === "exact_balance" ? { connection_balance_config: { exact_balance: {} } } : {};
 
-/** Each gets the settings for TLS and authorization. */
-const CUSTOM_CHAINS_MAX = 100;
-
 /** Connections are authorized and encrypted, whatever the setting contains. */
 function customPublicListener(proxy: ProxySnapshot, json: string): TypedMessage {
   const listener = parseTyped(LISTENER, json);
   const chains = (listener["filterChains"] ?? []) as readonly Message[];
-  if (chains.length > CUSTOM_CHAINS_MAX)
-    throw refused(`envoy_public_listener_json has more than ${CUSTOM_CHAINS_MAX} filter chains`);
   return {
     ...listener,
     filterChains: chains.map((chain, index) => ({
@@ -76,25 +71,15 @@ function localRoutes(name: string, { service }: ProxySnapshot): Message {
   return { name, virtual_hosts: [{ name, domains: ["*"], routes: [route] }] };
 }
 
-/** Limit for all listeners of a proxy together, each of which repeats the setting. */
-const TRACING_MAX_CHARS = 2 * 1024 * 1024;
-
-function tracingOf({
-  service,
-  upstreams,
-  dialed = [],
-  ingress = [],
-}: ProxySnapshot): Message | undefined {
+/** Thousands of filters share the result. */
+const tracingOf = oncePer((service: ProxySnapshot["service"]): Message | undefined => {
   const json = textIn(service.Proxy.Config, "envoy_listener_tracing_json");
   const type =
     "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager.Tracing";
   if (json === "") return undefined;
-  if (json.length * (1 + upstreams.length + dialed.length + ingress.length) > TRACING_MAX_CHARS) {
-    throw refused("envoy_listener_tracing_json is too long for so many upstreams");
-  }
   const { "@type": _type, ...tracing } = parseTyped(type, json);
   return tracing;
-}
+});
 
 /** @param log that of `accessLog` */
 export const tcpProxy = (statPrefix: string, cluster: string, log: Message = {}): Message => ({
@@ -142,7 +127,7 @@ export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot)
       statPrefix,
       protocol: chain.Protocol,
       routes: name,
-      tracing: tracingOf(proxy),
+      tracing: tracingOf(proxy.service),
       log,
     });
   }

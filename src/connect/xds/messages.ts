@@ -75,7 +75,7 @@ const COMMON_TYPES = [
 ];
 
 /** Loads the common types in steps. @param pause lets other work run after each step */
-export async function loadMessageTypes(pause: () => Promise<void>): Promise<void> {
+export async function loadMessageTypes(pause: () => Promise<void> | undefined): Promise<void> {
   for (const type of COMMON_TYPES) {
     encodeMessage(type, {});
     await pause();

@@ -1,7 +1,7 @@
 /** All resources of a proxy, encoded. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { refused } from "../../errors/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import { oncePer } from "../../model/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { authorizationConfig } from "./authorization.ts";
@@ -20,6 +20,7 @@ import { secretsOf } from "./tls-sockets.ts";
 
 /** The resources of a proxy as messages, by their type. */
 export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
+export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   const { dialed } = proxy;
@@ -41,8 +42,7 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
     ],
     endpoints: upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
     secret: secretsOf(proxy),
-    // Listeners use one of them, depending on their protocol.
-    extension: [authorizationConfig("http", proxy), authorizationConfig("tcp", proxy)],
+    extension: authorizationConfigs(proxy),
     listener: [
       publicListener(proxy),
       ...exposed.listeners,
@@ -58,8 +58,11 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   };
 }
 
-/** In all custom messages of a proxy. They are parsed without a pause, which takes up to a second. */
-const CUSTOM_VALUES_MAX = 200_000;
+/** Listeners use one of them, depending on their protocol. */
+const authorizationConfigs = (proxy: ProxySnapshot): readonly TypedMessage[] => [
+  authorizationConfig("http", proxy),
+  authorizationConfig("tcp", proxy),
+];
 
 const countValues = (json: string): number => json.match(/[,[{]/g)?.length ?? 0;
 
@@ -67,15 +70,15 @@ function requireFewCustomValues(
   { service }: ProxySnapshot,
   upstreams: readonly UpstreamSnapshot[],
 ): void {
-  const ofTracing = countValues(textIn(service.Proxy.Config, "envoy_listener_tracing_json"));
-  let count = 0;
+  const limit = LIMITS.envoy_json_values.value;
+  let count = countValues(textIn(service.Proxy.Config, "envoy_listener_tracing_json"));
   for (const { Config } of [service.Proxy, ...upstreams.map(({ upstream }) => upstream)]) {
-    count += ofTracing;
     for (const name of ["cluster", "listener", "local_cluster", "public_listener"]) {
       count += countValues(textIn(Config, `envoy_${name}_json`));
     }
-    if (count <= CUSTOM_VALUES_MAX) continue;
-    throw refused(`the custom messages have more than ${CUSTOM_VALUES_MAX} values together`);
+    if (count <= limit) continue;
+    const text = `the custom messages have more than ${limit} values together`;
+    throw new LimitError("envoy_json_values", text);
   }
 }
 
@@ -152,6 +155,30 @@ export function* encodeNextResources(
   }
 }
 
+/**
+ * Encodes the resources of a proxy whose services do not fit into memory. It gets new certificates and intentions, and keeps the
+ * previous clusters and routes. Without previous ones, it reaches no service.
+ */
+export function* encodeOwnResources(
+  { dialed: _dialed, ...proxy }: ProxySnapshot,
+  resourcesOf: Translate,
+  previous: ResourceSet | undefined,
+): Steps<ResourceSet> {
+  const { identities, service } = proxy;
+  const own = yield* encodeResources({
+    ...resourcesOf({ ...proxy, upstreams: [], ingress: [], linked: [], destinations: [] }),
+    ...(identities && {
+      secret: identities.flatMap(secretsOf),
+      extension: identities.flatMap(authorizationConfigs),
+    }),
+  });
+  if (previous === undefined) return own;
+  // A new public listener closes the connections of denied sources. The listeners of a gateway contain its services.
+  const inbound = service.Kind === "connect-proxy" ? own.listener : [];
+  const listener = new Map([...previous.listener, ...inbound]);
+  return { ...previous, secret: own.secret, extension: own.extension, listener };
+}
+
 /** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */
 export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
   const withoutInstances = (proxy: ProxySnapshot): object => ({
@@ -173,7 +200,7 @@ export const encodeEndpoints = (
     reusable,
   );
 
-export const resourceName = (message: TypedMessage): string =>
+const resourceName = (message: TypedMessage): string =>
   String(message["cluster_name"] ?? message["name"]);
 
 function* encodeAll(

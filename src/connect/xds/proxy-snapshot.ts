@@ -36,6 +36,8 @@ export interface ProxySnapshot {
   readonly identity?: string;
   /** Only of terminating gateways. */
   readonly linked?: readonly LinkedService[];
+  /** Only of terminating gateways: the `proxy` of each service, also of those whose instances are not known. */
+  readonly identities?: readonly ProxySnapshot[];
   /** Only of mesh gateways. */
   readonly destinations?: readonly GatewayDestination[];
   /** Only of ingress gateways. Their services are also in `upstreams`. */
@@ -96,8 +98,6 @@ export type ExposedPath = NonNullable<ConnectProxyConfig["Expose"]["Paths"]>[num
 export type Upstream = NonNullable<ConnectProxyConfig["Upstreams"]>[number];
 
 export interface UpstreamSnapshot {
-  /** The proxy has too many targets, so the agent has not read the instances. */
-  readonly isOmitted?: true;
   readonly upstream: Upstream;
   readonly chain: DiscoveryChain;
   /** By ID of the chain's targets, also those that are not healthy. */

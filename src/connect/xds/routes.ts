@@ -30,11 +30,17 @@ function routesOf(upstream: UpstreamSnapshot): readonly Message[] {
   if (start?.Type !== "router") {
     return [{ match: ANY, route: destinationOf(upstream, chain.StartNode) }];
   }
-  return (start.Routes ?? []).map(({ Definition, NextNode }) => ({
-    match: matchOf(Definition?.Match?.HTTP),
-    route: { ...destinationOf(upstream, NextNode), ...settingsOf(Definition) },
-    ...headerFields(Definition?.Destination),
-  }));
+  // Thousands of routes can lead to the same splitter, and share its clusters.
+  const destinations = new Map<string, Message>();
+  return (start.Routes ?? []).map(({ Definition, NextNode }) => {
+    const destination = destinations.get(NextNode) ?? destinationOf(upstream, NextNode);
+    destinations.set(NextNode, destination);
+    return {
+      match: matchOf(Definition?.Match?.HTTP),
+      route: { ...destination, ...settingsOf(Definition) },
+      ...headerFields(Definition?.Destination),
+    };
+  });
 }
 
 /** Returns the cluster of a resolver, or those of a splitter with their weights. */

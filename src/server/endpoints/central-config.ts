@@ -5,8 +5,7 @@ import {
   resolveServiceConfig,
   serviceConfigRequest,
 } from "../../connect/proxy-config/index.ts";
-import { refused } from "../../errors/index.ts";
-import { expandedSize } from "../../limits/index.ts";
+import { LimitError, LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { isProxyKind } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
@@ -14,11 +13,6 @@ import { permissionKeyOf } from "./blocking-query.ts";
 import { partialReader } from "./list-options.ts";
 
 type Options = Pick<ServiceQuery, "MergeCentralConfig">;
-
-/** Each proxy repeats the settings, so a small entry can cause a large result. */
-const SETTINGS_MAX_CHARS = 32 * 1024 * 1024;
-/** The merge takes some microseconds for each upstream, also without settings. */
-const UPSTREAM_CHARS = 256;
 
 /** Returns the part of a cache key that identifies the merge. */
 export function centralConfigKeyOf(
@@ -32,7 +26,7 @@ export function centralConfigKeyOf(
 
 /**
  * Merges the settings of the services that the caller may read. The proxies of others stay as they were registered.
- * @throws {RollcallError} `request/refused` if the settings of all instances together are too large
+ * @throws {LimitError} if the settings of all instances together are too large: each repeats those of the entries
  */
 export function withCentralConfig(
   view: ReadView,
@@ -41,29 +35,24 @@ export function withCentralConfig(
   instances: readonly ServiceRecord[],
 ): readonly ServiceRecord[] {
   if (!MergeCentralConfig) return instances;
-  let totalChars = 0;
+  const maxBytes = LIMITS.merged_settings_size.value;
+  let totalBytes = 0;
   const { find } = view.configEntries;
   const merged = instances.map((record) => {
     const { Service } = record;
     if (!isProxyKind(Service.Kind)) return record;
-    const { Config, Upstreams } = Service.Proxy;
     const request = serviceConfigRequest(Service);
     if (caller?.authorizer.allows("service", request.Name, "read") === false) return record;
     const settings = resolveServiceConfig(find, request);
     // The merge also copies the settings of the registration.
-    totalChars += expandedSize(settings) + expandedSize(Config);
-    totalChars += UPSTREAM_CHARS * (settings.UpstreamConfigs?.length ?? 0);
-    for (const one of Upstreams ?? []) {
-      totalChars += UPSTREAM_CHARS + one.DestinationName.length + expandedSize(one.Config);
-    }
-    if (totalChars > SETTINGS_MAX_CHARS) {
-      throw refused(
-        `the merged settings of the proxies have more than ${SETTINGS_MAX_CHARS} characters`,
-      );
+    totalBytes += memoryUpTo([settings, Service.Proxy], maxBytes);
+    if (totalBytes > maxBytes) {
+      const text = "the merged settings of the proxies are too large: request fewer instances";
+      throw new LimitError("merged_settings_size", text);
     }
     return { ...record, Service: mergeCompletely(Service, settings) };
   });
-  view.copiedBytes += totalChars;
+  view.copiedBytes += totalBytes;
   return merged;
 }
 

@@ -20,7 +20,7 @@ import {
   type ConfigEntryKind,
   type ServiceIntentions,
 } from "../../model/index.ts";
-import { yieldToEvents, type Logger } from "../../platform/index.ts";
+import type { Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { canReadEntry } from "../access/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
@@ -32,12 +32,6 @@ import { writeLegacyEntry } from "./legacy-intention-writes.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 
 const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
-
-/** Chains that are compiled in one turn of the event loop. */
-const CHAINS_PER_TURN = 16;
-const YIELD_AFTER_MS = 20;
-
-const UPSTREAMS_MAX = 10_000;
 
 /** As in Consul, a change of any entry ends the blocking queries for all of them. */
 const RESULT = {
@@ -123,14 +117,8 @@ async function requireValidChange(
   { store, platform }: WriteContext,
   change: ConfigEntryChange,
 ): Promise<void> {
-  let chainCount = 0;
-  let startedAt = platform.clock.now();
   for (const _ of validateConfigEntryChange(store.view().configEntries, change)) {
-    chainCount += 1;
-    if (chainCount % CHAINS_PER_TURN !== 0 && platform.clock.now() - startedAt < YIELD_AFTER_MS)
-      continue;
-    await yieldToEvents(platform.clock);
-    startedAt = platform.clock.now();
+    await platform.scheduler.yield("bulk", "config entries");
   }
 }
 
@@ -234,9 +222,6 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
   })),
   "ConfigEntry.ResolveServiceConfig": queryHandler((args) => {
     const { Name, UpstreamServiceNames, MeshGateway, Mode } = args;
-    if (UpstreamServiceNames.length > UPSTREAMS_MAX) {
-      throw refused(`a proxy has more than ${UPSTREAMS_MAX} upstreams`);
-    }
     const upstreams = UpstreamServiceNames.flatMap(({ Peer, ServiceName }) => [
       Peer,
       ServiceName.Name,

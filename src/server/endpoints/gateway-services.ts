@@ -1,7 +1,7 @@
 /** The services of ingress and terminating gateways. Consul keeps them in a table; here they follow from config entries and the catalog. */
 import { protocolOf } from "../../connect/discovery-chain/index.ts";
-import { refused } from "../../errors/index.ts";
 import { compareKeys } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   CONSUL_SERVICE,
   foldCase,
@@ -124,16 +124,16 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
   const services: GatewayService[] = [];
   for (const one of declared) {
     for (const service of expand(one)) services.push(withServiceKind(view, service, registered));
-    if (services.length > SERVICES_MAX)
-      throw refused(`the gateway has more than ${SERVICES_MAX} services`);
+    // Each wildcard repeats the whole catalog.
+    if (services.length > LIMITS.repeated_mesh_records.value) {
+      const text = "the gateway has too many services: use wildcards on fewer listeners";
+      throw new LimitError("repeated_mesh_records", text);
+    }
   }
   return services.toSorted(
     (a, b) => compareKeys(a.Service.Name, b.Service.Name) || a.Port - b.Port,
   );
 }
-
-/** Each wildcard repeats the whole catalog. */
-const SERVICES_MAX = 100_000;
 
 /** Returns the instances of the gateways that lead to a service. */
 export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): ServiceRecord[] {

@@ -57,7 +57,7 @@ export type Handlers<Prefix extends string> = {
 };
 
 export interface EndpointContext {
-  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly platform: Pick<Platform, "clock" | "random" | "scheduler">;
   readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;

@@ -6,12 +6,11 @@ import {
   sourceOf,
   validateEntry,
   validateServiceName,
-  validateSourceCount,
-  validateSourceLimits,
+  requireFewPermissions,
 } from "../../connect/intentions/index.ts";
 import { goQuote, timeAt } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
-  COMMAND_BYTES_MAX,
   configEntryHash,
   foldCase,
   hasKeys,
@@ -176,8 +175,9 @@ function sourceByName(given: Intention, entry: ServiceIntentions | undefined): S
     throw refused(`Meta must not be specified${exception}`);
   }
   const source = sourceOf({ ...given, ID: "" });
-  const error = validateServiceName(given.DestinationName) ?? validateSourceLimits(source);
+  const error = validateServiceName(given.DestinationName) ?? validateServiceName(source.Name);
   if (error !== undefined) throw refused(error);
+  requireFewPermissions(source);
   return source;
 }
 
@@ -193,20 +193,18 @@ async function mutate(
   valueOf(await context.apply(intentionCommand(op, mutation)));
 }
 
-/** An entry that is beyond the limits already can be changed, but gets no further source or permissions. */
+/** An entry that is too large already can be changed, but gets no further source or permissions. */
 function requireWithinLimits(
   { gates, store }: Context,
   next: ServiceIntentions,
   source: SourceIntention,
 ): void {
   const countBefore = store.view().intentions.entry(next.Name)?.Sources?.length ?? 0;
-  const fault =
-    faultBesideConsul(gates, { ...next, Sources: [source] }) ??
-    ((next.Sources?.length ?? 0) > countBefore ? validateSourceCount(next) : undefined);
+  const fault = faultBesideConsul(gates, { ...next, Sources: [source] });
   if (fault !== undefined) throw refused(fault);
-  if (!source.Permissions?.length) return;
+  if (!source.Permissions?.length && (next.Sources?.length ?? 0) <= countBefore) return;
   // A secondary datacenter writes the entry with one command.
-  if (encodeCommand(configEntryCommand("upsert", next)).length > COMMAND_BYTES_MAX) {
-    throw refused(`The intentions for ${next.Name} are larger than ${COMMAND_BYTES_MAX} bytes`);
+  if (encodeCommand(configEntryCommand("upsert", next)).length > LIMITS.command_size.value) {
+    throw new LimitError("command_size", `The intentions for ${next.Name} are too large together`);
   }
 }

@@ -75,14 +75,15 @@ test.each<[Op, Partial<Intention>, string]>([
   await expect(apply(endpointsUnderTest(), op, fields)).rejects.toThrow(error);
 });
 
-test("compares the intentions with a few names in one query", async () => {
-  const { delegate } = endpointsUnderTest();
+test("refuses names that match the same intentions too often", async () => {
+  const sources = Array.from({ length: 200 }, (_, at) => ({ Name: `s${at}`, Action: "allow" }));
+  const { delegate } = migratedServer(entryOf(sources));
   const match = (count: number) => {
-    const Names = Array.from({ length: count }, () => "web");
-    return delegate.call("Intention.Match", query({ By: "source" as const, Names }));
+    const Names = Array<string>(count).fill("db");
+    return delegate.call("Intention.Match", query({ By: "destination" as const, Names }));
   };
-  expect((await match(100)).value.Matches).toHaveLength(100);
-  await expect(match(101)).rejects.toThrow("more than 100 names");
+  expect((await match(501)).value.Matches.flat().length).toBe(100_200);
+  await expect(match(502)).rejects.toThrow("limit: repeated_mesh_records");
 });
 
 test("compares the names of a query with all intentions in linear time", async () => {
@@ -207,25 +208,19 @@ test("an agent of Consul 1.8 creates, changes and deletes intentions by ID in an
   expect(server.store.view().intentions.all()).toMatchObject([{ SourceName: "api" }]);
 });
 
-test("single writes do not grow an entry beyond its limits, but can change and shrink a larger one", async () => {
-  const Meta = { a: "x".repeat(500) };
-  const sources = Array.from({ length: 1700 }, (_, at) => ({ Name: `s${at}`, Action: "allow" }));
-  const server = migratedServer(entryOf(sources, { Meta }));
-  await expect(apply(server, "upsert", allow("new", "db"))).rejects.toThrow(
-    "for 1701 sources are larger",
-  );
-  await apply(server, "upsert", allow("s1", "db", "deny"));
-  await apply(server, "delete", allow("s2", "db"));
-  expect(server.store.view().intentions.entry("db")?.Sources).toHaveLength(1699);
-  const HTTP = {
-    PathExact: "",
-    PathPrefix: `/${"x".repeat(9_000_000)}`,
-    PathRegex: "",
-    Header: null,
-    Methods: null,
+test("single writes do not grow an entry beyond one log command, or the rules of Envoy", async () => {
+  const server = migratedServer(entryOf([{ Name: "web", Action: "allow" }]));
+  const write = (count: number, Action: "allow" | "deny") => {
+    const path = { PathExact: "", PathPrefix: "/".repeat(9000), PathRegex: "" };
+    const HTTP = { ...path, Header: null, Methods: null };
+    const Permissions = Array.from({ length: count }, () => ({ Action, HTTP, JWT: null }));
+    return apply(server, "upsert", { ...allow("a", "b"), Action: "", Permissions });
   };
-  const Permissions = [{ Action: "deny", HTTP, JWT: null }] as const;
-  await expect(
-    apply(server, "upsert", { ...allow("a", "b"), Action: "", Permissions }),
-  ).rejects.toThrow("The intentions for b are larger");
+  await expect(write(1000, "deny")).rejects.toThrow("limit: command_size");
+  await expect(write(100, "allow")).rejects.toThrow("limit: intention_rules_size");
+});
+
+test("refuses an intention that would be too large to delete from the table of Consul 1.8", async () => {
+  const large = { ...allow("a", "b"), DefaultAddr: "x".repeat(4_500_000) };
+  await expect(apply(endpointsUnderTest(), "create", large)).rejects.toThrow("limit: command_size");
 });

@@ -1,5 +1,6 @@
 /** Intention: which services may connect to which. */
 import { byPrecedence, decidingIntention } from "../../connect/intentions/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import { Intention, validateUuidPrefix, type IntentionOrigin } from "../../model/index.ts";
 import { canReadIntention, requireIntentionWrite } from "../access/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
@@ -16,11 +17,6 @@ const RESULT = {
   index: (indexes: IndexView, { DataOrigin }: { readonly DataOrigin: IntentionOrigin }): number =>
     indexes.index(DataOrigin === "config" ? indexRow.configEntries : indexRow.intentions),
 };
-
-/** Services in one query for matches. A proxy asks for its own. */
-const MATCHED_NAMES_MAX = 100;
-/** Intentions that the result of one such query can contain again: all names can match the same ones. */
-const REPEATED_MAX = 10_000;
 
 const OPS: ReadonlySet<string> = new Set(["create", "update", "upsert", "delete"]);
 
@@ -68,7 +64,6 @@ export const intentionHandlers: Handlers<"Intention"> = {
     };
   }),
   "Intention.Match": queryHandler(({ By, Names }) => {
-    if (Names.length > MATCHED_NAMES_MAX) throw refused(`more than ${MATCHED_NAMES_MAX} names`);
     return {
       cacheKey: cacheKeyOf("Intention.Match", By, ...Names),
       evaluate: ({ intentions }) => {
@@ -79,8 +74,9 @@ export const intentionHandlers: Handlers<"Intention"> = {
           const matches = matchesOf(name);
           for (const intention of matches) found.add(intention);
           count += matches.length;
-          if (count - found.size <= REPEATED_MAX) return matches;
-          throw refused("the names match the same intentions too often: ask for fewer names");
+          if (count - found.size <= LIMITS.repeated_mesh_records.value) return matches;
+          const text = "the names match the same intentions too often: ask for fewer names";
+          throw new LimitError("repeated_mesh_records", text);
         });
         return { Matches, DataOrigin: intentions.origin };
       },

@@ -13,6 +13,7 @@ import {
   validateIntentions,
 } from "../../connect/intentions/index.ts";
 import { timeAt } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   foldedNamesOf,
   unenforceableFieldsOf,
@@ -35,11 +36,6 @@ import { refused, valueOf, type EndpointContext } from "./handler.ts";
 
 type Args = Methods["Intention.Apply"]["args"];
 type Context = Pick<EndpointContext, "apply" | "platform" | "store">;
-
-/** The log entry that deletes or moves an intention contains two intentions. */
-const INTENTION_MAX_BYTES = 2_500_000;
-/** The leader encodes all deletions of a write without a pause. */
-const REMOVED_MAX = 20_000;
 
 /** @returns the ID of the intention; "" for a write by name */
 export async function writeLegacyIntention(context: Context, args: Args): Promise<string> {
@@ -98,8 +94,9 @@ async function writeById(context: Context, { Op, Intention: given }: Args): Prom
     UpdatedAt: now,
   });
   const command = legacyIntentionCommand(known === undefined ? "create" : "update", intention);
-  if (encodeCommand(command).length > INTENTION_MAX_BYTES) {
-    throw refused(`The intention is larger than ${INTENTION_MAX_BYTES} bytes`);
+  // The command that deletes or moves an intention can contain two intentions.
+  if (3 * encodeCommand(command).length > LIMITS.command_size.value) {
+    throw new LimitError("command_size", "The intention is too large");
   }
   if (known && foldedNamesOf(known).destination !== foldedNamesOf(intention).destination) {
     await applyAll(context, [intention, ...oneSiblingOf(context, known)], []);
@@ -169,9 +166,6 @@ async function applyAll(
   removed: readonly Intention[],
   purpose?: "delete",
 ): Promise<void> {
-  if (removed.length > REMOVED_MAX) {
-    throw refused(`The write removes more than ${REMOVED_MAX} intentions. Delete them one by one`);
-  }
   const result = valueOf(await apply(legacyIntentionsCommand({ current, removed }), purpose));
   const [error] =
     typeof result === "object" && result !== null && "Errors" in result

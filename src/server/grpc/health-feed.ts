@@ -4,7 +4,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { GrpcError, type Call } from "../../grpc/index.ts";
-import { pause, type Clock, type EventLoopQueue, type Job } from "../../platform/index.ts";
+import { pause, type Clock, type Job, type Scheduler } from "../../platform/index.ts";
 import { differenceOf, snapshotOf, type ServiceState } from "./health-events.ts";
 
 /** Consul's agents accept no larger message. */
@@ -19,9 +19,8 @@ export const RESET = new GrpcError(
 
 export interface HealthFeedOptions {
   readonly clock: Clock;
-  /** Sends the events of all feeds in portions. */
-  readonly queue: EventLoopQueue;
-  /** The name of the subscribers in the queue. */
+  readonly scheduler: Scheduler;
+  /** The name of the subscribers in the scheduler. */
   readonly client: string;
   /** Returns the state once its index is greater than `index`, or after a timeout. */
   readonly query: (index: number, signal: AbortSignal) => Promise<ServiceState>;
@@ -48,14 +47,14 @@ export class HealthFeed {
    * @throws the reason of the feed's end, or that of the signal
    */
   serve(call: Call, state: ServiceState, signal: AbortSignal): Promise<never> {
-    const { queue, client } = this.#options;
+    const { scheduler, client } = this.#options;
     const ended = this.#ending.signal;
     // Its permissions can be newer, if another datacenter decides about them.
     if (state.index === this.#state.index) this.#update(state);
     return new Promise((_, reject) => {
       let sent: ServiceState | undefined;
       const leave = (reason: unknown): void => {
-        queue.delete(subscriber);
+        scheduler.delete(subscriber);
         this.#subscribers.delete(subscriber);
         if (this.#subscribers.size === 0) this.end(reason);
         reject(reason);
@@ -71,7 +70,7 @@ export class HealthFeed {
       const subscriber: Job = { client, run };
       signal.addEventListener("abort", () => leave(signal.reason));
       this.#subscribers.add(subscriber);
-      queue.add(subscriber);
+      scheduler.add(subscriber);
     });
   }
 
@@ -108,7 +107,7 @@ export class HealthFeed {
   }
 
   #wakeSubscribers(): void {
-    for (const subscriber of this.#subscribers) this.#options.queue.add(subscriber);
+    for (const subscriber of this.#subscribers) this.#options.scheduler.add(subscriber);
   }
 }
 

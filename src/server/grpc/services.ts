@@ -11,8 +11,9 @@ import {
   type Route,
 } from "../../grpc/index.ts";
 import { MILLISECOND, parseDuration } from "../../go/index.ts";
+import { LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import { requireLocalScope } from "../../model/index.ts";
-import { pause, type DisposableScope, type Logger } from "../../platform/index.ts";
+import { pause, type DisposableScope, type Logger, type Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { PEERING_LIST, PEERING_READ, TRUST_BUNDLE_LIST_BY_SERVICE } from "./peering-proto.ts";
@@ -21,19 +22,21 @@ import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
 /** A request has a few names and a token. */
 const REQUEST_MAX_BYTES = 16_384;
-/** The limits of the port apply instead. At this one, a client would wait without an error. */
+/** The memory budget applies instead. At this one, a client would wait without an error. */
 const ANY_NUMBER_OF_CALLS = 2 ** 31 - 1;
 
 export interface GrpcServicesOptions extends SubscriptionsOptions {
   readonly scope: DisposableScope;
   readonly logger: Logger;
+  readonly meter: Meter;
+  readonly memory: MemoryBudget;
   readonly config: Pick<RuntimeConfig, "enableStreaming" | "maxQueryTimeMs">;
   /** Undefined if access control is disabled. */
   readonly tokens: Pick<TokenResolver, "resolve"> | undefined;
 }
 
 export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
-  const { clock, logger, config, delegate } = options;
+  const { clock, scheduler, memory, logger, config, delegate } = options;
   const routes = [
     ...(config.enableStreaming ? [subscribeRoute(options)] : []),
     ...peeringRoutes(options),
@@ -45,7 +48,9 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   ];
   return new GrpcServer({
     clock,
-    start: routeCalls({ clock, logger, routes, refusalOf }),
+    scheduler,
+    memory,
+    start: routeCalls({ scheduler, logger, limitLog: new LimitLog(options), routes, refusalOf }),
     messageMaxBytes: REQUEST_MAX_BYTES,
     callsMax: ANY_NUMBER_OF_CALLS,
   });

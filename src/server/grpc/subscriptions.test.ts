@@ -4,6 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decode, type Call, type Frames } from "../../grpc/index.ts";
 import { ZERO_TOKEN, type NodeService } from "../../model/index.ts";
+import { pause } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import {
@@ -23,7 +24,7 @@ const NO_REQUEST = decode(SUBSCRIBE.request, new Uint8Array(0));
 
 function subscriptionsOf(server: EndpointsUnderTest, delegate: Delegate = server.delegate) {
   const { store, platform } = server;
-  const subscriptions = new Subscriptions({ clock: platform.clock, store, delegate });
+  const subscriptions = new Subscriptions({ ...platform, store, delegate });
   store.observe(subscriptions);
   // An empty result has the index 1, which no command of a real log has.
   server.apply(kvs("set", "first"));
@@ -33,9 +34,13 @@ function subscriptionsOf(server: EndpointsUnderTest, delegate: Delegate = server
       const body = registration(node, { service: { ID: "web", Service: "web", ...service } });
       server.apply({ type: "Register", body });
     },
-    subscribe: (request: Partial<Subscription> = {}) => {
+    subscribe: (request: Partial<Subscription> = {}, sendMs = 0) => {
       const sent: Frames[] = [];
-      const call = { send: (frames: Frames) => void sent.push(frames) } as Call;
+      const send = (frames: Frames): void => {
+        platform.scheduler.spend(sendMs);
+        sent.push(frames);
+      };
+      const call = { send } as Call;
       const leaving = new AbortController();
       const events = () => sent.flatMap(eventsIn);
       const subscriber = { sent, events, summary: () => summaryOf(events()), leaving, end: "" };
@@ -81,7 +86,7 @@ test("10,000 subscribers with 100 tokens share one evaluation and one encoding o
 test("sends a change in portions, and combines it with the next one for the subscribers that wait", async () => {
   const server = endpointsUnderTest();
   const { subscribe, register, run } = subscriptionsOf(server);
-  const subscribers = Array.from({ length: 100 }, () => subscribe());
+  const subscribers = Array.from({ length: 100 }, () => subscribe({}, 1));
   await run();
   for (const node of ["a", "b"]) {
     register(node);
@@ -132,6 +137,7 @@ test("resets a subscription if another server has other instances at the same in
   const server = endpointsUnderTest();
   const call: Delegate["call"] = async (...call) => {
     const reply = (await server.delegate.call(...call)) as object;
+    await pause(server.platform.clock, 1, new AbortController().signal);
     return { ...reply, meta: { Index: 2 } } as never;
   };
   const { subscribe, register, run } = subscriptionsOf(server, { call });

@@ -4,7 +4,7 @@
  */
 import { GrpcError, type Call } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
-import { clientOfToken, EventLoopQueue, type Clock } from "../../platform/index.ts";
+import { clientOfToken, type Clock, type Scheduler } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
 import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
 import { newSnapshotToFollow, type ServiceState } from "./health-events.ts";
@@ -19,24 +19,23 @@ const METHODS = new Map([
 
 export interface SubscriptionsOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly store: Store;
   readonly delegate: Delegate;
 }
 
 export class Subscriptions implements StoreObserver {
   readonly #options: SubscriptionsOptions;
-  readonly #queue: EventLoopQueue;
   /** By the secret of their token, then by their query. */
   readonly #feeds = new Map<string, Map<string, HealthFeed>>();
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options;
-    this.#queue = new EventLoopQueue(options.clock);
   }
 
   /** Sends events until the signal aborts, or an error ends the subscription. */
   async subscribe(request: Subscription, call: Call, signal: AbortSignal): Promise<never> {
-    const { clock, delegate } = this.#options;
+    const { clock, scheduler, delegate } = this.#options;
     const method = METHODS.get(request.Topic as 1 | 2);
     if (method === undefined) {
       throw new GrpcError("unimplemented", `topic ${request.Topic} is not supported`);
@@ -61,7 +60,7 @@ export class Subscriptions implements StoreObserver {
     };
     const client = clientOfToken(args.Token);
     const feed =
-      feeds.get(key) ?? new HealthFeed({ clock, queue: this.#queue, client, query, onEnd }, state);
+      feeds.get(key) ?? new HealthFeed({ clock, scheduler, client, query, onEnd }, state);
     this.#feeds.set(secret, feeds.set(key, feed));
     return feed.serve(call, state, signal);
   }

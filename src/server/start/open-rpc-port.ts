@@ -26,7 +26,7 @@ interface PortOptions {
 
 /** @throws {RollcallError} `net/bind` */
 export function openRpcPort(
-  { platform, logger, meter, config, tls, pool, metrics, lookup, scope }: ServerSetup,
+  { platform, logger, meter, memory, config, tls, pool, metrics, lookup, scope }: ServerSetup,
   { store, raft, wan, delegate, snapshots, verifier, tokens, isOpen }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
@@ -51,7 +51,8 @@ export function openRpcPort(
     snapshots,
     loadGrpc: async () => {
       const { createGrpcServer } = await import("../grpc/index.ts");
-      const parts = { clock: platform.clock, config, scope, store, delegate, tokens };
+      const { clock, scheduler } = platform;
+      const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, tokens };
       return createGrpcServer({ ...parts, logger: logger.named("grpc") });
     },
     acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),

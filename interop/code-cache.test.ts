@@ -48,7 +48,7 @@ test("an agent loads no classes that only servers need", () => {
   }
 });
 
-test.each(["RE2JS", "YamuxSession"])("an agent loads %s at its first use", (name) => {
+test.each(["RE2JS", "YamuxSession", "XMLParser", "JOSEError"])("an agent loads %s at its first use", (name) => {
   expect(allClasses).toContain(name);
   expect(classes).not.toContain(name);
 });

@@ -1,5 +1,8 @@
+import { pbkdf2 } from "node:crypto";
+import { promisify } from "node:util";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { onThreads } from "../timers.ts";
 import { SimClock } from "./clock.ts";
 
 test("timers fire by instant, then in start order, with any cancellations", () => {
@@ -97,4 +100,16 @@ test("jumpWall changes the wall clock only", () => {
   clock.jumpWall(-3_600_000);
   expect(clock.now()).toBe(now);
   expect(clock.wallMs()).toBe(wallMs - 3_600_000);
+});
+
+test("virtual time stands still during work on threads", async () => {
+  const clock = new SimClock();
+  const events: string[] = [];
+  clock.after(1, () => {
+    const work = promisify(pbkdf2)("password", "salt", 10_000, 32, "sha256");
+    void onThreads(clock, work).then(() => events.push("work"));
+  });
+  clock.after(2, () => events.push("timer"));
+  await clock.run(2);
+  expect(events).toEqual(["work", "timer"]);
 });

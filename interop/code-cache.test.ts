@@ -48,7 +48,10 @@ test("an agent loads no classes that only servers need", () => {
   }
 });
 
-test.each(["RE2JS", "YamuxSession", "XMLParser", "JOSEError"])("an agent loads %s at its first use", (name) => {
-  expect(allClasses).toContain(name);
-  expect(classes).not.toContain(name);
-});
+test.each(["RE2JS", "YamuxSession", "XMLParser", "JOSEError"])(
+  "an agent loads %s at its first use",
+  (name) => {
+    expect(allClasses).toContain(name);
+    expect(classes).not.toContain(name);
+  },
+);

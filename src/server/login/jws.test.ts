@@ -28,6 +28,7 @@ test.each([
   ["the name of an inherited property", { header: { alg: "constructor" } }, ALL, false],
   ["a list as algorithm", { header: { alg: ["RS256"] } }, ALL, false],
   ["a critical extension", { header: { crit: ["b64"], b64: false } }, ALL, false],
+  ["an unencoded payload", { header: { b64: false } }, ALL, false],
   ["the ID of the key", { header: { kid: "a" } }, [keyOf("rsa", { kid: "a" })], true],
   ["the ID of another key", { header: { kid: "b" } }, [keyOf("rsa", { kid: "a" })], false],
   ["no key ID", {}, [keyOf("rsa", { kid: "a" })], true],

@@ -61,8 +61,9 @@ export const isRecord = (value: unknown): value is Readonly<Record<string, unkno
 
 /** Returns whether one of the keys verifies the signature. */
 export async function isSignedBy(clock: Clock, keys: KeySet, jws: Jws): Promise<boolean> {
-  // A critical extension changes the meaning of the token (RFC 7515 §4.1.11). None is supported.
-  return jws.header["crit"] === undefined && onThreads(clock, verify(jws.token, keys));
+  const { crit, b64 } = jws.header;
+  // Both change the meaning of the token (RFC 7515 §4.1.11, RFC 7797). Neither is supported.
+  return crit === undefined && b64 !== false && onThreads(clock, verify(jws.token, keys));
 }
 
 async function verify(token: string, keys: KeySet): Promise<boolean> {

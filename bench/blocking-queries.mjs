@@ -26,7 +26,7 @@ const { values } = parseArgs({
 const QUERIES = Number(values.queries);
 const AGENTS = Number(values.agents);
 const WRITES = 3;
-const { clock, network } = nodePlatform();
+const { clock, scheduler, network } = nodePlatform();
 const dial = (to, _datacenter, signal) =>
   network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
 
@@ -55,7 +55,7 @@ async function measure(name, selectServers, Consistency) {
     const servers = selectServers(agents, leader);
     const pools = Array.from(
       { length: AGENTS },
-      () => new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial }),
+      () => new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial }),
     );
     await write("0");
     const [term, idleMiB] = [await readTerm(), sumOf(servers, residentMiB)];

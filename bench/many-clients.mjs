@@ -37,7 +37,7 @@ const WATCHERS = 200;
 const SYNCS_PER_S = 100;
 const CHECK_UPDATES_PER_S = 200;
 
-const { clock, network } = nodePlatform();
+const { clock, scheduler, network } = nodePlatform();
 const launcher = fileURLToPath(new URL("../bin/launch.cjs", import.meta.url));
 const delayMonitor = fileURLToPath(new URL("event-loop-delay.cjs", import.meta.url));
 
@@ -55,7 +55,7 @@ class SimulatedAgent {
     this.server = { name: address, address: `${address}:8300` };
     const dial = (to, _datacenter, signal) =>
       network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
-    this.pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
+    this.pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
     this.services = Array.from({ length: SERVICES_PER_NODE }, (_, at) => {
       const Service = `service-${(i * SERVICES_PER_NODE + at) % SERVICE_NAMES}`;
       return { ...DEFAULT_SERVICE, ID: `${Service}-${at}`, Service, Port: 8000 + at, Tags: ["v1"] };

@@ -38,7 +38,7 @@ const SNAPSHOTS = 5;
 const PORT = 8300;
 const RAFT_BYTE = 1;
 
-const { clock, disk, network, random } = nodePlatform();
+const { clock, scheduler, disk, network, random } = nodePlatform();
 const root = await mkdtemp(join(process.argv[2] ?? tmpdir(), "raft-bench-"));
 const body = new Uint8Array(ENTRY_BYTES).map((_, at) => 32 + (at % 90));
 const SETTINGS = {
@@ -98,6 +98,7 @@ async function tcpTransports(servers, closing) {
     servers.map(async (self) => {
       const transport = new StreamTransport({
         clock,
+        scheduler,
         logger: noLogger,
         self,
         shortTimeoutMs: 1000,
@@ -136,6 +137,7 @@ async function startCluster({
     servers.map(async ({ id }, at) => {
       await bootstrap(wals[at], { servers });
       const raft = await startRaft({
+        scheduler,
         ...SETTINGS,
         id,
         random: random.fork(id),

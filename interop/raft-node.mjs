@@ -18,7 +18,7 @@ const CHUNK_BYTES = 64 * 1024;
 
 const { id, servers, clientPort, directory } = JSON.parse(process.argv[2]);
 const self = servers.find((server) => server.id === id);
-const { clock, disk, network, random } = nodePlatform();
+const { clock, scheduler, disk, network, random } = nodePlatform();
 const print = (line) => process.stdout.write(`${line}\n`);
 
 class NumberRecorder {
@@ -85,6 +85,7 @@ const addressOf = (address) => {
 };
 const transport = new StreamTransport({
   clock,
+  scheduler,
   logger: noLogger,
   self,
   shortTimeoutMs: 250,
@@ -101,6 +102,7 @@ const recorder = new NumberRecorder();
 const raft = await startRaft({
   id,
   clock,
+  scheduler,
   disk,
   directory,
   wal,

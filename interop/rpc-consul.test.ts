@@ -17,10 +17,11 @@ const SERVER = { name: "server", address: `${ADDRESS}:8300` };
 const UNKNOWN_ID = "9deca294-5e69-a973-5ed4-6211cf0527fb";
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-rpc-"));
-const { clock, network } = nodePlatform();
+const { clock, scheduler, network } = nodePlatform();
 let dials = 0;
 const pool = new RpcPool({
   clock,
+  scheduler,
   logger: noLogger,
   datacenter: "dc1",
   dial: (_address, _datacenter, signal) => {

@@ -57,8 +57,14 @@ async function ping(hcl: string, address: string): Promise<string> {
   const { config } = await loadConfig({ platform, argv: ["-dev", "-hcl", hcl] });
   const loaded = await loadTls(platform.disk, config.tls);
   const tls = new TlsConfigurator({ platform, logger: noLogger, config, loaded });
-  const { clock } = platform;
-  const pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial: tls.rpc.connect });
+  const { clock, scheduler } = platform;
+  const pool = new RpcPool({
+    clock,
+    scheduler,
+    logger: noLogger,
+    datacenter: "dc1",
+    dial: tls.rpc.connect,
+  });
   try {
     await pool.call({ name: "s", address: `${address}:8300` }, "Status.Ping", {});
     return "works";

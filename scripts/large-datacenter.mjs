@@ -98,7 +98,7 @@ const cluster = new SimCluster({
   options: (name) => ({ delegate: delegateOf(name) }),
 });
 const { world } = cluster;
-const { clock } = world;
+const { clock, scheduler } = world;
 world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.2, maxMs: 2 } });
 
 const cpuMs = () => {
@@ -186,7 +186,7 @@ function poolAt(host) {
   const network = world.network.at(host);
   const dial = (to, _datacenter, signal) =>
     network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
-  const pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
+  const pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
   return (server, method, args) =>
     pool.call({ name: server, address: `${server}:8300` }, method, args);
 }

@@ -29,7 +29,7 @@ const mebibytes = (bytes) => `${Math.round(bytes / MEBIBYTE)} MiB`;
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function runServer() {
-  const { clock, network } = nodePlatform();
+  const { clock, scheduler, network } = nodePlatform();
   const Value = Buffer.alloc(MEBIBYTE, "x");
   const entry = { Value, Flags: 0n, LockIndex: 0, Session: "", CreateIndex: 1, ModifyIndex: 1 };
   const handlers = {
@@ -39,9 +39,10 @@ async function runServer() {
     }),
     hooks: {},
   };
-  const server = new RpcServer({ clock, logger: noLogger, handlers });
+  const server = new RpcServer({ clock, scheduler, logger: noLogger, handlers });
   const raft = new StreamTransport({
     clock,
+    scheduler,
     logger: noLogger,
     self: { id: "self", address: `${SERVER.host}:${SERVER.port}` },
     dial: (_, signal) => network.connect(SERVER, { signal }),
@@ -86,9 +87,9 @@ async function runServer() {
 
 /** A normal client: makes up to ten calls per second, one after the other. */
 async function runClient() {
-  const { clock, network } = nodePlatform();
+  const { clock, scheduler, network } = nodePlatform();
   const dial = (_, signal) => network.connect(SERVER, { signal });
-  const pool = new RpcPool({ clock, logger: noLogger, datacenter: "dc1", dial });
+  const pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
   let latencies = [];
   let failures = 0;
   process.on("message", () => {

@@ -12,6 +12,7 @@ import {
   type SimClock,
   type SimLinks,
   type SimPlatform,
+  SimScheduler,
 } from "../src/platform/sim/index.ts";
 import {
   StreamTransport,
@@ -268,6 +269,7 @@ export class SimServer {
       this.#options;
     const hostClock = new HostClock(platform.clock, platform.network.links, host);
     const clock = new ProcessClock(hostClock, lifetime, clockRate);
+    const scheduler = new SimScheduler(clock, platform.random.fork("scheduler"), 0.02);
     const { disk: changeDisk = (same) => same, wal: changeWal = (same) => same } = mutation;
     const { stateMachine: changeMachine = (same) => same, rules = {} } = mutation;
     const disk = changeDisk(processDisk(platform.disk, lifetime));
@@ -280,6 +282,7 @@ export class SimServer {
     const transport = scope.use(
       new StreamTransport({
         clock,
+        scheduler,
         logger,
         self: this.peer,
         shortTimeoutMs: timings.heartbeatTimeoutMs,
@@ -306,6 +309,7 @@ export class SimServer {
         ...timings,
         id: this.name,
         clock,
+        scheduler,
         random: platform.random.fork("raft"),
         logger,
         disk,

@@ -4,6 +4,7 @@
  */
 import type { Command } from "../src/model/index.ts";
 import { noLogger, noMeter } from "../src/platform/index.ts";
+import { SimRandom, SimScheduler } from "../src/platform/sim/index.ts";
 import type { PoolMember } from "../src/rpc/index.ts";
 import { MemberReconciler } from "../src/server/leader/member-reconciler.ts";
 import { SERVER_RULES } from "../src/server/server-rules.ts";
@@ -223,6 +224,7 @@ async function runReconciler(context: MutationContext, store: Store): Promise<vo
   let members: readonly PoolMember[] = [];
   const reconciler = new MemberReconciler({
     clock,
+    scheduler: new SimScheduler(clock, new SimRandom(1)),
     logger: noLogger,
     meter: noMeter,
     store,

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Verification } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
-import { SimRandom } from "../src/platform/sim/index.ts";
+import { SimRandom, SimScheduler } from "../src/platform/sim/index.ts";
 import { plaintextRpc, RpcPool } from "../src/rpc/index.ts";
 import { kvs } from "../src/server/endpoints/testkit.ts";
 import { Store } from "../src/server/state/index.ts";
@@ -150,7 +150,13 @@ describe("operator verify", () => {
     await using dc = await startDatacenter("5");
     expect((await dc.call(dc.client, "PUT /v1/operator/verify", { token: "" }))?.status).toBe(403);
     const { connect: dial } = plaintextRpc(dc.datacenter.world.network.at("10.0.9.1"));
-    await using pool = new RpcPool({ clock: dc.clock, logger: noLogger, datacenter: "dc1", dial });
+    await using pool = new RpcPool({
+      clock: dc.clock,
+      scheduler: new SimScheduler(dc.clock, new SimRandom(1)),
+      logger: noLogger,
+      datacenter: "dc1",
+      dial,
+    });
     const server = { name: "follower", address: `${dc.follower.host}:8300` };
     const Coordinator = (await dc.verify()).find(({ Name }) => Name === dc.leader.name)?.ID ?? "";
     const request = { ID: "guessed", Coordinator, Index: 0, Table: "kv", Page: 0 };

@@ -58,13 +58,14 @@ export interface Client extends AsyncDisposable {
 
 export function startClient(options: ClientOptions): Client {
   const { platform, config, currentConfig, memberCount, tls } = options;
-  const { clock, random } = platform;
+  const { clock, scheduler, random } = platform;
   const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs, maxQueryTimeMs } = config;
   const scope = new DisposableScope();
   const logger = options.logger.named("client");
   const pool: RpcPool = scope.use(
     new RpcPool({
       clock,
+      scheduler,
       logger,
       datacenter,
       dial: tls.connect,
@@ -93,7 +94,7 @@ export function startClient(options: ClientOptions): Client {
       pool,
       isLeaving: () => isLeaving,
     }),
-    { clock, random: random.fork("shared queries"), maxQueryTimeMs },
+    { clock, scheduler, random: random.fork("shared queries"), maxQueryTimeMs },
   );
   const current = (): RemoteServer => {
     if (servers.current !== undefined) return servers.current;
@@ -112,6 +113,7 @@ export function startClient(options: ClientOptions): Client {
     permissions: config.acl.enabled
       ? new AclClient({
           clock,
+          scheduler,
           logger: logger.named("acl"),
           config: currentConfig,
           delegate,

@@ -101,7 +101,13 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
     server && !acl.enabled ? delegate : withToken(delegate, () => config().tokens[slot]);
   const permissions = role.permissions && withRecoveryToken(role.permissions, config);
   const cache = parts.scope.use(
-    new AgentCache({ clock: platform.clock, config, delegate: tokenlessDelegate, permissions }),
+    new AgentCache({
+      clock: platform.clock,
+      scheduler: platform.scheduler,
+      config,
+      delegate: tokenlessDelegate,
+      permissions,
+    }),
   );
   const dnsDelegate = cachingDelegate(tokenlessDelegate, cache, () => config().dns);
   return {

@@ -1,5 +1,4 @@
-import { expect, test, vi } from "vitest";
-import type { Instant } from "../platform/index.ts";
+import { expect, test } from "vitest";
 import { createLocalAgent } from "./create-local-agent.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { LocalState } from "./local/local-state.ts";
@@ -18,18 +17,14 @@ test.each(["service", "events"] as const)(
     );
     const { signal } = new AbortController();
     let responseCount = 0;
-    const now = clock.now.bind(clock);
-    using slow = vi
-      .spyOn(clock, "now")
-      .mockImplementation(() => (now() + 100 * responseCount) as Instant);
     const responses = Array.from({ length: 9 }, async () => {
       if (kind === "service") await agent.waitForServiceChange("web", "old", 1000, signal);
       else await agent.waitForEventChange([], 1000, signal);
       responseCount += 1;
+      platform.scheduler.spend(100);
     });
     await clock.settle();
     expect(responseCount).toBe(1);
-    slow.mockRestore();
     await clock.until(Promise.all(responses));
     expect(responseCount).toBe(9);
   },

@@ -1,7 +1,6 @@
 /** Connects the HTTP API to the components of an agent. */
 import { messageOf } from "../errors/index.ts";
 import type { LocalAgent } from "../http/index.ts";
-import { RequestScheduler } from "../platform/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
 import { waitForServiceChange } from "./local/local-state.ts";
 import type { Registrations } from "./local/registrations.ts";
@@ -24,7 +23,6 @@ export function createLocalAgent(
   }: Pick<LocalAgent, "reload" | "setToken" | "leave"> & MeshCertificates,
 ): LocalAgent {
   const { options, platform, config, nodeId, metrics, pools, role, tls } = core;
-  const scheduler = new RequestScheduler(platform.clock);
   /** Staggers the responses of blocking queries: one change can end thousands, and each encodes its own. */
   const staggerAfter = async (
     kind: string,
@@ -32,7 +30,7 @@ export function createLocalAgent(
     signal: AbortSignal,
   ): Promise<void> => {
     await wait;
-    await scheduler.stagger(kind, "", signal);
+    await platform.scheduler.wait("normal", kind, signal);
   };
   return {
     services: () => state.services,

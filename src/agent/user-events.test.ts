@@ -32,7 +32,10 @@ async function underTest() {
     logger: noLogger,
     nodeName: "node-a",
     services: () => [service],
-    send: async (name, payload) => pool.fireEvent(serfNameOfEvent(name), payload),
+    send: async (name, payload) => {
+      pool.fireEvent(serfNameOfEvent(name), payload);
+      await platform.clock.settle();
+    },
     startRemoteExec: undefined,
   });
   return { platform, events };
@@ -156,7 +159,10 @@ test("checks the filters of one expensive event in each iteration of the event l
     logger: noLogger,
     nodeName: "node-a",
     *services() {
-      for (;;) yield { ...DEFAULT_SERVICE, Service: `s${(serviceCount += 1)}` };
+      for (;;) {
+        platform.scheduler.spend(1);
+        yield { ...DEFAULT_SERVICE, Service: `s${(serviceCount += 1)}` };
+      }
     },
     send: async () => {},
     startRemoteExec: undefined,
@@ -177,6 +183,7 @@ test("checks the filters of one expensive event in each iteration of the event l
       coalesce: false,
     });
   }
+  await platform.clock.settle();
   expect(serviceCount).toBe(501);
   await platform.clock.run(1);
   expect(serviceCount).toBe(1002);

@@ -12,7 +12,7 @@ import {
   type UserEvent,
   type UserEventRequest,
 } from "../model/index.ts";
-import { EventLoopQueue, pause, type Clock, type Logger, type Random } from "../platform/index.ts";
+import { pause, type Clock, type Logger, type Random, type Scheduler } from "../platform/index.ts";
 import {
   decodeConsulUserEvent,
   encodeConsulUserEvent,
@@ -29,6 +29,7 @@ const NO_PAYLOAD = new Uint8Array(0);
 
 export interface UserEventsOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly nodeName: string;
@@ -51,14 +52,11 @@ interface EventTarget {
 export class UserEvents {
   readonly #options: UserEventsOptions;
   readonly #listeners = new Set<() => void>();
-  /** Filters can take a tenth of a second, and hundreds of events can arrive at once. */
-  readonly #received: EventLoopQueue;
   #waitingCount = 0;
   #events: readonly UserEvent[] = [];
 
   constructor(options: UserEventsOptions) {
     this.#options = options;
-    this.#received = new EventLoopQueue(options.clock);
   }
 
   /** Returns the latest 256 events, oldest first; a new array after each event. */
@@ -134,7 +132,8 @@ export class UserEvents {
       }
     };
     this.#waitingCount += 1;
-    this.#received.add({ run });
+    // Filters can take a tenth of a second, and hundreds of events can arrive at once.
+    this.#options.scheduler.add({ kind: "user events", run });
   }
 
   /** @throws {RollcallError} `request/refused` for filters that are invalid or take too long */

@@ -56,7 +56,7 @@ describe("an active check", () => {
     const platform = platformWith([0]);
     const origin = platform.clock.now();
     const firstRuns = new Set<number>();
-    const timetable = new Timetable(platform.clock, platform.random);
+    const timetable = new Timetable(platform, platform.random);
     const running = Array.from({ length: 20 }, (_, at) =>
       start(
         platform,

@@ -56,7 +56,7 @@ async function checkHealth(
   const authority = address.startsWith(":") ? `localhost${address}` : address;
   const message = encodeHealthRequest(service);
   const call = { authority, path: GRPC_HEALTH_PATH, message, responseMaxBytes, timeoutMs, signal };
-  const limited = limitResponse(stream, context.timetable.reading);
+  const limited = limitResponse(stream, context.platform.scheduler);
   using client = await GrpcClient.open(limited, platform.clock);
   const isHealthy = isServing(await client.unary(call));
   if (isHealthy === undefined) {

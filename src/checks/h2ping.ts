@@ -27,7 +27,7 @@ export function startH2ping(context: CheckContext): RunningCheck {
       return critical(`Failed to dial to ${target}: ${problem(error)}`);
     }
     try {
-      await ping(limitResponse(stream, context.timetable.reading), signal);
+      await ping(limitResponse(stream, context.platform.scheduler), signal);
       return { status: "passing", output: "HTTP2 ping was successful" };
     } catch (error) {
       return critical(`HTTP2 ping failed: ${problem(error)}`);

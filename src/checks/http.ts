@@ -123,7 +123,7 @@ async function sendWithRedirects(
       response = await sendRequest(context.platform, request, {
         signal,
         tls: tlsOptionsOf(context),
-        reading: context.timetable.reading,
+        scheduler: context.platform.scheduler,
         bodyMaxBytes: context.outputMaxBytes,
         followsRedirects: !context.definition.DisableRedirects,
       });

@@ -1,16 +1,17 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { FairReading, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { limitResponse } from "./http2-session.ts";
 
 test("responses to checks share the time for reading, and an endless one is closed", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   let busyMs = 0;
-  const now = (): Instant => (clock.now() + busyMs) as Instant;
-  const reading = new FairReading({ after: clock.after.bind(clock), now });
+  const work = (): void => {
+    busyMs += 20;
+    scheduler.spend(20);
+  };
   const targets = Array.from({ length: 5 }, () => new PassThrough());
-  for (const target of targets) limitResponse(target, reading).on("data", () => (busyMs += 20));
+  for (const target of targets) limitResponse(target, scheduler).on("data", work);
   await clock.settle();
   const sendAll = (): void => targets.forEach((target) => target.write(new Uint8Array(60_000)));
   sendAll();

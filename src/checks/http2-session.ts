@@ -1,6 +1,6 @@
 /** Limits what the target of a gRPC or H2 ping check can send. */
 import type { Duplex } from "node:stream";
-import { readThrough, type FairReading } from "../platform/index.ts";
+import { readFairly, readThrough, type Scheduler } from "../platform/index.ts";
 
 /** More than the longest gRPC message that a check accepts, and the next chunk. */
 const RECEIVED_MAX_BYTES = 160 * 1024;
@@ -9,8 +9,8 @@ const RECEIVED_MAX_BYTES = 160 * 1024;
  * Returns the stream for `openSession`. It shares the time for reading with other checks, and closes if the target sends too much. It
  * also hides TLS from Node, which would end the process after some ORIGIN frames.
  */
-export function limitResponse(connection: Duplex, reading: FairReading): Duplex {
+export function limitResponse(connection: Duplex, scheduler: Scheduler): Duplex {
   let receivedBytes = 0;
-  reading.add(connection);
+  readFairly(connection, scheduler, "checks");
   return readThrough(connection, ({ length }) => (receivedBytes += length) <= RECEIVED_MAX_BYTES);
 }

@@ -4,8 +4,8 @@ import { GUARANTEED_RUNS, RUNS_MAX } from "./run-limit.ts";
 import { repeat, Timetable } from "./timetable.ts";
 
 function setUp() {
-  const { clock, random } = simPlatform({ seed: 1 });
-  const timetable = new Timetable(clock, random);
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  const timetable = new Timetable({ clock, scheduler }, random);
   /** Each run ends when the test calls its function. */
   const running: { readonly group: string; readonly end: () => void }[] = [];
   const add = (group: string, count: number): Disposable[] =>

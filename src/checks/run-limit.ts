@@ -2,7 +2,7 @@
  * Limits the runs of checks that are in progress together, since each needs a socket or a process, and memory. Checks belong to
  * groups, such as those of one service. The checks of one group that never end do not prevent those of others.
  */
-import { EventLoopQueue, type Clock, type Job } from "../platform/index.ts";
+import type { Job, Scheduler } from "../platform/index.ts";
 
 export const RUNS_MAX = 1024;
 /** Runs that each group may have, even above `RUNS_MAX`. */
@@ -14,21 +14,21 @@ interface Group {
 }
 
 export class RunLimit {
-  readonly #starts: EventLoopQueue;
+  readonly #scheduler: Scheduler;
   readonly #groups = new Map<string, Group>();
   /** Groups with waiting runs, in the order in which they start one. */
   readonly #waitingGroups = new Set<Group>();
   #runCount = 0;
 
-  constructor(clock: Clock) {
-    this.#starts = new EventLoopQueue(clock);
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
   }
 
-  /** Calls `start`, at once or later. Dispose the result once: when the run has ended, or to cancel its start. */
+  /** Calls `start` in a job. Dispose the result once: when the run has ended, or to cancel its start. */
   request(groupName: string, start: () => void): Disposable {
     const group = this.#groups.get(groupName) ?? { runCount: 0, waiting: new Set() };
     this.#groups.set(groupName, group);
-    const job = { run: start };
+    const job: Job = { priority: "liveness", kind: "checks", run: start };
     group.waiting.add(job);
     if (this.#mayStart(group)) this.#startNext(group);
     else this.#waitingGroups.add(group);
@@ -47,7 +47,7 @@ export class RunLimit {
   }
 
   #release(group: Group, job: Job): void {
-    this.#starts.delete(job);
+    this.#scheduler.delete(job);
     group.runCount -= 1;
     this.#runCount -= 1;
     const isBelowGuarantee = group.waiting.size > 0 && group.runCount < GUARANTEED_RUNS;
@@ -63,6 +63,6 @@ export class RunLimit {
     if (group.waiting.size > 0) this.#waitingGroups.add(group);
     group.runCount += 1;
     this.#runCount += 1;
-    this.#starts.add(job);
+    this.#scheduler.add(job);
   }
 }

@@ -42,7 +42,7 @@ export function start(
     checkId: "c",
     definition: definition(passive ? fields : { Interval: SECOND, ...fields }),
     outputMaxBytes: 4096,
-    timetable: new Timetable(platform.clock, platform.random.fork("first runs")),
+    timetable: new Timetable(platform, platform.random.fork("first runs")),
     report: (result) => reports.push(show(result)),
     ...options,
   });

@@ -12,8 +12,8 @@ test("spreads any number of checks evenly over the interval, whenever they are a
       fc.integer({ min: 1, max: 300 }),
       fc.integer({ min: 0, max: 77 }),
       async (seed, count, pauseMs) => {
-        const { clock, random } = simPlatform({ seed });
-        const timetable = new Timetable(clock, random);
+        const { clock, scheduler, random } = simPlatform({ seed });
+        const timetable = new Timetable({ clock, scheduler }, random);
         const startsMs: number[] = [];
         for (let i = 0; i < count; i++) {
           const delayMs = timetable.firstDelayMs(INTERVAL_MS);
@@ -38,17 +38,17 @@ test("spreads any number of checks evenly over the interval, whenever they are a
 
 test("starts at a different position on each agent", () => {
   const first = (seed: number): number => {
-    const { clock, random } = simPlatform({ seed });
-    return new Timetable(clock, random).firstDelayMs(INTERVAL_MS);
+    const { clock, scheduler, random } = simPlatform({ seed });
+    return new Timetable({ clock, scheduler }, random).firstDelayMs(INTERVAL_MS);
   };
   expect(new Set([1, 2, 3, 4, 5].map(first)).size).toBe(5);
 });
 
 describe("timer buckets", () => {
   function setUp() {
-    const { clock, random } = simPlatform({ seed: 1 });
+    const { clock, scheduler, random } = simPlatform({ seed: 1 });
     const origin = clock.now();
-    const timetable = new Timetable(clock, random);
+    const timetable = new Timetable({ clock, scheduler }, random);
     const ran: string[] = [];
     const schedule = (name: string, delayMs: number): Disposable =>
       timetable.after(delayMs, () => ran.push(`${name} ${clock.now() - origin}`));
@@ -67,8 +67,8 @@ describe("timer buckets", () => {
   });
 
   test("defer a run without delay that is scheduled by another run", async () => {
-    const { clock, random } = simPlatform({ seed: 1 });
-    const timetable = new Timetable(clock, random);
+    const { clock, scheduler, random } = simPlatform({ seed: 1 });
+    const timetable = new Timetable({ clock, scheduler }, random);
     const ran: string[] = [];
     timetable.after(0, () => {
       timetable.after(0, () => ran.push("later"));
@@ -97,8 +97,8 @@ describe("timer buckets", () => {
   });
 
   test("let a run cancel another run of the same bucket", async () => {
-    const { clock, random } = simPlatform({ seed: 1 });
-    const timetable = new Timetable(clock, random);
+    const { clock, scheduler, random } = simPlatform({ seed: 1 });
+    const timetable = new Timetable({ clock, scheduler }, random);
     const ran: string[] = [];
     timetable.after(1_000, () => second[Symbol.dispose]());
     const second = timetable.after(1_000, () => ran.push("second"));
@@ -110,13 +110,13 @@ describe("timer buckets", () => {
 
 /** Repeats runs that take `durationsMs` in turn, then always the last one. Records each as `start-end`. */
 function repeatRuns(durationsMs: readonly number[], firstDelayMs: number) {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const origin = clock.now();
   const seen: string[] = [];
   const errors: unknown[] = [];
   let ended = 0;
   const schedule = repeat({
-    timetable: new Timetable(clock, random),
+    timetable: new Timetable({ clock, scheduler }, random),
     intervalMs: 10_000,
     firstDelayMs,
     run: async ({ signal }) => {

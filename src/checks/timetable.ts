@@ -7,7 +7,7 @@
  * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 % more CPU time (R10 in
  * bench/RESULTS.md).
  */
-import { FairReading, type Clock, type Instant, type Random } from "../platform/index.ts";
+import type { Clock, Instant, Platform, Random } from "../platform/index.ts";
 import { RunLimit } from "./run-limit.ts";
 
 /** Successive points on a circle at this distance always fall into the largest gap. */
@@ -23,17 +23,14 @@ interface TimerBucket {
 
 export class Timetable {
   readonly limit: RunLimit;
-  /** Shares the time for the responses of all runs. */
-  readonly reading: FairReading;
   readonly #clock: Clock;
   /** Position of the next check in its interval, from 0 to 1. */
   #phase: number;
   readonly #buckets = new Map<Instant, TimerBucket>();
 
-  constructor(clock: Clock, random: Random) {
+  constructor({ clock, scheduler }: Pick<Platform, "clock" | "scheduler">, random: Random) {
     this.#clock = clock;
-    this.limit = new RunLimit(clock);
-    this.reading = new FairReading(clock);
+    this.limit = new RunLimit(scheduler);
     this.#phase = random.float();
   }
 
@@ -122,8 +119,6 @@ export function repeat({
     try {
       await run(current);
     } catch (error) {
-      // If `run` has thrown synchronously, `requestRun` has not set `permit` yet.
-      await Promise.resolve();
       onError(error);
     }
     current = undefined;

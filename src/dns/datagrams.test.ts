@@ -1,18 +1,11 @@
 /** Uses real sockets, because the kernel chooses the one that receives a datagram. */
 import { expect, test } from "vitest";
-import {
-  DisposableScope,
-  noLogger,
-  RequestScheduler,
-  type Instant,
-  type Network,
-} from "../platform/index.ts";
+import { DisposableScope, noLogger, type Network } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 
-const { network: real, clock } = nodePlatform();
-const scheduler = new RequestScheduler(clock);
+const { network: real, clock, scheduler } = nodePlatform();
 /** 192.0.2.1 (RFC 5737) cannot be bound, like an address that was just removed. */
 const network: Network = {
   ...real,
@@ -78,9 +71,8 @@ test.each([
 );
 
 test("expensive datagrams share the time of one iteration of the event loop", async () => {
-  const simulated = simPlatform({ seed: 1 }).clock;
+  const simulated = simPlatform({ seed: 1 });
   let busyMs = 0;
-  const now = (): Instant => (simulated.now() + busyMs) as Instant;
   const replies: (readonly [id: number | undefined, port: number])[] = [];
   let receive: Parameters<Network["bindDatagram"]>[1] | undefined;
   const bindDatagram: Network["bindDatagram"] = async (address, onDatagram) => {
@@ -97,17 +89,18 @@ test("expensive datagrams share the time of one iteration of the event loop", as
       network: { ...real, bindDatagram },
       logger: noLogger,
       handle: (bytes) => {
-        busyMs += 10;
+        busyMs += 4;
+        simulated.scheduler.spend(4);
         return bytes;
       },
-      scheduler: new RequestScheduler({ after: simulated.after.bind(simulated), now }),
+      scheduler: simulated.scheduler,
       datagrams: { outstanding: 0 },
     },
   );
   // The platform reuses the sender's address.
   const from = { host: "10.0.0.2", port: 0 };
   for (; from.port < 100; from.port++) receive?.(Uint8Array.of(from.port), from);
-  expect(busyMs).toBe(30);
-  await simulated.run(1000);
+  expect(busyMs).toBe(12);
+  await simulated.clock.run(1000);
   expect(replies).toEqual(Array.from({ length: 100 }, (_, at) => [at, at]));
 });

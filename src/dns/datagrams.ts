@@ -13,7 +13,7 @@ import {
   type IpAddress,
   type Logger,
   type Network,
-  type RequestScheduler,
+  type Scheduler,
 } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
@@ -29,7 +29,7 @@ interface DatagramServerOptions {
   readonly logger: Logger;
   readonly handle: Handle;
   /** A server evaluates its own queries at once, and hundreds of expensive ones can arrive together. */
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: Scheduler;
   /** Shared by all addresses. */
   readonly datagrams: { outstanding: number };
 }
@@ -96,17 +96,17 @@ async function serveAddress(
   };
   const answerLater = (bytes: Uint8Array, from: IpAddress): void => {
     datagrams.outstanding += 1;
-    const start = (): void => {
+    const run = (): void => {
       release();
       answer(bytes, from);
     };
-    scheduler.wait(start, "udp", from.host);
+    scheduler.add({ kind: "dns datagrams", client: from.host, run });
   };
   const socket: DatagramSocket = await network.bindDatagram(
     local,
     (bytes, from) => {
       if (datagrams.outstanding >= DATAGRAMS_OUTSTANDING_MAX) return;
-      if (scheduler.mayStart()) answer(bytes, from);
+      if (scheduler.mayStart("normal")) answer(bytes, from);
       else if (bytes.length <= WAITING_MAX_BYTES) answerLater(new Uint8Array(bytes), { ...from });
     },
     options,

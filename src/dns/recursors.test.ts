@@ -1,7 +1,7 @@
 /** Tests forwarding to recursors through the DNS server. */
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { testMemory } from "../limits/testkit.ts";
 import { noLogger, noMeter, type LogFields } from "../platform/index.ts";
@@ -217,14 +217,8 @@ test("forwards TCP queries over TCP", async () => {
 test("decodes a burst of responses in several iterations of the event loop", async () => {
   const { platform, recursor } = await start(["10.9.0.1"]);
   await recursor("10.9.0.1", () => ({ addresses: ["7.7.7.7"] }));
-  const { clock, network } = platform;
-  const after = vi.fn((_delayMs: number, _run: () => void) => ({ [Symbol.dispose]() {} }));
-  using recursors = new Recursors({
-    ...platform,
-    clock: { now: () => clock.now(), wallMs: () => 0, after },
-    network,
-    logger: noLogger,
-  });
+  const { clock, scheduler } = platform;
+  using recursors = new Recursors({ ...platform, logger: noLogger });
   const recursion = {
     recursors: [{ host: "10.9.0.1", port: 53 }],
     timeoutMs: 1000,
@@ -233,12 +227,14 @@ test("decodes a burst of responses in several iterations of the event loop", asy
   let count = 0;
   for (let i = 0; i < 100; i++) {
     const name = encodeName(`n${i}.example.com`) ?? expect.fail("not a name");
-    void recursors.addressesOf(name, recursion).then((records) => (count += records.length));
+    void recursors.addressesOf(name, recursion).then((records) => {
+      count += records.length;
+      scheduler.spend(1);
+    });
   }
   await clock.settle();
   expect(count).toBeLessThan(50);
-  for (const [delayMs, run] of after.mock.calls) if (delayMs === 0) run();
-  await clock.settle();
+  await clock.run(1);
   expect(count).toBe(100);
 });
 

@@ -9,8 +9,7 @@
  * Responses are not cached.
  */
 import { RollcallError } from "../errors/index.ts";
-import { EventLoopQueue } from "../platform/index.ts";
-import type { Clock, IpAddress, Logger, Network, Random } from "../platform/index.ts";
+import type { Clock, IpAddress, Logger, Network, Random, Scheduler } from "../platform/index.ts";
 import { createFailureReporter, type ReportFailure } from "./failure-log.ts";
 import { FLAGS, OPCODE_BITS, RCODES, u16, type Query } from "./message-decode.ts";
 import { encodeQuestion } from "./message-encode.ts";
@@ -33,6 +32,7 @@ const TYPE_AND_CLASS_BYTES = 4;
 export interface RecursorsOptions {
   readonly network: Network;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -51,8 +51,6 @@ export class Recursors implements Disposable {
   readonly #report: ReportFailure;
   /** Aborts the current exchanges. */
   readonly #exchanges = new Set<AbortController>();
-  /** Hundreds of responses can be received at once, and each can have thousands of names. */
-  readonly #decoding: EventLoopQueue;
   #isClosed = false;
   /** Current address lookups by name, shared by concurrent callers. */
   readonly #addressLookups = new Map<string, Promise<readonly ResourceRecord[]>>();
@@ -62,7 +60,6 @@ export class Recursors implements Disposable {
     this.#options = options;
     this.#randomInt = createRandomInt(options.random);
     const { clock, logger } = options;
-    this.#decoding = new EventLoopQueue(clock);
     this.#report = createFailureReporter(clock, (message, fields) => logger.error(message, fields));
   }
 
@@ -219,7 +216,8 @@ export class Recursors implements Disposable {
           reject(error);
         }
       };
-      this.#decoding.add({ run });
+      // Hundreds of responses can be received at once, and each can have thousands of names.
+      this.#options.scheduler.add({ kind: "dns responses", run });
     });
   }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { testMemoryWith } from "../limits/testkit.ts";
-import { noLogger, noMeter, RequestScheduler, type Instant } from "../platform/index.ts";
+import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { createHandler } from "./handler.ts";
 import { NAMES_PER_LEVEL_MAX } from "./resolved-names.ts";
@@ -92,18 +92,14 @@ test.each([
 );
 
 test("reads one large service in each iteration of the event loop", async () => {
-  const { clock } = simPlatform({ seed: 1 });
-  const scheduler = new RequestScheduler({
-    after: clock.after.bind(clock),
-    // Each read takes 300 ms.
-    now: () => (clock.now() + 300 * delegate.callCount) as Instant,
-  });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const { delegate, sendQuery } = setUp(
     [{ service: "a", count: 20, addressOf: (i) => `tag${i}.b.service.consul` }],
-    () => scheduler.waitForStart("", ""),
+    // Each read takes 300 ms.
+    () => scheduler.wait("normal", "").then(() => scheduler.spend(300)),
   );
   const reply = sendQuery("tcp");
-  await clock.run(1);
+  await clock.settle();
   expect(delegate.callCount).toBe(2);
   expect((await clock.until(reply)).answer).toHaveLength(20);
   expect(delegate.callCount).toBe(21);

@@ -14,7 +14,6 @@ import {
   type Logger,
   type Meter,
   type Platform,
-  RequestScheduler,
 } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
@@ -54,13 +53,13 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   const close = (): Promise<void> => scope[Symbol.asyncDispose]();
   if (ports.dns < 0) return { addresses, [Symbol.asyncDispose]: close };
 
-  const { clock, network } = platform;
+  const { clock, scheduler, network } = platform;
   const random = platform.random.fork("dns");
   const dnsLogger = logger.named("dns");
-  const recursors = new Recursors({ network, clock, random, logger: dnsLogger });
+  const recursors = new Recursors({ network, clock, scheduler, random, logger: dnsLogger });
   const { delegate, meter } = options;
-  const scheduler = new RequestScheduler(clock);
-  const waitForStart = (client: string): Promise<void> => scheduler.waitForStart("names", client);
+  const waitForStart = (client: string): Promise<void> =>
+    new Promise((run) => scheduler.add({ kind: "dns names", client, run }));
   const handle = catchErrors(
     createHandler({
       memory: options.memory,

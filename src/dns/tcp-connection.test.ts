@@ -1,18 +1,14 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { RequestScheduler, type Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { serveConnection } from "./tcp-connection.ts";
 
 test("pipelined queries of many connections share the time of one iteration of the event loop", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   let busyMs = 0;
-  const scheduler = new RequestScheduler({
-    after: clock.after.bind(clock),
-    now: () => (clock.now() + busyMs) as Instant,
-  });
   const handle = (message: Uint8Array): Uint8Array => {
-    busyMs += 10;
+    busyMs += 4;
+    scheduler.spend(4);
     return message;
   };
   const tenMessages = Buffer.alloc(30, Uint8Array.of(0, 1, 0));
@@ -21,13 +17,13 @@ test("pipelined queries of many connections share the time of one iteration of t
     serveConnection({ stream, clock, handle, scheduler, client: "10.0.0.2", onClose: () => {} });
     stream.emit("data", tenMessages);
   }
-  expect(busyMs).toBe(30);
+  expect(busyMs).toBe(12);
   await clock.run(1000);
-  expect(busyMs).toBe(1000);
+  expect(busyMs).toBe(400);
 });
 
 test("replies to a client that has closed its side, and then closes the connection", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const sent: number[] = [];
   const stream = new Duplex({
     allowHalfOpen: false,
@@ -39,7 +35,6 @@ test("replies to a client that has closed its side, and then closes the connecti
   });
   const handle = (message: Uint8Array): Promise<Uint8Array> =>
     new Promise((resolve) => clock.after(100, () => resolve(message)));
-  const scheduler = new RequestScheduler(clock);
   serveConnection({ stream, clock, handle, scheduler, client: "10.0.0.2", onClose: () => {} });
   stream.push(Uint8Array.of(0, 1, 7));
   stream.push(null);

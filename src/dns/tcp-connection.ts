@@ -6,7 +6,7 @@
  * client neither completes a query nor reads a reply within `IDLE_TIMEOUT_MS`.
  */
 import type { Duplex } from "node:stream";
-import type { Clock, Instant, RequestScheduler } from "../platform/index.ts";
+import type { Clock, Instant, Scheduler } from "../platform/index.ts";
 import type { Handle } from "./handler.ts";
 
 /** Queries without a reply yet. Each reply can have 64 KiB. */
@@ -20,7 +20,7 @@ export interface ConnectionOptions {
   readonly clock: Clock;
   readonly handle: Handle;
   /** Shared by all connections: thousands of them can each have thousands of pipelined queries. */
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: Scheduler;
   /** IP address of the client. */
   readonly client: string;
   readonly onClose: () => void;
@@ -74,9 +74,9 @@ export function serveConnection({
       if (pending.length - at < LENGTH_BYTES) break;
       const end = at + LENGTH_BYTES + (((pending[at] ?? 0) << 8) | (pending[at + 1] ?? 0));
       if (end > pending.length) break;
-      if (!(isScheduled && at === 0) && !scheduler.mayStart()) {
+      if (!(isScheduled && at === 0) && !scheduler.mayStart("normal")) {
         isWaiting = true;
-        scheduler.wait(resume, "", client);
+        scheduler.add({ kind: "dns streams", client, run: resume });
         break;
       }
       handleMessage(pending.subarray(at + LENGTH_BYTES, end));

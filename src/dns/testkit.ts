@@ -210,7 +210,9 @@ function asServiceNode({ Node, Service }: CheckServiceNode): object {
   };
 }
 
-export function testRecursors(platform: Pick<Platform, "network" | "clock" | "random">): Recursors {
+export function testRecursors(
+  platform: Pick<Platform, "network" | "clock" | "scheduler" | "random">,
+): Recursors {
   return new Recursors({ ...platform, logger: noLogger });
 }
 

@@ -41,7 +41,7 @@ export interface Verification {
 }
 
 export interface GossipOptions {
-  readonly platform: Pick<Platform, "clock" | "random" | "network">;
+  readonly platform: Pick<Platform, "clock" | "scheduler" | "random" | "network">;
   readonly logger: Logger;
   /** Receives the `memberlist.*` metrics. The health score is available as `Gossip.healthScore`. */
   readonly meter?: Meter;

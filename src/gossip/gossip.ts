@@ -93,7 +93,7 @@ class GossipNode implements Gossip {
 
   constructor(options: GossipOptions, binding: Binding) {
     const { platform, profile, delegate, logger, meter = noMeter, name, vsn } = options;
-    const { clock, network } = platform;
+    const { clock, scheduler, network } = platform;
     const random = platform.random.fork("gossip");
     this.#options = options;
     this.#binding = binding;
@@ -127,6 +127,7 @@ class GossipNode implements Gossip {
     });
     const shared = {
       clock,
+      scheduler,
       logger,
       meter,
       profile,

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
 import type { GossipMember } from "./member.ts";
 import { memberMessageOf, memberOfNode, pushPullNodeOf, PushPulls } from "./push-pull.ts";
 
@@ -33,17 +34,22 @@ test.each([
 });
 
 test("merges thousands of members in portions", () => {
+  const { scheduler } = simPlatform({ seed: 1 });
   let mergedCount = 0;
+  const receive = (): void => {
+    mergedCount += 1;
+    scheduler.spend(1);
+  };
   const options = {
-    // Each member takes a millisecond.
-    clock: { now: () => mergedCount },
+    scheduler,
     membership: { local: { name: "a" }, table: { members: () => [] } },
-    membershipDriver: { receive: () => (mergedCount += 1) },
+    membershipDriver: { receive },
     delegate: { localState: () => new Uint8Array(0) },
   };
   const nodes = Array.from({ length: 3000 }, () => pushPullNodeOf(member("alive")));
   const request = { Join: false, nodes, userState: new Uint8Array(0) };
   const steps = new PushPulls(options as never).respond(request).afterReply;
+  scheduler.mayStart("normal");
   steps?.next();
   expect(mergedCount).toBe(10);
   while (steps?.next().done === false);

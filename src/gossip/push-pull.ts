@@ -9,6 +9,7 @@ import {
   type IpAddress,
   type Logger,
   type Meter,
+  type Scheduler,
 } from "../platform/index.ts";
 import {
   NODE_STATES,
@@ -26,11 +27,9 @@ import type { StreamResponse, Streams } from "./streams.ts";
 /** `join`: the first exchange, which either side may reject. */
 type Purpose = "join" | "refresh";
 
-/** A merge yields to the event loop after this time: each of thousands of new members causes an event. */
-const MERGE_PORTION_MS = 10;
-
 interface PushPullsOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly membership: Membership;
@@ -108,17 +107,15 @@ export class PushPulls {
 
   /** @throws if versions are incompatible or the delegate rejects the members; nothing is merged then */
   *#merge({ nodes, userState }: PushPull, purpose: Purpose): Generator<void, void> {
-    const { membership, membershipDriver, delegate, port, clock } = this.#options;
+    const { membership, membershipDriver, delegate, port, scheduler } = this.#options;
     const members = nodes.map((node) => memberOfNode(node, port));
     verifyProtocol([...membership.table.members(), ...members]);
     const isJoin = purpose === "join";
     if (isJoin) delegate.checkMerge(members);
-    let startedAt = clock.now();
     for (const member of members) {
       membershipDriver.receive(memberMessageOf(member, membership.local.name));
-      if (clock.now() - startedAt < MERGE_PORTION_MS) continue;
-      yield;
-      startedAt = clock.now();
+      // Each of thousands of new members causes an event.
+      if (!scheduler.mayStart("normal")) yield;
     }
     if (userState.length > 0) delegate.mergeRemoteState(userState, isJoin);
   }

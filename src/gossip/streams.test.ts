@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { noLogger, noMeter, type Instant } from "../platform/index.ts";
-import { simPlatform } from "../platform/sim/index.ts";
+import { noLogger, noMeter } from "../platform/index.ts";
+import { simPlatform, SimScheduler } from "../platform/sim/index.ts";
 import { Streams, type StreamResponse } from "./streams.ts";
 import { NEVER } from "./testkit.ts";
 import { encodeStreamMessage, wrapStream } from "./wire/index.ts";
@@ -18,17 +18,19 @@ function* repeat(count: number, step: () => void): Generator<void, void> {
   for (let i = 0; i < count; i += 1) yield step();
 }
 
-/** @param onMessage `work.ms` is added to the time */
-async function streamsUnderTest(onMessage: (work: { ms: number }) => StreamResponse | undefined) {
-  const { clock, network } = simPlatform({ seed: 1 });
-  const work = { ms: 0 };
+async function streamsUnderTest(
+  onMessage: (scheduler: SimScheduler) => StreamResponse | undefined,
+) {
+  const { clock, network, random } = simPlatform({ seed: 1 });
+  const scheduler = new SimScheduler(clock, random, 0.001);
   const streams = new Streams({
-    clock: { now: () => (clock.now() + work.ms) as Instant, after: clock.after.bind(clock) },
+    clock,
+    scheduler,
     wrapPolicy: { forIncoming: () => ({ keys: [], verifyIncoming: false }) },
     timeoutMs: 10_000,
     logger: noLogger,
     meter: noMeter,
-    onMessage: () => onMessage(work),
+    onMessage: () => onMessage(scheduler),
   } as never);
   await network.listen(ADDRESS, (stream, from) => void streams.accept(stream, from));
   const sendAll = async (count: number, bytes: Uint8Array): Promise<void> => {
@@ -40,12 +42,12 @@ async function streamsUnderTest(onMessage: (work: { ms: number }) => StreamRespo
   return { clock, sendAll };
 }
 
-test("expensive messages of many streams use at most half of the time", async () => {
+test("expensive messages of many streams are handled in different iterations of the event loop", async () => {
   let count = 0;
-  const { clock, sendAll } = await streamsUnderTest((work) => {
+  const { clock, sendAll } = await streamsUnderTest((scheduler) => {
     const step = (): void => {
       count += 1;
-      work.ms += 100;
+      scheduler.spend(100);
     };
     step();
     return { afterReply: repeat(2, step) };
@@ -59,10 +61,10 @@ test("expensive messages of many streams use at most half of the time", async ()
 
 test("small messages share a limit for their decoded size, until they are merged", async () => {
   const merging = new Set<object>();
-  const { clock, sendAll } = await streamsUnderTest((work) => {
+  const { clock, sendAll } = await streamsUnderTest((scheduler) => {
     const step = (): void => {
       merging.add(step);
-      work.ms += 100;
+      scheduler.spend(100);
     };
     return { afterReply: repeat(1000, step) };
   });

@@ -2,13 +2,13 @@
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
 import {
-  EventLoopQueue,
   hostPort,
   type Clock,
   type IpAddress,
   type Logger,
   type Meter,
   type Network,
+  type Scheduler,
 } from "../platform/index.ts";
 import {
   encodeStreamMessage,
@@ -34,6 +34,7 @@ interface Incoming {
 
 interface StreamsOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly network: Network;
   readonly wrapPolicy: WrapPolicy;
   readonly timeoutMs: number;
@@ -51,14 +52,15 @@ export interface StreamResponse {
   readonly afterReply?: Steps;
 }
 
-/** Runs a step of a stream in the queue of all streams. Rejects if the stream's signal aborts first. */
-type Scheduler = <T>(work: () => T) => Promise<T>;
+/**
+ * Runs a step of a stream as a job: a compressed message of 700 bytes can take 100 ms to decode, and as long to answer and to merge.
+ * Rejects if the stream's signal aborts first.
+ */
+type RunStep = <T>(work: () => T) => Promise<T>;
 
 export class Streams {
   readonly #options: StreamsOptions;
   readonly #deadlines = new Set<DeadlineSignal>();
-  /** A compressed message of 700 bytes can take 100 ms to decode, and as long to answer and to merge. */
-  readonly #queue: EventLoopQueue;
   readonly #logFailure: LogReceiveFailure;
   #isClosed = false;
   /** Accepted connections, the oldest first. */
@@ -69,7 +71,6 @@ export class Streams {
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#logFailure = createReceiveFailureLog(options.logger, options.clock);
-    this.#queue = new EventLoopQueue(options.clock, "pause after slow jobs");
   }
 
   close(): void {
@@ -221,7 +222,7 @@ export class Streams {
    */
   async #read(
     stream: Duplex,
-    schedule: Scheduler,
+    schedule: RunStep,
     signal: AbortSignal,
     onUsed?: (bytes: number) => void,
   ): Promise<Received> {
@@ -234,12 +235,12 @@ export class Streams {
     }
   }
 
-  #schedulerFor({ host }: IpAddress, signal: AbortSignal): Scheduler {
+  #schedulerFor({ host }: IpAddress, signal: AbortSignal): RunStep {
     return (work) =>
       new Promise((resolve, reject) => {
         signal.throwIfAborted();
         const onAbort = (): void => {
-          this.#queue.delete(job);
+          this.#options.scheduler.delete(job);
           reject(signal.reason);
         };
         const run = (): void => {
@@ -250,9 +251,9 @@ export class Streams {
             reject(error);
           }
         };
-        const job = { client: host, run };
+        const job = { kind: "gossip", client: host, run };
         signal.addEventListener("abort", onAbort);
-        this.#queue.add(job);
+        this.#options.scheduler.add(job);
       });
   }
 
@@ -294,7 +295,7 @@ export class Streams {
   }
 }
 
-async function runSteps(steps: Steps, schedule: Scheduler): Promise<void> {
+async function runSteps(steps: Steps, schedule: RunStep): Promise<void> {
   while ((await schedule(() => steps.next())).done !== true);
 }
 

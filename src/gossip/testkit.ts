@@ -7,7 +7,12 @@ import {
   type IpAddress,
   type Logger,
 } from "../platform/index.ts";
-import { simPlatform, type SimLinks, type SimPlatform } from "../platform/sim/index.ts";
+import {
+  SimScheduler,
+  simPlatform,
+  type SimLinks,
+  type SimPlatform,
+} from "../platform/sim/index.ts";
 import {
   LAN_PROFILE,
   type Gossip,
@@ -179,7 +184,12 @@ export class SimCluster implements AsyncDisposable {
     const loop = new SimEventLoop(world.clock, network.links, host);
     const random = world.random.fork(name);
     const gossip = await startGossip({
-      platform: { clock: loop.clock, network: network.at(host), random },
+      platform: {
+        clock: loop.clock,
+        scheduler: new SimScheduler(loop.clock, world.random.fork(`scheduler of ${name}`)),
+        network: network.at(host),
+        random,
+      },
       logger,
       name,
       bind: { host, port: PORT },

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import type { MemoryBudget } from "../limits/index.ts";
-import { FairReading, type Clock, type Scheduler } from "../platform/index.ts";
+import { readFairly, type Clock, type Scheduler } from "../platform/index.ts";
 import { Http2Connection } from "./http2-connection.ts";
 import { ServerCall, type Call, type CallHandler, type CallOwner } from "./server-call.ts";
 
@@ -27,20 +27,18 @@ export interface GrpcServerOptions {
 
 export class GrpcServer implements Disposable {
   readonly #options: GrpcServerOptions;
-  readonly #reading: FairReading;
   readonly #connections = new Map<Duplex, Http2Connection>();
   #isClosed = false;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
-    this.#reading = new FairReading(options.clock);
   }
 
   /** Takes ownership of an accepted connection. @param from the IP address of the client */
   accept(socket: Duplex, from = ""): void {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
-    const { clock, memory, callsMax } = this.#options;
+    const { clock, scheduler, memory, callsMax } = this.#options;
     const unsent = memory.open("replies", from, () => void socket.destroy());
     let pending = this.#awaitCaller(socket, from);
     socket.once("close", () => {
@@ -59,7 +57,7 @@ export class GrpcServer implements Disposable {
         pending = acceptedCount > 0 ? undefined : this.#awaitCaller(socket, from);
       },
     };
-    this.#reading.add(socket);
+    readFairly(socket, scheduler, from);
     const connection = new Http2Connection(socket, {
       clock,
       streamsMax: callsMax,

@@ -1,6 +1,13 @@
 /** Sends an HTTP request on its own connection, through a proxy if the environment variables name one. */
 import type { Duplex } from "node:stream";
-import type { FairReading, IpAddress, Network, Platform, TlsOptions } from "../platform/index.ts";
+import {
+  readFairly,
+  type IpAddress,
+  type Network,
+  type Platform,
+  type Scheduler,
+  type TlsOptions,
+} from "../platform/index.ts";
 import { connectThroughProxy, proxyHeaders, selectProxy } from "./http-proxy.ts";
 import { roundTrip, type HttpResponse, type RoundTripOptions } from "./http-round-trip.ts";
 import { basicAuthorization, endpointOf, type HttpUrl } from "./http-url.ts";
@@ -24,8 +31,8 @@ export interface OutgoingRequest {
 
 interface SendOptions extends RoundTripOptions {
   readonly tls: TlsOptions;
-  /** For callers with many requests to untrusted servers. */
-  readonly reading?: FairReading;
+  /** Shares the time for reading. For checks, which send many requests to untrusted servers. */
+  readonly scheduler?: Scheduler;
 }
 
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -38,7 +45,7 @@ export const isToken = (text: string): boolean => TOKEN.test(text);
 export async function sendRequest(
   { network, host: machine }: Pick<Platform, "network" | "host">,
   request: OutgoingRequest,
-  { tls: tlsOptions, reading, ...options }: SendOptions,
+  { tls: tlsOptions, scheduler, ...options }: SendOptions,
 ): Promise<HttpResponse> {
   validateRequest(request);
   const { url, method, headers, host, body, ignoresProxy = false } = request;
@@ -67,7 +74,7 @@ export async function sendRequest(
     },
     body,
   };
-  reading?.add(stream);
+  if (scheduler !== undefined) readFairly(stream, scheduler, "checks");
   return roundTrip(stream, httpRequest, options);
 }
 

@@ -15,14 +15,14 @@ import {
 } from "../go/index.ts";
 import { LimitError, LimitLog } from "../limits/index.ts";
 import {
-  AfterBurst,
   clientMessageOf,
   hostPort,
   RepeatLimit,
-  RequestScheduler,
+  type Job,
   type Labels,
   type LogFields,
   type Logger,
+  type Priority,
 } from "../platform/index.ts";
 import { AbandonedWrites } from "./abandoned-writes.ts";
 import { newError } from "./api-changes.ts";
@@ -30,10 +30,8 @@ import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
-import { DeferredQueries } from "./deferred-queries.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
-import { LargeResponses } from "./large-responses.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import {
   describeInvalidQuery,
@@ -59,6 +57,8 @@ interface LoggedRequest {
 
 /** Searching a megabyte of parameters for tokens would take seconds. */
 const LOGGED_QUERY_CHARS = 2048;
+const LIVENESS_PATHS =
+  /^\/v1\/(?:status|operator|session\/renew|agent\/check\/(?:pass|warn|fail|update))\//;
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
 export class Dispatcher {
@@ -68,23 +68,14 @@ export class Dispatcher {
   readonly #denied: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
-  readonly #largeResponses: LargeResponses;
-  readonly #scheduler: RequestScheduler;
-  readonly #deferred: DeferredQueries;
-  readonly #samples: AfterBurst<Readonly<{ timer: string; durationMs: number }>>;
+  readonly #largeEncodings = { last: Promise.resolve() };
   readonly #writes: AbandonedWrites;
   readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
     this.#context = context;
     this.#writes = new AbandonedWrites(context);
-    this.#watches = new SharedWatches(context.platform.clock, context.platform.random);
-    this.#largeResponses = new LargeResponses(context.platform.clock, context.pauseLargeReplies);
-    this.#scheduler = new RequestScheduler(context.platform.clock);
-    this.#deferred = new DeferredQueries(context.platform.clock);
-    this.#samples = new AfterBurst(context.platform.clock, ({ timer, durationMs }) =>
-      context.meter.sample(timer, durationMs),
-    );
+    this.#watches = new SharedWatches(context.platform);
     this.#logger = context.logger.named("http");
     this.#limitLog = new LimitLog({
       clock: context.platform.clock,
@@ -97,29 +88,31 @@ export class Dispatcher {
     this.#denied = new RepeatLimit(context.platform.clock);
   }
 
+  /**
+   * New blocking queries are `bulk`. When a write ends thousands, each client sends its next query at once. The last client
+   * would otherwise wait for the next queries of all others. A false match only delays a request.
+   */
   handle(route: Route, exchange: Exchange, target: Target): void {
-    // A false match only delays a request.
-    if (target.rawQuery.includes("index=")) this.#defer(route, exchange, target);
-    else void this.#run(route, exchange, target, false);
+    const { scheduler } = this.#context.platform;
+    const priority = target.rawQuery.includes("index=") ? "bulk" : "normal";
+    if (scheduler.mayStart(priority)) void this.#run(route, exchange, target);
+    else this.#addJob(route, exchange, target, priority);
   }
 
-  #defer(route: Route, exchange: Exchange, target: Target): void {
-    this.#deferred.add({ run: () => void this.#run(route, exchange, target, true) }, exchange);
+  #addJob(route: Route, exchange: Exchange, target: Target, priority: Priority): void {
+    const { scheduler } = this.#context.platform;
+    const job: Job = {
+      priority: LIVENESS_PATHS.test(route.prefix) ? "liveness" : priority,
+      kind: route.prefix,
+      client: exchange.peer.host,
+      run: () => void this.#run(route, exchange, target),
+    };
+    scheduler.add(job);
+    exchange.onAborted(() => scheduler.delete(job));
   }
 
   /** Never rejects: errors become responses and log lines. */
-  async #run(route: Route, exchange: Exchange, target: Target, isBlocking: boolean): Promise<void> {
-    if (!this.#scheduler.mayStart()) {
-      const { host } = exchange.peer;
-      const isStarted = await new Promise<boolean>((resolve) => {
-        const waiting = this.#scheduler.wait(() => resolve(true), route.prefix, host);
-        exchange.onAborted(() => {
-          waiting[Symbol.dispose]();
-          resolve(false);
-        });
-      });
-      if (!isStarted) return;
-    }
+  async #run(route: Route, exchange: Exchange, target: Target): Promise<void> {
     const settings = settingsOf(this.#context.config());
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
@@ -140,7 +133,7 @@ export class Dispatcher {
           : this.#writes.contextFor(exchange),
         config: settings.config,
         watches: this.#watches,
-        largeResponses: this.#largeResponses,
+        largeEncodings: this.#largeEncodings,
         path: target.path,
         pathParameter: target.path.slice(route.prefix.length),
         query,
@@ -167,8 +160,7 @@ export class Dispatcher {
       negotiates: true,
       generation: settings.config.http.apiCompatibility,
       encodings: this.#encodings,
-      encodeLarge:
-        request && ((encoding) => this.#largeResponses.encode(encoding, request.disconnectSignal)),
+      encodeLarge: request && ((encoding) => request.encodeLarge(encoding)),
     };
     try {
       const written = writeResponse(exchange, response, options);
@@ -176,13 +168,8 @@ export class Dispatcher {
     } catch (error) {
       await this.#handleWriteError(error, logged, options);
     }
-    if (isBlocking) this.#deferred.countResponse();
     const timer = route.timers.get(exchange.method);
-    if (timer !== undefined) {
-      const durationMs = clock.now() - startedAt;
-      if (isBlocking) this.#samples.add({ timer, durationMs });
-      else this.#context.meter.sample(timer, durationMs);
-    }
+    if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
     if (settings.logsRequests) {
       const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);
       this.#logger.debug("Request finished", { ...logFields(logged), latency });

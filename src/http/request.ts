@@ -16,7 +16,7 @@ import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/
 import type { HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
-import type { LargeResponses } from "./large-responses.ts";
+import type { Pause } from "./response.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
 
 export class HttpRequest {
@@ -27,7 +27,8 @@ export class HttpRequest {
   readonly pathParameter: string;
   readonly query: Query;
   readonly watches: SharedWatches;
-  readonly largeResponses: LargeResponses;
+  /** The end of the queue of `encodeLarge`, which all requests share. */
+  readonly largeEncodings: { last: Promise<unknown> };
   /** IP address of the client; empty on a Unix socket. */
   readonly peerHost: string;
   readonly #exchange: Exchange;
@@ -44,7 +45,7 @@ export class HttpRequest {
     memory: HandlerMemory,
     parts: Pick<
       HttpRequest,
-      "context" | "config" | "path" | "pathParameter" | "query" | "watches" | "largeResponses"
+      "context" | "config" | "path" | "pathParameter" | "query" | "watches" | "largeEncodings"
     >,
   ) {
     this.context = parts.context;
@@ -53,7 +54,7 @@ export class HttpRequest {
     this.pathParameter = parts.pathParameter;
     this.query = parts.query;
     this.watches = parts.watches;
-    this.largeResponses = parts.largeResponses;
+    this.largeEncodings = parts.largeEncodings;
     this.peerHost = exchange.peer.host;
     this.#exchange = exchange;
     this.#memory = memory;
@@ -100,6 +101,25 @@ export class HttpRequest {
     this.#exchange.onAborted(() => controller.abort(new RollcallError("request/aborted")));
     this.#signal = controller.signal;
     return controller.signal;
+  }
+  /**
+   * Runs the encoding of a large response as `bulk` work. One runs at a time, so that only one incomplete response is in memory.
+   * @throws the signal's reason if the client disconnects, or the error of the encoding
+   */
+  encodeLarge<T>(
+    encoding: (pause: Pause) => Promise<T>,
+    signal = this.disconnectSignal,
+  ): Promise<T> {
+    const { scheduler } = this.context.platform;
+    const pause: Pause = () => scheduler.yield("bulk", "large responses", signal);
+    const encoded = this.largeEncodings.last
+      .then(() => scheduler.wait("bulk", "large responses", signal))
+      .then(() => encoding(pause));
+    this.largeEncodings.last = encoded.then(
+      () => {},
+      () => {},
+    );
+    return encoded;
   }
   /**
    * Returns the whole body; no promise if it has been received already.

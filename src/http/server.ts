@@ -7,7 +7,7 @@
  * (target.ts), finds the route (route.ts), and has the dispatcher run its handler (dispatch.ts).
  */
 import { duplexPair, type Duplex } from "node:stream";
-import { FairReading, type IpAddress, type SocketPath } from "../platform/index.ts";
+import { readFairly, type IpAddress, type SocketPath } from "../platform/index.ts";
 import { Connections } from "./connection/connections.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import { FastPath } from "./connection/fast-path.ts";
@@ -36,23 +36,24 @@ const OWN_PEER: IpAddress = { host: "", port: 0 };
  * @throws {RollcallError} `net/bind` if one of the addresses is unavailable; the other listeners are closed again
  */
 export async function startHttpServer(context: HttpContext): Promise<HttpServer> {
+  const { clock, scheduler } = context.platform;
   const connections = new Connections({
-    clock: context.platform.clock,
+    clock,
+    scheduler,
     maxPerClient: () => context.config().limits.httpMaxConnsPerClient,
   });
   const handle = requestHandler(context);
-  const reading = new FairReading(context.platform.clock);
   const fastPath = createFastPath(context, connections, handle);
   const accept = (stream: Duplex, peer: IpAddress): void => {
-    reading.add(stream);
+    readFairly(stream, scheduler, peer.host);
     fastPath.accept(stream, peer);
   };
-  const http2 = new Http2Server({ clock: context.platform.clock, connections, handle });
+  const http2 = new Http2Server({ clock, scheduler, connections, handle });
 
   const acceptSecured = async (stream: Duplex, peer: IpAddress): Promise<void> => {
     const secured = await context.acceptTls(stream, peer);
     if (secured?.protocol === "h2") {
-      reading.add(secured.stream);
+      readFairly(secured.stream, scheduler, peer.host);
       await http2.accept(limitFrames(secured.stream), peer);
     } else if (secured !== undefined && connections.admitSecured(secured.stream, peer)) {
       new WriteSlicer().add(secured.stream);

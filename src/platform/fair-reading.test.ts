@@ -1,23 +1,17 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import type { Instant } from "./platform.ts";
 import { simPlatform } from "./sim/index.ts";
 import { pauseReading, resumeReading } from "./pause-reading.ts";
-import { FairReading } from "./fair-reading.ts";
+import { readFairly } from "./fair-reading.ts";
 
 function start() {
-  const { clock } = simPlatform({ seed: 1 });
-  let busyMs = 0;
-  const reading = new FairReading({
-    after: clock.after.bind(clock),
-    now: () => (clock.now() + busyMs) as Instant,
-  });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const order: string[] = [];
   const connect = (name: string): PassThrough => {
     const connection = new PassThrough({ highWaterMark: 2 ** 20 });
-    reading.add(connection);
+    readFairly(connection, scheduler, name);
     connection.on("data", () => {
-      busyMs += 6;
+      scheduler.spend(6);
       order.push(name);
     });
     return connection;
@@ -45,10 +39,10 @@ test("small chunks count too, and the buffered chunks of a connection do not del
   for (let i = 0; i < 500; i++) flood?.write(Uint8Array.of(0));
   other?.write(Uint8Array.of(0));
   await clock.settle();
-  expect(order).toHaveLength(80);
+  expect(order).toHaveLength(17);
   await clock.run(1000);
   expect(order).toHaveLength(501);
-  expect(order.indexOf("other")).toBeLessThan(100);
+  expect(order.indexOf("other")).toBeLessThan(20);
 });
 
 test("a small request does not wait for the large ones of other connections", async () => {

@@ -1,4 +1,3 @@
-export { AfterBurst } from "./after-burst.ts";
 export type * from "./platform.ts";
 export {
   Metrics,
@@ -34,9 +33,9 @@ export { DisposableScope } from "./disposable-scope.ts";
 export { overlayDisk } from "./overlay-disk.ts";
 export { OutputTail } from "./output-tail.ts";
 export { clientMessageOf, hostPort } from "./go-errors.ts";
-export { EventLoopQueue } from "./event-loop-queue.ts";
 export { LinkedQueue } from "./linked-queue.ts";
-export { FairReading } from "./fair-reading.ts";
+export { paced, pacedBytes, runInBatches } from "./long-loops.ts";
+export { readFairly } from "./fair-reading.ts";
 export {
   protectSession,
   pauseReading,
@@ -44,10 +43,9 @@ export {
   readThrough,
   resumeReading,
 } from "./pause-reading.ts";
-export { RequestScheduler } from "./request-scheduler.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
-export { backoffMs, every, onThreads, runInPortions, pause, yieldToEvents } from "./timers.ts";
+export { backoffMs, every, onThreads, pause } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";

@@ -1,22 +1,18 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { FairReading } from "./fair-reading.ts";
-import { yieldToEventLoop } from "./node/event-loop.ts";
-import { nodePlatform } from "./node/index.ts";
+import { readFairly } from "./fair-reading.ts";
+import { afterPromises, yieldToEventLoop } from "./node/event-loop.ts";
 import { readThrough } from "./pause-reading.ts";
-import type { Instant } from "./platform.ts";
+import { Scheduler } from "./scheduler.ts";
 
 test("expensive bytes of many connections are handled in portions, also if they arrived before their reader", async () => {
-  const { clock } = nodePlatform();
   let nowMs = 0;
-  const reading = new FairReading({
-    now: () => nowMs as Instant,
-    after: (delayMs, fire) => clock.after(delayMs, fire),
-  });
+  const afterEvents = (run: () => void): void => void yieldToEventLoop().then(run);
+  const scheduler = new Scheduler({ now: () => nowMs, afterEvents, afterPromises });
   const sent = Buffer.from(Array.from({ length: 60_000 }, (_, at) => at % 251));
   const streams = Array.from({ length: 20 }, () => {
     const connection = new PassThrough();
-    reading.add(connection);
+    readFairly(connection, scheduler, "");
     const stream = readThrough(connection, () => true);
     connection.push(sent);
     return stream;

@@ -88,6 +88,13 @@ test("long requests of many clients do not delay those of the priority liveness"
   expect(await finish()).toBe("u|lllv|w|x|y|z|");
 });
 
+test("long requests of many clients do not delay requests of another kind", async () => {
+  const { scheduler, jobOf, add, finish } = setUp();
+  for (const client of "uvwx") scheduler.add({ ...jobOf(client, 300), kind: "reads" });
+  add("a", 2, 3);
+  expect(await finish()).toBe("u|aaav|w|x|");
+});
+
 test("priorities share the time by weight, so none starves", async () => {
   const { add, finish } = setUp();
   for (const client of "lnb") add(client, 1, 500);
@@ -161,7 +168,8 @@ test("after a long job, iterations without jobs follow while they have events", 
   clock.after(0, accept);
   add("a", 100, 2);
   await finish();
-  expect(connectionCount).toBe(25);
+  // One in the iteration of the job, and the others in a quarter of its time.
+  expect(connectionCount).toBe(1 + 25);
 });
 
 test("samples the longest wait of each slice by priority", async () => {

@@ -3,8 +3,8 @@
  * Raft messages of known servers and gossip probes do not use it, so they never wait.
  *
  * Each iteration of the event loop has one time slice. Work starts at once while the slice lasts; afterward it waits as a job.
- * Priorities share the time by weight, and the clients of a priority share it equally. A job is charged with the time of its
- * promises too, because they run before the next job.
+ * Priorities share the time by weight. The kinds of jobs in a priority share it equally, and so do the clients of a kind. A job is
+ * charged with the time of its promises too, because they run before the next job.
  *
  * The scheduler refuses no job: each belongs to a request or a connection, whose owner limits their memory.
  *
@@ -23,7 +23,9 @@ export const PRIORITIES: readonly Priority[] = ["liveness", "normal", "bulk"];
 export interface Job extends Linked<Job> {
   /** Default: `normal`. It must not change while the job waits. */
   readonly priority?: Priority;
-  /** The jobs of one client run in order. Default: "". */
+  /** From a finite set, such as routes. A kind gets no more time because it has many clients. Default: "". */
+  readonly kind?: string;
+  /** The jobs of one kind and client run in order. Default: "". */
   readonly client?: string;
   /** Only the scheduler writes this. */
   addedAtMs?: number;
@@ -45,10 +47,8 @@ interface Sampler {
 }
 
 export const SLICE_MS = 10;
-/** Time of each client in one round. */
-const CLIENT_ROUND_MS = 1;
-/** Time of each priority in one round. */
-const PRIORITY_ROUND_MS = { liveness: 16, normal: 8, bulk: 1 } as const;
+/** Time of each kind or client in one round. */
+const ROUND_MS = 1;
 /**
  * Starts before their promises have run. One received chunk can contain hundreds of requests, which do their work in promises.
  * With 4, a follower forwards 7 % fewer reads.
@@ -66,72 +66,70 @@ const TOKEN_MAX_CHARS = 64;
 /** Returns the client that a token stands for. Clients can send megabytes, and V8 hashes long texts only by their length. */
 export const clientOfToken = (token: string): string => token.slice(0, TOKEN_MAX_CHARS);
 
-/** A participant of a round robin. */
-interface Share<T extends Share<T>> extends Linked<T> {
-  readonly roundMs: number;
-  usedMs: number;
-}
+/** A node in the tree of priorities, kinds and clients. Its children are served round robin. Only clients have jobs. */
+class Share implements Linked<Share> {
+  queue: LinkedQueue<Share> | undefined;
+  previous: Share | undefined;
+  next: Share | undefined;
+  readonly jobs = new LinkedQueue<Job>();
+  /** The children with jobs. A child without jobs stays until its turn, so that it pays for a long job. */
+  readonly round = new LinkedQueue<Share>();
+  readonly #parent: Share | undefined;
+  readonly #name: string;
+  readonly #roundMs: number;
+  #usedMs = 0;
+  #children: Map<string, Share> | undefined;
 
-/** Returns the first participant with time left. One that has used the time of several rounds skips them. */
-function firstWithTime<T extends Share<T>>(round: LinkedQueue<T>): T | undefined {
-  let share = round.first;
-  for (; share !== undefined && share.usedMs >= share.roundMs; share = round.first) {
-    share.usedMs -= share.roundMs;
-    round.remove(share);
-    round.push(share);
+  constructor(parent?: Share, name = "", roundMs = ROUND_MS) {
+    this.#parent = parent;
+    this.#name = name;
+    this.#roundMs = roundMs;
   }
-  return share;
+
+  /** Returns the child with this name, and lets it take part in the round. */
+  activate(name = ""): Share {
+    let child = (this.#children ??= new Map<string, Share>()).get(name);
+    if (child === undefined) this.#children.set(name, (child = new Share(this, name)));
+    this.round.push(child);
+    return child;
+  }
+
+  /** Returns the client whose job runs next. A child that has used the time of several rounds skips them. */
+  nextClient(): Share | undefined {
+    if (this.jobs.first !== undefined) return this;
+    for (let child; (child = this.round.first) !== undefined;) {
+      const hasTime = child.#usedMs < child.#roundMs;
+      const client = hasTime ? child.nextClient() : undefined;
+      if (client !== undefined) return client;
+      this.round.remove(child);
+      if (!hasTime) {
+        child.#usedMs -= child.#roundMs;
+        this.round.push(child);
+      } else if (child.#children === undefined) this.#children?.delete(child.#name);
+    }
+    return undefined;
+  }
+
+  charge(durationMs: number): void {
+    if (this.#parent === undefined) return;
+    this.#usedMs += durationMs;
+    this.#parent.charge(durationMs);
+  }
 }
 
-interface Client extends Share<Client> {
-  readonly name: string;
-  readonly jobs: LinkedQueue<Job>;
-}
-
-/** The waiting jobs of one priority. */
-class Level implements Share<Level> {
-  queue: LinkedQueue<Level> | undefined;
-  readonly roundMs: number;
-  usedMs = 0;
+/** The share of a priority. */
+class Level extends Share {
   jobCount = 0;
   /** Since the last sample; -1 if no job has run. */
   longestWaitMs = -1;
-  readonly #round = new LinkedQueue<Client>();
-  readonly #clients = new Map<string, Client>();
-
-  constructor(priority: Priority) {
-    this.roundMs = PRIORITY_ROUND_MS[priority];
-  }
-
-  add(job: Job): void {
-    const name = job.client ?? "";
-    let client = this.#clients.get(name);
-    if (client === undefined) {
-      client = { name, jobs: new LinkedQueue(), roundMs: CLIENT_ROUND_MS, usedMs: 0 };
-      this.#clients.set(name, client);
-      this.#round.push(client);
-    }
-    client.jobs.push(job);
-    this.jobCount += 1;
-  }
-
-  /** Returns the client whose job runs next. A client without jobs stays until its turn, so that it pays for a long job. */
-  nextClient(): Client | undefined {
-    for (;;) {
-      const client = firstWithTime(this.#round);
-      if (client === undefined || client.jobs.first !== undefined) return client;
-      this.#round.remove(client);
-      this.#clients.delete(client.name);
-    }
-  }
 }
 
 export class Scheduler {
   readonly #loop: EventLoop;
-  readonly #liveness = new Level("liveness");
-  readonly #normal = new Level("normal");
-  readonly #bulk = new Level("bulk");
-  readonly #round = new LinkedQueue<Level>();
+  readonly #root = new Share();
+  readonly #liveness = new Level(this.#root, "liveness", 16 * ROUND_MS);
+  readonly #normal = new Level(this.#root, "normal", 8 * ROUND_MS);
+  readonly #bulk = new Level(this.#root, "bulk", ROUND_MS);
   readonly #meters = new Set<Sampler>();
   /** The last reading of the clock. */
   #nowMs = 0;
@@ -144,9 +142,8 @@ export class Scheduler {
   /** Whether `#runNext` is due after the pending promises. */
   #isRunning = false;
   #togetherCount = 0;
-  /** Those of the job whose promises are running. */
-  #chargedLevel: Level | undefined;
-  #chargedClient: Client | undefined;
+  /** The client of the job whose promises are running. */
+  #charged: Share | undefined;
   #jobStartedAtMs = 0;
 
   constructor(loop: EventLoop) {
@@ -168,8 +165,9 @@ export class Scheduler {
   add(job: Job): void {
     if (job.queue !== undefined) return;
     const level = this.#levelOf(job.priority);
-    level.add(job);
-    this.#round.push(level);
+    level.activate(job.kind).activate(job.client).jobs.push(job);
+    level.jobCount += 1;
+    this.#root.round.push(level);
     if (!this.#isRunning && this.#hasTime()) this.#runAfterPromises();
     job.addedAtMs = this.#nowMs;
   }
@@ -250,7 +248,8 @@ export class Scheduler {
     this.#nowMs = this.#loop.now();
     this.#hasTimer = false;
     this.#sampleWaits();
-    if (this.#round.first === undefined) return;
+    // A simulated clock can fire timers before promises run.
+    if (this.#isRunning || this.#root.round.first === undefined) return;
     const hadEvents = this.#nowMs - this.#busySinceMs >= IDLE_ITERATION_MS;
     if (hadEvents && this.#nowMs < this.#pauseEndsAtMs) {
       this.#setTimer();
@@ -270,41 +269,28 @@ export class Scheduler {
   readonly #runNext = (): void => {
     this.#isRunning = false;
     this.#togetherCount = 0;
-    if (this.#round.first === undefined) return;
+    if (this.#root.round.first === undefined) return;
     const hasTime = this.#hasTime();
-    const hasRunJob = this.#chargeJob();
+    const charged = this.#charged;
+    this.#charged = undefined;
+    charged?.charge(this.#nowMs - this.#jobStartedAtMs);
     if (hasTime) this.#startJob();
-    else if (hasRunJob) {
+    else if (charged !== undefined) {
       this.#busySinceMs = this.#nowMs;
       this.#pauseEndsAtMs = this.#nowMs + PAUSE_FRACTION * (this.#nowMs - this.#sliceStartedAtMs);
     }
   };
 
   #startJob(): void {
-    for (let level; (level = firstWithTime(this.#round)) !== undefined; this.#round.remove(level)) {
-      const client = level.nextClient();
-      const job = client?.jobs.first;
-      if (job === undefined) continue;
-      this.delete(job);
-      level.longestWaitMs = Math.max(level.longestWaitMs, this.#nowMs - (job.addedAtMs ?? 0));
-      this.#chargedLevel = level;
-      this.#chargedClient = client;
-      this.#jobStartedAtMs = this.#nowMs;
-      this.#runAfterPromises();
-      job.run();
-      return;
-    }
-  }
-
-  /** @returns false if no job has run since the last call */
-  #chargeJob(): boolean {
-    if (this.#chargedLevel === undefined || this.#chargedClient === undefined) return false;
-    const durationMs = this.#nowMs - this.#jobStartedAtMs;
-    this.#chargedLevel.usedMs += durationMs;
-    this.#chargedClient.usedMs += durationMs;
-    this.#chargedLevel = undefined;
-    this.#chargedClient = undefined;
-    return true;
+    this.#charged = this.#root.nextClient();
+    const job = this.#charged?.jobs.first;
+    if (job === undefined) return;
+    this.delete(job);
+    const level = this.#levelOf(job.priority);
+    level.longestWaitMs = Math.max(level.longestWaitMs, this.#nowMs - (job.addedAtMs ?? 0));
+    this.#jobStartedAtMs = this.#nowMs;
+    this.#runAfterPromises();
+    job.run();
   }
 
   #sampleWaits(): void {

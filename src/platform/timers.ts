@@ -17,44 +17,6 @@ export function every(clock: Clock, intervalMs: number, act: () => void): Dispos
   };
 }
 
-/** An iteration of the event loop that takes less has handled no events. */
-const IDLE_ITERATION_MS = 0.05;
-/** Under a constant load, the work continues after this time. */
-const YIELD_MAX_MS = 5;
-
-/**
- * Resolves after the other events that are due. Splits long work, so that they do not wait for all of it.
- *
- * Node accepts only one connection in each iteration of the event loop, so several iterations pass while they have work.
- */
-export async function yieldToEvents(clock: Clock): Promise<void> {
-  const startedAt = clock.now();
-  for (let at = startedAt; ;) {
-    await new Promise<void>((resolve) => clock.after(0, resolve));
-    const now = clock.now();
-    if (now - at < IDLE_ITERATION_MS || now - startedAt >= YIELD_MAX_MS) return;
-    at = now;
-  }
-}
-
-const PORTION_MS = 20;
-
-/** Calls `run` for one item after the other, and yields to the event loop every `PORTION_MS`. */
-export async function runInPortions<T>(
-  clock: Clock,
-  items: Iterable<T>,
-  run: (item: T) => Promise<void> | void,
-): Promise<void> {
-  let startedAt = clock.now();
-  for (const item of items) {
-    const running = run(item);
-    if (running !== undefined) await running;
-    if (clock.now() - startedAt < PORTION_MS) continue;
-    await yieldToEvents(clock);
-    startedAt = clock.now();
-  }
-}
-
 /** Resolves after `durationMs`, or when `signal` aborts. */
 export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

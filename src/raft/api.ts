@@ -1,5 +1,5 @@
 /** Public interfaces of Raft: the server, its options, what its caller provides, and its errors. */
-import type { Clock, Disk, Logger, Random } from "../platform/index.ts";
+import type { Clock, Disk, Logger, Random, Scheduler } from "../platform/index.ts";
 import type { Change, Configuration, ServerId } from "./configuration.ts";
 import type { CoreOptions } from "./core-state.ts";
 import type { RaftStatus, ReadSafety, RefusalReason } from "./effects.ts";
@@ -19,6 +19,7 @@ export interface RaftOptions<Result> extends Omit<
   "rules" | "random" | "supportsPreVote" | "faultOfCommand"
 > {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   /** Stores `lost.json` and `last-contact.json` next to `wal` and `snapshots`, which the caller has opened. */

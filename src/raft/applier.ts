@@ -1,23 +1,19 @@
 /**
  * Applies committed entries to the state machine in log order and resolves the calls that wait for them.
  *
- * Yields to the event loop every few milliseconds, so that a long backlog does not delay heartbeats. Snapshots are
+ * Yields to the scheduler, so that a long backlog does not delay heartbeats. Snapshots are
  * restored in order with the entries.
  */
-import type { Clock } from "../platform/index.ts";
+import { paced, type Scheduler } from "../platform/index.ts";
 import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "./api.ts";
 import { fromWalEntry, type Entry, type Index, type Position, type Term } from "./entry.ts";
-import { nonBlocking, YIELD_INTERVAL_MS } from "./snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
 /** Entries that a running server reads from the log at once. */
 export const READ_BYTES_MAX = 256 * 1024;
-/** After an entry of this duration, a pause of a tenth of it follows: Node accepts only one new connection in each iteration. */
-const LONG_ENTRY_MS = 50;
-const PAUSE_FRACTION = 0.1;
 
 export interface ApplierOptions<Result> {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
   readonly stateMachine: StateMachine<Result>;
@@ -42,8 +38,6 @@ interface PendingSnapshot extends StoredSnapshot {
 
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>;
-  /** Time taken to apply the latest entry. A pause follows a slow one. */
-  #lastEntryMs = 0;
   /** Calls that wait for the result of an entry, by its index. */
   readonly #results = new Map<Index, PendingResult<Result>>();
   #waiters: IndexWaiter[] = [];
@@ -113,8 +107,6 @@ export class Applier<Result> {
   }
 
   async #loop(): Promise<void> {
-    const { clock } = this.#options;
-    let startedAt = clock.now();
     while (this.#stopReason === undefined) {
       if (this.#snapshot !== undefined) await this.#restoreSnapshot(this.#snapshot);
       else if (this.#applied.index < this.#commitIndex) await this.#applyBatch();
@@ -123,38 +115,29 @@ export class Applier<Result> {
         this.#isRunning = false;
         return;
       }
-      if (clock.now() - startedAt < YIELD_INTERVAL_MS) continue;
-      const pauseMs = this.#lastEntryMs < LONG_ENTRY_MS ? 0 : PAUSE_FRACTION * this.#lastEntryMs;
-      this.#lastEntryMs = 0;
-      await new Promise<void>((resume) => clock.after(pauseMs, resume));
-      startedAt = clock.now();
     }
   }
 
   async #restoreSnapshot(snapshot: PendingSnapshot): Promise<void> {
-    const { clock, snapshots, stateMachine } = this.#options;
+    const { scheduler, snapshots, stateMachine } = this.#options;
     if (snapshot.index > this.#applied.index) {
       if (snapshot.install !== undefined) snapshot.install();
-      else await stateMachine.restore(nonBlocking(snapshots.read(snapshot), clock));
+      else await stateMachine.restore(paced(snapshots.read(snapshot), scheduler, "snapshots"));
       this.#advanceTo(snapshot);
     }
     if (this.#snapshot === snapshot) this.#snapshot = undefined;
   }
 
   async #applyBatch(): Promise<void> {
-    const { clock, wal } = this.#options;
+    const { scheduler, wal } = this.#options;
     const from = this.#applied.index + 1;
     const stored = await wal.read(from, this.#commitIndex, READ_BYTES_MAX);
-    let now = clock.now();
-    const yieldAt = now + YIELD_INTERVAL_MS;
     for (const entry of stored) {
+      const turn = scheduler.yield("liveness", "log");
+      if (turn !== undefined) await turn;
       // A snapshot may have arrived in the meantime.
       if (this.#stopReason !== undefined || this.#snapshot !== undefined) return;
       this.#applyOne(fromWalEntry(entry));
-      const before = now;
-      now = clock.now();
-      this.#lastEntryMs = now - before;
-      if (now >= yieldAt) return;
     }
   }
 

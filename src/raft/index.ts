@@ -25,7 +25,6 @@ export { startRaft } from "./raft.ts";
 export { bootstrap, recoverCluster } from "./recover-cluster.ts";
 export type { RecoveryOptions } from "./recover-cluster.ts";
 export { memorySnapshotStore, openSnapshotStore } from "./snapshot-store.ts";
-export { forDecoding, nonBlocking } from "./snapshot-stream.ts";
 export { inspectStoredLog } from "./stored-log.ts";
 export type { StoredLogInspection } from "./stored-log.ts";
 export { StreamTransport } from "./transport.ts";

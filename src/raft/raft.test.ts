@@ -11,7 +11,7 @@ import { openWithSmallSegments } from "./wal/testkit.ts";
 async function started(
   ids: readonly string[],
   wal: Wal = memoryWal(),
-  { clock, disk, random } = simPlatform({ seed: 1 }),
+  { clock, scheduler, disk, random } = simPlatform({ seed: 1 }),
 ) {
   let handle: Handler | undefined;
   await bootstrap(wal, {
@@ -20,6 +20,7 @@ async function started(
   const raft = await startRaft({
     id: "a",
     clock,
+    scheduler,
     random,
     logger: noLogger,
     disk,

@@ -8,7 +8,7 @@
  * All decisions are made by the core, in `#step`.
  */
 import { messageOf, RollcallError, unreachable } from "../errors/index.ts";
-import { clientMessageOf, RepeatLimit, type Instant } from "../platform/index.ts";
+import { clientMessageOf, paced, RepeatLimit, type Instant } from "../platform/index.ts";
 import {
   RaftError,
   type CommandChunk,
@@ -45,12 +45,7 @@ import {
 import { senderOf, type Request, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 import { RULES } from "./rules.ts";
-import {
-  nonBlocking,
-  sendNewestSnapshot,
-  SnapshotReceiver,
-  writeSnapshotWhile,
-} from "./snapshot-stream.ts";
+import { sendNewestSnapshot, SnapshotReceiver, writeSnapshotWhile } from "./snapshot-stream.ts";
 import { CatchUp } from "./catch-up.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { readLastContact, saveLastContact, type LastContact } from "./last-contact.ts";
@@ -72,7 +67,7 @@ const DISK_TEXTS = {
 
 /** @throws {RollcallError} `disk/failed` if the data on disk is incomplete or its term is too high */
 export async function startRaft<Result>(options: RaftOptions<Result>): Promise<Raft<Result>> {
-  const { snapshots, stateMachine, wal, clock } = options;
+  const { snapshots, stateMachine, wal, clock, scheduler } = options;
   const { newest } = snapshots;
   const { log, lost } = await readStoredLog(options, newest);
   const term = Math.max(wal.hardState.term, log.runs.at(-1)?.term ?? log.snapshot.term);
@@ -82,7 +77,8 @@ export async function startRaft<Result>(options: RaftOptions<Result>): Promise<R
       `term ${term} in ${options.directory} leaves no terms for further elections: repair it with "rollcall recover"`,
     );
   }
-  if (newest !== undefined) await stateMachine.restore(nonBlocking(snapshots.read(newest), clock));
+  if (newest !== undefined)
+    await stateMachine.restore(paced(snapshots.read(newest), scheduler, "snapshots"));
   const { rules = RULES, supportsPreVote = () => true } = options;
   const lastTerm = log.runs.at(-1)?.term ?? log.snapshot.term;
   const contact = await readLastContact(options, { index: log.lastIndex, term: lastTerm });
@@ -160,7 +156,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#catchUp = new CatchUp(options.electionTimeoutMs, earlierContact?.commitIndex);
     this.#core = core;
     this.#hasLostEntries = core.state.lost.index > 0;
-    const { clock, wal, snapshots, stateMachine, transport, logger, random } = options;
+    const { clock, scheduler, wal, snapshots, stateMachine, transport, logger, random } = options;
     const onFailure = (error: Error): void => this.#fail(error);
     this.#refusals = new RepeatLimit(clock);
     this.#writer = new DiskWriter({
@@ -169,7 +165,7 @@ class RaftServer<Result> implements Raft<Result> {
       onFailure,
     });
     this.#applier = new Applier(
-      { clock, wal, snapshots, stateMachine, onFailure },
+      { scheduler, wal, snapshots, stateMachine, onFailure },
       { index: applied.index, term: applied.term },
     );
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
@@ -177,6 +173,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#receiver = new SnapshotReceiver(options);
     this.#snapshotter = new Snapshotter({
       clock,
+      scheduler,
       random,
       logger,
       snapshots,
@@ -477,12 +474,12 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   async #storeRestored({ call, snapshot: meta }: EffectOf<"storeSnapshot">): Promise<void> {
-    const { snapshots, clock, logger } = this.#options;
+    const { snapshots, scheduler, logger } = this.#options;
     const source = this.#restoreSource;
     const isWanted = (): boolean =>
       this.#stopped === undefined && this.#core.state.leadership?.restoring?.call === call;
     try {
-      const slices = nonBlocking(source?.slices ?? [], clock);
+      const slices = paced(source?.slices ?? [], scheduler, "snapshots");
       const stored = await writeSnapshotWhile(snapshots, meta, slices, isWanted);
       if (stored === undefined) return;
       const storedSource = source && { ...source, storedAs: stored.id };

@@ -107,9 +107,15 @@ async function* eachOf(slices: Iterable<Uint8Array>): AsyncGenerator<Uint8Array,
 }
 
 function recover(storage: Storage, configuration = NEW_CONFIGURATION): Promise<StoredSnapshot> {
-  const { clock } = platform;
+  const { clock, scheduler } = platform;
   const stateMachine = new Commands();
-  return recoverCluster({ ...storage, clock, directory: DIRECTORY, stateMachine, configuration });
+  return recoverCluster({
+    ...storage,
+    scheduler,
+    directory: DIRECTORY,
+    stateMachine,
+    configuration,
+  });
 }
 
 /** Returns everything that a starting server reads. */
@@ -254,7 +260,7 @@ describe("recovering a cluster", () => {
     const storage = await openStorage();
     await writeLog(storage);
     await recover(storage);
-    const { clock, random } = platform;
+    const { clock, scheduler, random } = platform;
     const stateMachine = new Commands();
     const transport = {
       send: () => Promise.reject(new Error("there are no other servers")),
@@ -267,6 +273,7 @@ describe("recovering a cluster", () => {
       ...storage,
       id: "a",
       clock,
+      scheduler,
       random,
       logger: noLogger,
       directory: DIRECTORY,
@@ -287,12 +294,13 @@ describe("recovering a cluster", () => {
 
 describe("a term that leaves no terms for further elections", () => {
   const start = ({ disk, wal, snapshots }: Storage) => {
-    const { clock, random } = platform;
+    const { clock, scheduler, random } = platform;
     return startRaft({
       ...TIMINGS,
       ...LIMITS,
       id: "a",
       clock,
+      scheduler,
       random,
       logger: noLogger,
       disk,

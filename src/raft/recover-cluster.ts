@@ -12,12 +12,12 @@
  * harmless.
  */
 import { RollcallError } from "../errors/index.ts";
-import type { Clock, Disk } from "../platform/index.ts";
+import { paced, type Disk, type Scheduler } from "../platform/index.ts";
 import type { SnapshotStore, StateMachine, StoredSnapshot } from "./api.ts";
 import { isTermExhausted, repairedTerm } from "./check-message.ts";
 import { checkConfiguration, encodeConfiguration, type Configuration } from "./configuration.ts";
 import { BEFORE_FIRST, toWalEntry, type Position } from "./entry.ts";
-import { nonBlocking, writeSnapshot } from "./snapshot-stream.ts";
+import { writeSnapshot } from "./snapshot-stream.ts";
 import { clearLostPosition, continuesFrom, missingEntries, readEntries } from "./stored-log.ts";
 import type { Wal } from "./wal/index.ts";
 
@@ -25,7 +25,7 @@ import type { Wal } from "./wal/index.ts";
 const CONFIGURATION_INDEX = 1;
 
 export interface RecoveryOptions {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   /** As for `startRaft`, which must not run at the same time. */
   readonly disk: Disk;
   readonly directory: string;
@@ -42,20 +42,21 @@ export interface RecoveryOptions {
  * @throws {RollcallError} `disk/failed` if the data on disk is unreadable; nothing has changed then
  */
 export async function recoverCluster(options: RecoveryOptions): Promise<StoredSnapshot> {
-  const { clock, wal, snapshots, stateMachine, configuration } = options;
+  const { scheduler, wal, snapshots, stateMachine, configuration } = options;
   const fault = checkConfiguration(configuration);
   if (fault !== undefined) throw new Error(fault);
   const { newest } = snapshots;
   if (newest === undefined && wal.lastIndex === 0) {
     throw new Error("there is no log and no snapshot to recover from");
   }
-  if (newest !== undefined) await stateMachine.restore(nonBlocking(snapshots.read(newest), clock));
+  if (newest !== undefined)
+    await stateMachine.restore(paced(snapshots.read(newest), scheduler, "snapshots"));
   const { index, term } = await applyLog(options, newest);
   const last = { index, term: repairedTerm(term) };
   const snapshot = await writeSnapshot(
     snapshots,
     { ...last, configuration, configurationIndex: CONFIGURATION_INDEX },
-    nonBlocking(stateMachine.snapshot(), clock),
+    paced(stateMachine.snapshot(), scheduler, "snapshots"),
   );
   await wal.resetTo(last.index, last.term);
   const { hardState } = wal;

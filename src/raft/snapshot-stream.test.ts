@@ -4,7 +4,7 @@ import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { InstallSnapshotRequest } from "./messages.ts";
 import { openSnapshotStore } from "./snapshot-store.ts";
-import { forDecoding, SnapshotReceiver } from "./snapshot-stream.ts";
+import { SnapshotReceiver } from "./snapshot-stream.ts";
 
 const requestOf = (sizeBytes: number): InstallSnapshotRequest => ({
   kind: "installSnapshot",
@@ -18,9 +18,9 @@ const requestOf = (sizeBytes: number): InstallSnapshotRequest => ({
 });
 
 async function start() {
-  const { clock, disk } = simPlatform({ seed: 1 });
+  const { clock, disk, scheduler } = simPlatform({ seed: 1 });
   disk.capacityBytes = 1_000_000;
-  const options = { disk, clock, logger: noLogger, directory: "/raft" };
+  const options = { disk, clock, scheduler, logger: noLogger, directory: "/raft" };
   const snapshots = await openSnapshotStore(options);
   const receiver = new SnapshotReceiver({ ...options, snapshots, stateMachine: {} });
   const stored = async () => (await disk.list("/raft/snapshots")) ?? [];
@@ -60,16 +60,4 @@ test("snapshots that arrive at the same time share the free space, and are limit
   await Promise.all([first, second]);
   expect(snapshots.newest?.index).toBe(5);
   await receiver.store(requestOf(1000), bytes(new Uint8Array(1000)));
-});
-
-test("splits slices for their decoding, and loses no byte", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
-  const sent = [20_000, 0, 8192, 1].map((sizeBytes) => random.bytes(sizeBytes));
-  async function* slices(): AsyncGenerator<Uint8Array, void> {
-    yield* sent;
-  }
-  const parts: Uint8Array[] = [];
-  for await (const part of forDecoding(slices(), clock)) parts.push(part);
-  expect(parts.map(({ length }) => length)).toEqual([8192, 8192, 3616, 8192, 1]);
-  expect(Buffer.concat(parts).equals(Buffer.concat(sent))).toBe(true);
 });

@@ -1,6 +1,6 @@
 /** Snapshots as streams of slices: stored, sent and received without blocking the event loop. */
 import { RollcallError } from "../errors/index.ts";
-import { yieldToEvents, type Clock, type Disk, type Logger } from "../platform/index.ts";
+import { paced, type Disk, type Logger, type Scheduler } from "../platform/index.ts";
 import {
   RaftError,
   type Peer,
@@ -43,43 +43,6 @@ export class Slicer {
     const isFull = this.#used === this.#slice.byteLength;
     return isFull ? [] : [this.#slice.slice(0, this.#used)];
   }
-}
-
-export const YIELD_INTERVAL_MS = 5;
-
-/**
- * Passes slices on and yields to the event loop whenever producing and consuming them has taken
- * `YIELD_INTERVAL_MS`.
- */
-export async function* nonBlocking<Slice>(
-  slices: Iterable<Slice> | AsyncIterable<Slice>,
-  clock: Clock,
-): AsyncGenerator<Slice, void> {
-  let yieldAt = clock.now() + YIELD_INTERVAL_MS;
-  for await (const slice of slices) {
-    yield slice;
-    if (clock.now() < yieldAt) continue;
-    await yieldToEvents(clock);
-    yieldAt = clock.now() + YIELD_INTERVAL_MS;
-  }
-}
-
-/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding a slice of 64 KB would then take 50 ms. */
-const DECODED_MAX_BYTES = 8192;
-
-/** Like `nonBlocking`, for a consumer that decodes the state: passes on smaller parts. */
-export function forDecoding(
-  slices: AsyncIterable<Uint8Array>,
-  clock: Clock,
-): AsyncIterable<Uint8Array> {
-  async function* parts(): AsyncGenerator<Uint8Array, void> {
-    for await (const slice of slices) {
-      for (let at = 0; at < slice.length; at += DECODED_MAX_BYTES) {
-        yield slice.subarray(at, at + DECODED_MAX_BYTES);
-      }
-    }
-  }
-  return nonBlocking(parts(), clock);
 }
 
 /** Stores a snapshot completely or not at all. */
@@ -161,7 +124,7 @@ const RECEIVED_MAX = 2;
 interface SnapshotReceiverOptions {
   readonly snapshots: SnapshotStore;
   readonly stateMachine: Pick<StateMachine<unknown>, "decode">;
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly disk: Disk;
   /** Contains the snapshots. */
   readonly directory: string;
@@ -207,7 +170,7 @@ export class SnapshotReceiver {
 }
 
 async function storeReceived(
-  { snapshots, stateMachine, clock }: SnapshotReceiverOptions,
+  { snapshots, stateMachine, scheduler }: SnapshotReceiverOptions,
   request: InstallSnapshotRequest,
   body: AsyncIterable<Uint8Array>,
 ): Promise<ReceivedSnapshot> {
@@ -220,7 +183,7 @@ async function storeReceived(
     }
   }
   try {
-    const slices = nonBlocking(stored(), clock);
+    const slices = paced(stored(), scheduler, "snapshots");
     const install = await (stateMachine.decode?.(slices) ?? readToEnd(slices));
     const { id } = await sink.commit();
     return { id, install };

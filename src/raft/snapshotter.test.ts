@@ -1,14 +1,20 @@
 import { expect, test } from "vitest";
 import { noLogger, type Clock, type Instant } from "../platform/index.ts";
+import { afterPromises, yieldToEventLoop } from "../platform/node/event-loop.ts";
+import { Scheduler } from "../platform/scheduler.ts";
 import { SimRandom } from "../platform/sim/index.ts";
 import { memorySnapshotStore, type StateMachine, type StoredSnapshot } from "./index.ts";
-import { nonBlocking, YIELD_INTERVAL_MS } from "./snapshot-stream.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
 /** A clock that advances only by `work`. Timers without delay run as soon as the event loop is free. */
 class BusyClock implements Clock {
   /** Duration of each iteration of the event loop. */
   readonly blockedMs: number[] = [];
+  readonly scheduler = new Scheduler({
+    now: () => this.#now,
+    afterEvents: (run) => void this.after(0, run),
+    afterPromises,
+  });
   #now = 0;
   #iterationStart = 0;
 
@@ -26,15 +32,18 @@ class BusyClock implements Clock {
 
   after(delayMs: number, fire: () => void): Disposable {
     if (delayMs === 0) {
-      this.blockedMs.push(this.#now - this.#iterationStart);
-      this.#iterationStart = this.#now;
-      queueMicrotask(fire);
+      void yieldToEventLoop().then(() => {
+        this.blockedMs.push(this.#now - this.#iterationStart);
+        this.#iterationStart = this.#now;
+        fire();
+      });
     }
     return { [Symbol.dispose]: () => {} };
   }
 }
 
 const SLICES = 1000;
+const YIELD_INTERVAL_MS = 10;
 const SLICE_MS = 0.3;
 
 function machine(clock: BusyClock): StateMachine<void> {
@@ -57,6 +66,7 @@ function snapshotterOf(clock: BusyClock, onTaken: (snapshot: StoredSnapshot) => 
   const snapshots = memorySnapshotStore();
   const snapshotter = new Snapshotter({
     clock,
+    scheduler: clock.scheduler,
     random: new SimRandom(1),
     logger: noLogger,
     snapshots,
@@ -77,15 +87,7 @@ test("taking a snapshot blocks the event loop only for a few milliseconds at a t
   await snapshotter.take();
   expect(taken).toMatchObject([{ index: 5, term: 2, sizeBytes: SLICES }]);
   expect(clock.blockedMs.length).toBeGreaterThan((SLICES * SLICE_MS) / YIELD_INTERVAL_MS / 2);
-  expect(Math.max(...clock.blockedMs)).toBeLessThanOrEqual(YIELD_INTERVAL_MS + SLICE_MS);
-});
-
-test("restoring a snapshot does not block the event loop either", async () => {
-  const clock = new BusyClock();
-  const slices = machine(new BusyClock()).snapshot();
-  await machine(clock).restore(nonBlocking(slices, clock));
-  expect(Math.max(...clock.blockedMs)).toBeLessThanOrEqual(YIELD_INTERVAL_MS + SLICE_MS);
-  expect(clock.blockedMs.length).toBeGreaterThan(10);
+  expect(Math.max(...clock.blockedMs)).toBeLessThanOrEqual(YIELD_INTERVAL_MS + 2 * SLICE_MS);
 });
 
 test("a server that stops aborts its snapshot", async () => {

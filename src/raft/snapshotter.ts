@@ -3,14 +3,15 @@
  * intervals whether one is due, so that servers do not take them at the same time.
  */
 import { messageOf } from "../errors/index.ts";
-import type { Clock, Logger, Random } from "../platform/index.ts";
+import { paced, type Clock, type Logger, type Random, type Scheduler } from "../platform/index.ts";
 import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot } from "./api.ts";
 import type { Position } from "./entry.ts";
 import type { RaftLog } from "./raft-log.ts";
-import { nonBlocking, writeSnapshot } from "./snapshot-stream.ts";
+import { writeSnapshot } from "./snapshot-stream.ts";
 
 export interface SnapshotterOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly snapshots: SnapshotStore;
@@ -81,7 +82,7 @@ export class Snapshotter implements Disposable {
   async *#untilStopped(
     slices: ReturnType<StateMachine<unknown>["snapshot"]>,
   ): AsyncGenerator<Uint8Array, void> {
-    for await (const slice of nonBlocking(slices, this.#options.clock)) {
+    for await (const slice of paced(slices, this.#options.scheduler, "snapshots")) {
       if (this.#isStopped) throw new RaftError("shutdown");
       yield slice;
     }

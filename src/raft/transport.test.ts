@@ -1,7 +1,7 @@
 /** Senders that do not identify themselves, as TimeoutNow before raft 1.3; replaced connections. */
 import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { noLogger, type Instant } from "../platform/index.ts";
+import { noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { StreamTransport, type TransportOptions } from "./transport.ts";
 import { encodeRaftRequest, type RaftRequest } from "./wire/index.ts";
@@ -18,10 +18,11 @@ test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]
   ["TimeoutNow from another address is refused", TIMEOUT_NOW, "10.0.0.9", false],
   ["a vote from the address of a server is refused", VOTE, "10.0.0.2", false],
 ])("without a sender, %s", async (_, request, from, isHandled) => {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const handled: string[] = [];
   using transport = new StreamTransport({
     clock,
+    scheduler,
     logger: noLogger,
     self: { id: "a", address: "10.0.0.1:8300" },
     dial: () => Promise.reject(new Error("not used")),
@@ -48,21 +49,19 @@ test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]
 
 /** Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that were examined at once, and at the end. */
 async function floodWithVotes({ isKnown }: { readonly isKnown: boolean }) {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   let count = 0;
   let countAtOnce: number | undefined;
   using transport = new StreamTransport({
-    clock: {
-      after: clock.after.bind(clock),
-      now: () => (clock.now() + count) as Instant,
-      wallMs: () => 0,
-    },
+    clock,
+    scheduler,
     logger: noLogger,
     self: { id: "a", address: "10.0.0.1:8300" },
     dial: () => Promise.reject(new Error("not used")),
     idAt: () => undefined,
     isKnown: () => {
       if (++count === 1) clock.after(0, () => (countAtOnce = count));
+      scheduler.spend(1);
       return isKnown;
     },
     hasAddress: () => false,
@@ -87,16 +86,17 @@ test("ignores the requests after one that was refused", async () => {
 });
 
 test("handles many small requests from an address of no server in portions", async () => {
-  expect(await floodWithVotes({ isKnown: true })).toEqual({ countAtOnce: 30, count: 1000 });
+  expect(await floodWithVotes({ isKnown: true })).toEqual({ countAtOnce: 20, count: 1000 });
 });
 
 test("replaces connections without losing a request", async () => {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const local = { host: "10.0.0.1", port: 8300 };
   const to = { id: "b", address: "10.0.0.1:8300" };
   const start = (dial: TransportOptions["dial"]) =>
     new StreamTransport({
       clock,
+      scheduler,
       logger: noLogger,
       self: { id: "a", address: "10.0.0.2:8300" },
       dial,

@@ -4,7 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { RepeatLimit, RequestScheduler, type Clock, type Logger } from "../platform/index.ts";
+import { RepeatLimit, type Clock, type Logger, type Scheduler } from "../platform/index.ts";
 import type { Handler, Peer, Transport } from "./api.ts";
 import type { ServerId } from "./configuration.ts";
 import {
@@ -29,6 +29,7 @@ const COMMAND_TIMEOUT_MS = 10_000;
 
 export interface TransportOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly self: Peer;
   /** Connects to the RPC port of a server, without sending anything. */
@@ -67,15 +68,12 @@ export class StreamTransport implements Transport, Disposable {
   #handler: Handler | undefined;
   readonly #encoder: RequestEncoder;
   readonly #refusals: RepeatLimit;
-  /** Schedules the requests of connections that are not known to come from a server. Otherwise, many small requests would block the event loop. */
-  readonly #scheduler: RequestScheduler;
   #isClosed = false;
 
   constructor(options: TransportOptions) {
     this.#options = options;
     this.#encoder = new RequestEncoder(options.self);
     this.#refusals = new RepeatLimit(options.clock);
-    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   async send(to: Peer, request: Request): Promise<Response> {
@@ -121,7 +119,14 @@ export class StreamTransport implements Transport, Disposable {
       stream.destroy();
       return;
     }
-    const { clock, logger, idAt, isKnown = () => true, hasAddress = () => true } = this.#options;
+    const {
+      clock,
+      scheduler,
+      logger,
+      idAt,
+      isKnown = () => true,
+      hasAddress = () => true,
+    } = this.#options;
     /** The sender whose address was compared; usually all requests of a connection have the same. */
     let verified: ServerId | undefined;
     this.#incoming.add(stream);
@@ -155,10 +160,11 @@ export class StreamTransport implements Transport, Disposable {
       handle,
       idAt,
       isIdentified: () => this.#identifiedHosts.has(from),
+      // Many small requests of a host that may be no server would otherwise block the event loop.
       waitForStart: () =>
-        verified !== undefined || this.#scheduler.mayStart()
+        verified !== undefined || scheduler.mayStart("normal")
           ? undefined
-          : new Promise((start) => void this.#scheduler.wait(start, "", from)),
+          : new Promise((run) => scheduler.add({ kind: "raft", client: from, run })),
       ...(onBuffered && { onBuffered }),
       onError,
     })

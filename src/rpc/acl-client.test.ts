@@ -16,7 +16,7 @@ const TTL_MS = ACL_CONFIG.tokenTtlMs;
 /** A client agent with a server. The token's role may write the agent. */
 async function setUp(config: Partial<AclConfig> = {}) {
   const acl = await aclUnderTest();
-  const { clock } = acl.platform;
+  const { clock, scheduler } = acl.platform;
   const Rules = 'agent_prefix "" { policy = "write" }';
   const policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
   const role = { ...zeroValue(AclRole), Name: "r", Policies: [{ ID: policy.ID, Name: "" }] };
@@ -33,6 +33,7 @@ async function setUp(config: Partial<AclConfig> = {}) {
   };
   const client = new AclClient({
     clock,
+    scheduler,
     logger: noLogger,
     config: () => ({ acl: { ...ACL_CONFIG, ...config }, datacenter: "dc1" }),
     delegate,
@@ -47,7 +48,7 @@ async function setUp(config: Partial<AclConfig> = {}) {
     }
   };
   const remove = (): Promise<string> => acl.call("ACL.TokenDelete", { TokenID: token.AccessorID });
-  return { acl, clock, client, servers, token, allows, remove };
+  return { acl, clock, scheduler, client, servers, token, allows, remove };
 }
 
 test("resolves the policies of roles, and shares the calls of concurrent requests", async () => {
@@ -137,7 +138,7 @@ test("a new acl.default_policy applies to cached tokens, also without servers", 
 });
 
 test("accepts a new token that a follower does not have yet", async () => {
-  const { acl, clock, token } = await setUp();
+  const { acl, clock, scheduler, token } = await setUp();
   const follower: Delegate = {
     async call(method, args, options) {
       const { Consistency } = args as { readonly Consistency?: string };
@@ -147,7 +148,14 @@ test("accepts a new token that a follower does not have yet", async () => {
   };
   const config = () => ({ acl: ACL_CONFIG, datacenter: "dc1" });
   const recorder = new AccessRecorder(() => clock.now());
-  const client = new AclClient({ clock, logger: noLogger, config, delegate: follower, recorder });
+  const client = new AclClient({
+    clock,
+    scheduler,
+    logger: noLogger,
+    config,
+    delegate: follower,
+    recorder,
+  });
   expect(await client.resolve(token.SecretID)).toMatchObject({ accessor: token.AccessorID });
 });
 
@@ -165,9 +173,16 @@ test("reads a token again if its policies change between two calls", async () =>
     },
   };
   const config = () => ({ acl: ACL_CONFIG, datacenter: "dc1" });
-  const { clock } = acl.platform;
+  const { clock, scheduler } = acl.platform;
   const { recorder } = client;
-  const other = new AclClient({ clock, logger: noLogger, config, delegate: changing, recorder });
+  const other = new AclClient({
+    clock,
+    scheduler,
+    logger: noLogger,
+    config,
+    delegate: changing,
+    recorder,
+  });
   const { authorizer } = await other.resolve(token.SecretID);
   expect([wasChanged, authorizer.allows("agent", "n1", "read")]).toEqual([true, false]);
 });

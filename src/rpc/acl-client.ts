@@ -28,7 +28,13 @@ import {
   type AclRole,
   type AclToken,
 } from "../model/index.ts";
-import { RequestScheduler, type Clock, type Instant, type Logger } from "../platform/index.ts";
+import {
+  clientOfToken,
+  type Clock,
+  type Instant,
+  type Logger,
+  type Scheduler,
+} from "../platform/index.ts";
 import { tooManyWaitingRequests } from "./call-failure.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
@@ -44,6 +50,7 @@ const WAITING_MAX = 16_384;
 
 export interface AclClientOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Returns the current configuration. */
   readonly config: () => Pick<RuntimeConfig, "acl" | "datacenter">;
@@ -92,12 +99,10 @@ export class AclClient implements PermissionSource {
   #ruleChars = 0;
   #waitingCount = 0;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
-  readonly #scheduler: RequestScheduler;
 
   constructor(options: AclClientOptions) {
     this.#options = options;
     this.recorder = options.recorder;
-    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   async resolve(secret: string): Promise<ResolvedToken> {
@@ -120,7 +125,8 @@ export class AclClient implements PermissionSource {
     const count = Math.ceil(id.length / CACHED_SECRET_MAX);
     this.#waitingCount += count;
     const resolved = await this.#refresh(id).finally(() => (this.#waitingCount -= count));
-    await this.#scheduler.stagger("", id);
+    // Thousands of requests can wait for one token.
+    await this.#options.scheduler.wait("normal", clientOfToken(id));
     return resolved;
   }
 

@@ -15,7 +15,7 @@ const NEVER = new AbortController().signal;
 
 /** A cache in front of servers whose only state is their index. */
 function startCache(settings = testConfig.cache, createReply = (reply: object): object => reply) {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const servers = {
     index: 1,
     error: undefined as Error | undefined,
@@ -36,6 +36,7 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
   };
   const cache = new AgentCache({
     clock,
+    scheduler,
     config: () => ({ ...testConfig, cache: settings }),
     delegate: { call } as Delegate,
     permissions: undefined,

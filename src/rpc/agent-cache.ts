@@ -14,9 +14,9 @@ import {
   clientOfToken,
   hashableKeyOf,
   pause,
-  RequestScheduler,
   type Clock,
   type Instant,
+  type Scheduler,
 } from "../platform/index.ts";
 import { decodedSizeOf } from "./decoded-size.ts";
 import { LastReply } from "./last-reply.ts";
@@ -55,6 +55,7 @@ export interface CacheResult<R> {
 
 export interface AgentCacheOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly config: () => Pick<RuntimeConfig, "acl" | "cache">;
   /** Must not add a token: the token of the arguments selects the entry. */
   readonly delegate: Delegate;
@@ -78,7 +79,6 @@ interface Entry extends Query {
 
 export class AgentCache implements Disposable {
   readonly #options: AgentCacheOptions;
-  readonly #scheduler: RequestScheduler;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #fetches = new Map<string, Promise<unknown>>();
@@ -87,7 +87,6 @@ export class AgentCache implements Disposable {
 
   constructor(options: AgentCacheOptions) {
     this.#options = options;
-    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   /**
@@ -133,7 +132,7 @@ export class AgentCache implements Disposable {
     await last.waitForChange(args.MinQueryIndex, args.MaxQueryTimeMs, signal);
     signal.throwIfAborted();
     // One change can end thousands of waits.
-    await this.#scheduler.stagger(method, args.Token, signal);
+    await this.#options.scheduler.wait("normal", clientOfToken(args.Token), signal);
     const next = await this.read(method, args, control);
     return indexOf(next.reply) === indexOf(first.reply) ? next : { ...next, ageMs: undefined };
   }
@@ -239,10 +238,7 @@ export class AgentCache implements Disposable {
       refilledAt = Math.max(refilledAt, clock.now()) + intervalMs;
       const delayMs = refilledAt - fetchMaxBurst * intervalMs - clock.now();
       if (delayMs > 0) await pause(clock, delayMs, signal);
-      if (!this.#scheduler.mayStart()) {
-        const client = clientOfToken(entry.args.Token ?? "");
-        await this.#scheduler.waitForStart(entry.method, client, signal);
-      }
+      await this.#options.scheduler.wait("normal", clientOfToken(entry.args.Token ?? ""), signal);
       if (this.#isIdle(entry)) this.#delete(entry);
       signal.throwIfAborted();
       const answer = await this.#call(entry, { ...wait, MaxStaleMs: undefined }, signal);

@@ -106,11 +106,11 @@ const runMicrotasks = async (): Promise<void> => {
 };
 
 function startServer(kind: StreamKind) {
-  const { clock } = simPlatform({ seed: SEED });
+  const { clock, scheduler } = simPlatform({ seed: SEED });
   const errors: unknown[] = [];
   const onError = (_: string, fields: unknown): void => void errors.push(fields);
   const logger = { ...noLogger, error: onError } as unknown as Logger;
-  const server = new RpcServer({ clock, logger, handlers: SERVER });
+  const server = new RpcServer({ clock, scheduler, logger, handlers: SERVER });
   const totals = { replied: 0, closed: 0 };
   return {
     totals,

@@ -1,20 +1,19 @@
 import { expect, test } from "vitest";
-import type { Instant } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { IncompleteReplies, type IncompleteReply } from "./incomplete-replies.ts";
 
 const MIB = 1024 * 1024;
 
 function setup() {
-  const { clock } = simPlatform({ seed: 1 });
-  const replies = new IncompleteReplies(clock);
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const replies = new IncompleteReplies(clock, scheduler);
   const released: Record<string, number> = {};
   const reply = (name: string): IncompleteReply => ({
     sizeBytes: 0,
     unreleasedBytes: 0,
     release: (bytes) => (released[name] = (released[name] ?? 0) + bytes),
   });
-  return { clock, replies, released, reply };
+  return { clock, scheduler, replies, released, reply };
 }
 
 test("beyond 64 MiB, only the oldest reply is received further", async () => {
@@ -72,18 +71,21 @@ test("a complete reply is not decoded during a pause, or after its call was abor
   expect(decoded[0]).toBe(needed);
 });
 
-test("decodes one slow reply at a time, with a pause after each", async () => {
-  const { clock, reply } = setup();
-  let busyMs = 0;
-  const now = () => (clock.now() + busyMs) as Instant;
-  const replies = new IncompleteReplies({ now, after: clock.after.bind(clock) });
+test("decodes one slow reply in each iteration of the event loop", async () => {
+  const { clock, scheduler, replies, reply } = setup();
+  let count = 0;
+  const decode = (): void => {
+    count += 1;
+    scheduler.spend(50);
+  };
   for (const one of ["a", "b", "c"].map(reply)) {
     replies.add(one, MIB);
-    replies.complete(one, () => (busyMs += 50));
+    replies.complete(one, decode);
   }
-  expect(busyMs).toBe(50);
-  await clock.run(50);
-  expect(busyMs).toBe(100);
+  await clock.settle();
+  expect(count).toBe(1);
+  await clock.run(1);
+  expect(count).toBe(3);
 });
 
 test("beyond 1 GiB, the calls of all replies but the oldest fail", () => {

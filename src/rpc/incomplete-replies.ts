@@ -4,7 +4,7 @@
  *
  * A large reply counts until it is decoded. Decoding can multiply its size by a hundred, and blocks the event loop, so it happens in portions.
  */
-import { EventLoopQueue, type Clock, type Job } from "../platform/index.ts";
+import type { Clock, Job, Scheduler } from "../platform/index.ts";
 
 const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
 /** A server sends the first yamux window of each reply without waiting. Calls fail beyond this total size of the replies. */
@@ -22,7 +22,7 @@ export class IncompleteReplies {
   readonly #clock: Pick<Clock, "now" | "after">;
   /** The oldest is the first. */
   readonly #replies = new Set<IncompleteReply>();
-  readonly #decodings: EventLoopQueue;
+  readonly #scheduler: Scheduler;
   /** The job that decodes each complete reply. */
   readonly #jobs = new Map<IncompleteReply, Job>();
   /** The jobs that were due during a pause. */
@@ -31,9 +31,9 @@ export class IncompleteReplies {
   #pauseCount = 0;
   #isTimerSet = false;
 
-  constructor(clock: Pick<Clock, "now" | "after">) {
+  constructor(clock: Pick<Clock, "now" | "after">, scheduler: Scheduler) {
     this.#clock = clock;
-    this.#decodings = new EventLoopQueue(clock, "pause after slow jobs");
+    this.#scheduler = scheduler;
   }
 
   /** Adds bytes that `reply` has received. @returns false if its call must fail */
@@ -47,13 +47,15 @@ export class IncompleteReplies {
     return this.#totalBytes <= ALL_MAX_BYTES || reply === oldest;
   }
 
-  /** Calls `decode` for a reply that is now complete, at once or later, unless the reply is removed before. */
+  /** Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before. */
   complete(reply: IncompleteReply, decode: () => void): void {
     const job: Job = {
+      priority: "bulk",
+      kind: "large replies",
       run: () => (this.#pauseCount > 0 ? void this.#pausedJobs.add(job) : decode()),
     };
     this.#jobs.set(reply, job);
-    this.#decodings.add(job);
+    this.#scheduler.add(job);
   }
 
   /** Decodes no large reply, and lets the servers send no more than one window of each, until the result is disposed. Dispose it once. */
@@ -75,7 +77,7 @@ export class IncompleteReplies {
     if (job !== undefined) {
       this.#jobs.delete(reply);
       this.#pausedJobs.delete(job);
-      this.#decodings.delete(job);
+      this.#scheduler.delete(job);
     }
     this.#continueSoon();
   }
@@ -93,7 +95,7 @@ export class IncompleteReplies {
       for (const job of this.#pausedJobs) {
         if (this.#pauseCount > 0) break;
         this.#pausedJobs.delete(job);
-        this.#decodings.add(job);
+        this.#scheduler.add(job);
       }
       if (this.#pauseCount > 0) return;
       const [oldest] = this.#replies;

@@ -28,7 +28,7 @@ export type {
   SignArgs,
 } from "./methods/server-hooks.ts";
 export type { Sessions } from "./methods/session.ts";
-export { routingOf } from "./methods/table.ts";
+export { priorityOf, routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
 export {

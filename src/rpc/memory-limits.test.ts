@@ -121,12 +121,12 @@ class Client implements StreamEvents {
 }
 
 async function startReplies() {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const entry = { Key: "large", Value: Buffer.alloc(MEBIBYTE, "x"), Flags: 0n, LockIndex: 0 };
   const value = { Entries: [{ ...entry, Session: "", CreateIndex: 1, ModifyIndex: 1 }] };
   const meta = { Index: 1, KnownLeader: true, LastContactMs: 0 };
   const handlers = { call: async () => ({ value, meta }), hooks: {} } as unknown as RpcHandlers;
-  const server = new RpcServer({ clock, logger: noLogger, handlers });
+  const server = new RpcServer({ clock, scheduler, logger: noLogger, handlers });
   await network.listen(PORT, (stream) => server.serve(stream, "multiplexed"));
   const openClient = async (): Promise<readonly Client[]> => {
     const { signal } = new AbortController();

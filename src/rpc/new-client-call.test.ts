@@ -11,7 +11,7 @@ const ARGS = { Datacenter: "dc1", CSR: "request", Token: "secret" };
 
 /** @param reply the bytes that the server sends after the first request; undefined: none */
 function call(reply: Uint8Array | undefined) {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const [near, far] = connectionPair(clock, random);
   const requests = rpcRequestReader();
   const seen: string[] = [];
@@ -23,7 +23,7 @@ function call(reply: Uint8Array | undefined) {
     if (reply !== undefined) far.write(reply);
   });
   const caller = new AbortController();
-  const options = { clock, dial: async () => near, signal: caller.signal };
+  const options = { clock, scheduler, dial: async () => near, signal: caller.signal };
   return { clock, near, seen, caller, result: callAsNewClient(options, "AutoEncrypt.Sign", ARGS) };
 }
 
@@ -68,12 +68,14 @@ test("ends when the caller aborts", async () => {
 });
 
 test("names a server that cannot be reached", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const { signal } = new AbortController();
   const dial = async (): Promise<never> => {
     throw new RollcallError("net/dial", "dial tcp 10.0.0.1:8300: connect: connection refused");
   };
-  await expect(callAsNewClient({ clock, dial, signal }, "AutoEncrypt.Sign", ARGS)).rejects.toThrow(
+  await expect(
+    callAsNewClient({ clock, scheduler, dial, signal }, "AutoEncrypt.Sign", ARGS),
+  ).rejects.toThrow(
     "rpcinsecure error establishing connection: dial tcp 10.0.0.1:8300: connect: connection refused",
   );
 });

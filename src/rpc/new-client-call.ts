@@ -5,7 +5,7 @@
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import type { Clock } from "../platform/index.ts";
+import type { Clock, Scheduler } from "../platform/index.ts";
 import { ConnectionStream, type StreamEvents } from "./byte-stream.ts";
 import { ClientStream } from "./client-stream.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
@@ -19,6 +19,7 @@ const TIMEOUT_MS = 30_000;
 
 export interface NewClientCallOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   /** Opens a connection without client certificate, after its first byte. */
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
   readonly signal: AbortSignal;
@@ -26,7 +27,7 @@ export interface NewClientCallOptions {
 
 /** @throws {RollcallError} with Consul's texts, or the signal's reason */
 export async function callAsNewClient<M extends NewClientMethod>(
-  { clock, dial, signal }: NewClientCallOptions,
+  { clock, scheduler, dial, signal }: NewClientCallOptions,
   method: M,
   args: RemoteMethods[M]["args"],
 ): Promise<RemoteMethods[M]["reply"]> {
@@ -38,7 +39,7 @@ export async function callAsNewClient<M extends NewClientMethod>(
   let connection: Duplex | undefined;
   try {
     connection = await dial(either);
-    return await callOn(connection, { clock, signal: either }, method, args);
+    return await callOn(connection, { clock, scheduler, signal: either }, method, args);
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof RollcallError)) throw error;
@@ -50,7 +51,7 @@ export async function callAsNewClient<M extends NewClientMethod>(
 
 function callOn<M extends NewClientMethod>(
   connection: Duplex,
-  { clock, signal }: Omit<NewClientCallOptions, "dial">,
+  { clock, scheduler, signal }: Omit<NewClientCallOptions, "dial">,
   method: M,
   args: RemoteMethods[M]["args"],
 ): Promise<RemoteMethods[M]["reply"]> {
@@ -58,7 +59,7 @@ function callOn<M extends NewClientMethod>(
   const session = {
     open: (events: StreamEvents) => new ConnectionStream(connection, events),
   };
-  const stream = new ClientStream(session, new IncompleteReplies(clock), () => {});
+  const stream = new ClientStream(session, new IncompleteReplies(clock, scheduler), () => {});
   const writer = new MsgpackWriter();
   writeRpcRequestHeader(writer, { Seq: 1n, ServiceMethod: method });
   encoding.args.codec.write(writer, encoding.args.toWire(args, ""));

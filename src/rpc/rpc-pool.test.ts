@@ -45,14 +45,14 @@ async function startPool(
   serveConnection?: (clock: Clock, connection: Duplex) => void,
   streamsMax = 100_000,
 ) {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const handlers = {
     call: (method: string, args: never, { signal }: { signal: AbortSignal }) =>
       handle(method, args, signal),
     hooks: {},
   } as unknown as RpcHandlers;
   const logger = noLogger;
-  const server = new RpcServer({ clock, logger, handlers, streamsMax });
+  const server = new RpcServer({ clock, scheduler, logger, handlers, streamsMax });
   const dispatcher = new ConnectionDispatcher({
     clock,
     logger,
@@ -75,6 +75,7 @@ async function startPool(
   });
   const pool: RpcPool = new RpcPool({
     clock,
+    scheduler,
     logger,
     datacenter: "dc1",
     dial: (_address, _datacenter, signal) => network.connect(PORT, { signal }),
@@ -82,7 +83,7 @@ async function startPool(
   scope.use(pool);
   scope.use(listener);
   const call = (key = "k", options = {}) => pool.call(SERVER, "KVS.Get", query(key), options);
-  return { clock, network, pool, call, arrived, server, dispatcher, listener };
+  return { clock, scheduler, network, pool, call, arrived, server, dispatcher, listener };
 }
 
 const errorOf = (call: Promise<unknown>): Promise<RollcallError> =>
@@ -169,9 +170,10 @@ test("reports a refused connection as not sent", async () => {
 });
 
 test("stops connecting after 10 s", async () => {
-  const { clock, pool } = await startPool();
+  const { clock, scheduler, pool } = await startPool();
   const slow = new RpcPool({
     clock,
+    scheduler,
     logger: noLogger,
     datacenter: "dc1",
     dial: (_address, _datacenter, signal) =>
@@ -287,10 +289,11 @@ test("a server that stops waits 1 s for calls in progress", async () => {
 });
 
 test("keeps a connection that cannot be replaced", async () => {
-  const { clock, network, arrived } = await startPool();
+  const { clock, scheduler, network, arrived } = await startPool();
   let dials = 0;
   const pool = new RpcPool({
     clock,
+    scheduler,
     logger: noLogger,
     datacenter: "dc1",
     dial: async (_address, _datacenter, signal) => {

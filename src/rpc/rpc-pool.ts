@@ -1,5 +1,5 @@
 /** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
-import type { Clock, Logger } from "../platform/index.ts";
+import type { Clock, Logger, Scheduler } from "../platform/index.ts";
 import { notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
@@ -9,6 +9,7 @@ import type { RpcTls } from "./rpc-tls.ts";
 
 export interface RpcPoolOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Opens a connection to the RPC port of a server. */
   readonly dial: RpcTls["connect"];
@@ -58,7 +59,7 @@ export class RpcPool implements AsyncDisposable {
 
   constructor(options: RpcPoolOptions) {
     this.#options = options;
-    this.#incomplete = new IncompleteReplies(options.clock);
+    this.#incomplete = new IncompleteReplies(options.clock, options.scheduler);
   }
 
   /**

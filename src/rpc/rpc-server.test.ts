@@ -20,11 +20,12 @@ const UNFINISHED = Buffer.from(
 );
 
 async function startServer(kind: StreamKind = "plain") {
-  const { clock, network } = simPlatform({ seed: 1 });
+  const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const warnings: string[] = [];
   const warn = (message: string): void => void warnings.push(message);
   const server = new RpcServer({
     clock,
+    scheduler,
     logger: { ...noLogger, warn },
     // Calls never end.
     handlers: { call: () => new Promise(() => {}) } as unknown as RpcHandlers,

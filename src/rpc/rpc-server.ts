@@ -3,13 +3,12 @@ import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
 import {
-  EventLoopQueue,
-  FairReading,
   noMeter,
-  RequestScheduler,
+  readFairly,
   type Clock,
   type Logger,
   type Meter,
+  type Scheduler,
 } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
 import {
@@ -32,6 +31,7 @@ const DRAIN_MS = 1000;
 
 export interface RpcServerOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter?: Meter;
   readonly handlers: RpcHandlers;
@@ -52,11 +52,8 @@ export class RpcServer implements Disposable {
   readonly #limit: MemoryLimiter;
   /** Other clients must not be able to interrupt the replication. */
   readonly #limitOfRaft: MemoryLimiter;
-  readonly #aborts: EventLoopQueue;
   readonly #abandoned = new AbandonedCalls();
   readonly #unsent: UnsentReplies;
-  readonly #reading: FairReading;
-  readonly #scheduler: RequestScheduler;
   /** With their sessions, if they are multiplexed. */
   readonly #connections = new Map<Duplex, YamuxSession | undefined>();
   #drained: (() => void) | undefined;
@@ -71,10 +68,7 @@ export class RpcServer implements Disposable {
     };
     this.#limit = new MemoryLimiter(limits);
     this.#limitOfRaft = new MemoryLimiter(limits);
-    this.#aborts = new EventLoopQueue(options.clock);
     this.#unsent = new UnsentReplies(options.clock);
-    this.#reading = new FairReading(options.clock);
-    this.#scheduler = new RequestScheduler(options.clock);
   }
 
   /** Incomplete requests and unsent replies of all connections. */
@@ -121,7 +115,7 @@ export class RpcServer implements Disposable {
     });
     const memory = this.limitMemory(connection, from);
     const replies = new ReplyQueue(this.#unsent);
-    this.#reading.add(connection);
+    readFairly(connection, this.#options.scheduler, from);
     if (kind !== "multiplexed") {
       const stream = new ConnectionStream(connection, {
         data: (bytes) => rpcStream.data(bytes),
@@ -179,8 +173,7 @@ export class RpcServer implements Disposable {
       logger,
       limitLog: this.#limitLog,
       handlers,
-      scheduler: this.#scheduler,
-      aborts: this.#aborts,
+      scheduler: this.#options.scheduler,
       abandoned: this.#abandoned,
       ...ofConnection,
     });

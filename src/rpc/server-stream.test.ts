@@ -6,14 +6,8 @@ import { RollcallError } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
-import {
-  EventLoopQueue,
-  noLogger,
-  noMeter,
-  RequestScheduler,
-  type Instant,
-  type Logger,
-} from "../platform/index.ts";
+import { noLogger, noMeter, type Logger } from "../platform/index.ts";
+import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { AbandonedCalls, MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
@@ -66,7 +60,7 @@ function startStream(
   handle: Handler = async () => nothing,
   logger: Logger = noLogger,
   scope: MethodScope = "all",
-  sharedAborts?: EventLoopQueue,
+  { clock, scheduler } = simPlatform({ seed: 1 }),
   abandoned = new AbandonedCalls(),
 ) {
   const peer = new Peer();
@@ -75,14 +69,7 @@ function startStream(
     call: (_: string, args: KeyQuery, { signal }: { signal: AbortSignal }) => handle(args, signal),
     hooks: {},
   } as unknown as RpcHandlers;
-  const { clock } = simPlatform({ seed: 1 });
   const replies = new ReplyQueue(new UnsentReplies(clock));
-  let busyMs = 0;
-  const scheduler = new RequestScheduler({
-    after: clock.after.bind(clock),
-    now: () => (clock.now() + busyMs) as Instant,
-  });
-  const aborts = sharedAborts ?? new EventLoopQueue(clock);
   const memory = limit.addConnection(() => {});
   const stream = new ServerStream(peer, {
     logger,
@@ -91,14 +78,13 @@ function startStream(
     replies,
     limitLog: new LimitLog({ clock, logger: noLogger, meter: noMeter }),
     scheduler,
-    aborts,
     abandoned,
     from: "10.0.0.2",
     onRequest: () => {},
     scope,
   });
-  const block = (durationMs: number): void => void (busyMs += durationMs);
-  return { peer, stream, limit, clock, block, scheduler, replies, aborts, memory };
+  const block = (durationMs: number): void => scheduler.spend(durationMs);
+  return { peer, stream, limit, clock, block, scheduler, replies, memory };
 }
 
 let seq = 0n;
@@ -114,20 +100,6 @@ function requests(...keys: readonly string[]): Buffer {
   seq = 0n;
   return Buffer.concat(keys.map((key) => request(key)));
 }
-/** Runs pending promise callbacks. */
-const runMicrotasks = async (): Promise<void> => {
-  for (let left = 20; left > 0; left -= 1) await Promise.resolve();
-};
-
-test("after eight requests that were received together, other connections have their turn", async () => {
-  const { peer, stream, clock } = startStream();
-  stream.data(requests(...Array.from({ length: 20 }, (_, at) => `key ${at}`)));
-  for (const count of [8, 16, 20]) {
-    for (let round = 0; round < 20; round += 1) await runMicrotasks();
-    expect(peer.replies()).toHaveLength(count);
-    clock.advance(0);
-  }
-});
 
 test.each([
   ["all", "KVS.Apply", false],
@@ -151,16 +123,16 @@ test("handles one call after the other", async () => {
     return new Promise((resolve) => waiting.set(Key, () => resolve(nothing)));
   });
   stream.data(requests("a", "b", "c"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(order).toEqual(["a"]);
   waiting.get("a")?.();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(order).toEqual(["a", "b"]);
   expect(peer.replies()).toEqual(["1"]);
   waiting.get("b")?.();
-  await runMicrotasks();
+  await yieldToEventLoop();
   waiting.get("c")?.();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1", "2", "3"]);
 });
 
@@ -169,7 +141,7 @@ test("accepts a request byte by byte, and releases all bytes", async () => {
   const bytes = requests("a", "b");
   for (const byte of bytes) {
     stream.data(Uint8Array.of(byte));
-    await runMicrotasks();
+    await yieldToEventLoop();
   }
   expect(peer.replies()).toEqual(["1", "2"]);
   expect(peer.releasedBytes).toBe(bytes.length);
@@ -182,7 +154,7 @@ test("counts a few bytes of a request as 8 KiB, until the request is complete", 
   stream.data(bytes.subarray(0, 10));
   expect(limit.totalBytes).toBe(8192);
   stream.data(bytes.subarray(10));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(limit.totalBytes).toBe(0);
 });
 
@@ -199,9 +171,9 @@ test("neither decodes nor releases further data during a call", async () => {
   stream.data(Buffer.from("\xc1 is invalid", "latin1"));
   expect(peer.releasedBytes).toBe(released);
   finish();
-  await runMicrotasks();
+  await yieldToEventLoop();
   finish();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1", "2"]);
   expect(peer.isDestroyed).toBe(true);
 });
@@ -214,12 +186,12 @@ test("delays the next call until the last reply was sent", async () => {
   });
   peer.isReading = false;
   stream.data(requests("a", "b"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(called).toEqual(["a"]);
   expect(limit.totalBytes).toBeGreaterThan(peer.written[0]?.length ?? 0);
   peer.isReading = true;
   stream.drained();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(called).toEqual(["a", "b"]);
   expect(limit.totalBytes).toBe(0);
 });
@@ -230,7 +202,7 @@ test("replies with the error of a handler, and continues", async () => {
     return nothing;
   });
   stream.data(requests("bad", "good"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1 No cluster leader", "2"]);
   expect(peer.hasEnded).toBe(false);
 });
@@ -241,7 +213,7 @@ test("replies with an unexpected error, and logs its stack", async () => {
   const bug = new TypeError("not a function");
   const { peer, stream } = startStream(() => Promise.reject(bug), logger);
   stream.data(requests("a"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1 not a function"]);
   expect(logged).toEqual([{ method: "KVS.Get", error: bug.stack }]);
 });
@@ -251,7 +223,7 @@ test("replaces an empty error text", async () => {
     Promise.reject(new RollcallError("request/refused", "")),
   );
   stream.data(requests("a"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1 unknown error"]);
 });
 
@@ -261,7 +233,7 @@ test("replies with an error if the reply cannot be encoded", async () => {
     meta: { ...nothing.meta, Index: 0.5 },
   }));
   stream.data(requests("a", "b"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1 not an integer: 0.5", "2 not an integer: 0.5"]);
 });
 
@@ -274,7 +246,7 @@ test.each([
   seq = 0n;
   stream.data(request("a", method));
   stream.data(request("b"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual([reply]);
   expect(peer.hasEnded).toBe(true);
   expect(limit.totalBytes).toBe(0);
@@ -286,7 +258,7 @@ test("replies to invalid arguments with an error, and ends the stream", async ()
   writeRpcRequestHeader(writer, { Seq: 5n, ServiceMethod: "KVS.Get" });
   writer.integer(5);
   stream.data(writer.finish());
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["5 expected a map, found 0x05"]);
   expect(peer.hasEnded).toBe(true);
 });
@@ -304,7 +276,7 @@ test("aborts the call of a client that has ended its side, and replies", async (
   );
   stream.data(requests("a"));
   stream.ended();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(reason).toMatchObject({ code: "request/aborted" });
   expect(peer.replies()).toEqual(["1 Client closed the connection"]);
   expect(peer.hasEnded).toBe(true);
@@ -314,7 +286,7 @@ test("replies to all requests before it ends the stream", async () => {
   const { peer, stream } = startStream();
   stream.data(requests("a", "b"));
   stream.ended();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(peer.replies()).toEqual(["1", "2"]);
   expect(peer.hasEnded).toBe(true);
 });
@@ -332,7 +304,7 @@ test("aborts the call of a closed stream, and does not reply", async () => {
   );
   stream.data(requests("a"));
   stream.closed();
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(isAborted).toBe(true);
   expect(peer.written).toEqual([]);
   expect(limit.totalBytes).toBe(0);
@@ -387,28 +359,23 @@ test("after a long request, the next one waits for another iteration of the even
   expect(keys).toEqual(["a", "b"]);
 });
 
-test("a waiting request is queued by its method and its client", async () => {
-  const { stream, clock, block, scheduler } = startStream(async () => {
+test.each([
+  ["KVS.Get", "normal"],
+  ["Session.Renew", "liveness"],
+  ["Status.Leader", "liveness"],
+] as const)(
+  "a call of %s waits with the priority %s, until its stream closes",
+  (kind, priority) => {
+    const { stream, block, scheduler } = startStream();
+    scheduler.mayStart("normal");
     block(300);
-    return nothing;
-  });
-  const wait = vi.spyOn(scheduler, "wait");
-  stream.data(Buffer.concat([request("a"), request("b")]));
-  await clock.run(0);
-  expect(wait.mock.calls).toEqual([[expect.any(Function), "KVS.Get", "10.0.0.2"]]);
-});
-
-test("a closed stream removes its waiting request from the scheduler", () => {
-  const { stream, block, scheduler } = startStream();
-  scheduler.mayStart();
-  block(300);
-  stream.data(request("a"));
-  // The iteration has time left, so only a waiting request prevents a start.
-  block(-300);
-  expect(scheduler.mayStart()).toBe(false);
-  stream.closed();
-  expect(scheduler.mayStart()).toBe(true);
-});
+    const add = vi.spyOn(scheduler, "add");
+    stream.data(request("a", kind));
+    expect(add.mock.calls).toMatchObject([[{ priority, kind, client: "10.0.0.2" }]]);
+    stream.closed();
+    expect(scheduler.countWaiting(priority)).toBe(0);
+  },
+);
 
 test("a client that pipelines may send only as much as the server has handled", () => {
   const { peer, stream } = startStream(() => new Promise(() => {}));
@@ -422,7 +389,7 @@ test("refuses a reply that repeats a long text, and serves the next call", async
   const repeated = { ...nothing, value: { Entries: Array.from({ length: 5000 }, () => entry) } };
   const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
   stream.data(requests("a", "b"));
-  await runMicrotasks();
+  await yieldToEventLoop();
   const error = "the response is too large: request a part of the data (limit: reply_size)";
   expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
 });
@@ -448,21 +415,34 @@ test.each([
 });
 
 test("aborts the calls of thousands of closed streams in portions", async () => {
-  const signals: AbortSignal[] = [];
-  const wait: Handler = (_, signal) => new Promise(() => signals.push(signal));
-  const { clock, aborts } = startStream();
-  const streams = Array.from(
-    { length: 1000 },
-    () => startStream(wait, noLogger, "all", aborts).stream,
-  );
-  for (const stream of streams) stream.data(request("a"));
+  const platform = simPlatform({ seed: 1 });
+  const { clock, scheduler } = platform;
+  let [startedCount, abortedCount] = [0, 0];
+  const wait: Handler = (_, signal) => {
+    startedCount += 1;
+    signal.addEventListener("abort", () => {
+      abortedCount += 1;
+      scheduler.spend(1);
+    });
+    return new Promise(() => {});
+  };
+  const call = (): ServerStream => {
+    const { stream } = startStream(wait, noLogger, "all", platform);
+    stream.data(request("a"));
+    return stream;
+  };
+  const streams = Array.from({ length: 1000 }, call);
+  await clock.run(100);
   for (const stream of streams) stream.closed();
-  const countAborted = (): number => signals.filter(({ aborted }) => aborted).length;
-  expect(countAborted()).toBe(32);
-  startStream(wait, noLogger, "all", aborts).stream.data(request("a"));
-  expect(countAborted()).toBe(33);
-  await clock.run(1);
-  expect(countAborted()).toBe(1000);
+  await clock.settle();
+  expect(abortedCount).toBe(10);
+  // A new call of this client waits for its aborts.
+  call();
+  while (startedCount === 1000) {
+    clock.advance(0);
+    await clock.settle();
+  }
+  expect(abortedCount).toBe(1000);
 });
 
 test("a stream that its client keeps open does not keep a refused request in memory", () => {
@@ -518,6 +498,6 @@ test("limits the large calls that continue after their streams were closed", asy
   expect(callAndClose(8000)).toEqual([expect.stringContaining("Retry later")]);
   expect(callAndClose(100)).toEqual([]);
   for (const finish of waiting) finish(nothing);
-  await runMicrotasks();
+  await yieldToEventLoop();
   expect(callAndClose(8000)).toEqual([]);
 });

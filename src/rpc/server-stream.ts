@@ -5,13 +5,7 @@
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { LIMITS, replyTooLarge, type LimitLog } from "../limits/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
-import {
-  clientMessageOf,
-  type EventLoopQueue,
-  type Job,
-  type Logger,
-  type RequestScheduler,
-} from "../platform/index.ts";
+import { clientMessageOf, type Job, type Logger, type Scheduler } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
 import { tooManyLargeReplies, tooManyWaitingRequests } from "./call-failure.ts";
 import { resultMemoryOf } from "./decoded-size.ts";
@@ -30,7 +24,7 @@ import {
   type MethodScope,
   type WriteReply,
 } from "./methods/server-codecs.ts";
-import type { RpcHandlers } from "./methods/table.ts";
+import { priorityOf, type RpcHandlers } from "./methods/table.ts";
 import {
   rpcMessageArena,
   rpcRequestReader,
@@ -53,8 +47,6 @@ const USUAL_CALL_ELEMENTS = 64;
 /** The keys of caches repeat the texts of a query. Larger calls are usually writes. */
 const TEXT_COPIES = 3;
 const COPIED_BYTES_MAX = 16_384;
-/** After this number of requests that were received together, other connections have their turn. */
-const REQUESTS_PER_TURN = 8;
 
 /** An empty error text means success. */
 const NO_TEXT = "unknown error";
@@ -76,9 +68,7 @@ export interface ServerStreamOptions {
   readonly limitLog: LimitLog;
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
-  readonly scheduler: RequestScheduler;
-  /** Aborts the calls of closed streams. Clients can close a hundred thousand of them at once. */
-  readonly aborts: EventLoopQueue;
+  readonly scheduler: Scheduler;
   readonly abandoned: AbandonedCalls;
   /** The IP address of the client. */
   readonly from: string;
@@ -101,14 +91,13 @@ export class ServerStream implements StreamEvents {
   #reportedBytes = 0;
   /** The part of `#replyBytes` that was reported to `ReplyQueue`. */
   #reportedReplyBytes = 0;
-  #turnCount = 0;
   /** Aborts the current call; undefined if there is none. */
   #aborting: AbortController | undefined;
   #abortJob: Job | undefined;
   /** Continues the stream, while `ReplyQueue` delays it. */
   #delayed: (() => void) | undefined;
-  /** The next request, while `RequestScheduler` delays it. */
-  #scheduled: Disposable | undefined;
+  /** Starts the next request while it waits in the scheduler. Afterward, it tells in which queue the current call has waited. */
+  #startJob: Job | undefined;
   #peerHasEnded = false;
   /** Whether the stream handles no further requests. */
   #isStopped = false;
@@ -161,7 +150,11 @@ export class ServerStream implements StreamEvents {
    */
   #next(isScheduled = false): void {
     for (; !this.#isStopped && !this.#isWaiting && this.#replyBytes === 0; isScheduled = false) {
-      if (!isScheduled && this.#reader.lengthBytes > 0 && !this.#options.scheduler.mayStart()) {
+      if (
+        !isScheduled &&
+        this.#reader.lengthBytes > 0 &&
+        !this.#options.scheduler.mayStart("normal")
+      ) {
         this.#schedule();
         break;
       }
@@ -174,17 +167,15 @@ export class ServerStream implements StreamEvents {
   }
 
   #schedule(): void {
-    const start = (): void => {
-      this.#scheduled = undefined;
+    const run = (): void => {
       this.#next(true);
       if (this.#peerHasEnded) this.#abort();
       this.#reportMemory();
     };
-    this.#scheduled = this.#options.scheduler.wait(
-      start,
-      this.#nextHeader()?.ServiceMethod ?? "",
-      this.#options.from,
-    );
+    const { scheduler, from } = this.#options;
+    const method = this.#nextHeader()?.ServiceMethod ?? "";
+    this.#startJob = { priority: priorityOf(method), kind: method, client: from, run };
+    scheduler.add(this.#startJob);
   }
 
   /** Returns undefined for an unknown method, and for a header that is incomplete or invalid. */
@@ -198,9 +189,9 @@ export class ServerStream implements StreamEvents {
     }
   }
 
-  /** Whether the next request has to wait for the current one, or for the turns of other connections. */
+  /** Whether the next request has to wait for the current one, or for the scheduler. */
   get #isWaiting(): boolean {
-    return (this.#aborting ?? this.#delayed ?? this.#scheduled) !== undefined;
+    return (this.#aborting ?? this.#delayed ?? this.#startJob?.queue) !== undefined;
   }
 
   #takeRequest(): RpcMessage<RpcRequestHeader> | undefined {
@@ -242,9 +233,7 @@ export class ServerStream implements StreamEvents {
   }
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
-    const { handlers, scope, aborts, abandoned } = this.#options;
-    // Otherwise, clients could start calls faster than they are aborted.
-    aborts.runNext();
+    const { handlers, scope, abandoned } = this.#options;
     const { elementsLeft } = body;
     let decoded: DecodedCall;
     try {
@@ -304,8 +293,9 @@ export class ServerStream implements StreamEvents {
     const finished = this.#aborting;
     this.#aborting = undefined;
     // The next call may get the same controller.
-    if (this.#abortJob !== undefined) this.#options.aborts.delete(this.#abortJob);
+    if (this.#abortJob !== undefined) this.#options.scheduler.delete(this.#abortJob);
     this.#abortJob = undefined;
+    this.#startJob = undefined;
     if (this.#isClosed) this.#options.abandoned.add(-this.#callBytes);
     this.#callBytes = 0;
     if (this.#isStopped) return;
@@ -317,21 +307,8 @@ export class ServerStream implements StreamEvents {
       this.#options.limitLog.report(failure, this.#options.from);
       this.#write(header, messageOf(failure) || NO_TEXT, nothing);
     }
-    this.#turnCount += 1;
-    if (this.#turnCount >= REQUESTS_PER_TURN) this.#endTurn();
     this.#next();
     this.#reportMemory();
-  }
-
-  /** Further requests that were already received wait for another iteration of the event loop. */
-  #endTurn(): void {
-    this.#turnCount = 0;
-    if (this.#reader.lengthBytes === 0) return;
-    this.#delayed = () => {
-      this.#delayed = undefined;
-      this.#next();
-    };
-    this.#options.replies.wait(this.#delayed);
   }
 
   /** The end of an unreadable request is unknown, so the stream must be closed. */
@@ -359,18 +336,24 @@ export class ServerStream implements StreamEvents {
     this.#isStopped = true;
     this.#reader = rpcRequestReader();
     if (this.#delayed !== undefined) this.#options.replies.remove(this.#delayed);
-    this.#scheduled?.[Symbol.dispose]();
+    if (this.#startJob !== undefined) this.#options.scheduler.delete(this.#startJob);
     this.#reportMemory();
     // Further data is released at once, so that the client is not blocked.
     this.#release();
     this.#abort();
   }
 
+  /**
+   * A job, because clients can close a hundred thousand streams at once. It waits in the same queue as the call did, so that a client
+   * cannot start calls faster than they are aborted.
+   */
   #abort(): void {
     const aborting = this.#aborting;
     if (aborting === undefined || this.#abortJob !== undefined) return;
-    this.#abortJob = { run: () => aborting.abort(new RollcallError("request/aborted")) };
-    this.#options.aborts.add(this.#abortJob);
+    const { priority = "normal", kind = "" } = this.#startJob ?? {};
+    const run = (): void => aborting.abort(new RollcallError("request/aborted"));
+    this.#abortJob = { priority, kind, client: this.#options.from, run };
+    this.#options.scheduler.add(this.#abortJob);
   }
 
   #reportMemory(): void {

@@ -14,7 +14,7 @@ const aborted = (signal: AbortSignal | undefined): Promise<never> =>
 
 /** A server with a single index, initially 5, and a network latency. */
 function startSharing() {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   let index = 5;
   let failure: Error | undefined;
   const sent: string[] = [];
@@ -44,6 +44,7 @@ function startSharing() {
   };
   const delegate = sharingDelegate(server, {
     clock,
+    scheduler,
     random,
     maxQueryTimeMs: MAX_QUERY_TIME_MS,
   });
@@ -173,15 +174,20 @@ test("returns a lower index to all callers, including new ones", async () => {
 });
 
 test("does not share a call whose reply has no index", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const server: Delegate = { call: () => Promise.resolve([]) as never };
-  const delegate = sharingDelegate(server, { clock, random, maxQueryTimeMs: MAX_QUERY_TIME_MS });
+  const delegate = sharingDelegate(server, {
+    clock,
+    scheduler,
+    random,
+    maxQueryTimeMs: MAX_QUERY_TIME_MS,
+  });
   const args = { ...DEFAULT_QUERY, MinQueryIndex: 5, Requests: [] };
   expect(await delegate.call("ACL.Authorize", args)).toEqual([]);
 });
 
 test("notifies thousands of callers in portions", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   let fail: ((error: Error) => void) | undefined;
   const server: Delegate = {
     call: (_, args) =>
@@ -189,16 +195,22 @@ test("notifies thousands of callers in portions", async () => {
         ? Promise.resolve({ meta: { Index: 5 } })
         : new Promise((_resolve, reject) => (fail = reject))) as never,
   };
-  const delegate = sharingDelegate(server, { clock, random, maxQueryTimeMs: MAX_QUERY_TIME_MS });
+  const delegate = sharingDelegate(server, {
+    clock,
+    scheduler,
+    random,
+    maxQueryTimeMs: MAX_QUERY_TIME_MS,
+  });
   let count = 0;
   for (let i = 0; i < 2000; i += 1)
-    delegate
-      .call("KVS.Get", { ...DEFAULT_QUERY, Key: "k", MinQueryIndex: 5 })
-      .catch(() => (count += 1));
+    delegate.call("KVS.Get", { ...DEFAULT_QUERY, Key: "k", MinQueryIndex: 5 }).catch(() => {
+      count += 1;
+      scheduler.spend(1);
+    });
   await clock.run(100);
-  const counts: number[] = [];
-  clock.after(0, () => counts.push(count));
   fail?.(new Error("No cluster leader"));
+  await clock.settle();
+  expect(count).toBe(10);
   await clock.run(100);
-  expect([...counts, count]).toEqual([256, 2000]);
+  expect(count).toBe(2000);
 });

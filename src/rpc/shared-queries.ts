@@ -8,11 +8,12 @@
  * abort; the blocking query ends with the last caller.
  */
 import {
+  clientOfToken,
   hashableKeyOf,
-  EventLoopQueue,
-  yieldToEvents,
   type Clock,
+  type Job,
   type Random,
+  type Scheduler,
 } from "../platform/index.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
 import { METHODS, type Delegate } from "./methods/table.ts";
@@ -21,14 +22,10 @@ import { METHODS, type Delegate } from "./methods/table.ts";
 const DEFAULT_WAIT_MS = 300_000;
 /** As on servers: timeouts are extended by up to this fraction, so that many queries do not end at once. */
 const JITTER_FRACTION = 1 / 16;
-/**
- * Callers that one iteration of the event loop notifies. While V8 marks a large heap, each 64 kB of allocations cost up to 5 ms:
- * 10,000 callers at once took 100 ms.
- */
-const NOTIFIED_MAX = 256;
 
 export interface SharingOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   /** The maximum that servers apply to the timeout of a query. */
   readonly maxQueryTimeMs: number;
@@ -36,7 +33,6 @@ export interface SharingOptions {
 
 export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): Delegate {
   const queries = new Map<string, SharedQuery>();
-  const answers = new EventLoopQueue(sharing.clock);
   return {
     call: (method, args, options = {}) => {
       const query = args as Partial<QueryOptions>;
@@ -50,10 +46,10 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
         const send: Send = (wait, signal) =>
           delegate.call(method, { ...args, ...wait }, { signal }) as Promise<Answer<object>>;
         const onEmpty = (): void => void queries.delete(key);
-        shared = new SharedQuery({ ...sharing, answers }, send, MinQueryIndex, onEmpty);
+        shared = new SharedQuery(sharing, send, MinQueryIndex, onEmpty);
         queries.set(key, shared);
       }
-      return shared.call(timeoutMs, options.signal) as never;
+      return shared.call(timeoutMs, clientOfToken(query.Token ?? ""), options.signal) as never;
     },
   };
 }
@@ -63,17 +59,13 @@ type Send = (
   signal: AbortSignal,
 ) => Promise<Answer<object>>;
 
-interface SharedQueryOptions extends SharingOptions {
-  /** One response can answer thousands of callers. */
-  readonly answers: EventLoopQueue;
-}
-
-interface Caller {
+/** A job, because one response can answer thousands of callers. It runs when `answer` or `error` is set. */
+interface Caller extends Job {
   readonly timeoutMs: number;
   /** When its timeout passes, without the jitter. */
   readonly deadline: number;
-  readonly onAnswer: (answer: Answer<object>) => void;
-  readonly onError: (error: unknown) => void;
+  answer: Answer<object> | undefined;
+  error: unknown;
   /** Whether it has missed no change, so that the response to the blocking query is valid for it. */
   isUpToDate: boolean;
   /** Whether its timeout has passed. It then receives the current result. */
@@ -82,7 +74,7 @@ interface Caller {
 }
 
 class SharedQuery {
-  readonly #options: SharedQueryOptions;
+  readonly #options: SharingOptions;
   readonly #send: Send;
   readonly #index: number;
   readonly #onEmpty: () => void;
@@ -94,7 +86,7 @@ class SharedQuery {
   #isChecking = false;
 
   /** @param onEmpty called after the last caller is removed */
-  constructor(options: SharedQueryOptions, send: Send, index: number, onEmpty: () => void) {
+  constructor(options: SharingOptions, send: Send, index: number, onEmpty: () => void) {
     this.#options = options;
     this.#send = send;
     this.#index = index;
@@ -102,36 +94,41 @@ class SharedQuery {
   }
 
   /** @throws the signal's reason, when it aborts */
-  call(requestedMs: number, signal: AbortSignal | undefined): Promise<Answer<object>> {
-    const { clock, maxQueryTimeMs, answers } = this.#options;
+  call(
+    requestedMs: number,
+    client: string,
+    signal: AbortSignal | undefined,
+  ): Promise<Answer<object>> {
+    const { clock, maxQueryTimeMs, scheduler } = this.#options;
     const timeoutMs = Math.min(requestedMs, maxQueryTimeMs);
     return new Promise((resolve, reject) => {
-      const release = (): void => {
+      const run = (): void => {
         signal?.removeEventListener("abort", abort);
         caller.timer?.[Symbol.dispose]();
+        if (caller.answer === undefined) reject(caller.error);
+        else resolve(caller.answer);
       };
       const caller: Caller = {
+        kind: "blocking queries",
+        client,
+        queue: undefined,
+        previous: undefined,
+        next: undefined,
+        addedAtMs: 0,
+        run,
         timeoutMs,
         deadline: clock.now() + (timeoutMs === 0 ? DEFAULT_WAIT_MS : timeoutMs),
-        onAnswer: (answer) => {
-          this.#remove(caller);
-          // Releasing thousands of callers at once would block the event loop.
-          const run = (): void => {
-            release();
-            resolve(answer);
-          };
-          answers.add({ run });
-        },
-        onError: (error) => {
-          this.#remove(caller);
-          release();
-          reject(error);
-        },
+        answer: undefined,
+        error: undefined,
         isUpToDate: false,
         isDue: false,
         timer: undefined,
       };
-      const abort = (): void => caller.onError(signal?.reason);
+      const abort = (): void => {
+        this.#finish(caller, undefined, signal?.reason);
+        scheduler.delete(caller);
+        run();
+      };
       signal?.addEventListener("abort", abort);
       this.#callers.add(caller);
       if (signal?.aborted === true) abort();
@@ -165,30 +162,20 @@ class SharedQuery {
       // A lower index is a change for all callers, and a later check could not detect it.
       const isNotified = (caller: Caller): boolean =>
         Index === this.#index ? caller === owner : Index < this.#index || caller.isUpToDate;
-      await this.#notify(isNotified, (caller) => caller.onAnswer(answer));
+      for (const caller of this.#callers) if (isNotified(caller)) this.#finish(caller, answer);
     } catch (error) {
-      await this.#notify(
-        ({ isUpToDate }) => isUpToDate,
-        (caller) => caller.onError(error),
-      );
+      for (const caller of this.#callers)
+        if (caller.isUpToDate) this.#finish(caller, undefined, error);
     }
     this.#isBlocking = false;
     this.#blockForNext();
   }
 
-  /** Notifies the selected callers in portions. Skips callers that are added meanwhile. */
-  async #notify(
-    isNotified: (caller: Caller) => boolean,
-    notify: (caller: Caller) => void,
-  ): Promise<void> {
-    let count = 0;
-    const callers = [...this.#callers];
-    for (const caller of callers) {
-      if (!this.#callers.has(caller) || !isNotified(caller)) continue;
-      notify(caller);
-      count += 1;
-      if (count % NOTIFIED_MAX === 0) await yieldToEvents(this.#options.clock);
-    }
+  #finish(caller: Caller, answer: Answer<object> | undefined, error?: unknown): void {
+    this.#remove(caller);
+    caller.answer = answer;
+    caller.error = error;
+    this.#options.scheduler.add(caller);
   }
 
   /** The timeout of one caller has passed, but others may still wait. */
@@ -230,11 +217,11 @@ class SharedQuery {
       );
       const isNewer = answer.meta.Index > this.#index;
       for (const caller of remaining()) {
-        if (isNewer || caller.isDue) caller.onAnswer(answer);
+        if (isNewer || caller.isDue) this.#finish(caller, answer);
         else caller.isUpToDate = true;
       }
     } catch (error) {
-      for (const caller of remaining()) caller.onError(error);
+      for (const caller of remaining()) this.#finish(caller, undefined, error);
     }
     this.#blockForNext();
   }

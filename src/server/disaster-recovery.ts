@@ -201,7 +201,7 @@ export async function recoverAsSingleServer(
   platform: Platform,
   { dataDir, id, address }: SingleServerRecovery,
 ): Promise<StoredSnapshot> {
-  const { disk, clock, random } = platform;
+  const { disk, clock, scheduler, random } = platform;
   await using _lock = await disk.lock(dataDir, () => {});
   const storage = await openRaftStorage(platform, noLogger, dataDir);
   await using wal = storage.wal;
@@ -211,7 +211,7 @@ export async function recoverAsSingleServer(
   const { stateMachine } = createFsm({ store: new Store(), random });
   return await recoverCluster({
     ...storage,
-    clock,
+    scheduler,
     disk,
     stateMachine,
     configuration: { servers: [{ id, address, suffrage: "voter" }] },

@@ -1,8 +1,14 @@
 /** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
-import { noLogger, type Clock, type Logger, type Random } from "../platform/index.ts";
-import { forDecoding, type Entry, type StateMachine } from "../raft/index.ts";
+import {
+  noLogger,
+  pacedBytes,
+  type Logger,
+  type Random,
+  type Scheduler,
+} from "../platform/index.ts";
+import type { Entry, StateMachine } from "../raft/index.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
 import {
   ChunkCollector,
@@ -25,7 +31,7 @@ interface FsmOptions {
   readonly store: Store;
   readonly random: Random;
   /** If given, decoding a snapshot yields to the event loop more often. A server that answers requests needs this. */
-  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
   readonly logger?: Logger;
   /** Applies a command; `store.apply` if not given. */
   readonly apply?: Store["apply"];
@@ -58,7 +64,7 @@ const LOGGED_SKIPS_MAX = 100;
 export function createFsm({
   store,
   random,
-  clock,
+  scheduler,
   logger = noLogger,
   rules = SERVER_RULES,
   apply = (index, command) => store.apply(index, command),
@@ -95,7 +101,7 @@ export function createFsm({
   });
 
   const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
-    decodeSnapshot(clock === undefined ? slices : forDecoding(slices, clock));
+    decodeSnapshot(scheduler === undefined ? slices : pacedBytes(slices, scheduler));
   const install = (content: SnapshotContent): void => {
     store.restore(content);
     chunks.restore(content.chunks);

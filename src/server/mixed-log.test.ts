@@ -23,15 +23,17 @@ const bytesOf = (base64: string): Uint8Array => Uint8Array.from(Buffer.from(base
 async function replay(name: string): Promise<Recording["entries"]> {
   const file = readFileSync(new URL(`state/testdata/${name}`, import.meta.url));
   const { before, entries, after } = JSON.parse(gunzipSync(file).toString()) as Recording;
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const fsm = createFsm({ store: new Store(), random });
   fsm.install(await decodeSnapshot([bytesOf(before)]));
   const expected = await clock.until(
-    hashState((await decodeSnapshot([bytesOf(after)])).tables, clock),
+    hashState((await decodeSnapshot([bytesOf(after)])).tables, scheduler),
   );
   const compare = () =>
     clock.until(
-      hashState(fsm.content().tables, clock).then((actual) => firstDifference(expected, actual)),
+      hashState(fsm.content().tables, scheduler).then((actual) =>
+        firstDifference(expected, actual),
+      ),
     );
   expect(await compare()).toBeDefined();
   for (const [index, term, data, extensions] of entries) {

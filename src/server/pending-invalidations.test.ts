@@ -17,7 +17,7 @@ function setUp() {
   apply({ type: "Register", body: registration("n1") });
   apply(session("create", { ID: HOLDER, Node: "n1" }));
   apply(kvs("lock", "lock", { Session: HOLDER }));
-  const invalidations = new PendingInvalidations(store, platform.clock);
+  const invalidations = new PendingInvalidations(store, platform.scheduler);
   let commit = (): void => {};
   const committed = new Promise<never>((resolve) => (commit = () => resolve(undefined as never)));
   const track = invalidations.track(() => committed);
@@ -26,7 +26,14 @@ function setUp() {
     ...NO_OP,
     Node: { Verb, Node: store.view().node("n1")! },
   });
-  return { clock: platform.clock, invalidations, propose, commit, nodeOp };
+  return {
+    clock: platform.clock,
+    scheduler: platform.scheduler,
+    invalidations,
+    propose,
+    commit,
+    nodeOp,
+  };
 }
 
 test("a lock waits for a transaction that writes the node of its holder, but not for one that reads it", () => {
@@ -51,15 +58,16 @@ test("waits for thousands of acquires in flight instead of examining them", asyn
 });
 
 test("requests that waited for one command continue in portions", async () => {
-  const { invalidations, propose, commit, clock } = setUp();
+  const { invalidations, propose, commit, clock, scheduler } = setUp();
   propose(session("destroy", { ID: HOLDER }));
   let resumedCount = 0;
   const waits = Array.from({ length: 1000 }, async () => {
     await invalidations.wait(["lock"], []);
     resumedCount += 1;
+    scheduler.spend(1);
   });
   commit();
-  await waits[0];
-  expect(resumedCount).toBeLessThan(100);
+  await clock.settle();
+  expect(resumedCount).toBe(10);
   await clock.until(Promise.all(waits));
 });

@@ -8,7 +8,7 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import { foldCase, isTxnWrite, type Command, type Session, type TxnOp } from "../model/index.ts";
-import { EventLoopQueue, type Clock } from "../platform/index.ts";
+import type { Scheduler } from "../platform/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { ReadView, Store } from "./state/index.ts";
 
@@ -32,10 +32,10 @@ export class PendingInvalidations {
   /** By key: the sessions that may get its lock from a command in flight. */
   readonly #lockers = new Map<string, Set<Locker>>();
   /** One command can end the wait of thousands of requests. */
-  readonly #resumed: EventLoopQueue;
+  readonly #scheduler: Scheduler;
 
-  constructor(store: Pick<Store, "view">, clock: Clock) {
-    this.#resumed = new EventLoopQueue(clock);
+  constructor(store: Pick<Store, "view">, scheduler: Scheduler) {
+    this.#scheduler = scheduler;
     this.#store = store;
   }
 
@@ -76,7 +76,7 @@ export class PendingInvalidations {
 
   async #resumeAfter(pending: Promise<unknown>): Promise<void> {
     await pending.catch(rejectAsNotProposed);
-    return new Promise((run) => this.#resumed.add({ run }));
+    return this.#scheduler.wait("normal", "locks");
   }
 
   #invalidationOf(view: ReadView, key: string): Promise<unknown> | undefined {

@@ -139,6 +139,7 @@ export class RaftConsensus implements Consensus {
       ...LIMITS,
       id: self.id,
       clock: platform.clock,
+      scheduler: platform.scheduler,
       random: platform.random.fork("raft"),
       logger: logger.named("raft"),
       disk: platform.disk,

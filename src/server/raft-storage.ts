@@ -59,7 +59,7 @@ export async function openRecoveredRaftStorage(
 }
 
 async function recoverFromPeersJson(
-  { disk, clock, random }: Platform,
+  { disk, clock, scheduler, random }: Platform,
   logger: Logger,
   storage: RaftStorage,
 ): Promise<void> {
@@ -68,7 +68,7 @@ async function recoverFromPeersJson(
     const options = { disk, directory, raftProtocol: RAFT_PROTOCOL, logger };
     await recoverByPeersJson(options, (configuration) => {
       const { stateMachine } = createFsm({ store: new Store(), random, logger });
-      return recoverCluster({ ...storage, clock, disk, stateMachine, configuration });
+      return recoverCluster({ ...storage, scheduler, disk, stateMachine, configuration });
     });
   } catch (error) {
     if (!(error instanceof Error)) throw error;

@@ -15,7 +15,7 @@ const HERE = { datacenter: "", consistency: "default", token: "" } as const;
 /** Sends one request of each kind. Returns their errors, or "accepted". */
 async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<string, string>> {
   const platform = simPlatform({ seed: 1 });
-  const { clock } = platform;
+  const { clock, scheduler } = platform;
   const server = await startServer({
     memory: testMemory(),
     meter: noMeter,
@@ -33,6 +33,7 @@ async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<str
     platform.network.at("10.0.0.9").connect(ipAddress(address), { signal });
   const rpc = new RpcPool({
     clock,
+    scheduler,
     logger: noLogger,
     datacenter: "dc1",
     dial: (address, _datacenter, signal) => dial(address, signal),

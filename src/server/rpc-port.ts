@@ -41,9 +41,9 @@ export interface RpcPort extends AsyncDisposable {
 /** @throws {RollcallError} `net/bind` */
 export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
   const { platform, config, tls, handlers, snapshots, acceptRaft } = options;
-  const { clock, network } = platform;
+  const { clock, scheduler, network } = platform;
   const logger = options.logger.named("rpc");
-  const server = new RpcServer({ clock, logger, meter: options.meter, handlers });
+  const server = new RpcServer({ clock, scheduler, logger, meter: options.meter, handlers });
   let loadingGrpc: Promise<GrpcServer> | undefined;
   let grpc: GrpcServer | undefined;
   const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {

@@ -4,8 +4,15 @@
  * state changes. Nothing is written to disk after the first invalid byte of its state.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { type Clock, type Disk, type Logger, pause } from "../platform/index.ts";
-import { forDecoding, nonBlocking } from "../raft/index.ts";
+import {
+  paced,
+  pacedBytes,
+  pause,
+  type Clock,
+  type Disk,
+  type Logger,
+  type Scheduler,
+} from "../platform/index.ts";
 import {
   notSent,
   requestRestore,
@@ -24,6 +31,7 @@ import type { Duplex } from "node:stream";
 
 export interface ServerSnapshotsOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   /** @throws {RollcallError} `request/forbidden` if the token does not allow snapshots */
   readonly authorize: (token: string) => Promise<void>;
   /** Returns the token for a request to another datacenter. */
@@ -124,10 +132,10 @@ export class ServerSnapshots implements Snapshots {
   }
 
   async #restoreHere(archive: AsyncIterable<Uint8Array>): Promise<void> {
-    const { consensus, clock, logger, openSpool, install, onRestored } = this.#options;
+    const { consensus, scheduler, logger, openSpool, install, onRestored } = this.#options;
     await using spool = await openSpool();
     const decode = (slices: AsyncIterable<Uint8Array>) =>
-      decodeSnapshot(forDecoding(slices, clock), this.#options.requireRoom);
+      decodeSnapshot(pacedBytes(slices, scheduler), this.#options.requireRoom);
     const { meta, content } = await decodeArchive(archive, decode, spool);
     this.#options.requireRestorable(content);
     const { Index: index } = meta;
@@ -142,10 +150,11 @@ export class ServerSnapshots implements Snapshots {
     meta: Omit<SnapshotMetaJson, "Size">,
     content: SnapshotContent,
   ): AsyncGenerator<Uint8Array, void> {
-    const { clock } = this.#options;
+    const { clock, scheduler } = this.#options;
     let Size = 0;
-    for await (const slice of nonBlocking(encodeSnapshot(content), clock)) Size += slice.byteLength;
-    const state = nonBlocking(encodeSnapshot(content), clock);
+    for await (const slice of paced(encodeSnapshot(content), scheduler, "snapshots"))
+      Size += slice.byteLength;
+    const state = paced(encodeSnapshot(content), scheduler, "snapshots");
     yield* writeArchive({ meta: { ...meta, Size }, state, nowMs: clock.wallMs() });
   }
 

@@ -1,32 +1,9 @@
-import { beforeEach, expect, test } from "vitest";
-import type { Instant } from "../platform/index.ts";
-import { yieldToEventLoop } from "../platform/node/event-loop.ts";
+import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
 import { Handshakes, type Handshake } from "./handshakes.ts";
 
-let nowMs = 0;
-let timers: Array<() => void> = [];
-let handshakes: Handshakes;
-
-beforeEach(() => {
-  nowMs = 0;
-  timers = [];
-  handshakes = new Handshakes({
-    now: () => nowMs as Instant,
-    after: (_, fire) => {
-      timers.push(fire);
-      return { [Symbol.dispose]: () => {} };
-    },
-  });
-});
-
-/** Lets the time of other work pass, which follows each turn. */
-async function nextTurn(): Promise<void> {
-  for (const fire of timers.splice(0)) fire();
-  for (const fire of timers.splice(0)) fire();
-  await yieldToEventLoop();
-}
-
 test("beyond the limit, the client with the most handshakes loses its oldest", () => {
+  const handshakes = new Handshakes(simPlatform({ seed: 1 }).scheduler);
   const aborted: string[] = [];
   const add = (host: string, count: number): readonly Handshake[] =>
     Array.from({ length: count }, (_, i) =>
@@ -43,31 +20,23 @@ test("beyond the limit, the client with the most handshakes loses its oldest", (
   expect(aborted).toHaveLength(2);
 });
 
-test("handshakes wait for the next turn after 10 ms, and clients with few come first", async () => {
+test("handshakes share the time of the scheduler, and many of one client do not delay others", async () => {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const handshakes = new Handshakes(scheduler);
   const started: string[] = [];
   const start = (name: string): Handshake => {
     const handshake = handshakes.add(name.slice(0, -1), () => {});
-    void handshake.turn().then(() => void started.push(name));
+    void handshake.turn().then(() => {
+      started.push(name);
+      scheduler.spend(6);
+    });
     return handshake;
   };
-  start("many1");
-  start("many2");
-  await yieldToEventLoop();
-  nowMs = 10;
-  const failed = start("many3");
-  for (const name of ["many4", "many5", "many6", "many7", "few1", "few2", "one1"]) start(name);
-  await yieldToEventLoop();
+  const [, , , failed] = ["many1", "many2", "many3", "many4", "many5"].map(start);
+  await clock.settle();
   expect(started.splice(0)).toEqual(["many1", "many2"]);
-  failed[Symbol.dispose]();
-  await yieldToEventLoop();
-  expect(started.splice(0)).toEqual(["many3"]);
-  await nextTurn();
-  expect(started.splice(0)).toEqual(["one1", "few1", "few2", "many4"]);
-  start("new1");
-  await nextTurn();
-  expect(started.splice(0)).toEqual(["new1", "many5", "many6", "many7"]);
-  await nextTurn();
-  start("many8");
-  await yieldToEventLoop();
-  expect(started).toEqual(["many8"]);
+  failed?.[Symbol.dispose]();
+  start("one1");
+  await clock.run(1);
+  expect(started).toEqual(["many4", "one1", "many3", "many5"]);
 });

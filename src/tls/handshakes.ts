@@ -1,15 +1,11 @@
 /**
- * Shares memory and processor time between the clients whose TLS handshakes are in progress, on all ports together. A client
- * with few handshakes comes before one with many: many slow or new connections therefore do not delay others.
+ * Shares memory and processor time between the clients whose TLS handshakes are in progress, on all ports together. Many slow or
+ * new connections of one client therefore do not delay others.
  */
-import type { Clock, Instant } from "../platform/index.ts";
+import type { Job, Scheduler } from "../platform/index.ts";
 
 /** Each uses up to 50 KB. Beyond the limit, the client with the most handshakes loses its oldest. */
 const HANDSHAKES_MAX = 2048;
-/** Time for new handshakes in one turn. The next ones wait for a later turn. */
-const TURN_MS = 10;
-/** Number of waiting handshakes that start in one turn. Each takes 0.5 to 10 ms, depending on the client's key exchange. */
-const STARTED_TOGETHER = 4;
 
 export interface Handshake extends Disposable {
   /** Resolves when the handshake may use processor time, or was disposed. */
@@ -20,20 +16,18 @@ interface Entry {
   /** The address of the client. */
   readonly host: string;
   readonly abort: () => void;
-  /** Set while the handshake waits for its turn. */
-  start?: () => void;
+  /** Ends the wait for its turn. */
+  start?: Job;
 }
 
 export class Handshakes {
-  readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #scheduler: Scheduler;
   /** By the address of the client. The oldest handshake of each is the first. */
   readonly #clients = new Map<string, Set<Entry>>();
   #count = 0;
-  #waitingCount = 0;
-  #turnStartedAt: Instant | undefined;
 
-  constructor(clock: Pick<Clock, "now" | "after">) {
-    this.#clock = clock;
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
   }
 
   /**
@@ -57,7 +51,9 @@ export class Handshakes {
     if (ofClient?.delete(entry) !== true) return;
     this.#count -= 1;
     if (ofClient.size === 0) this.#clients.delete(entry.host);
-    this.#start(entry);
+    if (entry.start === undefined) return;
+    this.#scheduler.delete(entry.start);
+    entry.start.run();
   }
 
   #abortOne(): void {
@@ -71,53 +67,11 @@ export class Handshakes {
     oldest.abort();
   }
 
-  async #turn(entry: Entry): Promise<void> {
-    if (this.#turnStartedAt === undefined) this.#startTurn();
-    if (this.#waitingCount === 0 && !this.#isTurnOver) return;
-    this.#waitingCount += 1;
-    await new Promise<void>((resolve) => (entry.start = resolve));
-  }
-
-  #startTurn(): void {
-    const clock = this.#clock;
-    const startedAt = clock.now();
-    this.#turnStartedAt = startedAt;
-    clock.after(0, () => {
-      if (this.#waitingCount === 0) this.#turnStartedAt = undefined;
-      // Other work gets as much time as the handshakes had. Long iterations of the event loop would also delay new clients,
-      // because each accepts only one connection.
-      else clock.after(clock.now() - startedAt, () => this.#nextTurn());
+  /** A handshake takes 0.5 to 10 ms, depending on the client's key exchange. */
+  #turn(entry: Entry): Promise<void> {
+    return new Promise((run) => {
+      entry.start = { kind: "handshakes", client: entry.host, run };
+      this.#scheduler.add(entry.start);
     });
-  }
-
-  #nextTurn(): void {
-    this.#startTurn();
-    for (let i = 0; i < STARTED_TOGETHER; i += 1) this.#startNext();
-  }
-
-  get #isTurnOver(): boolean {
-    return this.#turnStartedAt !== undefined && this.#clock.now() - this.#turnStartedAt >= TURN_MS;
-  }
-
-  /** Starts the oldest waiting handshake of the client that has the fewest. */
-  #startNext(): void {
-    let next: Entry | undefined;
-    let fewest = Infinity;
-    for (const entries of this.#clients.values()) {
-      if (entries.size >= fewest) continue;
-      const waiting = [...entries].find(({ start }) => start !== undefined);
-      if (waiting === undefined) continue;
-      next = waiting;
-      fewest = entries.size;
-    }
-    if (next !== undefined) this.#start(next);
-  }
-
-  #start(entry: Entry): void {
-    const { start } = entry;
-    if (start === undefined) return;
-    delete entry.start;
-    this.#waitingCount -= 1;
-    start();
   }
 }

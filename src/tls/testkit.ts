@@ -51,13 +51,13 @@ export async function configurator(
   network = nodePlatform().network,
   bindAddr = "0.0.0.0",
 ) {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const { disk } = nodePlatform();
   const lines: string[] = [];
   const write = (line: string): void => void lines.push(line.replace(/^\S+ /, ""));
   const logger = lineLogger({ clock, level: "info", json: false, write });
   const tls = new TlsConfigurator({
-    platform: { clock, network },
+    platform: { clock, scheduler, network },
     logger,
     config: { ...testConfig, bindAddr },
     loaded: await loadTls(disk, settings),

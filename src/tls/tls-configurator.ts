@@ -62,7 +62,7 @@ const PLAINTEXT_RESPONSE =
 const HTTP_PROTOCOLS = ["h2", "http/1.1"] as const;
 
 interface TlsConfiguratorOptions {
-  readonly platform: Pick<Platform, "clock" | "network">;
+  readonly platform: Pick<Platform, "clock" | "scheduler" | "network">;
   readonly logger: Logger;
   readonly config: Pick<RuntimeConfig, "bindAddr" | "datacenter" | "dnsDomain" | "limits">;
   readonly loaded: LoadedTls;
@@ -103,7 +103,7 @@ export class TlsConfigurator {
     this.#options = options;
     this.#files = options.loaded;
     this.#loaded = options.loaded;
-    this.#handshakes = new Handshakes(options.platform.clock);
+    this.#handshakes = new Handshakes(options.platform.scheduler);
     this.#log = new HandshakeLog(options.platform.clock, options.logger.named("tls"));
     const isRequired = (): boolean => this.#loaded.settings.rpc.verifyIncoming;
     this.rpc = {

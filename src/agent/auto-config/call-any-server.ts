@@ -2,13 +2,13 @@
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseJoinAddress } from "../../gossip/index.ts";
-import { hostPort, type Logger, type Random } from "../../platform/index.ts";
+import { hostPort, type Logger, type Platform, type Random } from "../../platform/index.ts";
 import { callAsNewClient, type NewClientMethod, type RemoteMethods } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import { discoverAddresses, type DiscoveryPlatform } from "../pools/discover-addresses.ts";
 
 export interface NewClientOptions {
-  readonly platform: DiscoveryPlatform;
+  readonly platform: DiscoveryPlatform & Pick<Platform, "scheduler">;
   readonly logger: Logger;
   readonly config: () => RuntimeConfig;
   readonly tls: TlsConfigurator;
@@ -33,7 +33,7 @@ export async function callAnyServer<M extends NewClientMethod, T>(
   { method, args, isExpired, accept }: AnyServerCall<M, T>,
   signal: AbortSignal,
 ): Promise<T | undefined> {
-  const { clock, random } = platform;
+  const { clock, scheduler, random } = platform;
   const configured = await configuredServerAddresses(config(), { platform, logger }, signal);
   const addresses = shuffle([...new Set([...knownServers(), ...configured])], random);
   if (addresses.length === 0) logger.error("no server addresses available for use");
@@ -42,7 +42,7 @@ export async function callAnyServer<M extends NewClientMethod, T>(
     logger.debug(`making ${method} RPC`, { addr: address });
     try {
       const dial = (dialing: AbortSignal) => tls.connectAsNewClient(address, isExpired, dialing);
-      return accept(await callAsNewClient({ clock, dial, signal }, method, args));
+      return accept(await callAsNewClient({ clock, scheduler, dial, signal }, method, args));
     } catch (error) {
       if (signal.aborted) return undefined;
       if (!(error instanceof RollcallError)) throw error;

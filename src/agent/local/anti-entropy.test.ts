@@ -18,10 +18,10 @@ import { markChecks, markServices } from "./catalog-differences.ts";
 import { LocalState } from "./local-state.ts";
 
 test("does not deregister its node because of a record with an empty ID", async () => {
-  const { clock } = simPlatform({ seed: 1 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const state = new LocalState(clock);
-  await markServices(clock, state, { "": DEFAULT_SERVICE, old: DEFAULT_SERVICE }, new Map());
-  await markChecks(clock, state, [{ ...ZERO_CHECK, ServiceID: "OLD" }], new Map());
+  await markServices(scheduler, state, { "": DEFAULT_SERVICE, old: DEFAULT_SERVICE }, new Map());
+  await markChecks(scheduler, state, [{ ...ZERO_CHECK, ServiceID: "OLD" }], new Map());
   expect([...state.removedServices.keys(), ...state.removedChecks.keys()]).toEqual(["old"]);
 });
 

@@ -9,6 +9,7 @@
  */
 import { messageOf } from "../../errors/index.ts";
 import { sameRecord, type NodeService } from "../../model/index.ts";
+import { runInBatches } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
 import type { DescribeToken } from "../describe-token.ts";
 import type { NodeInfo } from "../node-info.ts";
@@ -32,7 +33,6 @@ import {
 } from "./refusals.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
-import { runInBatches } from "./run-in-batches.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
 import { unreportedFailuresOf, withdrawIfFailed } from "./withdraw-if-failed.ts";
 
@@ -224,8 +224,8 @@ export class AntiEntropy implements Disposable {
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());
     if (this.#isNodeInSync) this.#isNodeRefused = false;
     const refused = this.#refusedRemovals;
-    await markServices(platform.clock, state, remoteNode?.Services ?? {}, refused.service);
-    await markChecks(platform.clock, state, checks.value.HealthChecks, refused.check);
+    await markServices(platform.scheduler, state, remoteNode?.Services ?? {}, refused.service);
+    await markChecks(platform.scheduler, state, checks.value.HealthChecks, refused.check);
     refused.service.clear();
     refused.check.clear();
     this.#hasCompared = true;
@@ -278,7 +278,7 @@ export class AntiEntropy implements Disposable {
     syncOne: (id: string) => Promise<unknown>,
     ids: Iterable<string> = marked.keys(),
   ): Promise<void> {
-    return runInBatches(this.#options.platform.clock, [...ids], async (id) => {
+    return runInBatches(this.#options.platform.scheduler, [...ids], async (id) => {
       if (!this.#isClosed && marked.has(id)) await syncOne(id);
     });
   }

@@ -19,7 +19,7 @@ import {
   withStoredExtensions,
   ZERO_CHECK,
 } from "../../model/index.ts";
-import { runInPortions, type Clock } from "../../platform/index.ts";
+import type { Scheduler } from "../../platform/index.ts";
 import type { NodeInfo } from "../node-info.ts";
 import type { CheckEntry, LocalState, Removal, ServiceEntry } from "./local-state.ts";
 
@@ -28,14 +28,15 @@ export type Removals = Map<string, Removal>;
 
 /** @param refused removals that the servers refused earlier: they are marked again, with their tokens */
 export async function markServices(
-  clock: Clock,
+  scheduler: Scheduler,
   state: LocalState,
   remoteServices: Readonly<Record<string, NodeService>>,
   refused: Removals,
 ): Promise<void> {
-  await runInPortions(clock, [...state.services.keys()], (id) => {
+  for (const id of [...state.services.keys()]) {
+    await scheduler.yield("bulk", "anti-entropy");
     const entry = state.services.get(id);
-    if (entry === undefined) return;
+    if (entry === undefined) continue;
     const remote = Object.hasOwn(remoteServices, id) ? remoteServices[id] : undefined;
     if (remote !== undefined && entry.service.EnableTagOverride) {
       adoptTags(state, entry, remote.Tags);
@@ -43,7 +44,7 @@ export async function markServices(
     const current = state.services.get(id) ?? entry;
     const isSame = remote !== undefined && sameService(remote, current.service);
     mark(state.unsyncedServices, id, !isSame || state.refusedServices.has(id));
-  });
+  }
   for (const [id, { Service }] of entriesOf(remoteServices)) {
     const local = state.services.get(id);
     // The token of the local service may not replace a service with another name.
@@ -55,13 +56,14 @@ export async function markServices(
 
 /** @param refused see `markServices` */
 export async function markChecks(
-  clock: Clock,
+  scheduler: Scheduler,
   state: LocalState,
   remoteChecks: readonly HealthCheck[],
   refused: Removals,
 ): Promise<void> {
   const present = new Set<string>();
-  await runInPortions(clock, remoteChecks, (remote) => {
+  for (const remote of remoteChecks) {
+    await scheduler.yield("bulk", "anti-entropy");
     const { CheckID: id, ServiceID: serviceId } = remote;
     present.add(id);
     const local = state.checks.get(id);
@@ -71,7 +73,7 @@ export async function markChecks(
     if ((local === undefined || isConflict) && id !== SERF_HEALTH) {
       markRemoved(state.removedChecks, id, refused.get(id) ?? { token: "", serviceId });
     }
-  });
+  }
   for (const id of state.checks.keys()) if (!present.has(id)) state.unsyncedChecks.add(id);
 }
 

@@ -48,7 +48,7 @@ export class CheckRunners implements Disposable {
   constructor(options: CheckRunnersOptions) {
     this.#options = options;
     const { clock, random } = options.platform;
-    this.#timetable = new Timetable(clock, random.fork("timetable of checks"));
+    this.#timetable = new Timetable(options.platform, random.fork("timetable of checks"));
     this.#aliased = new AliasedServices(options.state, clock);
     this.#aliasedNodes = new AliasedNodes(options.delegate);
     this.#reaper = this.#scheduleReaper();

@@ -6,11 +6,10 @@ import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-co
 import { messageOf } from "../../errors/index.ts";
 import { memoryUpTo, type Account, type MemoryBudget } from "../../limits/index.ts";
 import { type ServiceConfig } from "../../model/index.ts";
-import { clientOfToken, pause } from "../../platform/index.ts";
+import { clientOfToken, pause, runInBatches } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { ServiceEntry } from "./local-state.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
-import { runInBatches } from "./run-in-batches.ts";
 
 type Request = Methods["ConfigEntry.ResolveServiceConfig"]["args"];
 
@@ -45,7 +44,7 @@ export class ProxySettings implements Disposable {
     const { state, config, platform } = this.#options;
     const { unconfiguredProxies } = state;
     if (config().enableCentralServiceConfig) {
-      await runInBatches(platform.clock, [...unconfiguredProxies], (id) => this.#configure(id));
+      await runInBatches(platform.scheduler, [...unconfiguredProxies], (id) => this.#configure(id));
     } else for (const id of unconfiguredProxies) state.markConfigured(id);
   }
 

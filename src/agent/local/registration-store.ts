@@ -8,7 +8,13 @@
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import { int, jsonDecoder, map, type CheckStatus } from "../../model/index.ts";
-import { KeyedQueue, type Disk, type Logger, type Platform } from "../../platform/index.ts";
+import {
+  KeyedQueue,
+  runInBatches,
+  type Disk,
+  type Logger,
+  type Platform,
+} from "../../platform/index.ts";
 import type { LocalState } from "./local-state.ts";
 import {
   decodeCheck,
@@ -21,7 +27,6 @@ import {
   type PersistedService,
   type PersistedTtlState,
 } from "./registration-codec.ts";
-import { runInBatches } from "./run-in-batches.ts";
 import { TrackedFiles } from "./tracked-files.ts";
 
 export interface RegistrationIds {
@@ -70,7 +75,7 @@ export interface RegistrationStore extends AsyncDisposable {
 }
 
 export interface RegistrationStoreOptions {
-  readonly platform: Pick<Platform, "disk" | "clock">;
+  readonly platform: Pick<Platform, "disk" | "clock" | "scheduler">;
   readonly logger: Logger;
   readonly state: LocalState;
   /** Empty: nothing is stored. */
@@ -236,7 +241,7 @@ class DiskRegistrationStore implements RegistrationStore {
     }
     await Promise.all([
       ...[...owners].map((owner) => this.#queue.run(owner, () => this.#saveOwner(owner))),
-      runInBatches(this.#options.platform.clock, checks, (id) => this.#writeTtlState(id)),
+      runInBatches(this.#options.platform.scheduler, checks, (id) => this.#writeTtlState(id)),
     ]);
   }
 
@@ -266,7 +271,7 @@ class DiskRegistrationStore implements RegistrationStore {
     );
     for (const id of wanted) this.#own(id, owner);
 
-    await runInBatches(platform.clock, checks, (check) =>
+    await runInBatches(platform.scheduler, checks, (check) =>
       this.#files.write(
         this.#checkPath(check.check.CheckID),
         this.#options.format.encodeCheck(check),
@@ -276,7 +281,7 @@ class DiskRegistrationStore implements RegistrationStore {
       const path = join(this.#directories.services, this.#options.format.nameOf(serviceId));
       await (service === undefined ? this.#files.remove(path) : this.#files.write(path, service));
     }
-    await runInBatches(platform.clock, stale, async (id) => {
+    await runInBatches(platform.scheduler, stale, async (id) => {
       if (this.#owners.get(id) !== owner) return; // It has moved to another service.
       await this.#files.remove(this.#checkPath(id));
       if (this.#owners.get(id) === owner) this.#disown(id);

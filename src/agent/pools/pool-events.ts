@@ -20,6 +20,7 @@ export function createUserEvents(core: Core, state: LocalState) {
       );
   return new UserEvents({
     clock: platform.clock,
+    scheduler: platform.scheduler,
     random: platform.random,
     logger,
     nodeName,

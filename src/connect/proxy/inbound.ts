@@ -29,7 +29,7 @@ export interface InboundOptions {
 /** @throws {RollcallError} `net/bind` */
 export function listenInbound(options: InboundOptions): Promise<StreamListener> {
   const { platform, settings, logger } = options;
-  const handshakes = new Handshakes(platform.clock);
+  const handshakes = new Handshakes(platform.scheduler);
   const failures = new RepeatLimit(platform.clock);
   return platform.network.listen(settings.listen, (stream, peer) => {
     const accept = async (): Promise<void> => {

@@ -2,7 +2,7 @@
  * Limits the memory for request bodies that are not complete yet, over all connections. If they exceed it, the bodies that have
  * waited longest for more bytes are rejected. A client that sends half a body therefore does not block the uploads of others.
  */
-import { RequestScheduler, type Clock } from "../../platform/index.ts";
+import type { Scheduler } from "../../platform/index.ts";
 
 const BODIES_MAX_BYTES = 64 * 1024 * 1024;
 
@@ -16,10 +16,10 @@ export class BodyBudget {
   /** The body that has waited longest for more bytes is the first. */
   readonly #bodies = new Set<BufferedBody>();
   #totalBytes = 0;
-  readonly #scheduler: RequestScheduler;
+  readonly #scheduler: Scheduler;
 
-  constructor(clock: Clock) {
-    this.#scheduler = new RequestScheduler(clock);
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
   }
 
   /** Adds bytes that `body` has received. Never rejects `body` itself: its size has a limit of its own. */
@@ -37,8 +37,8 @@ export class BodyBudget {
 
   /** Calls `use` at once, or later if many bodies are complete together. Until then, the body still counts. */
   whenUsable(use: () => void): void {
-    if (this.#scheduler.mayStart()) use();
-    else this.#scheduler.wait(use);
+    if (this.#scheduler.mayStart("normal")) use();
+    else this.#scheduler.add({ kind: "bodies", run: use });
   }
 
   /** Call this when a body is complete, rejected or aborted. */

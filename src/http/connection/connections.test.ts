@@ -21,8 +21,8 @@ class CountingStream extends Duplex {
 }
 
 function setUp() {
-  const { clock } = simPlatform({ seed: 1 });
-  const connections = new Connections({ clock, maxPerClient: () => 9 });
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const connections = new Connections({ clock, scheduler, maxPerClient: () => 9 });
   const stream = new CountingStream();
   expect(connections.admit(stream, PEER)).toBe(true);
   stream.on("data", () => {});

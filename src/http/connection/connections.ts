@@ -4,7 +4,7 @@
  * this server receives its streams from the platform.
  */
 import type { Duplex } from "node:stream";
-import type { Clock, Instant, IpAddress } from "../../platform/index.ts";
+import type { Clock, Instant, IpAddress, Scheduler } from "../../platform/index.ts";
 import { BodyBudget } from "./body-budget.ts";
 import { RequestMemory } from "./request-memory.ts";
 import { UnreadResponses } from "./unread-responses.ts";
@@ -23,8 +23,6 @@ const FULL_CLIENT_TIMEOUT_MS = 2000;
 const FULL_CLIENT_SWEEP_EVERY_MS = 1000;
 /** Time that unfinished responses get at shutdown. */
 const DRAIN_MS = 1000;
-/** Tasks of `runLater` that run in one iteration of the event loop. */
-const TASKS_PER_ITERATION = 8;
 /** Unread bytes of a connection that do not count against the limit of unread-responses.ts. */
 const UNCOUNTED_MAX_BYTES = 64 * 1024;
 
@@ -67,11 +65,13 @@ interface Connection {
 
 export interface ConnectionOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly maxPerClient: () => number;
 }
 
 export class Connections implements AsyncDisposable {
   readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   readonly #maxPerClient: () => number;
   readonly #connections = new Map<Duplex, Connection>();
   readonly #perClient = new Map<string, number>();
@@ -83,12 +83,11 @@ export class Connections implements AsyncDisposable {
   #sweepDelayMs = 0;
   #isClosing = false;
   #drained: (() => void) | undefined;
-  #tasks: Array<() => void> = [];
-  #isTaskTimerSet = false;
 
   constructor(options: ConnectionOptions) {
     this.#clock = options.clock;
-    this.bodyBudget = new BodyBudget(options.clock);
+    this.#scheduler = options.scheduler;
+    this.bodyBudget = new BodyBudget(options.scheduler);
     this.#maxPerClient = options.maxPerClient;
   }
 
@@ -232,24 +231,9 @@ export class Connections implements AsyncDisposable {
     if (this.#isClosing && connection.inFlight === 0) stream.end();
   }
 
-  /**
-   * Runs `task` in a later iteration of the event loop, in order. Pipelined requests run this way, so that a client
-   * that sends many at once does not delay others. Each connection has at most one task, which bounds the queue.
-   */
-  runLater(task: () => void): void {
-    this.#tasks.push(task);
-    this.#setTaskTimer();
-  }
-
-  #setTaskTimer(): void {
-    if (this.#isTaskTimerSet || this.#tasks.length === 0) return;
-    this.#isTaskTimerSet = true;
-    this.#clock.after(0, () => {
-      this.#isTaskTimerSet = false;
-      const tasks = this.#tasks.splice(0, TASKS_PER_ITERATION);
-      this.#setTaskTimer();
-      for (const task of tasks) task();
-    });
+  /** Continues with the pipelined requests of a connection in a job, so that a client that sends many does not delay others. */
+  runLater(stream: Duplex, run: () => void): void {
+    this.#scheduler.add({ kind: "pipelines", client: this.peerOf(stream)?.host ?? "", run });
   }
 
   /** Closes idle connections and blocking queries at once, the others after their response or `DRAIN_MS`. */

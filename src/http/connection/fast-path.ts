@@ -3,7 +3,7 @@
  * plain, it permanently hands the connection over to Node's HTTP server (node-http-server.ts). Both send the same
  * responses; fast-path.test.ts compares them.
  *
- * Pipelined requests are handled one after the other, each in its own iteration of the event loop, and only while the
+ * Pipelined requests are handled one after the other, each in a job of the scheduler, and only while the
  * client reads the responses. Until then the stream is paused, so its buffer bounds the memory of a connection.
  */
 import type { IncomingHttpHeaders } from "node:http";
@@ -142,7 +142,8 @@ class FastPathConnection {
   #continue = (): void => {
     if (this.#current !== undefined) return;
     if (this.#hasEnded) this.#stream.end();
-    else if (this.#stream.isPaused()) this.#options.connections.runLater(this.#resume);
+    else if (this.#stream.isPaused())
+      this.#options.connections.runLater(this.#stream, this.#resume);
   };
   #resume = (): void => void this.#stream.resume();
 

@@ -224,9 +224,9 @@ test("at shutdown, blocking queries end at once, and other requests get their re
 });
 
 test("a frame that is written while the connection ends does not end the process", async () => {
-  const { clock } = nodePlatform();
-  const connections = new Connections({ clock, maxPerClient: () => 0 });
-  const http2 = new Http2Server({ clock, connections, handle: () => {} });
+  const { clock, scheduler } = nodePlatform();
+  const connections = new Connections({ clock, scheduler, maxPerClient: () => 0 });
+  const http2 = new Http2Server({ clock, scheduler, connections, handle: () => {} });
   let finish: (() => void) | undefined;
   // Its end stays pending, as with a client that does not read.
   const connection = new Duplex({

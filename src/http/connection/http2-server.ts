@@ -6,7 +6,13 @@
  */
 import type { Http2Server as NodeServer, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import { protectSession, type Clock, type IpAddress } from "../../platform/index.ts";
+import {
+  protectSession,
+  type Clock,
+  type IpAddress,
+  type Job,
+  type Scheduler,
+} from "../../platform/index.ts";
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
 import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
@@ -34,6 +40,7 @@ const DRAIN_MS = 1000;
 
 export interface Http2ServerOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly connections: Connections;
   readonly handle: (exchange: Exchange) => void;
 }
@@ -48,10 +55,6 @@ export class Http2Server implements AsyncDisposable {
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #blocking = new Set<ServerHttp2Stream>();
   readonly #streams = new StreamCounts();
-  /** Requests that have not started, the oldest first. Streams can be closed faster than they start, and must not stay in memory. */
-  readonly #waiting = new Map<ServerHttp2Stream, Exchange>();
-  /** Calls of `#handleNext` that are scheduled. */
-  #taskCount = 0;
   #server: NodeServer | undefined;
   #drained: (() => void) | undefined;
   #isClosing = false;
@@ -101,7 +104,7 @@ export class Http2Server implements AsyncDisposable {
   }
 
   #start(stream: ServerHttp2Stream, headers: Http2Headers, { peer, slicer }: Connection): void {
-    const { connections } = this.#options;
+    const { connections, scheduler, handle } = this.#options;
     stream.on("error", () => {});
     if (!this.#streams.add(peer.host)) {
       stream.close(REFUSED_STREAM);
@@ -109,7 +112,7 @@ export class Http2Server implements AsyncDisposable {
     }
     stream.once("close", () => {
       this.#blocking.delete(stream);
-      this.#waiting.delete(stream);
+      scheduler.delete(start);
       this.#streams.remove(peer.host);
     });
     const countBytes = (sizeBytes: number): void =>
@@ -131,20 +134,13 @@ export class Http2Server implements AsyncDisposable {
       unreadResponses: connections.unreadResponses,
       slicer,
     });
-    // Many requests can arrive at once, and must not delay other clients.
-    this.#waiting.set(stream, exchange);
-    if (this.#taskCount >= this.#waiting.size) return;
-    this.#taskCount += 1;
-    connections.runLater(this.#handleNext);
+    // A later frame of the same chunk can cancel the stream.
+    const run = (): void => {
+      if (!stream.closed && !stream.destroyed) handle(exchange);
+    };
+    const start: Job = { kind: "pipelines", client: peer.host, run };
+    scheduler.add(start);
   }
-
-  readonly #handleNext = (): void => {
-    this.#taskCount -= 1;
-    const [[stream, exchange] = []] = this.#waiting;
-    if (stream === undefined || exchange === undefined) return;
-    this.#waiting.delete(stream);
-    if (!stream.closed && !stream.destroyed) this.#options.handle(exchange);
-  };
 }
 
 /** Counts open streams by the address of their client. */

@@ -80,7 +80,7 @@ test("a body in thousands of small chunks closes its connection", async () => {
 
 test("rejects the bodies that have waited longest when all exceed the budget", () => {
   const MIB = 1024 * 1024;
-  const budget = new BodyBudget(simPlatform({ seed: 1 }).clock);
+  const budget = new BodyBudget(simPlatform({ seed: 1 }).scheduler);
   const rejected: string[] = [];
   const body = (name: string): BufferedBody => ({
     sizeBytes: 0,

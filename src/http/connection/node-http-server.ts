@@ -91,7 +91,7 @@ export class NodeHttpServer {
     stream.pause();
     stream.unshift(bytes.subarray(end));
     if (!isPausedByNode && !this.#hasWaiting(stream)) {
-      this.#options.connections.runLater(() => stream.resume());
+      this.#options.connections.runLater(stream, () => stream.resume());
     }
   }
 
@@ -213,7 +213,7 @@ export class NodeHttpServer {
   #handleNext(socket: Duplex): void {
     const start = socket.writable ? this.#waiting.get(socket)?.shift() : undefined;
     if (start === undefined) return;
-    this.#options.connections.runLater(() => {
+    this.#options.connections.runLater(socket, () => {
       start();
       if (!this.#hasWaiting(socket)) socket.resume();
     });

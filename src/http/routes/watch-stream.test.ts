@@ -2,7 +2,7 @@ import { setImmediate as afterTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { StreamPiece, StreamSink } from "../response.ts";
-import type { Clock, Random } from "../../platform/index.ts";
+import type { Random } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { SharedWatches, Subscriber, type WatchEvent, type WatchResult } from "./watch-stream.ts";
 
@@ -48,8 +48,8 @@ test("sends nothing more to a client whose connection has closed", async () => {
 });
 
 test("limits the size of all watches together, but not that of a single one", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches(clock, random);
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  const watches = new SharedWatches({ clock, scheduler, random });
   const item = "x".repeat(10_000_000);
   const resultOf = (itemCount: number): WatchResult => ({
     index: 1,
@@ -82,8 +82,8 @@ test("limits the size of all watches together, but not that of a single one", as
 });
 
 test("disconnects its clients when their token is deleted, and lets no other join", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches(clock, random);
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  const watches = new SharedWatches({ clock, scheduler, random });
   let deleteToken = (): void => {};
   let isDeleted = false;
   const open = async () => {
@@ -107,8 +107,8 @@ test("disconnects its clients when their token is deleted, and lets no other joi
 });
 
 test("sends a change to many clients in portions, and the events of each in their order", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches(clock, random);
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  const watches = new SharedWatches({ clock, scheduler, random });
   let change = (): void => {};
   const watch = watches.get("keys", async (minIndex) => {
     if (minIndex > 0) await new Promise<void>((resolve) => (change = resolve));
@@ -125,6 +125,7 @@ test("sends a change to many clients in portions, and the events of each in thei
         readonly Index: number;
       };
       events.push(`${Event} ${Index}`);
+      scheduler.spend(1);
     };
     const sink = { backlogBytes: 0, write, close: () => {} } as unknown as StreamSink;
     watch.start(watch.subscribe(), sink, "lines", 0);
@@ -133,7 +134,7 @@ test("sends a change to many clients in portions, and the events of each in thei
   await clock.run(0);
   change();
   await clock.settle();
-  expect(received.filter((events) => events.length === 2).length).toBeLessThanOrEqual(32);
+  expect(received.filter((events) => events.length === 2).length).toBeLessThanOrEqual(20);
   connect();
   change();
   await clock.run(0);
@@ -144,17 +145,13 @@ test("sends a change to many clients in portions, and the events of each in thei
 });
 
 test("repeats the slow queries of many watches in portions", async () => {
-  const { clock } = simPlatform({ seed: 1 });
-  let [busyMs, readCount, togetherCount, togetherMax] = [0, 0, 0, 0];
-  const slowClock = {
-    now: () => clock.now() + busyMs,
-    after: clock.after.bind(clock),
-  } as Clock;
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  let [readCount, togetherCount, togetherMax] = [0, 0, 0];
   // Without jitter, all retries are due together, as after a long iteration of the event loop.
-  const watches = new SharedWatches(slowClock, { float: () => 0 } as Random);
+  const watches = new SharedWatches({ clock, scheduler, random: { float: () => 0 } as Random });
   const read = async (minIndex: number): Promise<WatchResult> => {
     if (minIndex === 0) return { index: 1, items: new Map() };
-    busyMs += 200;
+    scheduler.spend(200);
     readCount += 1;
     togetherCount += 1;
     togetherMax = Math.max(togetherMax, togetherCount);

@@ -3,14 +3,7 @@
  * and encoded once. The query goes through the delegate, so watches work on client agents too.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import {
-  backoffMs,
-  EventLoopQueue,
-  pause,
-  RequestScheduler,
-  type Clock,
-  type Random,
-} from "../../platform/index.ts";
+import { backoffMs, pause, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
 import { BACKLOG_MAX_BYTES, streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
 
 export const HEARTBEAT_MS = 15_000;
@@ -168,10 +161,8 @@ export interface SharedWatchOptions {
   readonly resize: (beforeBytes: number, afterBytes: number) => void;
   /** Called after the last subscriber has left, or the first read has failed. */
   readonly onEnd: () => void;
-  /** What is sent to the subscribers of all watches: a change can have thousands of them. */
-  readonly sends: EventLoopQueue;
-  /** Starts the queries of all watches after their first: thousands can be due together. */
-  readonly scheduler: RequestScheduler;
+  /** A change can have thousands of subscribers, and thousands of watches can be due together. */
+  readonly scheduler: Scheduler;
   /** The watches of one client share their time in the scheduler. */
   readonly client: string;
 }
@@ -227,7 +218,7 @@ export class SharedWatch {
       if (this.#ending.signal.aborted) subscriber.disconnect();
       else subscriber.send(first);
     };
-    this.#options.sends.add({ run });
+    this.#options.scheduler.add({ kind: "watch events", client: this.#options.client, run });
   }
 
   /** Calls `send` in the order of the calls of this method, unless the subscriber has left. */
@@ -235,7 +226,7 @@ export class SharedWatch {
     const run = (): void => {
       if (this.#subscribers.has(subscriber) && !this.#ending.signal.aborted) send();
     };
-    this.#options.sends.add({ run });
+    this.#options.scheduler.add({ kind: "watch events", client: this.#options.client, run });
   }
 
   #stateEvent(): WatchEvent {
@@ -263,7 +254,7 @@ export class SharedWatch {
     const { signal } = this.#ending;
     for (let failureCount = 0; !signal.aborted;) {
       try {
-        if (!scheduler.mayStart()) await scheduler.waitForStart("", client, signal);
+        await scheduler.wait("normal", client, signal);
         const next = await read(this.#last.index, signal);
         if (!this.#hasSpaceFor(next)) return;
         this.#update(next);
@@ -347,20 +338,16 @@ function sizeOf(items: Items): number {
 const tooLarge = (): RollcallError =>
   new RollcallError("request/rate-limited", "The results of all watches are too large");
 
+type WatchPlatform = Pick<SharedWatchOptions, "clock" | "random" | "scheduler">;
+
 /** The running watches of an agent. */
 export class SharedWatches {
-  readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #platform: WatchPlatform;
   readonly #watches = new Map<string, SharedWatch>();
-  readonly #sends: EventLoopQueue;
-  readonly #scheduler: RequestScheduler;
   #totalBytes = 0;
 
-  constructor(clock: Clock, random: Random) {
-    this.#clock = clock;
-    this.#random = random;
-    this.#sends = new EventLoopQueue(clock);
-    this.#scheduler = new RequestScheduler(clock);
+  constructor(platform: WatchPlatform) {
+    this.#platform = platform;
   }
 
   /**
@@ -372,10 +359,7 @@ export class SharedWatches {
     if (running !== undefined) return running;
     if (this.#totalBytes >= WATCHED_MAX_BYTES) throw tooLarge();
     const watch = new SharedWatch({
-      clock: this.#clock,
-      random: this.#random,
-      sends: this.#sends,
-      scheduler: this.#scheduler,
+      ...this.#platform,
       client,
       read,
       resize: (beforeBytes, afterBytes) => this.#resize(beforeBytes, afterBytes),

@@ -14,7 +14,6 @@ import {
 } from "../../model/index.ts";
 import { clientOfToken, hashableKeyOf } from "../../platform/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
-import type { LargeResponses } from "../large-responses.ts";
 import {
   DATACENTERS_PARAMETERS,
   DC_PARAMETERS,
@@ -79,7 +78,7 @@ const AT_ONCE_MAX_CHARS = 1024 * 1024;
  * @throws {LimitError}
  */
 function encodeItems<V>(
-  queue: LargeResponses,
+  request: HttpRequest,
   value: V,
   itemsOf: (value: V) => LazyItems,
   signal: AbortSignal,
@@ -90,7 +89,7 @@ function encodeItems<V>(
     sizeChars += item.length;
     // Starts again, so that a waiting result keeps no text in memory.
     if (sizeChars > AT_ONCE_MAX_CHARS)
-      return queue.encode((pause) => encodeLargeItems(itemsOf(value), pause), signal, value);
+      return request.encodeLarge((pause) => encodeLargeItems(itemsOf(value), pause), signal);
     items.set(key, item);
   }
   return items;
@@ -164,7 +163,7 @@ async function watch<M extends ListMethod>(
       value: Value<M>;
       meta: { readonly Index: number };
     };
-    const items = await encodeItems(request.largeResponses, value, itemsOf, signal);
+    const items = await encodeItems(request, value, itemsOf, signal);
     return { index: meta.Index, items, keyJson };
   };
   const key = hashableKeyOf(JSON.stringify([method, args]));

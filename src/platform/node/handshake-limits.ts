@@ -6,9 +6,9 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { EventLoopQueue, type Job } from "../event-loop-queue.ts";
 import { catchLateWrites } from "../pause-reading.ts";
-import { nodeClock } from "./clock.ts";
+import type { Job } from "../scheduler.ts";
+import { nodeScheduler } from "./event-loop.ts";
 import {
   HandshakeReader,
   isFinalHello,
@@ -19,8 +19,6 @@ import {
 } from "./handshake-reader.ts";
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
-/** Of all connections, because they share the event loop. An accepted chain can still take tenths of a second. */
-const handshakes = new EventLoopQueue(nodeClock, "pause after slow jobs");
 
 /**
  * Returns the socket that `create` makes of a stream. It is destroyed with an error if the peer exceeds a limit.
@@ -57,7 +55,9 @@ export function hasFinalHello(stream: Duplex): boolean {
   return isFinalHello(received);
 }
 
+/** A job, because an accepted chain can still take tenths of a second. */
 class LimitedStream extends Duplex implements Job {
+  readonly kind = "handshakes";
   readonly client: string;
   readonly #stream: Duplex;
   #fail: (error: Error) => void = () => {};
@@ -112,7 +112,7 @@ class LimitedStream extends Duplex implements Job {
     const mayRun = this.#hasTurn && isOneRecord;
     this.#hasTurn = false;
     if (mayRun) this.run();
-    else handshakes.add(this);
+    else nodeScheduler.add(this);
   }
 
   /** Passes on the received records of the handshake. */
@@ -184,7 +184,7 @@ class LimitedStream extends Duplex implements Job {
   }
 
   override _destroy(_error: Error | null, done: () => void): void {
-    handshakes.delete(this);
+    nodeScheduler.delete(this);
     this.#stream.destroy();
     done();
   }

@@ -1,5 +1,6 @@
 /** The method table: all methods, the types derived from them, and `Delegate`, which calls them. */
 import type { Codec } from "../../model/index.ts";
+import type { Priority } from "../../platform/index.ts";
 import { ACL } from "./acl.ts";
 import { AGENT_TASK } from "./agent-task.ts";
 import { CATALOG } from "./catalog.ts";
@@ -106,3 +107,7 @@ export interface ServerCodec<A = unknown, R = unknown> {
   /** Converts the result of `respond`, unless `reply` encodes it as it is. */
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
 }
+
+/** Returns the priority of a call that must wait. */
+export const priorityOf = (method: string): Priority =>
+  /^(?:Status\.|Operator\.|Session\.Renew$)/.test(method) ? "liveness" : "normal";

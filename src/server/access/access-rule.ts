@@ -10,7 +10,7 @@ import {
   type ResolvedToken,
 } from "../../acl/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, sameRecord, type Node } from "../../model/index.ts";
-import type { Clock } from "../../platform/index.ts";
+import type { Scheduler } from "../../platform/index.ts";
 import type { Answer, MethodName, Methods, QueryMeta } from "../../rpc/index.ts";
 import type { ReadView } from "../state/index.ts";
 
@@ -35,7 +35,7 @@ export interface Records {
 }
 
 export interface AccessContext extends Records {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   /** Whether `list` permission is required to read the keys under a prefix. */
   readonly requiresKeyList: boolean;
 }

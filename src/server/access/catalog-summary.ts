@@ -7,11 +7,8 @@ import {
   type NodeInfo,
   type StatusTimes,
 } from "../../model/index.ts";
-import { yieldToEvents, type Clock } from "../../platform/index.ts";
+import type { Scheduler } from "../../platform/index.ts";
 import { nodeInfo, type ReadView } from "../state/index.ts";
-
-/** Services and checks that are summarized at once, in about 2 ms. */
-const PORTION = 1500;
 
 export interface SummaryOptions {
   readonly timeOf: StatusTimes;
@@ -22,31 +19,23 @@ export interface SummaryOptions {
 /** The result can contain changes of the catalog since the call. */
 export async function summarizeInPortions(
   view: ReadView,
-  clock: Clock,
+  scheduler: Scheduler,
   { timeOf, select = (node) => node }: SummaryOptions,
 ): Promise<CatalogSummary> {
   const summary = new CatalogSummarizer();
-  let done = 0;
-  let isLarge = false;
   for (const { Node } of view.nodes()) {
     const found = nodeInfo(view, Node);
     const node = found === undefined ? undefined : select(found);
     if (node !== undefined) summary.add(node);
-    done += 1 + (found?.Services?.length ?? 0) + (found?.Checks?.length ?? 0);
-    if (done < PORTION) continue;
-    isLarge = true;
-    await yieldToEvents(clock);
-    done = 0;
+    await scheduler.yield("bulk", "summaries");
   }
-  if (isLarge) await yieldToEvents(clock);
   for (const steps = summary.finish(timeOf); ;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    await yieldToEvents(clock);
+    await scheduler.yield("bulk", "summaries");
   }
 }
 
-/** Returns the queue for a clock, which stands for a process. */
 const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
 
 /**
@@ -55,10 +44,10 @@ const queueOf = oncePer(() => ({ last: Promise.resolve(), count: 0 }));
  */
 export function summarizeAfterOthers(
   view: ReadView,
-  clock: Clock,
+  scheduler: Scheduler,
   options: SummaryOptions,
 ): Promise<CatalogSummary> {
-  const queue = queueOf(clock);
+  const queue = queueOf(scheduler);
   if (queue.count >= LIMITS.waiting_requests.value) {
     throw new LimitError(
       "waiting_requests",
@@ -66,7 +55,7 @@ export function summarizeAfterOthers(
     );
   }
   queue.count += 1;
-  const summary = queue.last.then(() => summarizeInPortions(view, clock, options));
+  const summary = queue.last.then(() => summarizeInPortions(view, scheduler, options));
   const finish = (): void => void (queue.count -= 1);
   queue.last = summary.then(finish, finish);
   return summary;

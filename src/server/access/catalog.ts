@@ -262,11 +262,11 @@ export const internalAccess: AccessRules<"Internal"> = {
     requireAccess(caller, "operator", "", "read");
   },
   /** The numbers of instances cannot be filtered, so they are counted again from the records that the caller may see. */
-  "Internal.CatalogSummary": (caller, _, { view, clock }) =>
+  "Internal.CatalogSummary": (caller, _, { view, scheduler }) =>
     canReadCatalog(caller.authorizer)
       ? undefined
       : filterValue(caller, ({ FailingChecks }) =>
-          summarizeAfterOthers(view, clock, {
+          summarizeAfterOthers(view, scheduler, {
             timeOf: statusTimes(FailingChecks ?? []),
             select: (node) => readablePart(caller, node),
           }),

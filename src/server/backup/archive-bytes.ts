@@ -1,6 +1,5 @@
 /** Snapshot archives in memory. Large ones are processed in slices, so that the event loop is never blocked for long. */
-import type { Clock } from "../../platform/index.ts";
-import { forDecoding, nonBlocking } from "../../raft/index.ts";
+import { paced, pacedBytes, type Scheduler } from "../../platform/index.ts";
 import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, Store } from "../state/index.ts";
 
@@ -14,7 +13,7 @@ export function* slicesOf(bytes: Uint8Array): Generator<Uint8Array, void> {
 
 export async function joinSlices(
   slices: AsyncIterable<Uint8Array>,
-  clock: Clock,
+  scheduler: Scheduler,
 ): Promise<Uint8Array> {
   const received: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -24,7 +23,7 @@ export async function joinSlices(
   }
   const bytes = new Uint8Array(sizeBytes);
   let at = 0;
-  for await (const slice of nonBlocking(received, clock)) {
+  for await (const slice of paced(received, scheduler, "backups")) {
     bytes.set(slice, at);
     at += slice.length;
   }
@@ -42,9 +41,12 @@ export interface RestoredBackup {
  * Verifies a backup: restores it into a scratch state store.
  * @throws {RollcallError} `request/refused` if it is damaged
  */
-export async function restoreToScratch(bytes: Uint8Array, clock: Clock): Promise<RestoredBackup> {
+export async function restoreToScratch(
+  bytes: Uint8Array,
+  scheduler: Scheduler,
+): Promise<RestoredBackup> {
   const { meta, content } = await decodeArchive(slicesOf(bytes), (state) =>
-    decodeSnapshot(forDecoding(state, clock)),
+    decodeSnapshot(pacedBytes(state, scheduler)),
   );
   const store = new Store();
   store.restore(content);

@@ -131,18 +131,18 @@ export class BackupSchedule {
   /** @throws {Error} if the stored backup cannot be read and restored; it is deleted then */
   async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
     const { platform, logger, datacenter, ownId, capture } = this.#options;
-    const { clock } = platform;
+    const { clock, scheduler } = platform;
     const { index, archive } = capture();
     const server = serverTag(ownId);
     const name = backupName({ datacenter, wallMs: clock.wallMs(), index, server });
-    const bytes = await joinSlices(archive, clock);
+    const bytes = await joinSlices(archive, scheduler);
     signal.throwIfAborted();
     await storage.write(name, bytes);
     signal.throwIfAborted();
     try {
       const stored = await storage.read(name);
       if (stored === undefined) throw refused("it is not in the storage");
-      const restored = await restoreToScratch(stored, clock);
+      const restored = await restoreToScratch(stored, scheduler);
       if (restored.index !== index) throw refused(`it has index ${restored.index}, not ${index}`);
     } catch (error) {
       signal.throwIfAborted();

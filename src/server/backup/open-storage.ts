@@ -3,7 +3,10 @@ import type { BackupLocation } from "../../config/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { directoryStorage, type BackupStorage } from "./backup-storage.ts";
 
-export type StoragePlatform = Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
+export type StoragePlatform = Pick<
+  Platform,
+  "clock" | "scheduler" | "random" | "network" | "host" | "disk"
+>;
 
 export async function openBackupStorage(
   platform: StoragePlatform,

@@ -16,7 +16,7 @@ import {
   xmlText,
   type Cloud,
 } from "../../discover/index.ts";
-import { nonBlocking } from "../../raft/index.ts";
+import { paced, type Platform } from "../../platform/index.ts";
 import { slicesOf } from "./archive-bytes.ts";
 import { parseBackupName } from "./backup-name.ts";
 import type { BackupStorage } from "./backup-storage.ts";
@@ -46,10 +46,10 @@ interface StoredObject {
 }
 
 export async function s3Storage(
-  cloud: Cloud,
+  cloud: Cloud & { readonly platform: Pick<Platform, "scheduler"> },
   { bucket, prefix, ...location }: Extract<BackupLocation, { kind: "s3" }>,
 ): Promise<BackupStorage> {
-  const { clock } = cloud.platform;
+  const { clock, scheduler } = cloud.platform;
   const region =
     location.region ||
     (location.endpoint === "" ? await findAwsRegion(cloud, NO_ARGUMENTS) : DEFAULT_REGION);
@@ -67,7 +67,7 @@ export async function s3Storage(
     const path = key === "" ? bucket : `${bucket}/${key}`;
     const url = `${endpoint}/${path}${search === "" ? "" : `?${search}`}`;
     const hash = createHash("sha256");
-    for await (const slice of nonBlocking(slicesOf(body), clock)) hash.update(slice);
+    for await (const slice of paced(slicesOf(body), scheduler, "backups")) hash.update(slice);
     // The service refuses a body with another digest.
     const sha256 = hash.digest("hex");
     const signed = await signAwsRequest(

@@ -98,7 +98,7 @@ export const accessContextOf = (
   { store, platform }: Pick<EndpointContext, "store" | "platform">,
   { requiresKeyList, pending }: AclContext,
 ): AccessContext => ({
-  clock: platform.clock,
+  scheduler: platform.scheduler,
   requiresKeyList,
   pending,
   get view() {

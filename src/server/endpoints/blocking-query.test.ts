@@ -120,6 +120,7 @@ describe("a write that ends a thousand blocking queries", () => {
     const replies = callers.map(async (caller) => {
       const { meta } = await delegate.call("KVS.Get", blockingQuery("a", 1), caller);
       indexes.push(meta.Index);
+      platform.scheduler.spend(1);
     });
     return { apply, store, callers, indexes, replies, clock: platform.clock };
   };
@@ -134,11 +135,8 @@ describe("a write that ends a thousand blocking queries", () => {
     };
     clock.after(0, heartbeat);
     await clock.run(0);
-    expect(counts.map((count, i) => count - (counts[i - 1] ?? 0))).toEqual([
-      64,
-      ...Array.from({ length: 29 }, () => 32),
-      8,
-    ]);
+    const portions = counts.map((count, i) => count - (counts[i - 1] ?? 0));
+    expect(Math.max(...portions)).toBe(20);
     expect(new Set(indexes)).toEqual(new Set([2]));
     expect(clock.timerCount).toBe(0);
   });
@@ -146,31 +144,33 @@ describe("a write that ends a thousand blocking queries", () => {
   test("includes later writes in the answers that wait", async () => {
     const { apply, indexes, replies, clock } = underTest();
     apply(kvs("set", "a", value("2")));
+    await clock.settle();
     apply(kvs("set", "a", value("3")));
     await clock.until(Promise.all(replies));
-    expect(indexes.toSorted((a, b) => a - b)).toEqual(replies.map((_, i) => (i < 32 ? 2 : 3)));
+    expect(indexes.toSorted((a, b) => a - b)).toEqual(replies.map((_, i) => (i < 10 ? 2 : 3)));
   });
 
   test("ends them all if a snapshot with the same index replaces the state meanwhile", async () => {
     const { apply, store, indexes, replies, clock } = underTest();
     const tables = store.snapshot();
     apply(kvs("set", "a", value("2")));
+    await clock.settle();
     store.restore({ tables, lastIndex: 1 });
     await clock.until(Promise.all(replies));
     expect(indexes.toSorted((a, b) => a - b)).toEqual(
-      replies.map((_, i) => (i < 32 ? 2 : 1)).toSorted((a, b) => a - b),
+      replies.map((_, i) => (i < 10 ? 2 : 1)).toSorted((a, b) => a - b),
     );
   });
 
   test("does not answer those that were aborted meanwhile", async () => {
     const { apply, callers, indexes, replies, clock } = underTest();
     apply(kvs("set", "a", value("2")));
-    await Promise.resolve();
+    await clock.settle();
     for (const caller of callers) caller.abort(new Error("gone"));
     const settled = await Promise.allSettled(replies);
-    expect(settled.filter(({ status }) => status === "rejected")).toHaveLength(1000 - 32);
+    expect(settled.filter(({ status }) => status === "rejected")).toHaveLength(1000 - 10);
     await clock.run(0);
-    expect(indexes).toHaveLength(32);
+    expect(indexes).toHaveLength(10);
     expect(clock.timerCount).toBe(0);
   });
 });

@@ -116,11 +116,13 @@ interface BlockingRequest<T extends object> {
 
 /**
  * Ends when the index passes the caller's, at the timeout, or when the caller aborts. An agent has thousands of these: to save
- * memory, one object waits for all three events. One write may end them all, so they continue in portions: `run` is called some
+ * memory, one object waits for all three events. One write may end them all, so each continues in a job: `run` is called some
  * time after `wake` or `expire`, and later changes are included in its answer.
  */
 class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
+  readonly kind = "blocking queries";
   readonly client: string;
+  addedAtMs = 0;
   queue: Job["queue"] = undefined;
   previous: Job | undefined = undefined;
   next: Job | undefined = undefined;
@@ -132,7 +134,6 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
   #current: Evaluated<T>;
   #timeout: TimerBucket | undefined;
   #isDue = false;
-  #isAnswered = false;
 
   constructor(
     context: HandlerContext,
@@ -164,17 +165,16 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
 
   /** Called when the cached result is stale. */
   wake(): void {
-    this.#context.resumed.add(this);
+    this.#context.platform.scheduler.add(this);
   }
 
   /** Called at the timeout. */
   expire(): void {
     this.#isDue = true;
-    this.#context.resumed.add(this);
+    this.#context.platform.scheduler.add(this);
   }
 
   run(): void {
-    if (this.#isAnswered) return;
     // A result that wakes its waiters has removed them.
     if (this.#isDue) this.#current.result.removeWaiter(this);
     try {
@@ -187,8 +187,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     // After a restore, Consul ends all blocking queries, whatever their index.
     const isRestored = this.#context.store.restoreCount !== this.#restoreCount;
     if (this.#isDue || isRestored || this.#hasNewIndex()) {
-      this.#isAnswered = true;
-      this.#context.answered.add(this);
+      this.stop();
       this.#resolve(toAnswer(this.#context, this.#current));
     } else this.#current.result.addWaiter(this);
   }
@@ -209,7 +208,7 @@ class BlockingQuery<T extends object> implements ResultWaiter, Expiring, Job {
     this.#timeout?.remove(this);
     this.#request.signal?.removeEventListener("abort", this);
     this.#current.result.removeWaiter(this);
-    this.#context.resumed.delete(this);
+    this.#context.platform.scheduler.delete(this);
   }
 }
 

@@ -17,7 +17,7 @@ import type {
   ServerState,
   TxnOp,
 } from "../../model/index.ts";
-import type { AfterBurst, EventLoopQueue, Platform } from "../../platform/index.ts";
+import type { Platform } from "../../platform/index.ts";
 import type {
   AclRecordQuery,
   Answer,
@@ -154,10 +154,6 @@ export interface BootstrapReset {
 }
 export interface HandlerContext extends EndpointContext {
   readonly timeouts: TimerBuckets;
-  /** Blocking queries whose result has changed, or whose timeout has passed. */
-  readonly resumed: EventLoopQueue;
-  /** Blocking queries that have their answer, but still a timeout and a listener. */
-  readonly answered: AfterBurst<{ stop(): void }>;
 }
 export interface QueryLimits {
   readonly defaultQueryTimeMs: number;

@@ -125,7 +125,7 @@ async function summaryHandler(
 function summarize({ store, changesAfter, platform }: HandlerContext): Promise<CatalogSummary> {
   const recent = (changesAfter(0).Changes ?? []).filter(({ Kind }) => Kind === "check");
   const times = recent.map(({ Node, CheckID, Time: Since }) => ({ Node, CheckID, Since }));
-  return summarizeInPortions(store.view(), platform.clock, { timeOf: statusTimes(times) });
+  return summarizeInPortions(store.view(), platform.scheduler, { timeOf: statusTimes(times) });
 }
 
 const changesHandler = ({ changesAfter }: HandlerContext) =>

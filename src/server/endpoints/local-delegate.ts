@@ -1,7 +1,6 @@
 /** Calls the handlers of this server's RPC methods. */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { AfterBurst, EventLoopQueue } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
 import { aclHandlers } from "./acl.ts";
 import { agentTaskHandlers } from "./agent-task.ts";
@@ -48,8 +47,6 @@ export function localDelegate(endpointContext: EndpointContext): Delegate {
   const context: HandlerContext = {
     ...endpointContext,
     timeouts: new TimerBuckets(clock),
-    resumed: new EventLoopQueue(clock),
-    answered: new AfterBurst(clock, (query) => query.stop()),
   };
   const { acl } = context;
   const access = acl && { acl, context: accessContextOf(context, acl) };

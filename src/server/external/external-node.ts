@@ -25,7 +25,6 @@ import {
 } from "../../model/index.ts";
 import {
   pause,
-  runInPortions,
   type Clock,
   type Instant,
   type Logger,
@@ -145,10 +144,11 @@ export class ExternalNode implements Disposable {
       this.#checks.delete(id);
       this.#outputsDue.delete(id);
     }
-    await runInPortions(this.#options.platform.clock, checks, (check) => {
+    for (const check of checks) {
+      await this.#options.platform.scheduler.yield("bulk", "external nodes");
       const isNew = check.CheckID !== NODE_HEALTH.CheckID && !this.#checks.has(check.CheckID);
       if (isNew && !this.#abort.signal.aborted) this.#start(check);
-    });
+    }
   }
 
   #start(check: HealthCheck): void {

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { REAP_INTERVAL_MS, Timetable } from "../../checks/index.ts";
 import { sameRecord, type Node } from "../../model/index.ts";
-import { every, runInPortions } from "../../platform/index.ts";
+import { every } from "../../platform/index.ts";
 import {
   ExternalNode,
   watchCatalog,
@@ -43,7 +43,7 @@ export class ExternalNodes implements Disposable {
   constructor(options: ExternalNodesOptions) {
     this.#options = options;
     const { clock, random } = options.platform;
-    this.#timetable = new Timetable(clock, random.fork("timetable for external nodes"));
+    this.#timetable = new Timetable(options.platform, random.fork("timetable for external nodes"));
     void this.#watchNodes();
     void this.#watchEsm();
     this.#reaper = every(clock, REAP_INTERVAL_MS, () => {
@@ -71,26 +71,29 @@ export class ExternalNodes implements Disposable {
       servers,
       ownName,
       logger,
-      platform: { clock },
+      platform: { scheduler },
     } = this.#options;
     // Searches all members of the pool.
     const names = this.#nodes.length === 0 ? [] : servers().toSorted();
     const wanted = new Map<string, Node>();
-    await runInPortions(clock, this.#hasEsm === false ? this.#nodes : [], (node) => {
+    for (const node of this.#hasEsm === false ? this.#nodes : []) {
+      await scheduler.yield("bulk", "external nodes");
       if (responsibleServer(node.Node, names) === ownName) wanted.set(node.Node, node);
-    });
-    await runInPortions(clock, this.#monitored, ([name, { node, monitor }]) => {
+    }
+    for (const [name, { node, monitor }] of this.#monitored) {
+      await scheduler.yield("bulk", "external nodes");
       const next = wanted.get(name);
-      if (next !== undefined && sameRecord(next, node)) return;
+      if (next !== undefined && sameRecord(next, node)) continue;
       monitor[Symbol.dispose]();
       this.#monitored.delete(name);
-    });
+    }
     const before = this.#monitored.size;
     const options = { ...this.#options, timetable: this.#timetable };
-    await runInPortions(clock, wanted, ([name, node]) => {
-      if (this.#monitored.has(name) || this.#abort.signal.aborted) return;
+    for (const [name, node] of wanted) {
+      await scheduler.yield("bulk", "external nodes");
+      if (this.#monitored.has(name) || this.#abort.signal.aborted) continue;
       this.#monitored.set(name, { node, monitor: new ExternalNode(options, node) });
-    });
+    }
     if (this.#monitored.size !== before) {
       logger.info("Monitoring external nodes", { count: this.#monitored.size });
     }

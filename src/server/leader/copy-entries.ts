@@ -8,13 +8,13 @@ import {
   type ConfigEntry,
   type ServiceIntentions,
 } from "../../model/index.ts";
-import { runInPortions, type Clock } from "../../platform/index.ts";
+import { paced, type Scheduler } from "../../platform/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
 import type { Gates } from "../feature-gates.ts";
 import { configEntryCommand, type Store } from "../state/index.ts";
 
 export interface CopyContext {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly store: Store;
   readonly gates: Gates;
   /** @throws {RollcallError} the store's error */
@@ -50,9 +50,10 @@ export async function copyEntries(
   known: readonly ConfigEntry[],
   listed: readonly ConfigEntry[],
 ): Promise<void> {
-  const { clock, gates, apply } = context;
+  const { scheduler, gates, apply } = context;
   let pending: Write[] = [];
-  await runInPortions(clock, writesFor(known, listed), (writes) => void pending.push(...writes));
+  for await (const writes of paced(writesFor(known, listed), scheduler, "replication"))
+    pending.push(...writes);
   const refusals = new Map<Write, string>();
   const attempt = async (write: Write): Promise<void> => {
     const [op, entry] = write;
@@ -71,7 +72,7 @@ export async function copyEntries(
   for (let countBefore = Infinity; pending.length < countBefore; pending = [...refusals.keys()]) {
     countBefore = pending.length;
     refusals.clear();
-    await runInPortions(clock, pending, attempt);
+    for await (const write of paced(pending, scheduler, "replication")) await attempt(write);
   }
   const [first] = refusals.values();
   if (first === undefined) return;

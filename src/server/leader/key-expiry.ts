@@ -6,7 +6,7 @@
  */
 import { messageOf } from "../../errors/index.ts";
 import type { Command, DirEntry, TxnOp } from "../../model/index.ts";
-import { every, yieldToEvents, type Clock, type Logger } from "../../platform/index.ts";
+import { every, type Clock, type Logger } from "../../platform/index.ts";
 import type { Store } from "../state/index.ts";
 
 const INTERVAL_MS = 250;
@@ -60,14 +60,13 @@ export class KeyExpiry implements Disposable {
 
   /** Leaves keys that expire meanwhile: otherwise each command would have only a few. */
   async #deleteUntil(untilMs: number): Promise<void> {
-    const { clock, store, canUseRanges } = this.#options;
+    const { store, canUseRanges } = this.#options;
     const { length } = store.view().expiredKeys(untilMs, TRANSACTION_KEYS_MAX + 1);
     const useRanges = length > TRANSACTION_KEYS_MAX && canUseRanges();
     while (!this.#isClosed) {
       const expired = store.view().expiredKeys(untilMs, useRanges ? 1 : BATCH_SIZE);
       if (expired.length === 0) return;
       await (useRanges ? this.#deleteRanges(untilMs) : this.#delete(expired));
-      await yieldToEvents(clock);
     }
   }
 

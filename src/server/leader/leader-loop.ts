@@ -6,13 +6,7 @@
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { ZERO_SESSION, type AutopilotConfig, type Command } from "../../model/index.ts";
-import {
-  DisposableScope,
-  yieldToEvents,
-  type Clock,
-  type Logger,
-  type Meter,
-} from "../../platform/index.ts";
+import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { timed } from "../server-metrics.ts";
 import { indexRow, type ApplyEffects, type Store } from "../state/index.ts";
@@ -238,7 +232,6 @@ export class LeaderLoop implements AsyncDisposable {
       const body = { Datacenter, Op: "reap", ReapIndex } as const;
       await timed(this.#options, "leader.reapTombstones", () => apply({ type: "Tombstone", body }));
       if (ReapIndex === upToIndex) return;
-      await yieldToEvents(clock);
     }
   }
 }

@@ -47,7 +47,7 @@ import type { Verifier } from "../verify/index.ts";
 const MIGRATION_INTERVAL_MS = 5000;
 
 export interface LeaderRoutinesOptions {
-  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly platform: Pick<Platform, "clock" | "scheduler" | "random">;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly config: RuntimeConfig;
@@ -224,6 +224,7 @@ export class LeaderRoutines {
     );
     return new MemberReconciler({
       clock: platform.clock,
+      scheduler: platform.scheduler,
       logger,
       meter,
       store,

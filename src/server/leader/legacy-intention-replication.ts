@@ -8,7 +8,7 @@ import {
   toLegacyIntentions,
   type Intention,
 } from "../../model/index.ts";
-import { runInPortions } from "../../platform/index.ts";
+import { paced } from "../../platform/index.ts";
 import { deleteMigratedEntries } from "../endpoints/index.ts";
 import { legacyIntentionCommand } from "../state/index.ts";
 import { isRefusal, type CopyContext } from "./copy-entries.ts";
@@ -20,21 +20,20 @@ export async function copyIntentionTable(
   context: CopyContext,
   listed: readonly Intention[],
 ): Promise<void> {
-  const { clock, store, apply } = context;
+  const { scheduler, store, apply } = context;
   await deleteMigratedEntries(context);
   let refusal: string | undefined;
-  await runInPortions(
-    clock,
-    writesFor(store.view().intentions.legacyRecords(), listed),
-    (write) => {
-      if (write === undefined) return undefined;
-      const [op, intention] = write;
-      return apply(legacyIntentionCommand(op, intention)).catch((error: unknown) => {
-        if (!isRefusal(error)) throw error;
-        refusal ??= `${intention.SourceName} => ${intention.DestinationName}: ${error.message}`;
-      });
-    },
-  );
+  const writes = writesFor(store.view().intentions.legacyRecords(), listed);
+  for await (const write of paced(writes, scheduler, "replication")) {
+    if (write === undefined) continue;
+    const [op, intention] = write;
+    try {
+      await apply(legacyIntentionCommand(op, intention));
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      refusal ??= `${intention.SourceName} => ${intention.DestinationName}: ${error.message}`;
+    }
+  }
   if (refusal !== undefined) throw refused(refusal);
 }
 

@@ -34,8 +34,8 @@ const member = (of: Partial<PoolMember> & Pick<PoolMember, "name">): PoolMember 
   ...of,
 });
 
-function setup() {
-  const { clock } = simPlatform({ seed: 1 });
+function setup({ writeMs = 0 } = {}) {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
   const store = new Store();
   const self = { id: "self", address: "10.0.0.1:8300" };
   const apply: Store["apply"] = (index, command) => store.apply(index, command);
@@ -45,6 +45,7 @@ function setup() {
   const refused = new Set<string>();
   const reconciler = new MemberReconciler({
     clock,
+    scheduler,
     logger: noLogger,
     meter: noMeter,
     store,
@@ -52,6 +53,7 @@ function setup() {
     ownName: "self",
     apply: async (command) => {
       writes += 1;
+      scheduler.spend(writeMs);
       if (command.type === "Register" && refused.has(command.body.Node)) {
         throw new RollcallError("raft/no-leader");
       }
@@ -304,16 +306,16 @@ describe("a member that shares the node of another one", () => {
   });
 });
 
-test("yields to the event loop while it reconciles a thousand members", async () => {
-  const { clock, reconciler, setMember, nodes } = setup();
-  for (let i = 0; i < 1000; i += 1) {
+test("yields to the event loop while it reconciles many members", async () => {
+  const { clock, reconciler, setMember, nodes } = setup({ writeMs: 1 });
+  for (let i = 0; i < 100; i += 1) {
     setMember(member({ name: `c${i}`, tags: { ...CLIENT, id: "" } }));
   }
   const started = reconciler.start();
   await clock.settle();
-  expect(nodes()).toHaveLength(250);
+  expect(nodes().length).toBeLessThan(15);
   await clock.until(started);
-  expect(nodes()).toHaveLength(1000);
+  expect(nodes()).toHaveLength(100);
 });
 
 test("leaves changes to the periodic reconcile while thousands wait", async () => {

@@ -18,7 +18,7 @@ import {
   type NodeService,
   type RegisterRequest,
 } from "../../model/index.ts";
-import { yieldToEvents, type Clock, type Logger, type Meter } from "../../platform/index.ts";
+import type { Clock, Logger, Meter, Scheduler } from "../../platform/index.ts";
 import { type PoolMember, knownServer, type KnownServer } from "../../rpc/index.ts";
 import { foldCase, type Store } from "../state/index.ts";
 import { serverOf, versionOf } from "../../rpc/wire/index.ts";
@@ -26,6 +26,7 @@ import { timed } from "../server-metrics.ts";
 
 export interface MemberReconcilerOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly store: Store;
@@ -40,8 +41,6 @@ export interface MemberReconcilerOptions {
 }
 
 const RECONCILE_INTERVAL_MS = 60_000;
-/** A member that has not changed needs no write, and so does not yield to the event loop by itself. */
-const MEMBERS_PER_ITERATION = 250;
 /** Periodic reconciles during which a server that is alone in its pool deregisters no nodes. */
 const ALONE_RECONCILES_MAX = 10;
 /** Members can change faster than Raft commits. Further changes are left to the periodic reconcile, as in Consul. */
@@ -102,9 +101,10 @@ export class MemberReconciler implements Disposable {
 
   async #reconcileMembers(): Promise<void> {
     const members = this.#options.members();
-    for (const [at, member] of members.entries()) {
+    for (const member of members) {
       await this.#runLogged(() => this.#reconcile(member));
-      if ((at + 1) % MEMBERS_PER_ITERATION === 0) await yieldToEvents(this.#options.clock);
+      // A member that has not changed needs no write, and so does not yield by itself.
+      await this.#options.scheduler.yield("liveness", "members");
     }
     const known = new Set(members.map(({ name }) => name));
     const view = this.#options.store.view();

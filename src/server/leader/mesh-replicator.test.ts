@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { ZERO_INTENTION, ZERO_TOKEN, type Intention } from "../../model/index.ts";
-import { noLogger, type Clock } from "../../platform/index.ts";
+import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Delegate, QueryOptions } from "../../rpc/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET } from "../access/testkit.ts";
@@ -13,11 +13,11 @@ const OPEN = { isOpen: () => true, blockerOf: () => undefined };
 
 test("keeps config entries and intentions equal, and deletes nothing that the token may not read", async () => {
   const primary = await aclUnderTest();
-  const { clock, random } = primary.platform;
+  const { clock, scheduler, random } = primary.platform;
   const store = new Store();
   const replication = { token: MANAGEMENT_SECRET };
   using _replicator = new MeshReplicator({
-    platform: { clock, random },
+    platform: { clock, scheduler, random },
     logger: noLogger,
     store,
     primaryDatacenter: "dc1",
@@ -129,14 +129,14 @@ test("deletes an intention that a restore has removed between two rounds", async
 });
 
 test("compares thousands of intentions in portions", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
-  let [busyMs, blockedMs, blockedMaxMs, appliedCount] = [0, 0, 0, 0];
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
+  let [blockedMs, blockedMaxMs, appliedCount] = [0, 0, 0];
   const Intentions = Array.from({ length: 2000 }, (_, at) => ({
     ...ZERO_INTENTION,
     ID: String(at),
     // Each read takes a millisecond.
     get SourceName() {
-      busyMs += 1;
+      scheduler.spend(1);
       blockedMs += 1;
       blockedMaxMs = Math.max(blockedMaxMs, blockedMs);
       clock.after(0, () => (blockedMs = 0));
@@ -147,9 +147,8 @@ test("compares thousands of intentions in portions", async () => {
     MinQueryIndex > 0
       ? new Promise(() => {})
       : { value: { Entries: [], Intentions }, meta: { Index: 1 } };
-  const slowClock = { now: () => clock.now() + busyMs, after: clock.after.bind(clock) } as Clock;
   using _replicator = new MeshReplicator({
-    platform: { clock: slowClock, random },
+    platform: { clock, scheduler, random },
     logger: noLogger,
     store: new Store(),
     primaryDatacenter: "dc1",

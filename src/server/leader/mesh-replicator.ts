@@ -11,7 +11,7 @@ import {
   type ConfigEntry,
   type KvReplicationState,
 } from "../../model/index.ts";
-import { runInPortions, type Logger, type Platform } from "../../platform/index.ts";
+import { paced, type Logger, type Platform } from "../../platform/index.ts";
 import type { Answer, Delegate, QueryOptions } from "../../rpc/index.ts";
 import type { Gates } from "../feature-gates.ts";
 import { finishMigrationCommand, type Store } from "../state/index.ts";
@@ -30,7 +30,7 @@ const NO_INTENTIONS = 'SourceName == ""';
 const GATE_INTERVAL_MS = 60_000;
 
 export interface MeshReplicatorOptions {
-  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly platform: Pick<Platform, "clock" | "scheduler" | "random">;
   readonly logger: Logger;
   readonly store: Store;
   readonly gates: Gates;
@@ -101,11 +101,8 @@ async function replicateIntentions(round: Round): Promise<number> {
   if (!isMigrated) await copyIntentionTable(round, Intentions);
   else if (DataOrigin === "legacy") {
     const entries: ConfigEntry[] = [];
-    await runInPortions(
-      round.clock,
-      migratedEntriesOf(Intentions),
-      (one) => void entries.push(one),
-    );
+    const migrated = paced(migratedEntriesOf(Intentions), round.scheduler, "replication");
+    for await (const entry of migrated) entries.push(entry);
     await copyEntries(round, store.view().intentions.entries(), entries);
   }
   return meta.Index;
@@ -138,7 +135,7 @@ export class MeshReplicator implements Disposable {
       token,
       needsToken,
     } = this.#options;
-    const { clock, random } = platform;
+    const { clock, scheduler, random } = platform;
     const state = { Index: 0, Written: 0, LastError: "" };
     /** When the copy became incomplete; undefined while it is complete. */
     let behindSince: number | undefined = clock.now();
@@ -151,7 +148,7 @@ export class MeshReplicator implements Disposable {
       if (needsToken && token() === "") throw refused("there is no replication token");
       state.Index = await replicate({
         ...this.#options,
-        clock,
+        scheduler,
         call: (method, args) => delegate.call(method, args, { signal }),
         query: { ...CONSISTENT_QUERY, Datacenter: From, Token: token() },
         blocking: { MinQueryIndex: state.LastError === "" ? state.Index : 0, MaxQueryTimeMs },

@@ -1,7 +1,6 @@
 /** Stale queries on a follower: answered by the leader or from its own store. */
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
-import type { Instant } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, notSent, type Delegate, type RemoteServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
@@ -10,7 +9,7 @@ import { SERVER_RULES } from "../server-rules.ts";
 
 /** A follower that has applied fewer entries than its leader. Both answer with their names. */
 function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const state = {
     appliedIndex: 5,
     isCaughtUp: true,
@@ -24,6 +23,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
   };
   const delegate = forwardingDelegate({
     clock,
+    scheduler,
     random,
     holdTimeoutMs: 7000,
     maxQueryTimeMs: 600_000,
@@ -133,21 +133,23 @@ test.each([
 });
 
 test("long consistent reads that one heartbeat confirms start in portions, round robin by token", async () => {
-  const { clock, random } = simPlatform({ seed: 1 });
+  const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const started: string[] = [];
   const confirmed = Promise.resolve();
   const delegate = forwardingDelegate({
-    clock: {
-      after: clock.after.bind(clock),
-      now: () => (clock.now() + 300 * started.length) as Instant,
-      wallMs: () => 0,
-    },
+    clock,
+    scheduler,
     random,
     holdTimeoutMs: 7000,
     maxQueryTimeMs: 600_000,
     consensus: { isLeader: true, confirm: () => confirmed } as unknown as Consensus,
     answersLocally: SERVER_RULES.answersLocally,
-    local: { call: async (_, args) => started.push((args as { Token: string }).Token) as never },
+    local: {
+      call: async (_, args) => {
+        scheduler.spend(300);
+        return started.push((args as { Token: string }).Token) as never;
+      },
+    },
     leader: () => undefined,
     callRemote: () => Promise.reject(new Error("not used")),
     isReady: () => true,
@@ -162,7 +164,7 @@ test("long consistent reads that one heartbeat confirms start in portions, round
   await clock.settle();
   expect(started).toEqual(["a"]);
   await clock.until(Promise.all(replies));
-  expect(started.join("")).toBe("aaabaa");
+  expect(started.join("")).toBe("abaaaa");
 });
 
 test("an index that a client has chosen does not make a follower forward later queries", async () => {

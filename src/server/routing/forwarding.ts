@@ -4,12 +4,13 @@
  * `rpc_hold_timeout`.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { RequestScheduler, type Clock, type Random } from "../../platform/index.ts";
+import { clientOfToken, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
 import {
   callWithLeaderRetry,
   isLeaderRateLimited,
   isNoLeader,
   outcomeOf,
+  priorityOf,
   sharingDelegate,
   type LeaderRetryOptions,
 } from "../../rpc/index.ts";
@@ -30,6 +31,7 @@ const APPLY_POLL_MS = 10;
 
 interface ForwardingOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly holdTimeoutMs: number;
   readonly maxQueryTimeMs: number;
@@ -65,8 +67,6 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         if (consensus.leader !== undefined) listener();
       }),
   };
-  const scheduler = new RequestScheduler(clock);
-  const asLeader = { ...forwarding, scheduler };
   const callLeader = sharingDelegate(
     {
       call: (method, args, options = {}) => {
@@ -121,14 +121,17 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       const mayAnswerStale = (): boolean => consistency === "stale" && hasState() && !wouldGoBack();
       /** Answers a stale query locally. Many queries can reach this point together when the leader fails. */
       const answerStale = async (current: typeof args) => {
-        await scheduler.stagger(method, tokenOf(current), signal);
+        await waitForTurn(forwarding, method, current, signal);
         if (!mayAnswerStale()) throw new RollcallError("raft/no-leader");
         return local.call(method, current, options);
       };
+      let attemptCount = 0;
       const attempt = (
         current: typeof args,
       ): ReturnType<typeof callAsLeader<typeof method>> | undefined => {
-        if (consensus.isLeader) return callAsLeader(asLeader, method, current, options);
+        attemptCount += 1;
+        if (consensus.isLeader)
+          return callAsLeader(forwarding, method, current, options, attemptCount > 1);
         if (leader() !== undefined) return callLeader.call(method, current, options);
         return mayAnswerStale() && !isReplaying() ? answerStale(current) : undefined;
       };
@@ -146,20 +149,31 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   };
 }
 
-const tokenOf = (args: unknown): string => (args as Partial<QueryOptions>).Token ?? "";
+/** Calls that have waited for the same event, such as an election, would otherwise all continue without a pause. */
+function waitForTurn(
+  { scheduler }: ForwardingOptions,
+  method: MethodName,
+  args: unknown,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { Token = "" } = args as Partial<QueryOptions>;
+  return scheduler.wait(priorityOf(method), clientOfToken(Token), signal);
+}
 
 async function callAsLeader<M extends MethodName>(
-  forwarding: ForwardingOptions & { readonly scheduler: RequestScheduler },
+  forwarding: ForwardingOptions,
   method: M,
   args: Methods[M]["args"],
   options: CallOptions,
+  isRetry: boolean,
 ): Promise<Methods[M]["reply"]> {
-  const { local, consensus, waitUntilReady, scheduler } = forwarding;
+  const { local, consensus, waitUntilReady } = forwarding;
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+  const mustWait = isRetry || !forwarding.isReady() || Consistency === "consistent";
   // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
-  await scheduler.stagger(method, tokenOf(args), options.signal);
+  if (mustWait) await waitForTurn(forwarding, method, args, options.signal);
   // This server can lose its leadership during the wait.
   if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
   if (Consistency !== "consistent") return local.call(method, args, options);

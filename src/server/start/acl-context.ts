@@ -51,12 +51,20 @@ export function createAclContext(
   const logger = setup.logger.named("acl");
   const { acl, datacenter, nodeName, primaryDatacenter: source } = config;
   if (!acl.enabled) return undefined;
-  const { clock } = platform;
+  const { clock, scheduler } = platform;
   const recorder = new AccessRecorder(() => clock.now());
   const primary =
     datacenter === source
       ? undefined
-      : new AclClient({ clock, logger, config: currentConfig, source, delegate, recorder });
+      : new AclClient({
+          clock,
+          scheduler,
+          logger,
+          config: currentConfig,
+          source,
+          delegate,
+          recorder,
+        });
   const defaultPolicy = () => currentConfig().acl.defaultPolicy;
   const resolving = { clock, store, datacenter, config: acl, defaultPolicy, primary, recorder };
   return {

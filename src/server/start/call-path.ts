@@ -47,7 +47,7 @@ function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathO
 }
 
 function toLeader(
-  { platform: { clock, random }, config, tls, rules, lookup }: ServerSetup,
+  { platform: { clock, scheduler, random }, config, tls, rules, lookup }: ServerSetup,
   { raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
 ): Wrapper {
   // A development agent is always the leader.
@@ -58,11 +58,12 @@ function toLeader(
     // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.
     const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
     const signal = options?.signal ?? new AbortController().signal;
-    return callAsNewClient({ clock, dial, signal }, method, args as never);
+    return callAsNewClient({ clock, scheduler, dial, signal }, method, args as never);
   };
   return (local) => {
     const forwarding = forwardingDelegate({
       clock,
+      scheduler,
       random,
       holdTimeoutMs: config.rpcHoldTimeoutMs,
       maxQueryTimeMs: config.maxQueryTimeMs,

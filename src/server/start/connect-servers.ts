@@ -22,6 +22,7 @@ export function createRpcPool(setup: ServerSetup): RpcPool {
   const rpc = scope.use(
     new RpcPool({
       clock: platform.clock,
+      scheduler: platform.scheduler,
       logger: logger.named("rpc"),
       datacenter: config.datacenter,
       dial: tls.connect,

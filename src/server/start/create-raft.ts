@@ -74,7 +74,7 @@ export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnA
 }
 
 function createStoreFsm(
-  { platform: { clock, random }, logger, meter, rules }: ServerSetup,
+  { platform: { clock, scheduler, random }, logger, meter, rules }: ServerSetup,
   { store, lockDelays }: LocalState,
   onApplied: OnApplied,
 ): Fsm {
@@ -89,7 +89,7 @@ function createStoreFsm(
   return createFsm({
     store,
     random,
-    clock,
+    scheduler,
     logger,
     rules,
     apply: timeCommands(apply, { clock, meter }),
@@ -104,6 +104,7 @@ function createTransport(
   const transport = scope.use(
     new StreamTransport({
       clock: platform.clock,
+      scheduler: platform.scheduler,
       logger: logger.named("raft"),
       self,
       shortTimeoutMs: 1000 * config.raft.multiplier,

@@ -25,12 +25,13 @@ interface SnapshotsOptions {
 }
 
 export function createSnapshots(
-  { platform: { clock, disk }, logger, config, tls }: ServerSetup,
+  { platform: { clock, scheduler, disk }, logger, config, tls }: ServerSetup,
   { raft, wan, leaderLoop, tokens, quota }: SnapshotsOptions,
 ): ServerSnapshots {
   const { datacenter } = config;
   return new ServerSnapshots({
     clock,
+    scheduler,
     authorize: async (token) => {
       if (tokens) requireAccess(await tokens.resolve(token), "acl", "", "write");
     },
@@ -76,12 +77,13 @@ export function createBackups(
 }
 
 export function createVerifier(
-  { platform: { clock, random }, logger, config, self, lookup, tls }: ServerSetup,
+  { platform: { clock, scheduler, random }, logger, config, self, lookup, tls }: ServerSetup,
   { store, consensus, rpc }: { store: Store; consensus: Consensus; rpc: RpcPool },
 ): Verifier {
   const { datacenter } = config;
   return new Verifier({
     clock,
+    scheduler,
     random: random.fork("verify"),
     logger: logger.named("verify"),
     store,

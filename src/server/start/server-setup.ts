@@ -83,7 +83,7 @@ export interface LocalState {
 
 export function createState(setup: ServerSetup): LocalState {
   const { platform, logger, memory, config, currentConfig, rules, scope } = setup;
-  const { clock } = platform;
+  const { clock, scheduler } = platform;
   const store = rules.newStore();
   store.limitCache(memory.cache("results", () => store.clearCache()));
   const changes = new ChangeLog({ clock, server: config.nodeName });
@@ -110,7 +110,7 @@ export function createState(setup: ServerSetup): LocalState {
     keyVersions,
     lockFences,
     lockDelays: scope.use(new LockDelays(clock)),
-    invalidations: new PendingInvalidations(store, clock),
+    invalidations: new PendingInvalidations(store, scheduler),
     pendingOwners: new PendingOwners(store),
   };
 }

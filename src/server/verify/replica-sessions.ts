@@ -46,7 +46,7 @@ export class ReplicaSessions implements Disposable {
     session.expiry[Symbol.dispose]();
     session.expiry = this.#expire(request, STATE_TTL_MS);
     const tables = await session.recording.stateAt(request.Index);
-    session.state = await hashState(tables, this.#options.clock);
+    session.state = await hashState(tables, this.#options.scheduler);
     return session.state.tables;
   }
 

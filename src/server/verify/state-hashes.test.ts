@@ -8,9 +8,9 @@ import { decodeSnapshot, encodeSnapshot, Store, type Tables } from "../state/ind
 import { firstDifference, hashState } from "./state-hashes.ts";
 import { StateRecording } from "./state-recording.ts";
 
-const { clock } = simPlatform({ seed: 1 });
+const { clock, scheduler } = simPlatform({ seed: 1 });
 const differenceOf = async (expected: Tables, actual: Tables) =>
-  firstDifference(await hashState(expected, clock), await hashState(actual, clock));
+  firstDifference(await hashState(expected, scheduler), await hashState(actual, scheduler));
 
 function applyAll(commands: readonly Command[], store = new Store()): Store {
   for (const command of commands) store.apply(store.lastIndex + 1, command);
@@ -34,7 +34,12 @@ test("a recording returns the state at an earlier index", async () => {
   await fc.assert(
     fc.asyncProperty(history, history, history, async (before, during, after) => {
       const store = applyAll(before);
-      const recording = new StateRecording({ clock, store, appliedIndex: () => store.lastIndex });
+      const recording = new StateRecording({
+        clock,
+        scheduler,
+        store,
+        appliedIndex: () => store.lastIndex,
+      });
       const [expected, index] = [applyAll(during, store).snapshot(), store.lastIndex];
       applyAll(after, store);
       expect(await differenceOf(expected, await recording.stateAt(index))).toBeUndefined();
@@ -44,7 +49,7 @@ test("a recording returns the state at an earlier index", async () => {
 
 test("a recording fails after a restore", async () => {
   const store = new Store();
-  const recording = new StateRecording({ clock, store, appliedIndex: () => 9 });
+  const recording = new StateRecording({ clock, scheduler, store, appliedIndex: () => 9 });
   store.restore({ tables: new Store().snapshot(), lastIndex: 9 });
   await expect(recording.stateAt(9)).rejects.toThrow("interrupted by a restore");
 });

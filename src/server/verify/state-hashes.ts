@@ -8,8 +8,7 @@
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../go/index.ts";
 import type { RecordHash, TableHashes } from "../../model/index.ts";
-import type { Clock } from "../../platform/index.ts";
-import { nonBlocking } from "../../raft/index.ts";
+import { paced, type Scheduler } from "../../platform/index.ts";
 import { indexRow, type Tables } from "../state/index.ts";
 
 /** The state of a server at one index. */
@@ -124,15 +123,15 @@ export const hashOf = (text: string): string =>
 const SHOWN_KEY_CHARS = 512;
 const shownKey = ([key]: Row): string => key.slice(0, SHOWN_KEY_CHARS).replaceAll("\0", "/");
 
-/** Hashes tables that do not change, and yields to the event loop every few milliseconds. */
-export async function hashState(state: Tables, clock: Clock): Promise<HashedState> {
+/** Hashes tables that do not change, and yields to the scheduler. */
+export async function hashState(state: Tables, scheduler: Scheduler): Promise<HashedState> {
   const compared = comparedTablesOf(state);
   const tables: TableHashes[] = [];
   const firstKeys = new Map<string, string[]>();
   for (const [Name, table] of compared) {
     const [Pages, keys]: [string[], string[]] = [[], []];
     let Records = 0;
-    for await (const page of nonBlocking(pagesOf(table, ""), clock)) {
+    for await (const page of paced(pagesOf(table, ""), scheduler, "verification")) {
       Pages.push(hashOf(page.map(({ text }) => text).join("\n")));
       keys.push(page[0]?.row[0] ?? "");
       Records += page.length;

@@ -3,12 +3,12 @@
  * record, and then agree on an index that all recordings contain. This needs no log command, and so works with any leader.
  */
 import { refused } from "../../errors/index.ts";
-import { pause, type Clock } from "../../platform/index.ts";
-import { nonBlocking } from "../../raft/index.ts";
+import { paced, pause, type Clock, type Scheduler } from "../../platform/index.ts";
 import { tablesOfPeer, type RecordChange, type Store, type Tables } from "../state/index.ts";
 
 export interface RecordingOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly store: Store;
   readonly appliedIndex: () => number;
 }
@@ -60,7 +60,7 @@ export class StateRecording implements Disposable {
    * @throws {RollcallError} `request/refused` if it does not reach the index in time, or the recording has ended
    */
   async stateAt(index: number): Promise<Tables> {
-    const { clock, appliedIndex } = this.#options;
+    const { clock, scheduler, appliedIndex } = this.#options;
     const { signal } = this.#ended;
     const deadline = clock.now() + APPLY_TIMEOUT_MS;
     while (appliedIndex() < index && clock.now() < deadline && !signal.aborted) {
@@ -69,7 +69,7 @@ export class StateRecording implements Disposable {
     if (signal.aborted) throw refused("the verification was interrupted by a restore or a timeout");
     this[Symbol.dispose]();
     if (appliedIndex() < index) throw refused(`it has applied only index ${appliedIndex()}`);
-    for await (const _ of nonBlocking(this.#replay(index), clock));
+    for await (const _ of paced(this.#replay(index), scheduler, "verification"));
     return this.#copy;
   }
 

@@ -10,8 +10,14 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { zeroValue, ReplicaRequest, ReplicaResult, type Verification } from "../../model/index.ts";
-import { pause, type Clock, type Logger, type Random } from "../../platform/index.ts";
-import { forDecoding } from "../../raft/index.ts";
+import {
+  pacedBytes,
+  pause,
+  type Clock,
+  type Logger,
+  type Random,
+  type Scheduler,
+} from "../../platform/index.ts";
 import type { RemoteServer, ReplicaHooks, RpcPool, SavedSnapshot } from "../../rpc/index.ts";
 import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, type Store } from "../state/index.ts";
@@ -27,6 +33,7 @@ export interface VerifiedServer extends RemoteServer {
 
 export interface VerifierOptions {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly store: Store;
@@ -145,7 +152,7 @@ export class Verifier implements Disposable {
     others: readonly VerifiedServer[],
     request: ReplicaRequest,
   ): Promise<Verification & { readonly Servers: readonly ReplicaResult[] }> {
-    const { clock, self } = this.#options;
+    const { scheduler, self } = this.#options;
     const Servers: ReplicaResult[] = [];
     /** Returns the results of the servers that do not fail. */
     const forAll = async <T extends Pick<Replica, "server">, R>(
@@ -163,7 +170,7 @@ export class Verifier implements Disposable {
     const own: Replica = {
       server: self,
       firstIndex: recording.firstIndex,
-      hash: async (index) => hashState(await recording.stateAt(index), clock),
+      hash: async (index) => hashState(await recording.stateAt(index), scheduler),
     };
     const opened = await forAll(
       others.map((server) => ({ server })),
@@ -221,7 +228,7 @@ export class Verifier implements Disposable {
   }
 
   async #compareSnapshot(server: VerifiedServer, token: string): Promise<ReplicaResult> {
-    const { clock, self, staleSnapshotOf } = this.#options;
+    const { clock, scheduler, self, staleSnapshotOf } = this.#options;
     using recording = new StateRecording(this.#options);
     for (let attempt = 1; ; attempt += 1) {
       await pause(clock, SNAPSHOT_DELAY_MS, this.#stopped.signal);
@@ -231,11 +238,11 @@ export class Verifier implements Disposable {
           if (attempt < SNAPSHOT_ATTEMPTS) continue;
           throw refused(`it has applied only index ${index}`);
         }
-        const state = await hashState(await recording.stateAt(index), clock);
+        const state = await hashState(await recording.stateAt(index), scheduler);
         const { content } = await decodeArchive(archive, (slices) =>
-          decodeSnapshot(forDecoding(slices, clock)),
+          decodeSnapshot(pacedBytes(slices, scheduler)),
         );
-        const actual = await hashState(content.tables, clock);
+        const actual = await hashState(content.tables, scheduler);
         return await compare(server, actual, index, { server: self, state });
       } finally {
         await archive.return();

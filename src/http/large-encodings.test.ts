@@ -1,0 +1,74 @@
+import { expect, test } from "vitest";
+import { testConfig } from "../config/testkit.ts";
+import { nodePlatform } from "../platform/node/index.ts";
+import { simPlatform } from "../platform/sim/index.ts";
+import { HttpRequest } from "./request.ts";
+import type { Pause } from "./response.ts";
+import { anEntry, META, startTestServer } from "./testkit.ts";
+
+test("encodes one large response at a time, and none for disconnected clients", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const request = { context: { platform }, largeEncodings: { last: Promise.resolve() } };
+  const log: string[] = [];
+  const [, b, c] = ["a", "b", "c", "d"].map((name) => {
+    const controller = new AbortController();
+    const encoding = async (pause: Pause): Promise<void> => {
+      for (const portion of [1, 2]) {
+        log.push(`${name}${portion}`);
+        if (name === "c") c?.abort();
+        platform.scheduler.spend(20);
+        await pause();
+      }
+    };
+    HttpRequest.prototype.encodeLarge
+      .call(request, encoding, controller.signal)
+      .catch(() => log.push(`${name} aborted`));
+    return controller;
+  });
+  platform.clock.after(0, () => log.push("other request"));
+  b?.abort();
+  await platform.clock.run(1);
+  expect(log.join()).toBe("a1,other request,a2,b aborted,c1,c aborted,d1,d2");
+});
+
+test.each(["/v1/kv/a?recurse", "/v1/kv/a?keys"])(
+  "%s is aborted when the client disconnects",
+  async (path) => {
+    let onAborted: (reason: unknown) => void = () => {};
+    const aborted = new Promise<unknown>((resolve) => (onAborted = resolve));
+    const wait = (_: unknown, signal: AbortSignal | undefined) =>
+      new Promise<never>((_resolve, reject) => {
+        signal?.addEventListener("abort", () => {
+          onAborted(signal.reason);
+          reject(signal.reason as Error);
+        });
+      });
+    await using server = await startTestServer({
+      platform: nodePlatform(),
+      handlers: { "KVS.List": wait, "KVS.ListKeys": wait },
+    });
+    const stream = await server.connect();
+    stream.end(`GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);
+    expect(await aborted).toMatchObject({ code: "request/aborted" });
+  },
+);
+
+test("returns a large list", async () => {
+  const Entries = [anEntry("a", "x".repeat(2_000_000))];
+  await using server = await startTestServer({
+    platform: nodePlatform(),
+    handlers: { "KVS.List": () => ({ value: { Entries }, meta: META }) },
+  });
+  const { status, body } = await server.send({ path: "/v1/kv/a?recurse" });
+  expect([status, body.length > 2_000_000]).toEqual([200, true]);
+});
+
+test("refuses a large request for authorizations, which its response would repeat", async () => {
+  await using server = await startTestServer({
+    platform: nodePlatform(),
+    config: { acl: { ...testConfig.acl, enabled: true } },
+  });
+  const body = JSON.stringify([{ Resource: "key", Access: "read", Segment: "<".repeat(300_000) }]);
+  const response = await server.send({ method: "POST", path: "/v1/internal/acl/authorize", body });
+  expect(response.status).toBe(413);
+});

@@ -1,0 +1,53 @@
+/** Loops over many items that yield to the scheduler, as `bulk` work. */
+import type { Scheduler } from "./scheduler.ts";
+
+/** Passes items on, and yields after each. The time to produce and to consume an item counts. */
+export async function* paced<T>(
+  items: Iterable<T> | AsyncIterable<T>,
+  scheduler: Scheduler,
+  client: string,
+): AsyncGenerator<T, void> {
+  for await (const item of items) {
+    yield item;
+    await scheduler.yield("bulk", client);
+  }
+}
+
+/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding a slice of 64 KB would then take 50 ms. */
+const DECODED_PART_BYTES = 8192;
+
+/** Like `paced`, for a consumer that decodes the bytes: passes on smaller parts. */
+export async function* pacedBytes(
+  slices: AsyncIterable<Uint8Array>,
+  scheduler: Scheduler,
+): AsyncGenerator<Uint8Array, void> {
+  for await (const slice of slices) {
+    for (let at = 0; at < slice.length; at += DECODED_PART_BYTES) {
+      yield slice.subarray(at, at + DECODED_PART_BYTES);
+      await scheduler.yield("bulk", "decoding");
+    }
+  }
+}
+
+/** Each operation needs a file or a stream. Those of a batch share their syncs of the disk. */
+const BATCH_SIZE = 64;
+
+/**
+ * Runs an operation for each item, a limited number at a time.
+ * @throws the first error, after all started operations have ended. Starts no further ones then.
+ */
+export async function runInBatches<T>(
+  scheduler: Scheduler,
+  items: readonly T[],
+  run: (item: T) => Promise<void>,
+): Promise<void> {
+  let failure: { readonly error: unknown } | undefined;
+  // Handled at once: a rejection without a handler would end the process.
+  const failed = (error: unknown): void => void (failure ??= { error });
+  for (let start = 0; start < items.length; start += BATCH_SIZE) {
+    if (start > 0) await scheduler.wait("bulk", "batches");
+    const batch = items.slice(start, start + BATCH_SIZE);
+    await Promise.all(batch.map((item) => run(item).catch(failed)));
+    if (failure !== undefined) throw failure.error;
+  }
+}

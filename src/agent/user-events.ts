@@ -4,6 +4,7 @@
  */
 import { RollcallError, messageOf } from "../errors/index.ts";
 import type { SerfUserEvent } from "../gossip/serf/index.ts";
+import { withPrefix } from "../limits/index.ts";
 import { regexMatcher } from "../model/filter/index.ts";
 import {
   createUuid,
@@ -192,7 +193,7 @@ function validateFilters({ NodeFilter, ServiceFilter, TagFilter }: UserEventRequ
     try {
       regexMatcher(filter);
     } catch (error) {
-      throw refuse(`Invalid ${name} filter: ${messageOf(error)}`);
+      throw error instanceof RollcallError ? withPrefix(`Invalid ${name} filter: `, error) : error;
     }
   }
 }

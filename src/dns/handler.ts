@@ -6,6 +6,7 @@
  */
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
+import { LimitLog } from "../limits/index.ts";
 import type { Clock, Logger, Meter, Random } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { compileReply, type CompiledReply } from "./compile.ts";
@@ -84,6 +85,7 @@ export function createHandler(options: HandlerOptions): Handle {
   const cache = new QueryCache<QueryPlan>();
   const reportFailure = createFailureReporter(clock, (line, fields) => logger.error(line, fields));
   const report = (error: unknown): void => reportFailure("rpc error", error);
+  const limitLog = new LimitLog({ clock, logger, meter });
   const resolver = new Resolver({
     delegate,
     clock,
@@ -126,6 +128,7 @@ export function createHandler(options: HandlerOptions): Handle {
       const answerMax = srvAnswerMax(plan.limits[incoming.transport]);
       resolution = await resolver.resolve(plan.parsed, incoming.settings, client, answerMax);
     } catch (error) {
+      limitLog.report(error, incoming.client);
       report(error);
     }
     const name = plan.parsed.lookup.kind === "reverse" ? "dns.ptr_query" : "dns.domain_query";

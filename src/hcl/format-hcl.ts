@@ -5,9 +5,7 @@
 import { RollcallError } from "../errors/index.ts";
 import { parseHcl } from "./parse-hcl.ts";
 import { HclScanner, type Token } from "./scan.ts";
-
-/** Maximum characters of all nesting levels together, since each copies the text of the inner ones. Alignment can make a text ten thousand times as long. */
-const FORMATTED_MAX_CHARS = 16 * 1024 * 1024;
+import { DOCUMENT_MAX_CHARS } from "./value.ts";
 
 /** An item, or a group of comments that belongs to no item. */
 interface Entry {
@@ -150,10 +148,13 @@ class Formatter {
       .join("\n");
   }
 
-  /** @throws {RollcallError} `config/invalid` beyond `FORMATTED_MAX_CHARS` */
+  /**
+   * Counts all nesting levels together, since each copies the text of the inner ones. Alignment can multiply the length too.
+   * @throws {RollcallError} `config/invalid`
+   */
   #count(moreChars: number): void {
     this.#formattedChars += moreChars;
-    if (this.#formattedChars <= FORMATTED_MAX_CHARS) return;
+    if (this.#formattedChars <= DOCUMENT_MAX_CHARS) return;
     throw new RollcallError("config/invalid", "the formatted text would be too long");
   }
 

@@ -38,7 +38,7 @@ export const LIMITS = {
     unit: "bytes",
     code: "request/too-large",
     reason:
-      "One write in the Raft log, except that of a key. The names and tags of a service count once more for each of its checks.",
+      "One write in the Raft log, except that of a key. The names and tags of a service count once more for each check in the same write.",
   },
   query_size: {
     value: MIB,

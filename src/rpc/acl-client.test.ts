@@ -242,3 +242,15 @@ test("the down policy does not apply to a secret that is too long for a request"
   servers.isDown = true;
   expect(await allows("x".repeat(600_000))).toBe("ACL not found");
 });
+
+test("the down policy does not apply to a token whose rules are too long", async () => {
+  const { acl, allows } = await setUp({ downPolicy: "allow" });
+  const Rules = `# ${"x".repeat(1_500_000)}`;
+  const Policies = [];
+  for (const Name of ["a", "b"]) {
+    Policies.push(await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name, Rules } }));
+  }
+  const ACLToken = { ...ZERO_TOKEN, Policies };
+  const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+  expect(await allows(SecretID)).toContain("(limit: acl_rules_size)");
+});

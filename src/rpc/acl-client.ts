@@ -163,6 +163,8 @@ export class AclClient implements PermissionSource {
       return this.#permissionsOf(this.#keep(id, found));
     } catch (error) {
       if (!(error instanceof RollcallError) || isForbidden(error)) throw error;
+      // The servers have responded, so the down policy does not apply.
+      if (error.code === "request/too-large") throw error;
       this.#options.logger.error("Error resolving token", { error: messageOf(error) });
       return this.#withoutServers(id);
     }

@@ -62,8 +62,8 @@ export function plainErrorOfText(text: string): RollcallError {
 function codeOf(text: string): ErrorCode {
   return (
     CLUSTER_CODES.find(([cause]) => startsWithCause(text, cause))?.[1] ??
-    codeOfLimitMessage(text) ??
     CODES.find(([part]) => text.includes(part))?.[1] ??
+    codeOfLimitMessage(text) ??
     "request/refused"
   );
 }

@@ -1,5 +1,6 @@
 /** `/v1/agent/check` and `/v1/agent/checks`: the checks of this agent. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   CheckDefinition,
@@ -49,7 +50,7 @@ function compileCheckFilter(filter: string): (check: HealthCheck) => boolean {
   try {
     return compileFilter(filter, HealthCheck);
   } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
+    if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     const text = messageOf(error);
     const isPrefixed = text.startsWith(FILTER_ERROR_PREFIX);
     throw new RollcallError(error.code, isPrefixed ? text.slice(FILTER_ERROR_PREFIX.length) : text);

@@ -199,10 +199,6 @@ test("refuses a write whose checks would repeat megabytes of tags", async () => 
     Check: { Verb: "set", Check },
   }));
   await expect(own.call("Txn.Apply", { Datacenter: "", Ops })).rejects.toThrow("Split it into");
-  // The 50 stored checks would get the new tags.
-  const Tags = Array.from({ length: 300 }, () => "x".repeat(1000));
-  const longer = registration("n", { service: { ...service, Tags } });
-  await expect(own.call("Catalog.Register", longer)).rejects.toThrow("(limit: command_size)");
 });
 
 test.each([

@@ -62,11 +62,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     if (Checks.some(({ CheckID }) => CheckID === "")) {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
-    requireFewRepeatedTags(
-      context.store.view(),
-      service === null ? [] : [{ Node: request.Node, Service: service }],
-      Checks,
-    );
+    requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
     const result = await context.apply({
       type: "Register",
       body: {
@@ -384,10 +380,6 @@ const serviceFilter = (expression: string, caller: ResolvedToken | undefined) =>
 const nodeIndex = (indexes: IndexView, isKnown: boolean): number =>
   isKnown ? indexes.index(indexRow.nodes, indexRow.services) : 1;
 
-/** Returns the size of the texts that each check of a service repeats. */
-const repeatedBytesOf = ({ Service, Tags }: NodeService): number =>
-  (Tags ?? []).reduce((sum, tag) => sum + tag.length + 1, Service.length);
-
 /**
  * The state machine copies the name and the tags of a service to each of its checks, and snapshots contain the copies. So they count as
  * part of the command that writes these services and checks.
@@ -395,27 +387,20 @@ const repeatedBytesOf = ({ Service, Tags }: NodeService): number =>
  */
 export function requireFewRepeatedTags(
   view: ReadView,
-  services: readonly ServiceRecord[],
+  services: readonly NodeService[],
   checks: readonly HealthCheck[],
 ): void {
   let totalBytes = 0;
-  const storedBytesOf = (node: string, id: string): number => {
-    const stored = view.service(node, id);
-    return stored === undefined ? 0 : repeatedBytesOf(stored.Service);
-  };
-  const add = (bytes: number): void => {
-    totalBytes += bytes;
-    if (totalBytes > COMMAND_BYTES_MAX) throw commandTooLarge(totalBytes);
-  };
-  const writtenBytes = new Map<string, number>();
-  for (const { Node, Service } of services) {
-    const bytes = repeatedBytesOf(Service);
-    const id = foldCase(Service.ID);
-    writtenBytes.set(id, Math.max(bytes, writtenBytes.get(id) ?? 0));
-    const addedBytes = bytes - storedBytesOf(Node, Service.ID);
-    if (addedBytes > 0) add(addedBytes * view.checksOf(Node, Service.ID).length);
-  }
   for (const { Node, ServiceID } of checks) {
-    add(Node.length + (writtenBytes.get(foldCase(ServiceID)) ?? storedBytesOf(Node, ServiceID)));
+    const stored = view.service(Node, ServiceID)?.Service;
+    const written = services.filter(({ ID }) => foldCase(ID) === foldCase(ServiceID));
+    totalBytes += Node.length;
+    for (const { Service, Tags } of written.length === 0 && stored !== undefined
+      ? [stored]
+      : written) {
+      totalBytes += Service.length;
+      for (const tag of Tags ?? []) totalBytes += tag.length + 1;
+    }
+    if (totalBytes > COMMAND_BYTES_MAX) throw commandTooLarge(totalBytes);
   }
 }

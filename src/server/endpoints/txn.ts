@@ -50,7 +50,7 @@ export const txnHandlers: Handlers<"Txn"> = {
     const applied = withoutIgnored(caller, Ops);
     requireFewRepeatedTags(
       context.store.view(),
-      applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op] : [])),
+      applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op.Service] : [])),
       applied.flatMap(({ Check: op }) => (isUpsert(op) ? [op.Check] : [])),
     );
     const exists = expectedKeys(context.store.view(), applied);

@@ -2,6 +2,7 @@
 import { templatedPolicy, TEMPLATES } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import { IDENTITY_NAME, type AclBindingRule } from "../../model/index.ts";
 import { compileFilter, FILTER_ERROR_PREFIX } from "../../model/filter/index.ts";
 import type { AuthMethodType, Identity } from "./auth-method-type.ts";
@@ -75,7 +76,7 @@ export function findSelectorFault(selector: string, type: AuthMethodType): strin
     compileFilter(selector, type.selectable);
     return undefined;
   } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
+    if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     return error.message.replace(FILTER_ERROR_PREFIX, "");
   }
 }

@@ -257,7 +257,7 @@ test(
     });
     for await (const part of parts) archive.push(Uint8Array.from(part));
 
-    await using small = new Program([
+    await using _small = new Program([
       process.execPath,
       `--max-old-space-size=${SMALL_HEAP_MB}`,
       fileURLToPath(new URL("../bin/launch.cjs", import.meta.url)),

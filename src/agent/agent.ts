@@ -38,6 +38,7 @@ import { loadNodeId } from "./node-info.ts";
 import { PoolJoiner } from "./pools/pool-joiner.ts";
 import { Pools } from "./pools/pools.ts";
 import { loadServer, startRole, type Role } from "./role.ts";
+import { RpcRate } from "./rpc-rate.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
 import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tls/index.ts";
@@ -126,7 +127,8 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId }),
   );
   later.pools = pools;
-  const shared = { platform, logger, memory, config, nodeId, pools, serverModule };
+  const rpcRate = new RpcRate(platform.clock, metrics, currentConfig);
+  const shared = { platform, logger, memory, config, nodeId, pools, serverModule, rpcRate };
   const role = scope.use(
     await startRole({
       ...shared,
@@ -218,7 +220,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     await startHttpServer({
       ...serverOptions,
       cache: core.cache,
-      snapshots: role.snapshots,
+      snapshots: rpcRate.limitSnapshots(role.snapshots),
       pauseLargeReplies: () => role.pauseLargeReplies(),
       acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),
       permissions: core.permissions,

@@ -25,6 +25,7 @@ import {
   type SnapshotOptions,
   type Snapshots,
 } from "../rpc/index.ts";
+import type { RpcRate } from "./rpc-rate.ts";
 
 export interface ClientOptions {
   readonly platform: Platform;
@@ -33,6 +34,7 @@ export interface ClientOptions {
   readonly currentConfig: () => RuntimeConfig;
   readonly memberCount: () => number;
   readonly tls: RpcTls;
+  readonly rpcRate: RpcRate;
 }
 export interface Client extends AsyncDisposable {
   readonly kind: "client";
@@ -116,7 +118,7 @@ export function startClient(options: ClientOptions): Client {
           scheduler,
           logger: logger.named("acl"),
           config: currentConfig,
-          delegate,
+          delegate: options.rpcRate.limitDelegate(delegate),
           recorder: new AccessRecorder(() => clock.now()),
         })
       : undefined,

@@ -15,6 +15,7 @@ import { withRestrictionLog } from "./mesh/unsupported-restrictions.ts";
 import { toNodeInfo, type NodeInfo } from "./node-info.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role, ServerModule } from "./role.ts";
+import type { RpcRate } from "./rpc-rate.ts";
 import type { TlsConfigurator } from "../tls/index.ts";
 import { withRecoveryToken } from "./tokens.ts";
 
@@ -55,6 +56,7 @@ export interface Core {
   readonly memory: MemoryBudget;
   readonly pools: Pools;
   readonly role: Role;
+  readonly rpcRate: RpcRate;
   readonly tls: TlsConfigurator;
   readonly serverModule: ServerModule | undefined;
   /** Calls the servers. Adds `acl.tokens.default` to calls without a token. */
@@ -89,7 +91,7 @@ type DerivedKeys =
 
 export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const { role, platform, metrics, config } = parts;
-  const measured = withMetrics(role.delegate, platform.clock, metrics);
+  const measured = parts.rpcRate.limitDelegate(withMetrics(role.delegate, platform.clock, metrics));
   const tokenlessDelegate = withRestrictionLog(
     withMaxStale(measured),
     platform.clock,

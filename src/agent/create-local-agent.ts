@@ -68,17 +68,19 @@ export function createLocalAgent(
     join: async (address, pool, signal) => void (await pools.join([address], pool, signal)),
     forceLeave: (member, leaveOptions) => pools.forceLeave(member, leaveOptions),
     members: (pool) => pools.members(pool),
-    datacenterMaps: () => role.datacenterMaps(),
+    datacenterMaps: () => core.rpcRate.run(() => role.datacenterMaps()),
     keyring: ({ operation, key, relayFactor, localOnly, token }) =>
-      role.keyring({
-        ...DEFAULT_QUERY,
-        Operation: operation,
-        Key: key,
-        RelayFactor: relayFactor,
-        LocalOnly: localOnly,
-        Forwarded: false,
-        Token: token,
-      }),
+      core.rpcRate.run(() =>
+        role.keyring({
+          ...DEFAULT_QUERY,
+          Operation: operation,
+          Key: key,
+          RelayFactor: relayFactor,
+          LocalOnly: localOnly,
+          Forwarded: false,
+          Token: token,
+        }),
+      ),
     self: () =>
       describeSelf({
         platform,

@@ -13,6 +13,7 @@ import { startClient, type Client } from "./client.ts";
 import { poolNodeName } from "./pools/gossip-pool.ts";
 import { serverGossipAddresses, toPoolMember } from "./pools/members.ts";
 import type { Pools } from "./pools/pools.ts";
+import type { RpcRate } from "./rpc-rate.ts";
 
 export type Role = Server | Client;
 
@@ -27,6 +28,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly pools: Pools;
   readonly tls: RpcTls;
+  readonly rpcRate: RpcRate;
   /** Required for a server. */
   readonly serverModule: ServerModule | undefined;
   /** Called when the agent cannot continue. */
@@ -57,7 +59,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
     return startServer(serverOptions);
   }
   const memberCount = (): number => pools.lan.members().length;
-  return startClient({ platform, logger, config, currentConfig, memberCount, tls });
+  return startClient({ ...options, memberCount });
 }
 
 export interface ServerModule {

@@ -100,28 +100,6 @@ test("limits.rpc_handshake_timeout closes silent connections; limits.rpc_max_con
   expect(connections.map(({ isOpen }) => isOpen)).toEqual([false, false, false]);
 });
 
-test("limits.request_limits.mode refuses requests above limits.request_limits.read_rate and limits.request_limits.write_rate", async () => {
-  const limits = (mode: string) =>
-    `limits { request_limits { mode = "${mode}" read_rate = 2 write_rate = 1 } }`;
-  const statuses = async (agent: TestAgent, method: string, count: number) => {
-    const path = "/v1/kv/a?raw";
-    const sent = Array.from({ length: count }, () => agent.send({ method, path, body: "x" }));
-    const responses = await agent.platform.clock.until(Promise.all(sent));
-    return new Set(responses.map(({ status }) => status));
-  };
-  await using running = await startSingleServer(limits("enforcing"));
-  await running.platform.clock.run(20_000);
-  expect(await statuses(running, "PUT", 30)).toEqual(new Set([200, 503]));
-  expect(await statuses(running, "GET", 60)).toEqual(new Set([200, 429]));
-  await running.platform.clock.run(3000);
-  expect(await statuses(running, "GET", 1)).toEqual(new Set([200]));
-
-  const platform = simPlatform({ seed: "permissive", hostname: "n1" });
-  await using permissive = await startSingleServer(limits("permissive"), platform);
-  expect(await statuses(permissive, "PUT", 30)).toEqual(new Set([200]));
-  expect(permissive.lines.filter((line) => line.includes("exceeded allowed rate"))).toHaveLength(1);
-});
-
 const othersThan = (
   agents: readonly ClusterAgent[],
   leader: ClusterAgent,

@@ -243,6 +243,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "performance.leave_drain_time": "Time that a server continues to respond after it left.",
     server_rejoin_age_max:
       "A server that was stopped for longer does not start, since its cluster may have been replaced. At least `6h`.",
+    "limits.rpc_rate":
+      "Calls that this agent makes to the servers in a second. Further requests fail with status 429. -1: no limit.",
+    "limits.rpc_max_burst": "Calls that `limits.rpc_rate` allows at once.",
     "limits.rpc_client_timeout":
       "Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works.",
     raft_snapshot_threshold: "Number of new log entries that trigger a snapshot.",
@@ -271,10 +274,10 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "limits.rpc_handshake_timeout": "Time for a new connection to send its protocol byte.",
     "limits.rpc_max_conns_per_client": "Maximum number of connections to port 8300 per IP address.",
     "limits.request_limits.mode":
-      "`enforcing` refuses requests above the limits, `permissive` only logs that there are some, `disabled` ignores the limits.",
+      "`enforcing` refuses requests above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each.",
     "limits.request_limits.read_rate":
-      "Reads that this server handles in a second. A burst can have as many as ten seconds. -1: no limit.",
-    "limits.request_limits.write_rate": "The same for writes, which only the leader handles.",
+      "Reads that this server accepts in a second, including those that it forwards. A burst can have as many as ten seconds. -1: no limit.",
+    "limits.request_limits.write_rate": "The same for writes.",
   },
   DNS: {
     domain: "Domain of DNS queries that the agent answers.",

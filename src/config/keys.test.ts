@@ -85,7 +85,7 @@ test("these are the only harmless keys of Consul in the groups that protect a cl
   expect(harmless).toEqual(
     words(`auto_config.authorization.static.allow_reuse autopilot.disable_upgrade_migration
       autopilot.redundancy_zone_tag autopilot.upgrade_version_tag dns_config.prefer_namespace
-      limits.rpc_max_burst segment_limit segment_name_limit tls.https.verify_outgoing`),
+      segment_limit segment_name_limit tls.https.verify_outgoing`),
   );
 });
 

@@ -29,6 +29,9 @@ const RELOADED: readonly (readonly [keys: string, ...paths: (RuntimePath | Group
   ["ui_config.dashboard_url_templates", "ui.dashboardUrls"],
   ["limits.http_max_conns_per_client", "limits.httpMaxConnsPerClient"],
   ["limits.rpc_client_timeout", "limits.rpcClientTimeoutMs"],
+  ["limits.rpc_rate", "limits.rpcRate"],
+  ["limits.rpc_max_burst", "limits.rpcMaxBurst"],
+  ["limits.request_limits.*", "requestLimits"],
   ["limits.storage_max_bytes", "limits.storageMaxBytes"],
   ["encrypt_verify_incoming", "gossip.verifyIncoming"],
   ["encrypt_verify_outgoing", "gossip.verifyOutgoing"],
@@ -37,7 +40,7 @@ const RELOADED: readonly (readonly [keys: string, ...paths: (RuntimePath | Group
   // `withTokens` changes these.
   [TOKEN_KEYS],
 ];
-type Group = "cache" | "dns" | `tls.${"rpc" | "https" | "grpc"}`;
+type Group = "cache" | "dns" | "requestLimits" | `tls.${"rpc" | "https" | "grpc"}`;
 
 export const isReloadable = (key: string): boolean =>
   RELOADED.flatMap(([keys]) => keys.split(/\s+/)).some((name) =>

@@ -268,6 +268,9 @@ export interface RuntimeConfig {
     readonly rpcHandshakeTimeoutMs: number;
     /** Time for a server to respond to a call that does not wait for a change. 0: no limit. */
     readonly rpcClientTimeoutMs: number;
+    /** Calls of this agent to the servers in a second. Not positive: no limit. */
+    readonly rpcRate: number;
+    readonly rpcMaxBurst: number;
     readonly kvMaxValueSizeBytes: number;
     readonly transparentProxyMaxServices: number;
     /** Versions of each key that servers keep in memory. */

@@ -151,6 +151,8 @@ export const testConfig: RuntimeConfig = {
     rpcMaxConnsPerClient: 100,
     rpcHandshakeTimeoutMs: 5000,
     rpcClientTimeoutMs: 0,
+    rpcRate: -1,
+    rpcMaxBurst: 1000,
     kvMaxValueSizeBytes: 524_288,
     transparentProxyMaxServices: 10_000,
     kvVersions: 20,

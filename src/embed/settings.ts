@@ -313,14 +313,18 @@ export interface Settings {
     readonly rpc_handshake_timeout?: string;
     /** Time for a server to respond to this agent, except for blocking queries. 0s: no limit while the connection works. Default: "0s". */
     readonly rpc_client_timeout?: string;
+    /** Calls that this agent makes to the servers in a second. Further requests fail with status 429. -1: no limit. Default: -1. */
+    readonly rpc_rate?: number;
+    /** Calls that `limits.rpc_rate` allows at once. Default: 1000. */
+    readonly rpc_max_burst?: number;
     /** Maximum number of connections to port 8300 per IP address. Default: 100. */
     readonly rpc_max_conns_per_client?: number;
     readonly request_limits?: {
-      /** `enforcing` refuses requests above the limits, `permissive` only logs that there are some, `disabled` ignores the limits. Default: "disabled". */
+      /** `enforcing` refuses requests above the limits, `permissive` only counts them, `disabled` ignores the limits. The log level `debug` shows each. Default: "disabled". */
       readonly mode?: string;
-      /** Reads that this server handles in a second. A burst can have as many as ten seconds. -1: no limit. Default: -1. */
+      /** Reads that this server accepts in a second, including those that it forwards. A burst can have as many as ten seconds. -1: no limit. Default: -1. */
       readonly read_rate?: number;
-      /** The same for writes, which only the leader handles. Default: -1. */
+      /** The same for writes. Default: -1. */
       readonly write_rate?: number;
     };
   };

@@ -21,3 +21,4 @@ export type { Limit, LimitName } from "./limits.ts";
 export { monitorHeap } from "./heap-monitor.ts";
 export { MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";
+export { TokenBucket } from "./token-bucket.ts";

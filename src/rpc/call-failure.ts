@@ -12,6 +12,7 @@ const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later
 const TOO_MANY_LARGE_REPLIES =
   "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
 
+const RATE_LIMIT_OF_AGENT = "RPC rate limit exceeded";
 const RATE_LIMIT_OF_SERVER = "rate limit exceeded, try again later or against a different server";
 const RATE_LIMIT_OF_LEADER = "rate limit exceeded for operation that can only be performed by";
 
@@ -43,6 +44,7 @@ const CODES: CodesByText = [
   ["Permission denied", "request/forbidden"],
   ["ACL not found", "request/forbidden"],
   ["Rate limit reached, try again later", "request/rate-limited"],
+  [RATE_LIMIT_OF_AGENT, "request/rate-limited"],
   [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
   [RATE_LIMIT_OF_LEADER, "request/overloaded"],
   [TOO_MANY_WAITING, "request/overloaded"],
@@ -97,6 +99,18 @@ export function isOutage(error: unknown): boolean {
 export function isLeadershipLost(error: unknown): boolean {
   return hasCause(error, "leadership lost while ");
 }
+
+/** Returns the error of `limits.rpc_rate`. */
+export const agentRateLimited = (): RollcallError =>
+  new RollcallError("request/rate-limited", RATE_LIMIT_OF_AGENT);
+
+/** Returns an error of `limits.request_limits`. @param retry "later" if no other server could handle the call */
+export const serverRateLimited = (retry: "elsewhere" | "later"): RollcallError =>
+  plainErrorOfText(
+    retry === "later"
+      ? `${RATE_LIMIT_OF_LEADER} the leader, try again later`
+      : RATE_LIMIT_OF_SERVER,
+  );
 
 /** Whether a server has refused the call because of its rate limit, and another one may accept it. */
 export const isServerRateLimited = (error: unknown): boolean =>

@@ -28,11 +28,13 @@ export type {
   SignArgs,
 } from "./methods/server-hooks.ts";
 export type { Sessions } from "./methods/session.ts";
-export { priorityOf, routingOf } from "./methods/table.ts";
+export { consulNameOf, priorityOf, routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
 export {
+  agentRateLimited,
   isLeaderRateLimited,
+  serverRateLimited,
   isNoLeader,
   isOutage,
   noServers,

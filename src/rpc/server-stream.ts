@@ -237,7 +237,10 @@ export class ServerStream implements StreamEvents {
     const { elementsLeft } = body;
     let decoded: DecodedCall;
     try {
-      decoded = decodeCall(serverCodecOf(header.ServiceMethod, scope), body);
+      const codec = serverCodecOf(header.ServiceMethod, scope);
+      const refusal = handlers.refusalOf?.(header.ServiceMethod, this.#options.from);
+      if (refusal !== undefined) throw refusal;
+      decoded = decodeCall(codec, body);
     } catch (error) {
       this.#options.limitLog.report(error, this.#options.from);
       this.#refuse(header, messageOf(error));

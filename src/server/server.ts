@@ -19,6 +19,7 @@ import { serverGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
+import { RequestLimits } from "./routing/request-limits.ts";
 import type { ServerSnapshots } from "./snapshots.ts";
 import { createAclContext, createTokenCatchUp } from "./start/acl-context.ts";
 import { createCaContext } from "./start/ca-context.ts";
@@ -136,7 +137,16 @@ async function start(setup: ServerSetup): Promise<Server> {
   const { raft, rpc, wan, leader, backups, verifier, quota } = parts;
   const { consensus } = raft;
   const { loop: leaderLoop, routines } = leader;
-  const port = scope.use(await openRpcPort(setup, { ...parts, isOpen: () => isOpen }));
+  const requestLimits = new RequestLimits({
+    clock: platform.clock,
+    logger: logger.named("rpc-rate-limit"),
+    meter: setup.meter,
+    limits: () => setup.currentConfig().requestLimits,
+    isLeader: () => consensus.isLeader,
+  });
+  const port = scope.use(
+    await openRpcPort(setup, { ...parts, requestLimits, isOpen: () => isOpen }),
+  );
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
   const hasRaft = consensus instanceof RaftConsensus;
@@ -149,7 +159,7 @@ async function start(setup: ServerSetup): Promise<Server> {
 
   return {
     kind: "server",
-    delegate: parts.delegate,
+    delegate: requestLimits.wrap(parts.delegate),
     consensus,
     snapshots: parts.snapshots,
     permissions: parts.tokens,
@@ -161,9 +171,13 @@ async function start(setup: ServerSetup): Promise<Server> {
       return wan.datacenters.names.length;
     },
     leaderEstablished: leader.established,
-    fireEvent: wan.fireEvent,
-    datacenterMaps: async () => datacenterMaps(pool.wan.coordinates()),
-    keyring: wan.keyring,
+    fireEvent: (event) => requestLimits.run("Internal.EventFire", () => wan.fireEvent(event)),
+    datacenterMaps: () =>
+      requestLimits.run("Coordinate.ListDatacenters", async () =>
+        datacenterMaps(pool.wan.coordinates()),
+      ),
+    keyring: (request) =>
+      requestLimits.run("Internal.KeyringOperation", () => wan.keyring(request)),
     bootstrapConfigEntries: async () => {
       if (leaderLoop.isReady) await leader.bootstrapConfigEntries();
     },

@@ -28,7 +28,10 @@ export function createUserEvents(core: Core, state: LocalState) {
     send: async (Name, Payload, { datacenter: Datacenter, token: Token }) => {
       if (Datacenter === "" || Datacenter === datacenter) {
         pools.lan.fireEvent(serfNameOfEvent(Name), Payload);
-      } else await role.fireEvent({ ...DEFAULT_QUERY, Datacenter, Name, Payload, Token });
+      } else {
+        const event = { ...DEFAULT_QUERY, Datacenter, Name, Payload, Token };
+        await core.rpcRate.run(() => role.fireEvent(event));
+      }
     },
     startRemoteExec: remoteExec && ((event) => remoteExec.start(event)),
   });

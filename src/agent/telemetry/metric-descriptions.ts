@@ -33,6 +33,7 @@ session_ttl.active gauge Number of sessions with a TTL. 0 on other servers than 
 session_ttl.invalidate sample Time to invalidate an expired session, in ms.
 rpc.request counter RPC requests received from other agents.
 rpc.request_error counter RPC requests from other agents that failed.
+rpc.rate_limit.exceeded counter Calls beyond \`limits.request_limits\`, with the labels \`limit_type\`, \`op\` and \`mode\`.
 rpc.query counter Read requests answered from this server's own state.
 rpc.queries_blocking gauge Number of blocking queries that are waiting on this server.
 rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\` is the destination.
@@ -61,6 +62,7 @@ agent.sync.refused gauge Services, checks and node data of this agent that the s
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
 http.* sample Time to answer an HTTP request, in ms, by method and endpoint.
 client.rpc counter Requests that this agent sent to servers.
+client.rpc.exceeded counter Requests to servers that this agent refused because of \`limits.rpc_rate\`.
 client.rpc.failed counter Requests to servers that failed.
 client.api.* counter Requests to endpoints of the catalog and health API, by endpoint.
 client.api.success.* counter Successful requests to endpoints of the catalog and health API, by endpoint.

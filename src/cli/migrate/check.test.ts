@@ -175,8 +175,8 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [{ datacenters: ["dc1", "dc2"] }, "difference datacenters: dc2"],
   [config("server = true bootstrap_expect = 3")],
   [
-    config("limits { rpc_rate = 5 } read_replica = true"),
-    "blocker config-errors: limits.rpc_rate is not supported: agents do not limit their own calls; limits.request_limits protects servers; read_replica is not supported: every server becomes a voter",
+    config("read_replica = true"),
+    "blocker config-errors: read_replica is not supported: every server becomes a voter",
   ],
   [
     config('log_level = "loud"'),

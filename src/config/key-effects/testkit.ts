@@ -71,6 +71,10 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ),
   ],
   "src/agent/full-storage.test.ts": ["limits.storage_max_bytes"],
+  "src/agent/rate-limits.test.ts": [
+    ...below("limits", "rpc_rate rpc_max_burst"),
+    ...below("limits.request_limits", "mode read_rate write_rate"),
+  ],
   "src/agent/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),
     ...below("backup", "interval retain path s3"),
@@ -79,7 +83,6 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       "limits",
       "rpc_client_timeout rpc_handshake_timeout rpc_max_conns_per_client kv_versions",
     ),
-    ...below("limits.request_limits", "mode read_rate write_rate"),
     ...below(
       "autopilot",
       `cleanup_dead_servers last_contact_threshold max_trailing_logs min_quorum

@@ -12,7 +12,13 @@ import { INTENTION } from "./intention.ts";
 import { INTERNAL } from "./internal.ts";
 import { KV } from "./kv.ts";
 import { MESH_TOPOLOGY } from "./mesh-topology.ts";
-import type { Encoding, Method, Routing, ServerMethod } from "./method.ts";
+import {
+  wireNameOf,
+  type Encoding,
+  type Method,
+  type Routing,
+  type ServerMethod,
+} from "./method.ts";
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
@@ -71,6 +77,10 @@ export const METHODS: {
 
 export const routingOf = (method: MethodName): Routing => METHODS[method].routing;
 
+/** Returns the name of a call in Consul's protocol. */
+export const consulNameOf = <M extends MethodName>(method: M, args: Methods[M]["args"]): string =>
+  wireNameOf(method, METHODS[method] as Encoding<Methods[M]["args"], unknown>, args);
+
 /** Whether a call whose outcome is unknown may be repeated. */
 export function isRepeatable(method: MethodName): boolean {
   const { routing, isIdempotent = false } = METHODS[method];
@@ -95,6 +105,8 @@ export interface Delegate {
 export interface RpcHandlers {
   readonly call: Delegate["call"];
   readonly hooks: ServerHooks;
+  /** Returns the error for a call beyond the rate limit. @param from the IP address of the caller */
+  readonly refusalOf?: (name: string, from: string) => Error | undefined;
 }
 
 /** Decodes a request, and encodes the response. `A` and `R` are Consul's structs. */

@@ -307,3 +307,15 @@ describe("other methods", () => {
       .toBe(`Unimplemented desc = Rollcall does not support ${what}: ${path}`);
   });
 });
+
+test("subscriptions count as reads in limits.request_limits, and a transfer of the leadership does not", async () => {
+  await using server = await serverUnderTest(
+    'limits { request_limits { mode = "enforcing" read_rate = 0 write_rate = 0 } }',
+  );
+  await server
+    .end(server.subscribe("web"))
+    .toBe(
+      "ResourceExhausted desc = rate limit exceeded, try again later or against a different server",
+    );
+  await server.end(server.call(TRANSFER_LEADER, { ID: "none" })).toContain("server id none");
+});

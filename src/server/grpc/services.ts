@@ -16,6 +16,7 @@ import { requireLocalScope } from "../../model/index.ts";
 import { pause, type DisposableScope, type Logger, type Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
+import type { RequestLimits } from "../routing/request-limits.ts";
 import { PEERING_LIST, PEERING_READ, TRUST_BUNDLE_LIST_BY_SERVICE } from "./peering-proto.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
@@ -30,6 +31,7 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
+  readonly requestLimits: RequestLimits;
   readonly config: Pick<RuntimeConfig, "enableStreaming" | "maxQueryTimeMs">;
   /** Undefined if access control is disabled. */
   readonly tokens: Pick<TokenResolver, "resolve"> | undefined;
@@ -45,7 +47,7 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
       await delegate.call("Operator.RaftTransferLeader", args, { signal });
       return { Success: true };
     }),
-  ];
+  ].map((route) => withRateLimit(route, options.requestLimits));
   return new GrpcServer({
     clock,
     scheduler,
@@ -55,6 +57,12 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
     callsMax: ANY_NUMBER_OF_CALLS,
   });
 }
+
+const withRateLimit = (route: Route, limits: RequestLimits): Route => ({
+  ...route,
+  handle: (request, call, signal) =>
+    limits.run(route.path, () => route.handle(request, call, signal), call.from),
+});
 
 function refusalOf(path: string): string {
   if (path === SUBSCRIBE.path) {

@@ -1,83 +1,90 @@
 /**
- * Limits how many requests this server handles in a second (`limits.request_limits`), reads and writes separately. A burst can have as
- * many requests as ten seconds.
+ * Limits how many calls a server accepts in a second (`limits.request_limits`), reads and writes separately. As in Consul, a call counts
+ * on each server that it enters, also if that server only forwards it. The leader's own duties do not count.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
-import { RollcallError } from "../../errors/index.ts";
-import type { Clock, Instant, Logger } from "../../platform/index.ts";
-import { routingOf, type Delegate, type MethodName } from "../../rpc/index.ts";
+import type { RollcallError } from "../../errors/index.ts";
+import { TokenBucket } from "../../limits/index.ts";
+import type { Clock, Logger, Meter } from "../../platform/index.ts";
+import { consulNameOf, serverRateLimited, type Delegate } from "../../rpc/index.ts";
 
 type Kind = "read" | "write";
 
+/** A burst can have the calls of this many seconds. */
 const BURST_S = 10;
-const LOG_INTERVAL_MS = 10_000;
-const ERRORS = {
-  read: [
-    "request/rate-limited",
-    "rate limit exceeded, try again later or against a different server",
-  ],
-  write: [
-    "request/overloaded",
-    "rate limit exceeded for operation that can only be performed by the leader, try again later",
-  ],
-} as const;
+/** Operators need the calls about the cluster itself most when a server is overloaded. */
+const EXEMPT = /^(Status\.|Replica\.|Operator\.(?!Usage))|\/TransferLeader$/;
+const WRITE =
+  /\.(Apply\w*|Acquire|\w*Set|\w*Delete|Register|Deregister|Log(in|out)|OIDCCallback|Sign\w*|Update|EventFire|Renew|Request)$/;
 
-/** A token bucket. */
-class Bucket {
-  readonly #perSecond: number;
-  #left: number;
-  #filledAt: Instant;
-
-  constructor(perSecond: number, now: Instant) {
-    this.#perSecond = perSecond;
-    this.#left = perSecond * BURST_S;
-    this.#filledAt = now;
-  }
-
-  /** Returns whether there was a token. */
-  take(now: Instant): boolean {
-    const filled = this.#left + ((now - this.#filledAt) / 1000) * this.#perSecond;
-    this.#left = Math.min(filled, Math.max(1, this.#perSecond * BURST_S));
-    this.#filledAt = now;
-    if (this.#left < 1) return false;
-    this.#left -= 1;
-    return true;
-  }
+/** @param name of an RPC method, or the path of a gRPC method */
+export function kindOfCall(name: string): Kind | undefined {
+  if (EXEMPT.test(name)) return undefined;
+  return WRITE.test(name) ? "write" : "read";
 }
 
-export interface RequestLimitsOptions {
+interface RequestLimitsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly limits: RuntimeConfig["requestLimits"];
+  readonly meter: Meter;
+  /** Returns the settings since the last reload. */
+  readonly limits: () => RuntimeConfig["requestLimits"];
+  readonly isLeader: () => boolean;
 }
 
-export function limitRequests(next: Delegate, options: RequestLimitsOptions): Delegate {
-  const { clock, logger, limits } = options;
-  if (limits.mode === "disabled") return next;
-  const bucketOf = (rate: number) => (rate < 0 ? undefined : new Bucket(rate, clock.now()));
-  const buckets = { read: bucketOf(limits.readRate), write: bucketOf(limits.writeRate) };
-  let loggedAt: Instant | undefined;
-  return {
-    call: (method, args, callOptions) => {
-      const kind = kindOf(method);
-      const now = clock.now();
-      if (kind === undefined || buckets[kind]?.take(now) !== false) {
-        return next.call(method, args, callOptions);
-      }
-      if (loggedAt === undefined || now - loggedAt >= LOG_INTERVAL_MS) {
-        loggedAt = now;
-        logger.warn("RPC exceeded allowed rate limit", { rpc: method, limit_type: kind });
-      }
-      if (limits.mode === "permissive") return next.call(method, args, callOptions);
-      const [code, text] = ERRORS[kind];
-      return Promise.reject(new RollcallError(code, text));
-    },
-  };
-}
+export class RequestLimits {
+  readonly #options: RequestLimitsOptions;
+  readonly #buckets: Readonly<Record<Kind, TokenBucket>>;
 
-/** @returns undefined for requests about the cluster itself: operators need them most when a server is overloaded */
-function kindOf(method: MethodName): Kind | undefined {
-  const routing = routingOf(method);
-  if (routing === "any-server" || method.startsWith("Operator.")) return undefined;
-  return routing === "leader" ? "write" : "read";
+  constructor(options: RequestLimitsOptions) {
+    this.#options = options;
+    this.#buckets = { read: new TokenBucket(options.clock), write: new TokenBucket(options.clock) };
+  }
+
+  /**
+   * Counts a call, and returns the error that refuses it, if any.
+   * @param from the IP address of the caller; "" for this agent
+   */
+  refusalOf(name: string, from: string): RollcallError | undefined {
+    const { logger, meter, limits, isLeader } = this.#options;
+    const { mode, readRate, writeRate } = limits();
+    const kind = mode === "disabled" ? undefined : kindOfCall(name);
+    if (kind === undefined) return undefined;
+    const perSecond = kind === "read" ? readRate : writeRate;
+    const burst = Math.trunc(perSecond) * BURST_S;
+    if (perSecond < 0 || this.#buckets[kind].take({ perSecond, burst })) return undefined;
+    const isEnforced = mode === "enforcing";
+    const type = `global/${kind}`;
+    logger.debug("RPC exceeded allowed rate limit", {
+      rpc: name,
+      source_addr: from,
+      limit_type: type,
+      limit_enforced: isEnforced,
+    });
+    meter.count("rpc.rate_limit.exceeded", 1, [
+      ["limit_type", type],
+      ["op", name],
+      ["mode", mode],
+    ]);
+    if (!isEnforced) return undefined;
+    return serverRateLimited(kind === "write" && isLeader() ? "later" : "elsewhere");
+  }
+
+  /** Makes a call, or rejects with its refusal. */
+  run<R>(name: string, call: () => Promise<R>, from = ""): Promise<R> {
+    const refusal = this.refusalOf(name, from);
+    return refusal === undefined ? call() : Promise.reject(refusal);
+  }
+
+  /** Limits the calls of this server's own agent. Port 8300 asks `refusalOf` before it decodes a call. */
+  wrap(next: Delegate): Delegate {
+    const limit: Delegate["call"] = (method, args, options) =>
+      this.run(consulNameOf(method, args), () => next.call(method, args, options));
+    return {
+      call: (method, args, options) =>
+        this.#options.limits().mode === "disabled"
+          ? next.call(method, args, options)
+          : limit(method, args, options),
+    };
+  }
 }

@@ -6,7 +6,6 @@ import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterForwardingDelegate } from "../routing/datacenter-router.ts";
 import { forwardingDelegate } from "../routing/forwarding.ts";
 import { secondaryDelegate } from "../routing/primary-datacenter.ts";
-import { limitRequests } from "../routing/request-limits.ts";
 import { noLeaderText } from "../routing/server-lookup.ts";
 import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
 import type { Wan } from "./connect-servers.ts";
@@ -27,13 +26,12 @@ interface CallPathOptions {
 
 type Wrapper = (next: Delegate) => Delegate;
 
-/** Returns the delegate that handles the calls for all datacenters. */
+/** Returns the delegate that handles the calls for all datacenters. Calls from outside of the server pass `RequestLimits` before it. */
 export function createCallPath(setup: ServerSetup, options: CallPathOptions): Delegate {
-  const { platform, logger, config, metrics } = setup;
+  const { metrics } = setup;
   const wrappers: readonly Wrapper[] = [
     toDatacenter(setup, options),
     toLeader(setup, options),
-    (next) => limitRequests(next, { clock: platform.clock, logger, limits: config.requestLimits }),
     (next) => metrics.countQueries(next),
     toPrimaryDatacenter(setup, options),
   ];

@@ -3,6 +3,7 @@ import type { Delegate, RpcHandlers, Snapshots } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { raftStatsOf } from "../consensus.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
+import type { RequestLimits } from "../routing/request-limits.ts";
 import { listenRpc, type RpcPort } from "../rpc-port.ts";
 import { signClientAgent } from "../sign-client-agent.ts";
 import type { Store } from "../state/index.ts";
@@ -16,6 +17,7 @@ interface PortOptions {
   readonly raft: RaftParts;
   readonly wan: Wan;
   readonly delegate: Delegate;
+  readonly requestLimits: RequestLimits;
   readonly snapshots: Snapshots;
   readonly verifier: Verifier;
   /** Undefined if access control is disabled. */
@@ -27,10 +29,11 @@ interface PortOptions {
 /** @throws {RollcallError} `net/bind` */
 export function openRpcPort(
   { platform, logger, meter, memory, config, tls, pool, metrics, lookup, scope }: ServerSetup,
-  { store, raft, wan, delegate, snapshots, verifier, tokens, isOpen }: PortOptions,
+  { store, raft, wan, delegate, requestLimits, snapshots, verifier, tokens, isOpen }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
     call: metrics.countRequests((method, args, options) => delegate.call(method, args, options)),
+    refusalOf: (name, from) => requestLimits.refusalOf(name, from),
     hooks: {
       raftStats: () => raftStatsOf(raft.consensus),
       replica: () => verifier.hooks,
@@ -53,7 +56,7 @@ export function openRpcPort(
       const { createGrpcServer } = await import("../grpc/index.ts");
       const { clock, scheduler } = platform;
       const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, tokens };
-      return createGrpcServer({ ...parts, logger: logger.named("grpc") });
+      return createGrpcServer({ ...parts, requestLimits, logger: logger.named("grpc") });
     },
     acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
     isServerAddress: (host) => lookup.hasAddress(undefined, host),

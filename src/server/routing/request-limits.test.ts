@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import { METHODS } from "../../rpc/methods/table.ts";
+import { kindOfCall } from "./request-limits.ts";
+
+const namesOf = (kind: ReturnType<typeof kindOfCall>): string[] =>
+  Object.keys(METHODS)
+    .filter((name) => kindOfCall(name) === kind)
+    .toSorted();
+
+test("the same methods as in Consul count as writes, and Rollcall's own writes", () => {
+  const ofConsul = `ACL.AuthMethodDelete ACL.AuthMethodSet ACL.BindingRuleDelete ACL.BindingRuleSet ACL.Login ACL.Logout
+    ACL.PolicyDelete ACL.PolicySet ACL.RoleDelete ACL.RoleSet ACL.TokenDelete ACL.TokenSet AutoEncrypt.Sign Catalog.Deregister
+    Catalog.Register ConfigEntry.Apply ConfigEntry.Delete ConnectCA.ConfigurationSet ConnectCA.Sign ConnectCA.SignIntermediate
+    Coordinate.Update Intention.Apply Internal.EventFire KVS.Apply PreparedQuery.Apply Session.Apply Session.Renew Txn.Apply`;
+  const own = "ACL.OIDCCallback AgentTask.Request KVS.Acquire KVS.ApplyExpiring KVS.ApplyFenced";
+  expect(namesOf("write")).toEqual(`${ofConsul} ${own}`.split(/\s+/).toSorted());
+});
+
+test("only calls about the cluster itself are exempt", () => {
+  const services = new Set(namesOf(undefined).map((name) => name.split(".")[0]));
+  expect(services).toEqual(new Set(["Operator", "Replica", "Status"]));
+});

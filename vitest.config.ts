@@ -19,7 +19,7 @@ const SIMULATIONS = [
  * Node 24 runs TypeScript itself, in about half the time that Vite's runner needs. scripts/test.sh uses it where it is installed.
  */
 const RUNNER =
-  process.features.typescript === "strip"
+  "typescript" in process.features && process.features.typescript === "strip"
     ? {
         experimental: { viteModuleRunner: false, nodeLoader: false },
         execArgv: ["--import", new URL("scripts/client-sources.mjs", import.meta.url).href],

@@ -28,7 +28,7 @@ test.each<[name: string, search: () => boolean]>([
   ["a filter", () => matches(`"${almost(30_000)}" in Notes`)],
   ["a regular expression", () => matches(`Notes matches "^x${almost(4500)}"`)],
   ["keys", () => searchKeys([LONG], almost(30_000)).length > 0],
-])("searches megabytes for a long text in linear time: %s", (_name, search) => {
+])("searches megabytes for a long text in linear time: %s", { tags: "slow" }, (_name, search) => {
   const cpuSeconds = startCpuTimer();
   expect(search()).toBe(false);
   expect(cpuSeconds()).toBeLessThan(2);

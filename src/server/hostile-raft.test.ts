@@ -146,6 +146,7 @@ test.each<[what: string, request: RaftRequest]>([
 
 test.each([0, 100])(
   "configurations from another address in term %d are not decoded",
+  { tags: "slow" },
   async (Term) => {
     const { platform, server } = await start();
     const Data = Buffer.alloc(1_000_005, 0xa0);

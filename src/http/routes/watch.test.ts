@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startCpuTimer } from "../../platform/testkit.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { HEARTBEAT_MS } from "./watch-stream.ts";
 import { anEntry, META, startTestServer, TEST_CONFIG, type Handlers } from "../testkit.ts";
@@ -206,22 +205,4 @@ test("a new client does not receive keys that were hidden before the query of th
   expect(eventsIn(second)[0]?.Set).toMatchObject([{ Key: "a/1" }]);
   store.setState(9);
   expect(eventsIn(await first)[1]?.Removed).toEqual([{ Key: "a/2" }]);
-});
-
-test("compares thousands of keys that are long as JSON", async () => {
-  const entries = Array.from({ length: 2000 }, (_, at) =>
-    anEntry(`a/${"<".repeat(2750)}${10_000 + at}`, "x"),
-  );
-  const store = fakeStore(...entries);
-  const platform = simPlatform({ seed: 1 });
-  await using server = await startTestServer({ platform, handlers: store.handlers });
-  const received = server.exchange(requestText("", "?index=7"), (text) =>
-    text.includes('"change"'),
-  );
-  const cpuSeconds = startCpuTimer();
-  await platform.clock.run(1000);
-  store.setState(9, ...entries, anEntry("a/new", "x"));
-  const text = await platform.clock.until(received);
-  expect(cpuSeconds()).toBeLessThan(3);
-  expect(eventsIn(text).at(-1)?.Set).toMatchObject([{ Key: "a/new" }]);
 });

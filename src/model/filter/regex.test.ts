@@ -180,16 +180,20 @@ test.each(["[!-[:a:][]a-aRANGES]", "[RANGES]"])(
   },
 );
 
-test("the time for each character does not grow with the groups of a pattern", () => {
-  const text = "a".repeat(5_000_000);
-  const durationOf = (groupCount: number): number => {
-    const matches = compileRegex(`^${"(".repeat(groupCount)}[^!]${")".repeat(groupCount)}*!?$`);
-    const start = process.cpuUsage();
-    expect(matches(text)).toBe(true);
-    return process.cpuUsage(start).user;
-  };
-  expect(durationOf(24) / durationOf(0)).toBeLessThan(4);
-});
+test(
+  "the time for each character does not grow with the groups of a pattern",
+  { tags: "slow" },
+  () => {
+    const text = "a".repeat(5_000_000);
+    const durationOf = (groupCount: number): number => {
+      const matches = compileRegex(`^${"(".repeat(groupCount)}[^!]${")".repeat(groupCount)}*!?$`);
+      const start = process.cpuUsage();
+      expect(matches(text)).toBe(true);
+      return process.cpuUsage(start).user;
+    };
+    expect(durationOf(24) / durationOf(0)).toBeLessThan(4);
+  },
+);
 
 // A backtracking engine needs exponential time for each.
 test.each(["^(a+)+$", "^(a|a)*$", "^(a|aa)+$", "^(.*)*x$", "(x+x+)+y"])(
@@ -333,17 +337,23 @@ test("counts thousands of groups, whose positions each step would copy", () => {
   expect(submatchFinder("(.)".repeat(100))("a".repeat(100))).toHaveLength(101);
 });
 
-test("compiles anchored patterns with hundreds of optional characters in linear time", () => {
-  const optional = Array.from({ length: 450 }, (_, at) => String.fromCharCode(0x100 + 2 * at, 63));
-  const budget = new RegexBudget();
-  const cpuSeconds = startCpuTimer();
-  for (let i = 0; i < 10; i += 1) {
-    const matches = compile(`^${optional.join("")}$`, budget);
-    expect([matches("\u0100\u0104"), matches("\u0104\u0100")]).toEqual([true, false]);
-  }
-  // The one-pass analysis took 7 s.
-  expect(cpuSeconds()).toBeLessThan(2);
-});
+test(
+  "compiles anchored patterns with hundreds of optional characters in linear time",
+  { tags: "slow" },
+  () => {
+    const optional = Array.from({ length: 450 }, (_, at) =>
+      String.fromCharCode(0x100 + 2 * at, 63),
+    );
+    const budget = new RegexBudget();
+    const cpuSeconds = startCpuTimer();
+    for (let i = 0; i < 10; i += 1) {
+      const matches = compile(`^${optional.join("")}$`, budget);
+      expect([matches("\u0100\u0104"), matches("\u0104\u0100")]).toEqual([true, false]);
+    }
+    // The one-pass analysis took 7 s.
+    expect(cpuSeconds()).toBeLessThan(2);
+  },
+);
 
 test("a long pattern has the same groups and errors as a short one", () => {
   const long = "x".repeat(100);

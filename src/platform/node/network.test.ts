@@ -204,14 +204,18 @@ async function open(scope: DisposableScope, server: Server): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0;
 }
 
-test("refuses a host name with thousands of combining marks before its lookup", async () => {
-  const host = `a${"\u0344".repeat(3980)}${"\u0316".repeat(3980)}`;
-  const cpuSeconds = startCpuTimer();
-  for (let i = 0; i < 20; i += 1) {
-    await expect(nodeNetwork.resolve(host)).rejects.toThrow("no such host");
-    await expect(nodeNetwork.connect({ host, port: 1 }, { signal: NEVER })).rejects.toThrow(
-      "no such host",
-    );
-  }
-  expect(cpuSeconds()).toBeLessThan(1);
-});
+test(
+  "refuses a host name with thousands of combining marks before its lookup",
+  { tags: "slow" },
+  async () => {
+    const host = `a${"\u0344".repeat(3980)}${"\u0316".repeat(3980)}`;
+    const cpuSeconds = startCpuTimer();
+    for (let i = 0; i < 20; i += 1) {
+      await expect(nodeNetwork.resolve(host)).rejects.toThrow("no such host");
+      await expect(nodeNetwork.connect({ host, port: 1 }, { signal: NEVER })).rejects.toThrow(
+        "no such host",
+      );
+    }
+    expect(cpuSeconds()).toBeLessThan(1);
+  },
+);

@@ -93,7 +93,7 @@ test("keys are sorted by their bytes, also with surrogates", () => {
   );
 });
 
-test("finds the prefixes of megabytes of text at once", () => {
+test("finds the prefixes of megabytes of text at once", { tags: "slow" }, () => {
   const map = new OrderedMap<number>(new KeyComparator());
   for (const key of ["", "a", "aaa", "aab", "b", "a".repeat(100_000)]) map.set(key, key.length);
   const cpuSeconds = startCpuTimer();

@@ -36,23 +36,31 @@ test.each([
   ["that do not match", (length: number) => "z".repeat(length)],
   ["that match", (length: number) => "a".repeat(length)],
   ["that differ at their end", (length: number) => `${"a".repeat(length)}z`],
-])("deletes long keys at once despite thousands of cached prefixes %s", (_, prefixOf) => {
-  const store = new Store();
-  for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${"a".repeat(8000)}${i}`));
-  for (let length = 5000; length < 8000; length += 1) {
-    store.read(String(length), (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }));
-  }
-  const cpuSeconds = startCpuTimer();
-  store.apply(501, kvs("delete-tree", ""));
-  expect(cpuSeconds()).toBeLessThan(2);
-  expect(store.view().keysUnder("")).toEqual([]);
-});
+])(
+  "deletes long keys at once despite thousands of cached prefixes %s",
+  { tags: "slow" },
+  (_, prefixOf) => {
+    const store = new Store();
+    for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${"a".repeat(8000)}${i}`));
+    for (let length = 5000; length < 8000; length += 1) {
+      store.read(String(length), (view) => ({ index: view.tombstoneIndex(prefixOf(length)) }));
+    }
+    const cpuSeconds = startCpuTimer();
+    store.apply(501, kvs("delete-tree", ""));
+    expect(cpuSeconds()).toBeLessThan(2);
+    expect(store.view().keysUnder("")).toEqual([]);
+  },
+);
 
-test("lists long keys under a long prefix without a loop over its characters", () => {
-  const store = new Store();
-  const prefix = "a".repeat(8000);
-  for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${prefix}${i}`));
-  const cpuSeconds = startCpuTimer();
-  for (let i = 0; i < 300; i += 1) expect(store.view().keysUnder(prefix)).toHaveLength(500);
-  expect(cpuSeconds()).toBeLessThan(2);
-});
+test(
+  "lists long keys under a long prefix without a loop over its characters",
+  { tags: "slow" },
+  () => {
+    const store = new Store();
+    const prefix = "a".repeat(8000);
+    for (let i = 1; i <= 500; i += 1) store.apply(i, kvs("set", `${prefix}${i}`));
+    const cpuSeconds = startCpuTimer();
+    for (let i = 0; i < 300; i += 1) expect(store.view().keysUnder(prefix)).toHaveLength(500);
+    expect(cpuSeconds()).toBeLessThan(2);
+  },
+);

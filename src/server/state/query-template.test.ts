@@ -178,7 +178,7 @@ test("limits the size of a rendered query", () => {
   expect(() => render(`geo-${"x".repeat(10_000)}`)).toThrow("Rendered query is too large");
 });
 
-test("stops rendering texts that contain each other and a long name", () => {
+test("stops rendering texts that contain each other and a long name", { tags: "slow" }, () => {
   let text = "${name.full}".repeat(10_000);
   for (let i = 0; i < 20; i++) text = `\${"x${text}"}`;
   const cpuSeconds = startCpuTimer();
@@ -238,7 +238,7 @@ test("parses or rejects any text, and a text without a dollar renders to itself"
   expect(() => parseTemplate(`\${${"match(".repeat(100)}1${")".repeat(100)}}`)).toThrow("syntax");
 });
 
-test("refuses a long text that is almost a number in linear time", () => {
+test("refuses a long text that is almost a number in linear time", { tags: "slow" }, () => {
   const cpuSeconds = startCpuTimer();
   expect(() => renderLong(`\${1.0+"${"1".repeat(100_000)}x"}`)).toThrow("invalid syntax");
   expect(cpuSeconds()).toBeLessThan(2);

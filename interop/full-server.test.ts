@@ -60,6 +60,10 @@ const KINDS = {
     },
     remove: (i: number) => send("DELETE", `kv/app/${i}/?recurse`),
   },
+  "large values": {
+    write: (i: number) => send("PUT", `kv/app/${i}/value`, "x".repeat(100_000)),
+    remove: (i: number) => send("DELETE", `kv/app/${i}/value`),
+  },
   instances: {
     write: (i: number) => {
       const Node = `node-${i}`;

@@ -65,6 +65,23 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     expect(faults).toEqual([]);
   });
 
+  test("says that the storage is nearly full, until data is deleted", async () => {
+    const at = "127.0.3.29";
+    const quota = "-hcl=limits { storage_max_bytes = 100000 }";
+    await using _agent = startAgent("s1", at, ["-dev", quota]);
+    await waitForLeader(at);
+    await send(at, "kv/large", "PUT", "x".repeat(80_000));
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.goto(`http://${at}:8500/ui/`);
+    const notice = page.getByText(/The storage of the servers is \d\d% full/);
+    await notice.waitFor();
+    await screenshot(page, "storage nearly full");
+    await send(at, "kv/large", "DELETE");
+    await notice.waitFor({ state: "detached", timeout: 20_000 });
+    expect(faults).toEqual([]);
+  });
+
   test("says which policy denies a change, and who may make it", async () => {
     const at = "127.0.3.13";
     await using _agent = startAgent("s1", at, ["-dev", `-hcl=${ACLS}`]);

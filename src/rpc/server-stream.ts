@@ -239,8 +239,7 @@ export class ServerStream implements StreamEvents {
     try {
       const codec = serverCodecOf(header.ServiceMethod, scope);
       const refusal = handlers.refusalOf?.(header.ServiceMethod, this.#options.from);
-      if (refusal !== undefined) throw refusal;
-      decoded = decodeCall(codec, body);
+      decoded = refusal === undefined ? decodeCall(codec, body) : () => Promise.reject(refusal);
     } catch (error) {
       this.#options.limitLog.report(error, this.#options.from);
       this.#refuse(header, messageOf(error));

@@ -201,3 +201,13 @@ test("the decoding of a snapshot stops once its state exceeds the quota", async 
   await expect(decoding).rejects.toMatchObject({ status: 507 });
   expect(readBytes).toBeLessThan(500_000);
 });
+
+test("measures the state of a restored snapshot", () => {
+  const { store, quota, commit } = quotaUnderTest();
+  const other = quotaUnderTest();
+  other.commit(kvs("set", "a", valueOf(50_000)));
+  store.restore({ tables: other.store.snapshot(), lastIndex: 1 });
+  expect(quota.usage).toEqual(other.quota.usage);
+  commit(kvs("delete-tree", ""));
+  expect(quota.usage.SizeBytes).toBe(0);
+});

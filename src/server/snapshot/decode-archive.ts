@@ -1,6 +1,7 @@
 /** Decodes the state in an archive while the archive is read. */
 import { PassThrough } from "node:stream";
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { LimitError } from "../../limits/index.ts";
 import type { SnapshotMetaJson } from "../../raft/wire/index.ts";
 import { readArchive, type StateSink } from "./archive.ts";
 
@@ -8,7 +9,7 @@ import { readArchive, type StateSink } from "./archive.ts";
  * Resolves once the checksums are verified and the state is decoded.
  *
  * @param copy also receives the state, up to the first invalid byte
- * @throws {RollcallError} `request/refused` if the archive or its state is invalid
+ * @throws {RollcallError} `request/refused` if the archive or its state is invalid; a `LimitError` of `decode`
  */
 export async function decodeArchive<T>(
   archive: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -58,6 +59,7 @@ class StateDecoder<T> implements StateSink {
     this.#bytes.end();
     const content = await this.#content;
     if ("value" in content) return content.value;
+    if (content.error instanceof LimitError) throw content.error;
     const text = `failed to decode the snapshot's state: ${messageOf(content.error)}`;
     throw new RollcallError("request/refused", text, { cause: content.error });
   }

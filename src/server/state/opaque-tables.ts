@@ -93,9 +93,3 @@ const tablesBy = (create: (name: OpaqueTableName) => OpaqueTable): OpaqueTables 
 export const emptyOpaqueTables = (): OpaqueTables => tablesBy((name) => TABLES[name]());
 export const cloneOpaqueTables = (tables: OpaqueTables): OpaqueTables =>
   tablesBy((name) => tables[name].clone());
-
-export function sizeOfOpaqueTables(tables: OpaqueTables): number {
-  let sizeBytes = 0;
-  for (const name of NAMES) sizeBytes += tables[name].sizeBytes;
-  return sizeBytes;
-}

@@ -38,11 +38,20 @@ export function sizeOfRecord(value: unknown): number {
     return sizeBytes;
   }
   const record = value as Readonly<Record<string, unknown>>;
-  const isTable = Object.getPrototypeOf(record) === null;
-  let sizeBytes = isTable ? TABLE_BYTES : HEADER_BYTES;
+  if (Object.getPrototypeOf(record) === null) return sizeOfMap(record);
+  let sizeBytes = HEADER_BYTES;
   for (const key in record) {
-    sizeBytes +=
-      (isTable ? TABLE_ENTRY_BYTES + sizeOfText(key) : SLOT_BYTES) + sizeOfRecord(record[key]);
+    const field = record[key];
+    // Most fields are empty.
+    sizeBytes += field ? SLOT_BYTES + sizeOfRecord(field) : SLOT_BYTES;
+  }
+  return sizeBytes;
+}
+
+function sizeOfMap(map: Readonly<Record<string, unknown>>): number {
+  let sizeBytes = TABLE_BYTES;
+  for (const key in map) {
+    sizeBytes += TABLE_ENTRY_BYTES + sizeOfText(key) + sizeOfRecord(map[key]);
     if (key.charCodeAt(0) <= DIGIT_NINE) sizeBytes += TABLE_BYTES;
   }
   return sizeBytes;

@@ -39,6 +39,7 @@ import {
   cloneTables,
   emptyTables,
   indexRow,
+  listTables,
   sizeOfTables,
   type Tables,
 } from "./tables.ts";
@@ -73,6 +74,8 @@ const CACHE_KEY_COPIES = 4;
 
 export class Store {
   readonly #tables: Tables;
+  /** The storage quota sums their sizes after each command. */
+  #listed: ReturnType<typeof listTables>;
   readonly #values = new ValueArena();
   readonly #watches = new WatchRegistry();
   readonly #results: ResultCache;
@@ -86,6 +89,7 @@ export class Store {
   /** @param cacheBytes see `limitCache` */
   constructor(tables: Tables = emptyTables(), cacheBytes = Infinity) {
     this.#tables = tables;
+    this.#listed = listTables(tables);
     this.#results = new ResultCache(this.#watches, cacheBytes);
     this.indexes = new IndexView(tables);
   }
@@ -97,7 +101,7 @@ export class Store {
 
   /** The estimated memory of all records. */
   get sizeBytes(): number {
-    return sizeOfTables(this.#tables);
+    return sizeOfTables(this.#tables, this.#listed);
   }
 
   /** @param onFailure gets the errors of `applied`; without it, `apply` throws them. The command takes effect in both cases. */
@@ -195,6 +199,7 @@ export class Store {
   /** Replaces the whole state, and wakes all blocking queries. */
   restore({ tables, lastIndex }: RestoredState): void {
     Object.assign(this.#tables, tables);
+    this.#listed = listTables(tables);
     this.#lastIndex = lastIndex;
     this.#restoreCount += 1;
     for (const observer of this.#observers.keys()) observer.restored(lastIndex);

@@ -22,12 +22,7 @@ import {
   type SystemMetadataEntry,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
-import {
-  cloneOpaqueTables,
-  emptyOpaqueTables,
-  sizeOfOpaqueTables,
-  type OpaqueTables,
-} from "./opaque-tables.ts";
+import { cloneOpaqueTables, emptyOpaqueTables, type OpaqueTables } from "./opaque-tables.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { sizeOfEntry, sizeOfRecord } from "./record-size.ts";
 import { Table, type Property } from "./table.ts";
@@ -290,10 +285,17 @@ export const cloneTables = (tables: Tables): Tables => ({
   imported: new Map([...tables.imported].map(([peer, catalog]) => [peer, cloneTables(catalog)])),
 });
 
-/** Returns the estimated memory of all records, in bytes. */
-export function sizeOfTables(tables: Tables): number {
-  let sizeBytes = sizeOfOpaqueTables(tables.opaque);
-  for (const name of TYPED_NAMES) sizeBytes += tables[name].sizeBytes;
+type Sized = readonly Pick<Table<unknown>, "sizeBytes">[];
+
+export const listTables = (tables: Tables): Sized => [
+  ...TYPED_NAMES.map((name) => tables[name]),
+  ...Object.values(tables.opaque),
+];
+
+/** Returns the estimated memory of all records, in bytes. @param listed the result of `listTables`, if the caller keeps it */
+export function sizeOfTables(tables: Tables, listed: Sized = listTables(tables)): number {
+  let sizeBytes = 0;
+  for (const table of listed) sizeBytes += table.sizeBytes;
   for (const catalog of tables.imported.values()) sizeBytes += sizeOfTables(catalog);
   return sizeBytes;
 }

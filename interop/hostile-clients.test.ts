@@ -7,13 +7,9 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFileSync, readdirSync } from "node:fs";
 import { Socket } from "node:net";
-import { fileURLToPath } from "node:url";
 import * as dnsPacket from "dns-packet";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { registration } from "../src/server/endpoints/testkit.ts";
-import { readArchive, writeArchive } from "../src/server/snapshot/index.ts";
-import { encodeSnapshot, Store } from "../src/server/state/index.ts";
 import { Program, ROLLCALL, eventually, http } from "./testkit.ts";
 
 const AGENT = "127.0.0.138";
@@ -27,12 +23,6 @@ const PIPELINING_CONNECTIONS = 500;
 const PIPELINED_REQUESTS = 200;
 const DNS_CONNECTIONS = 2000;
 const DATAGRAMS = 30_000;
-
-/** Uses more memory than `SMALL_HEAP_MB`. */
-const SNAPSHOT_NODES = 200;
-const SMALL_AGENT = "127.0.0.139";
-const SMALL_HEAP_MB = 64;
-const BACKUP = new URL("../src/server/snapshot/testdata/backup.snap", import.meta.url);
 
 /** Maximum growth of the agent's memory, caused by all connections together. An idle agent uses about 100 MB. */
 const GROWTH_MAX_MB = 400;
@@ -234,47 +224,6 @@ test(
       async () => openFiles(),
       (files) => files <= filesBefore,
     );
-  },
-  TIME_LIMIT_MS,
-);
-
-test(
-  "a snapshot with more data than the memory holds is refused",
-  async () => {
-    const store = new Store();
-    const meta = { large: "x".repeat(500_000) };
-    for (let index = 1; index <= SNAPSHOT_NODES; index += 1) {
-      store.apply(index, { type: "Register", body: registration(`n${index}`, { meta }) });
-    }
-    const content = { tables: store.snapshot(), lastIndex: store.lastIndex, chunks: new Map() };
-    const state = Buffer.concat([...encodeSnapshot(content)]);
-    const backup = await readArchive([readFileSync(BACKUP)], { write: () => Promise.resolve() });
-    const archive: Uint8Array[] = [];
-    const parts = writeArchive({
-      meta: { ...backup, Size: state.length },
-      state: [state],
-      nowMs: 0,
-    });
-    for await (const part of parts) archive.push(Uint8Array.from(part));
-
-    await using _small = new Program([
-      process.execPath,
-      `--max-old-space-size=${SMALL_HEAP_MB}`,
-      fileURLToPath(new URL("../bin/launch.cjs", import.meta.url)),
-      "agent",
-      "-dev",
-      `-bind=${SMALL_AGENT}`,
-      `-client=${SMALL_AGENT}`,
-    ]);
-    await eventually(
-      "the small agent responds",
-      () => http(SMALL_AGENT, "/v1/status/leader"),
-      ({ status, body }) => status === 200 && body.includes("8300"),
-    );
-    const restore = { method: "PUT", body: Buffer.concat(archive) };
-    const { status, body } = await http(SMALL_AGENT, "/v1/snapshot", restore);
-    expect([status, body]).toEqual([507, expect.stringContaining("storage quota")]);
-    expect((await http(SMALL_AGENT, "/v1/kv/a", { method: "PUT", body: "b" })).status).toBe(200);
   },
   TIME_LIMIT_MS,
 );

@@ -98,6 +98,18 @@ describe.each([
     expect(await until(keysOf(server))).toEqual(["after", "kept"]);
   });
 
+  test("refuses a snapshot beyond its storage quota, and keeps its state", async () => {
+    await until(put(server, "large", "x".repeat(200_000)));
+    const archive = await save();
+    await until(dispose(server));
+    platform = simPlatform({ seed: 2 });
+    platform.host.memoryLimitBytes = 400_000;
+    server = await start(platform, devMode);
+    await until(put(server, "kept", "1"));
+    await expect(restore(archive)).rejects.toMatchObject({ status: 507, limit: "storage" });
+    expect(await until(keysOf(server))).toEqual(["kept"]);
+  });
+
   test("writes the index, term and configuration to the archive", async () => {
     await until(put(server, "a", "1"));
     const { index, archive } = await until(server.snapshots.save(HERE));

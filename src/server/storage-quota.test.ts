@@ -118,6 +118,10 @@ test.each<[string, Command]>([
   });
 });
 
+test("a full storage accepts a write that its handler marks as a delete", async () => {
+  expect(await fullStorage().apply(entry("upsert"), "delete")).toMatchObject({ kind: "done" });
+});
+
 const FAILED = { Status: "critical", Output: "x".repeat(4000), Type: "y".repeat(4000) } as const;
 
 test.each<[string, Command]>([

@@ -1,7 +1,7 @@
 /**
  * Estimates the memory of stored records, for the storage quota. interop/storage-size.test.ts compares the results with the heap.
  *
- * `memoryUpTo` would be three times too high here: it measures a deep copy, with the names of all fields. Stored records share them.
+ * `memoryUpTo` is too high here: it counts the names of all fields, which stored records share, and two bytes for each character.
  */
 import type { Command, DirEntry } from "../../model/index.ts";
 import { KEPT_FIELDS } from "../../msgpack/index.ts";

@@ -9,7 +9,7 @@ import { RaftError, type SnapshotStore, type StateMachine, type StoredSnapshot }
 import { fromWalEntry, type Entry, type Index, type Position, type Term } from "./entry.ts";
 import type { Wal } from "./wal/index.ts";
 
-/** Entries that a running server reads from the log at once. */
+/** Entries that a server reads from the log at once. */
 export const READ_BYTES_MAX = 256 * 1024;
 
 export interface ApplierOptions<Result> {

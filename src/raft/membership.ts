@@ -3,17 +3,12 @@ import { checkConfiguration, encodeConfiguration, nextConfiguration } from "./co
 import type { CoreState, PendingChange } from "./core-state.ts";
 import { replicateToAll, syncProgress } from "./replication.ts";
 
-/** Changes that wait for the previous one. */
-const CHANGES_MAX = 64;
-
 export function onChange(core: CoreState, pending: PendingChange): void {
   const { leadership } = core;
   const { call } = pending;
   if (leadership === undefined) core.emit({ kind: "refused", call, reason: "notLeader" });
   else if (leadership.transfer !== undefined) {
     core.emit({ kind: "refused", call, reason: "transferring" });
-  } else if (leadership.changes.length >= CHANGES_MAX) {
-    core.emit({ kind: "refused", call, reason: "busy" });
   } else {
     leadership.changes.push(pending);
   }

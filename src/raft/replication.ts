@@ -16,7 +16,6 @@ import type { Entry } from "./entry.ts";
 /** Unanswered heartbeats per follower. */
 const HEARTBEATS_MAX = 4;
 const FIRST_RETRY_MS = 10;
-const RETRY_DOUBLINGS_MAX = 10;
 
 /** Adds and removes followers according to the current configuration. */
 export function syncProgress(core: CoreState, leadership: Leadership): void {
@@ -191,7 +190,7 @@ export function sendHeartbeat(core: CoreState, to: ServerId): void {
 
 export function backOff(core: CoreState, peer: Progress): void {
   const { heartbeatTimeoutMs } = core.options;
-  const wait = FIRST_RETRY_MS * 2 ** Math.min(peer.failures, RETRY_DOUBLINGS_MAX);
+  const wait = FIRST_RETRY_MS * 2 ** peer.failures;
   peer.failures += 1;
   peer.retryAt = core.now + Math.min(wait, heartbeatTimeoutMs);
 }

@@ -8,6 +8,7 @@
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Disk, Logger } from "../platform/index.ts";
 import type { SnapshotStore, StoredSnapshot } from "./api.ts";
+import { READ_BYTES_MAX } from "./applier.ts";
 import { isTermExhausted } from "./check-message.ts";
 import {
   configurationOf,
@@ -27,8 +28,6 @@ import {
 } from "./entry.ts";
 import { NO_SNAPSHOT, type StoredLog } from "./raft-log.ts";
 import type { Wal } from "./wal/index.ts";
-
-const READ_BYTES_MAX = 1024 * 1024;
 
 export interface LogStorage {
   readonly id: ServerId;

@@ -252,11 +252,4 @@ describe("an own query", () => {
     );
     expect(queries.runningCount).toBe(0);
   });
-
-  test("is rejected if too many are running", () => {
-    const running = Array.from({ length: 1024 }, () => queries.start("uptime", utf8("")));
-    expect(() => queries.start("uptime", utf8(""))).toThrow("too many queries are running");
-    for (const one of running) one[Symbol.dispose]();
-    expect(queries.start("uptime", utf8("")).expectedResponses).toBe(3);
-  });
 });

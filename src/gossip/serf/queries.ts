@@ -23,8 +23,6 @@ import { RunningQuery } from "./running-query.ts";
 const QUERY_BYTES_MAX = 1024;
 /** Number of recent query IDs stored for deduplication. */
 const RECENT_QUERIES_MAX = 16_384;
-/** Maximum number of local queries that run at the same time. */
-const RUNNING_QUERIES_MAX = 1024;
 /** Default timeout in gossip intervals: enough for the query to spread and the responses to return. */
 const QUERY_TIMEOUT_MULT = 16;
 const NANOSECONDS_PER_MS = 1e6;
@@ -95,7 +93,7 @@ export class Queries implements Disposable {
 
   /**
    * Starts a query.
-   * @throws {RollcallError} `request/refused`, with Serf's text, if the query is too large or too many are running
+   * @throws {RollcallError} `request/refused`, with Serf's text, if the query is too large
    */
   start(name: string, payload: Uint8Array, params: QueryParams = {}): RunningQuery {
     const { lamportClock, random, broadcasts, address, self } = this.#options;
@@ -168,7 +166,6 @@ export class Queries implements Disposable {
   }
 
   #track({ LTime, ID }: Query, timeoutMs: number): RunningQuery {
-    if (this.#running.size >= RUNNING_QUERIES_MAX) throw refused("too many queries are running");
     const { clock, aliveCount } = this.#options;
     const timer = clock.after(timeoutMs, () => running[Symbol.dispose]());
     const running = new RunningQuery({

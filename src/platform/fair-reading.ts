@@ -3,6 +3,7 @@
  * frames would make a leader miss its heartbeats.
  */
 import type { Duplex } from "node:stream";
+import { interceptPush } from "./node/internals.ts";
 import { pauseReading, resumeReading } from "./pause-reading.ts";
 import { SLICE_MS, type Job, type Scheduler } from "./scheduler.ts";
 
@@ -29,12 +30,11 @@ export function readFairly(connection: Duplex, scheduler: Scheduler, client: str
     return true;
   };
   // A listener would be too late: the other listeners would receive the chunk too.
-  const push = connection.push.bind(connection);
-  connection.push = (bytes: Uint8Array | null) => {
+  interceptPush(connection, (bytes, push) => {
     const mustWait = pauseIfBusy(bytes?.length ?? 0);
     // False stops the reading of the socket.
     return push(bytes) && !mustWait;
-  };
+  });
   const onBuffered = (): void => {
     if (connection.readableLength > 0) pauseIfBusy(0);
   };

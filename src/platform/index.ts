@@ -36,17 +36,16 @@ export { clientMessageOf, hostPort } from "./go-errors.ts";
 export { LinkedQueue } from "./linked-queue.ts";
 export { paced, pacedBytes, runInBatches } from "./long-loops.ts";
 export { readFairly } from "./fair-reading.ts";
-export {
-  protectSession,
-  pauseReading,
-  readInSlices,
-  readThrough,
-  resumeReading,
-} from "./pause-reading.ts";
+export { pauseReading, readInSlices, readThrough, resumeReading } from "./pause-reading.ts";
 export { hashableKeyOf } from "./hashable-key.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
 export { backoffMs, every, onThreads, pause } from "./timers.ts";
 export { largestOf } from "./largest-of.ts";
 export { RepeatLimit } from "./log/repeat-limit.ts";
 export { clientOfToken, PRIORITIES, type Job, type Priority, type Scheduler } from "./scheduler.ts";
-export { disableParserPool } from "./disable-parser-pool.ts";
+export {
+  attachParser,
+  disableParserPool,
+  interceptPush,
+  protectSession,
+} from "./node/internals.ts";

@@ -1,5 +1,4 @@
 /** Pauses the reading of connections for several reasons at the same time, also of those that Node's native code would read. */
-import type { Http2Session } from "node:http2";
 import { Duplex } from "node:stream";
 
 /** HTTP/2 needs up to 12 µs for a byte, if it repeats an invalid header of its table. */
@@ -80,36 +79,4 @@ export function readThrough(connection: Duplex, accepts: (bytes: Uint8Array) => 
   connection.on("close", () => wrapper.destroy());
   if (connection.destroyed) wrapper.destroy();
   return wrapper;
-}
-
-/** The error number of libuv. */
-const EPIPE = -32;
-
-/**
- * Makes a write fail that native code starts while the socket ends. A peer can cause it, for example a GOAWAY frame of HTTP/2. Otherwise,
- * an assertion of Node would end the process.
- * @param socket that Node has made of a stream such as that of `readThrough`
- */
-export function catchLateWrites(socket: object): void {
-  for (const name of ["doWrite", "doShutdown"]) {
-    const method = Reflect.get(socket, name) as ((...args: unknown[]) => number) | undefined;
-    if (method === undefined) return;
-    Reflect.set(socket, name, (...args: unknown[]) => {
-      try {
-        return method.apply(socket, args);
-      } catch {
-        return EPIPE;
-      }
-    });
-  }
-}
-
-const ignoreError = (): void => {};
-
-/** Works around two defects of Node that the peer of a session can trigger. Call it before adding listeners. */
-export function protectSession(session: Http2Session): void {
-  catchLateWrites(session.socket);
-  // Native code refers to a session whose settings were not acknowledged. A listener can refer to the native session in turn, through the
-  // connection and the stack trace of its error. The garbage collector would never free this cycle.
-  session.once("close", () => session.removeAllListeners().on("error", ignoreError));
 }

@@ -14,7 +14,12 @@ import {
   type ServerResponse,
 } from "node:http";
 import type { Duplex } from "node:stream";
-import { disableParserPool, type IpAddress } from "../../platform/index.ts";
+import {
+  attachParser,
+  disableParserPool,
+  interceptPush,
+  type IpAddress,
+} from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { escapeTarget, malformedRequestResponse } from "../target.ts";
 import type { Connections } from "./connections.ts";
@@ -65,9 +70,7 @@ export class NodeHttpServer {
   }
 
   accept(stream: Duplex): void {
-    this.#server.emit("connection", stream);
-    const parse = stream.listeners("data").at(-1) as (bytes: Buffer) => void;
-    stream.off("data", parse);
+    const parse = attachParser(this.#server, stream);
     stream.on("data", (bytes: Buffer) => this.#parse(stream, bytes, parse));
     // Node's parser does not report an incomplete body if its request has an Upgrade header.
     stream.once("end", () => {
@@ -106,16 +109,15 @@ export class NodeHttpServer {
     const lineBytes = method.length + url.length + "  HTTP/1.1\r\n\r\n".length;
     const headBytes = rawHeaders.reduce((sum, { length }) => sum + length + 2, lineBytes);
     this.#exemptBytes += Math.min(headBytes, USUAL_HEAD_BYTES);
-    const push = request.push.bind(request);
     let chunkCount = 0;
-    request.push = (chunk: Buffer | null): boolean => {
+    interceptPush(request, (chunk, push) => {
       if (chunk === null) Object.assign(request, { rawTrailers: [], trailers: {} });
       else {
         const isCounted = chunk.length < CHUNK_BYTES && ++chunkCount > USUAL_CHUNKS;
         this.#exemptBytes += isCounted ? -CHUNK_BYTES : chunk.length;
       }
       return push(chunk);
-    };
+    });
     dropBodyAtClose(request);
   }
 
@@ -126,8 +128,6 @@ export class NodeHttpServer {
       requireHostHeader: false,
       keepAlive: false,
     });
-    // Requests sent before the client closed its side get their responses; connections.ts closes blocking queries.
-    Object.assign(server, { httpAllowHalfOpen: true });
     // Node's timeouts work only for a listening server; connections.ts replaces them.
     server.timeout = 0;
     server.keepAliveTimeout = 0;

@@ -1,6 +1,7 @@
 /** Reads or discards the bodies of the requests that Node's HTTP servers parse, within their limits. */
 import type { Readable } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
+import { interceptPush } from "../../platform/index.ts";
 import type { BodyBudget, BufferedBody } from "./body-budget.ts";
 import type { BodyLimit } from "./exchange.ts";
 
@@ -131,9 +132,8 @@ export function dropBodyAtClose(request: Readable): void {
  * @param count gets a negative number of bytes if the handler has read earlier chunks
  */
 export function countUnreadBody(request: Readable, count: (moreBytes: number) => void): void {
-  const push = request.push.bind(request);
   let countedBytes = 0;
-  request.push = (chunk: Buffer | null): boolean => {
+  interceptPush(request, (chunk, push) => {
     if (chunk === null) return push(null);
     const previousBytes = countedBytes;
     if (request.readableLength === 0) countedBytes = 0;
@@ -144,6 +144,6 @@ export function countUnreadBody(request: Readable, count: (moreBytes: number) =>
     if (request.readableLength > 0) countedBytes += 2 * chunk.length + CHUNK_BYTES;
     count(countedBytes - previousBytes);
     return canPush;
-  };
+  });
   dropBodyAtClose(request);
 }

@@ -6,7 +6,6 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { catchLateWrites } from "../pause-reading.ts";
 import type { Job } from "../scheduler.ts";
 import { nodeScheduler } from "./event-loop.ts";
 import {
@@ -17,6 +16,7 @@ import {
   recordBytesOf,
   type HandshakeSecret,
 } from "./handshake-reader.ts";
+import { protectTlsSocket } from "./internals.ts";
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -31,7 +31,7 @@ export function withHandshakeLimits(
 ): TLSSocket {
   const limited = new LimitedStream(stream, peer === "CLIENT");
   const secured = create(limited);
-  catchLateWrites(Reflect.get(Reflect.get(secured, "_handle") as object, "_parentWrap") as object);
+  protectTlsSocket(secured);
   // Only the `TLSSocket` may end one direction after the other.
   secured.allowHalfOpen = stream.allowHalfOpen;
   stream.allowHalfOpen = true;

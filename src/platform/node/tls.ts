@@ -5,6 +5,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
+import { onTlsError } from "./internals.ts";
 import { RecordLimit } from "./record-limit.ts";
 import { readSystemAuthorities } from "./system-authorities.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
@@ -221,8 +222,8 @@ const recordLimit = new RecordLimit();
 /** Call this after the handshake. */
 function limitRecords(secured: TLSSocket): void {
   recordLimit.add(secured);
-  // After an invalid record or an alert, Node buffers all further bytes. A server's socket emits no other event then.
-  secured.on("_tlsError", (error: Error) => {
+  // After an invalid record or an alert, Node buffers all further bytes.
+  onTlsError(secured, (error) => {
     // A client's socket emits this object as its `error` next, before the one of `destroy`.
     error.message = errorText(error, "");
     if (!secured.destroyed) secured.destroy(new RollcallError("net/dial", error.message));

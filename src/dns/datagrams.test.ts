@@ -5,7 +5,7 @@ import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { serveDatagrams } from "./datagrams.ts";
 
-const { network: real, clock, scheduler } = nodePlatform();
+const { network: real, scheduler } = nodePlatform();
 /** 192.0.2.1 (RFC 5737) cannot be bound, like an address that was just removed. */
 const network: Network = {
   ...real,

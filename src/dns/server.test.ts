@@ -249,7 +249,7 @@ test("drops datagrams above the limit while the catalog does not respond", async
   for (let i = 0; i < DATAGRAMS_OUTSTANDING_MAX + 100; i++) {
     socket.send(query("web.service.consul", "A", { id: i }), ADDRESS);
   }
-  await platform.clock.settle();
+  await platform.clock.run(1);
   expect(callCount).toBe(DATAGRAMS_OUTSTANDING_MAX);
   await socket[Symbol.asyncDispose]();
   await server[Symbol.asyncDispose]();

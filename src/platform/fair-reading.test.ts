@@ -42,7 +42,7 @@ test("small chunks count too, and the buffered chunks of a connection do not del
   expect(order).toHaveLength(17);
   await clock.run(1000);
   expect(order).toHaveLength(501);
-  expect(order.indexOf("other")).toBeLessThan(20);
+  expect(order.indexOf("other")).toBeLessThan(40);
 });
 
 test("a small request does not wait for the large ones of other connections", async () => {

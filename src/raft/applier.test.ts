@@ -1,27 +1,29 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
-import { Applier, type ApplierOptions } from "./applier.ts";
+import { Applier } from "./applier.ts";
 import { toWalEntry } from "./entry.ts";
+import { memoryWal } from "./wal/index.ts";
 
 test.each([
-  ["pauses after each long entry, so that new connections are accepted", 400, [0, 40, 80]],
-  ["only yields between short entries", 20, [0, 0, 0]],
-])("%s", async (_, entryMs, expected) => {
-  const { clock } = simPlatform({ seed: 1 });
-  const startedAt = clock.now();
-  /** The simulated time, which does not contain that of the entries. */
-  const appliedAt: number[] = [];
-  const options = {
-    clock: { now: () => clock.now() + entryMs * appliedAt.length, after: clock.after.bind(clock) },
-    wal: {
-      read: async (index: number) => [
-        toWalEntry({ index, term: 1, type: "command", data: Uint8Array.of(0) }),
-      ],
-    },
-    stateMachine: { apply: () => appliedAt.push(clock.now() - startedAt) },
+  [300, 1],
+  [1, 10],
+])("applies entries of %i ms in portions of %i, and all in order", async (entryMs, portion) => {
+  const { clock, scheduler } = simPlatform({ seed: 1 });
+  const wal = memoryWal();
+  const indexes = Array.from({ length: 40 }, (_, at) => at + 1);
+  await wal.append(
+    indexes.map((index) => toWalEntry({ index, term: 1, type: "command", data: Uint8Array.of(0) })),
+  );
+  const applied: number[] = [];
+  const apply = ({ index }: { readonly index: number }): void => {
+    applied.push(index);
+    scheduler.spend(entryMs);
   };
-  const applier = new Applier(options as unknown as ApplierOptions<number>, { index: 0, term: 0 });
-  applier.commit(3);
-  await clock.until(applier.waitForIndex(3));
-  expect(appliedAt).toEqual(expected);
+  const options = { scheduler, wal, stateMachine: { apply } };
+  const applier = new Applier(options as never, { index: 0, term: 0 });
+  applier.commit(40);
+  await clock.settle();
+  expect(applied).toHaveLength(portion);
+  await clock.until(applier.waitForIndex(40));
+  expect(applied).toEqual(indexes);
 });

@@ -107,7 +107,7 @@ async function* eachOf(slices: Iterable<Uint8Array>): AsyncGenerator<Uint8Array,
 }
 
 function recover(storage: Storage, configuration = NEW_CONFIGURATION): Promise<StoredSnapshot> {
-  const { clock, scheduler } = platform;
+  const { scheduler } = platform;
   const stateMachine = new Commands();
   return recoverCluster({
     ...storage,

@@ -417,9 +417,9 @@ test.each([
 test("aborts the calls of thousands of closed streams in portions", async () => {
   const platform = simPlatform({ seed: 1 });
   const { clock, scheduler } = platform;
-  let [startedCount, abortedCount] = [0, 0];
+  let [abortedAtLastStart, abortedCount] = [0, 0];
   const wait: Handler = (_, signal) => {
-    startedCount += 1;
+    abortedAtLastStart = abortedCount;
     signal.addEventListener("abort", () => {
       abortedCount += 1;
       scheduler.spend(1);
@@ -438,11 +438,8 @@ test("aborts the calls of thousands of closed streams in portions", async () => 
   expect(abortedCount).toBe(10);
   // A new call of this client waits for its aborts.
   call();
-  while (startedCount === 1000) {
-    clock.advance(0);
-    await clock.settle();
-  }
-  expect(abortedCount).toBe(1000);
+  await clock.run(100);
+  expect(abortedAtLastStart).toBe(1000);
 });
 
 test("a stream that its client keeps open does not keep a refused request in memory", () => {

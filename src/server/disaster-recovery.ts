@@ -201,7 +201,7 @@ export async function recoverAsSingleServer(
   platform: Platform,
   { dataDir, id, address }: SingleServerRecovery,
 ): Promise<StoredSnapshot> {
-  const { disk, clock, scheduler, random } = platform;
+  const { disk, scheduler, random } = platform;
   await using _lock = await disk.lock(dataDir, () => {});
   const storage = await openRaftStorage(platform, noLogger, dataDir);
   await using wal = storage.wal;

@@ -59,7 +59,7 @@ export async function openRecoveredRaftStorage(
 }
 
 async function recoverFromPeersJson(
-  { disk, clock, scheduler, random }: Platform,
+  { disk, scheduler, random }: Platform,
   logger: Logger,
   storage: RaftStorage,
 ): Promise<void> {

@@ -33,7 +33,8 @@ export async function markServices(
   remoteServices: Readonly<Record<string, NodeService>>,
   refused: Removals,
 ): Promise<void> {
-  for (const id of [...state.services.keys()]) {
+  const ids = [...state.services.keys()];
+  for (const id of ids) {
     await scheduler.yield("bulk", "anti-entropy");
     const entry = state.services.get(id);
     if (entry === undefined) continue;

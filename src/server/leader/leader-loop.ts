@@ -223,7 +223,7 @@ export class LeaderLoop implements AsyncDisposable {
   }
 
   async #reapTombstones(upToIndex: number): Promise<void> {
-    const { datacenter: Datacenter, apply, store, clock } = this.#options;
+    const { datacenter: Datacenter, apply, store } = this.#options;
     for (;;) {
       const ReapIndex = Math.min(
         upToIndex,

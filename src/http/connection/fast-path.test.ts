@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import { dateHeader, httpDate } from "./response-texts.ts";
 import { PlainRequestParser } from "./plain-request.ts";
 import { anEntry, META, requestText, startTestServer, type TestServer } from "../testkit.ts";
@@ -206,14 +207,24 @@ test.each([
   ["fast path", plainText("/v1/kv/pipelined")],
   ["Node's server", notPlain(plainText("/v1/kv/pipelined"))],
 ])("interleaves pipelined requests with those of other clients: %s", async (_, text) => {
-  const [pipelining, other] = [await server.connect(), await server.connect()];
+  const simulated = simPlatform({ seed: 1 });
+  const readSlowly = ({ Key }: { readonly Key: string }) => {
+    readKeys.push(Key);
+    simulated.scheduler.spend(20);
+    return { value: { Entries: [anEntry(Key, "v")] }, meta: META };
+  };
+  await using slow = await startTestServer({
+    platform: simulated,
+    handlers: { "KVS.Get": readSlowly },
+  });
+  const [pipelining, other] = [await slow.connect(), await slow.connect()];
   const responses = readResponses(pipelining, PIPELINED_COUNT);
   pipelining.write(text.repeat(PIPELINED_COUNT));
   for (let i = 0; i < 3; i++) {
     other.write(plainText("/v1/kv/other-client"));
-    await readResponses(other, 1);
+    await simulated.clock.until(readResponses(other, 1));
   }
-  await responses;
+  await simulated.clock.until(responses);
   expect(readKeys.filter((key) => key === "pipelined")).toHaveLength(PIPELINED_COUNT);
   expect(readKeys.lastIndexOf("other-client")).toBeLessThan(PIPELINED_COUNT);
   pipelining.destroy();

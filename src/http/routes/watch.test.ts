@@ -26,6 +26,7 @@ function fakeStore(...entries: DirEntry[]) {
         };
         waiting.add(go);
         signal?.addEventListener("abort", go);
+        if (signal?.aborted === true) go();
       });
     },
   };

@@ -26,6 +26,7 @@ export class SimClock implements Clock {
   #wallOffsetMs = FIRST_WALL_MS - FIRST_INSTANT_MS;
   #startedCount = 0;
   #threadWorkCount = 0;
+  #iterationCount = 0;
   readonly #timers = new TimerHeap();
 
   now(): Instant {
@@ -45,6 +46,15 @@ export class SimClock implements Clock {
     return { [Symbol.dispose]: () => this.#timers.remove(timer) };
   }
 
+  /** As `after` without a delay, for the scheduler. It belongs to the process, so its timer is no leak of the code under test. */
+  afterIteration(fire: () => void): void {
+    this.#iterationCount += 1;
+    this.after(0, () => {
+      this.#iterationCount -= 1;
+      fire();
+    });
+  }
+
   stopDuring(work: Promise<unknown>): void {
     this.#threadWorkCount += 1;
     const settled = (): void => void (this.#threadWorkCount -= 1);
@@ -53,7 +63,7 @@ export class SimClock implements Clock {
 
   /** The number of pending timers, to detect leaks. */
   get timerCount(): number {
-    return this.#timers.size;
+    return this.#timers.size - this.#iterationCount;
   }
 
   /** Sets the wall clock, as an operator or NTP does. Does not affect `now` and timers. */

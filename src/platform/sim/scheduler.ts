@@ -5,9 +5,12 @@
 import { afterPromises } from "../node/event-loop.ts";
 import type { Clock, Random } from "../platform.ts";
 import { Scheduler, SLICE_MS } from "../scheduler.ts";
+import type { SimClock } from "./clock.ts";
 
 /** Usual jobs take up to this time. */
 const SHORT_JOB_MS = 0.02;
+
+type SchedulerClock = Pick<Clock, "now" | "after"> & Partial<Pick<SimClock, "afterIteration">>;
 
 export class SimScheduler extends Scheduler {
   readonly #work: { spentMs: number };
@@ -16,7 +19,7 @@ export class SimScheduler extends Scheduler {
    * @param longJobRate the share of jobs that take up to two slices. With 0, a test can run hundreds of jobs without advancing the
    *   clock. Otherwise, the time of jobs also delays the next slice.
    */
-  constructor(clock: Pick<Clock, "now" | "after">, random: Random, longJobRate = 0) {
+  constructor(clock: SchedulerClock, random: Random, longJobRate = 0) {
     const work = { spentMs: 0, passedMs: 0 };
     const afterWork = (fire: () => void): void => {
       const restMs = work.spentMs - work.passedMs;
@@ -26,7 +29,11 @@ export class SimScheduler extends Scheduler {
     };
     super({
       now: () => clock.now() + work.spentMs,
-      afterEvents: (run) => void clock.after(0, () => afterWork(run)),
+      afterEvents(run) {
+        const fire = (): void => afterWork(run);
+        if (clock.afterIteration === undefined) clock.after(0, fire);
+        else clock.afterIteration(fire);
+      },
       afterPromises(run) {
         const isLong = random.float() < longJobRate;
         work.spentMs += random.float() * (isLong ? 2 * SLICE_MS : SHORT_JOB_MS);

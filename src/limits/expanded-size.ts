@@ -1,31 +1,4 @@
 /** Measures values that refer to the same records many times: they are small in memory, and large once they are encoded. */
-import { entriesOf } from "../msgpack/index.ts";
-
-/** Each value counts as this number of characters, besides those of its text. */
-const VALUE_CHARS = 32;
-
-/**
- * Returns the approximate size of a value's encoding, in characters. The time depends only on its size in memory.
- *
- * @param known sizes of records that earlier calls have measured; they must not have changed since
- */
-export function expandedSize(value: unknown, known = new WeakMap<object, number>()): number {
-  if (typeof value === "string" || value instanceof Uint8Array) return VALUE_CHARS + value.length;
-  if (typeof value !== "object" || value === null) return VALUE_CHARS;
-  let size = known.get(value);
-  if (size !== undefined) return size;
-  size = VALUE_CHARS;
-  if (Array.isArray(value)) for (const item of value) size += expandedSize(item, known);
-  else {
-    const isDecodedMap = Object.getPrototypeOf(value) === null;
-    for (const [key, item] of entriesOf(value as Readonly<Record<string, unknown>>)) {
-      // Most fields of records are empty, and encodings omit them. Maps keep their empty values.
-      if (item || isDecodedMap) size += key.length + expandedSize(item, known);
-    }
-  }
-  known.set(value, size);
-  return size;
-}
 
 /** Two quotes, and a comma or colon. */
 const PUNCTUATION_BYTES = 3;

@@ -7,7 +7,7 @@ export {
   requestTooLarge,
   tooManyValues,
 } from "./check-request.ts";
-export { expandedSize, memoryUpTo, sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
+export { memoryUpTo, sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
 export {
   codeOfLimitMessage,
   LimitError,

@@ -130,26 +130,6 @@ test("gives each upstream the defaults, and the last override with its name", as
   expect(UpstreamConfigs?.[1]?.Config).toMatchObject({ protocol: "http" });
 });
 
-test("bounds the settings that are merged into hundreds of proxies", async () => {
-  const endpoints = server();
-  const Paths = [{ Path: `/${"x".repeat(500_000)}`, LocalPathPort: 1, ListenerPort: 2 }];
-  await put(endpoints, { ...DEFAULTS, Expose: { Paths } });
-  const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web" };
-  const service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy } as const;
-  const registerAndRead = async (from: number, to: number) => {
-    for (let i = from; i < to; i += 1) {
-      await endpoints.delegate.call("Catalog.Register", registration(`n${i}`, { service }));
-    }
-    const args = { ServiceName: "proxy", ServiceTags: [], NodeMetaFilters: {} };
-    return endpoints.delegate.call(
-      "Catalog.ServiceNodes",
-      query({ ...args, MergeCentralConfig: true }),
-    );
-  };
-  expect((await registerAndRead(0, 50)).value.ServiceNodes).toHaveLength(50);
-  await expect(registerAndRead(50, 200)).rejects.toThrow("limit: merged_settings_size");
-});
-
 /** Registers 90 proxies, and reads them with the settings of config entries. */
 async function mergeProxies({ delegate }: ReturnType<typeof server>, settings: object = {}) {
   const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", ...settings };

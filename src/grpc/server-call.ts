@@ -184,7 +184,7 @@ export class ServerCall implements Call, StreamHandler {
       if (this.#reader.isEmpty || scheduler.mayStart("normal")) continue;
       this.#isYielding = true;
       this.#countIncomplete();
-      return scheduler.add({ client: from, run: () => this.#receiveMessages() });
+      return scheduler.add({ kind: "grpc", client: from, run: () => this.#receiveMessages() });
     }
   }
 

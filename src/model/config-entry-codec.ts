@@ -163,18 +163,15 @@ const sources = new WeakMap<ConfigEntry, OpaqueRecord>();
 
 /**
  * Decodes the fields of a record that this version knows; `unknownFieldsOf` names the others.
- * @param within the message whose limits apply
  * @throws {RollcallError} `wire/malformed`, also for an unknown kind
  */
-export function entryOfRecord(
-  record: OpaqueRecord,
-  within = new MsgpackReader(new Uint8Array(), 0, Infinity),
-): ConfigEntry {
+export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
   const kind = record["Kind"] as string;
   if (!isConfigEntryKind(kind)) {
     throw new RollcallError("wire/malformed", `invalid config entry kind: ${kind}`);
   }
-  const entry = within.readEmbedded(ANY.encode(record), typedCodec(kind));
+  // The limits of its message have applied to the record.
+  const entry = typedCodec(kind).read(new MsgpackReader(ANY.encode(record), 0, Infinity));
   sources.set(entry, record);
   return entry;
 }

@@ -86,7 +86,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
     this.#context = context;
     this.#call = call;
     const run = (): void => this.#endOnError(() => this.#respond());
-    this.#job = { client: clientOfToken(call.header(TOKEN_HEADER)), run };
+    this.#job = { kind: "xds", client: clientOfToken(call.header(TOKEN_HEADER)), run };
   }
 
   receive(bytes: Uint8Array): void {

@@ -70,7 +70,7 @@ const WRITE: Codec<WireWrite> = {
   zero: { Datacenter: "", Entry: null as never, Op: "", Token: "" },
   read: (from) => {
     const { Datacenter, Entry, Op, Token } = CONFIG_ENTRY_REQUEST.read(from);
-    const entry = entryOfRecord(Entry as OpaqueRecord, from);
+    const entry = entryOfRecord(Entry as OpaqueRecord);
     return { Datacenter: textOf(Datacenter), Entry: entry, Op: textOf(Op), Token: textOf(Token) };
   },
   write: (into, { Datacenter, Entry, Op, Token }) =>
@@ -131,7 +131,7 @@ const ENTRY = rawCodec<OneEntry & WireMeta>(
 );
 
 const readEntry = (kind: string, from: MsgpackReader): ConfigEntry =>
-  entryOfRecord(entryRecordCodec(kind).read(from), from);
+  entryOfRecord(entryRecordCodec(kind).read(from));
 const writeEntry = (into: MsgpackWriter, entry: ConfigEntry): void =>
   entryRecordCodec(entry.Kind).write(into, recordOfEntry(entry));
 
@@ -149,7 +149,7 @@ const ENTRIES = rawCodec<EntriesOfKind & WireMeta>(
       return {
         ...metaCodec.decode(ANY.encode(meta)),
         Kind,
-        Entries: records.map((record) => entryOfRecord(record, from)),
+        Entries: records.map((record) => entryOfRecord(record)),
       };
     },
     write: (into, { Entries, Kind, ...meta }) => {

@@ -67,7 +67,7 @@ export class HealthFeed {
           leave(error);
         }
       };
-      const subscriber: Job = { client, run };
+      const subscriber: Job = { kind: "subscriptions", client, run };
       signal.addEventListener("abort", () => leave(signal.reason));
       this.#subscribers.add(subscriber);
       scheduler.add(subscriber);

@@ -8,6 +8,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { testMemory } from "../dist/limits/testkit.js";
 import { noLogger } from "../dist/platform/index.js";
 import { nodePlatform } from "../dist/platform/node/index.js";
 import { DEFAULT_QUERY, RpcPool } from "../dist/rpc/index.js";
@@ -55,7 +56,15 @@ async function measure(name, selectServers, Consistency) {
     const servers = selectServers(agents, leader);
     const pools = Array.from(
       { length: AGENTS },
-      () => new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial }),
+      () =>
+        new RpcPool({
+          memory: testMemory(),
+          clock,
+          scheduler,
+          logger: noLogger,
+          datacenter: "dc1",
+          dial,
+        }),
     );
     await write("0");
     const [term, idleMiB] = [await readTerm(), sumOf(servers, residentMiB)];

@@ -13,6 +13,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { ZERO_CHECK, DEFAULT_SERVICE } from "../dist/model/index.js";
+import { testMemory } from "../dist/limits/testkit.js";
 import { noLogger } from "../dist/platform/index.js";
 import { nodePlatform } from "../dist/platform/node/index.js";
 import { DEFAULT_QUERY, RpcPool } from "../dist/rpc/index.js";
@@ -55,7 +56,14 @@ class SimulatedAgent {
     this.server = { name: address, address: `${address}:8300` };
     const dial = (to, _datacenter, signal) =>
       network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
-    this.pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
+    this.pool = new RpcPool({
+      memory: testMemory(),
+      clock,
+      scheduler,
+      logger: noLogger,
+      datacenter: "dc1",
+      dial,
+    });
     this.services = Array.from({ length: SERVICES_PER_NODE }, (_, at) => {
       const Service = `service-${(i * SERVICES_PER_NODE + at) % SERVICE_NAMES}`;
       return { ...DEFAULT_SERVICE, ID: `${Service}-${at}`, Service, Port: 8000 + at, Tags: ["v1"] };

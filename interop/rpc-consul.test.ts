@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { testMemory } from "../src/limits/testkit.ts";
 import type { DirEntry, KvsOp, PreparedQuery, RegisterRequest, TxnOp } from "../src/model/index.ts";
 import { ZERO_CHECK_DEFINITION, ZERO_PROXY, ZERO_QUERY } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
@@ -20,6 +21,7 @@ const directory = mkdtempSync(join(tmpdir(), "rollcall-rpc-"));
 const { clock, scheduler, network } = nodePlatform();
 let dials = 0;
 const pool = new RpcPool({
+  memory: testMemory(),
   clock,
   scheduler,
   logger: noLogger,

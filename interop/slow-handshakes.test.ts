@@ -12,6 +12,8 @@ const PORTS = [8501, 8300] as const;
 const HANDSHAKES = 10_000;
 /** Each client address can have 100 connections to port 8300, and 200 to port 8501. */
 const clientAddress = (at: number): string => `127.0.43.${1 + (at % 100)}`;
+/** Room for 2,000 handshakes. */
+const BUDGET = "limits { memory_max_bytes = 340000000 }";
 const GROWTH_MAX_MB = 200;
 /** High, because the clients use the same processors. */
 const RESPONSE_MAX_MS = 2000;
@@ -22,7 +24,7 @@ let agent: Program;
 beforeAll(async () => {
   await certificates.createCa();
   await certificates.create("server");
-  const tls = `${certificates.ca} ${certificates.files("server")} ports { https = 8501 }`;
+  const tls = `${certificates.ca} ${certificates.files("server")} ports { https = 8501 } ${BUDGET}`;
   const flags = [`-bind=${AGENT}`, `-client=${AGENT}`, "-log-level=err", `-hcl=${tls}`];
   agent = new Program([ROLLCALL, "agent", "-dev", ...flags]);
   await eventually(

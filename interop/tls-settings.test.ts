@@ -7,6 +7,7 @@ import type { Duplex } from "node:stream";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { loadConfig } from "../src/config/index.ts";
+import { testMemory } from "../src/limits/testkit.ts";
 import { DisposableScope, noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
 import { RpcPool } from "../src/rpc/index.ts";
@@ -56,9 +57,16 @@ async function ping(hcl: string, address: string): Promise<string> {
   const platform = nodePlatform();
   const { config } = await loadConfig({ platform, argv: ["-dev", "-hcl", hcl] });
   const loaded = await loadTls(platform.disk, config.tls);
-  const tls = new TlsConfigurator({ platform, logger: noLogger, config, loaded });
+  const tls = new TlsConfigurator({
+    memory: testMemory(),
+    platform,
+    logger: noLogger,
+    config,
+    loaded,
+  });
   const { clock, scheduler } = platform;
   const pool = new RpcPool({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,

@@ -27,6 +27,7 @@ import {
   VSN,
 } from "../dist/gossip/testkit.js";
 import { DEFAULT_SERVICE, ZERO_CHECK } from "../dist/model/index.js";
+import { testMemory } from "../dist/limits/testkit.js";
 import { noLogger } from "../dist/platform/index.js";
 import { ProcessLifetime, processPlatform, simPlatform } from "../dist/platform/sim/index.js";
 import { DEFAULT_QUERY, RpcPool } from "../dist/rpc/index.js";
@@ -186,7 +187,14 @@ function poolAt(host) {
   const network = world.network.at(host);
   const dial = (to, _datacenter, signal) =>
     network.connect({ host: to.split(":")[0], port: 8300 }, { signal });
-  const pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
+  const pool = new RpcPool({
+    memory: testMemory(),
+    clock,
+    scheduler,
+    logger: noLogger,
+    datacenter: "dc1",
+    dial,
+  });
   return (server, method, args) =>
     pool.call({ name: server, address: `${server}:8300` }, method, args);
 }

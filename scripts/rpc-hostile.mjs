@@ -8,6 +8,8 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
+import { StreamMemory } from "../dist/limits/index.js";
+import { testMemory } from "../dist/limits/testkit.js";
 import { noLogger } from "../dist/platform/index.js";
 import { nodePlatform } from "../dist/platform/node/index.js";
 import { StreamTransport } from "../dist/raft/index.js";
@@ -39,7 +41,8 @@ async function runServer() {
     }),
     hooks: {},
   };
-  const server = new RpcServer({ clock, scheduler, logger: noLogger, handlers });
+  const memory = testMemory();
+  const server = new RpcServer({ memory, clock, scheduler, logger: noLogger, handlers });
   const raft = new StreamTransport({
     clock,
     scheduler,
@@ -58,8 +61,8 @@ async function runServer() {
     connectionsPerClientMax: 100,
     rpc: (stream, kind, from, onRequest) => server.serve(stream, kind, from, onRequest),
     raft: (stream, from, onRequest) => {
-      const memory = server.limitMemory(stream);
-      raft.accept(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });
+      const own = new StreamMemory(memory, stream, from);
+      raft.accept(stream, { from, onRequest, onBuffered: (bytes) => own.add(bytes) });
     },
     snapshot: (stream) => stream.destroy(),
   });
@@ -79,7 +82,7 @@ async function runServer() {
       rss,
       peakBytes: Math.max(peakBytes, rss),
       open,
-      buffered: server.bufferedBytes,
+      buffered: memory.usedBytes("requests") + memory.usedBytes("replies"),
     });
   });
   process.send("ready");
@@ -89,7 +92,14 @@ async function runServer() {
 async function runClient() {
   const { clock, scheduler, network } = nodePlatform();
   const dial = (_, signal) => network.connect(SERVER, { signal });
-  const pool = new RpcPool({ clock, scheduler, logger: noLogger, datacenter: "dc1", dial });
+  const pool = new RpcPool({
+    memory: testMemory(),
+    clock,
+    scheduler,
+    logger: noLogger,
+    datacenter: "dc1",
+    dial,
+  });
   let latencies = [];
   let failures = 0;
   process.on("message", () => {

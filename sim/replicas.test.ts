@@ -1,5 +1,6 @@
 // Three complete servers and a client agent: a server with wrong or missing state is found, and answers nobody with it.
 import { describe, expect, test } from "vitest";
+import { testMemory } from "../src/limits/testkit.ts";
 import type { Verification } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { SimRandom, SimScheduler } from "../src/platform/sim/index.ts";
@@ -151,6 +152,7 @@ describe("operator verify", () => {
     expect((await dc.call(dc.client, "PUT /v1/operator/verify", { token: "" }))?.status).toBe(403);
     const { connect: dial } = plaintextRpc(dc.datacenter.world.network.at("10.0.9.1"));
     await using pool = new RpcPool({
+      memory: testMemory(),
       clock: dc.clock,
       scheduler: new SimScheduler(dc.clock, new SimRandom(1)),
       logger: noLogger,

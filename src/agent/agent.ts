@@ -8,7 +8,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
 import { startHttpServer, type LocalAgent } from "../http/index.ts";
 import { messageOf } from "../errors/index.ts";
-import { LimitLog, MemoryBudget, monitorHeap } from "../limits/index.ts";
+import { LimitLog, MemoryBudget, monitorHeap, BUDGET_SHARE } from "../limits/index.ts";
 import { consulVersionOf } from "../model/index.ts";
 import {
   KeyedQueue,
@@ -101,11 +101,13 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
   const isDurableServer = given.loaded.config.server && !devMode;
   if (isDurableServer) await validateLastSeen(platform, given.loaded.config);
-  const tls = await startTls(given, logger);
+  const { metrics, setGauges } = startMetrics(given, scope, logger);
+  const memory = startMemoryBudget(given, { logger, metrics, scope });
+  const tls = await startTls(given, logger, memory);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
   scope.use(logConnectionLimit(platform, logger.named("connections")));
   const later: LaterParts = {};
-  const autoConfig = await autoConfigure(given, { logger, tls, later });
+  const autoConfig = await autoConfigure(given, { logger, memory, tls, later });
   const options = { ...given, ...autoConfig };
   const { loaded } = options;
   const config = await withPersistedTokens({ disk: platform.disk, logger }, loaded.config);
@@ -116,12 +118,10 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   let certificates = autoConfig?.certificates;
   if (config.tls.autoCertificate.isEnabled && certificates === undefined) {
     const { startAutoEncrypt } = await import("./auto-config/index.ts");
-    const client = newClientOptions(given, { logger, tls, later });
+    const client = newClientOptions(given, { logger, memory, tls, later });
     certificates = await startAutoEncrypt({ ...client, config: current.config });
   }
   if (certificates !== undefined) scope.use(certificates);
-  const { metrics, setGauges } = startMetrics(options, scope, logger);
-  const memory = startMemoryBudget({ platform, logger, config, metrics, scope });
   const currentConfig = current.config;
   const pools = scope.use(
     await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId }),
@@ -221,7 +221,6 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
       ...serverOptions,
       cache: core.cache,
       snapshots: rpcRate.limitSnapshots(role.snapshots),
-      pauseLargeReplies: () => role.pauseLargeReplies(),
       acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),
       permissions: core.permissions,
       audit,
@@ -286,10 +285,11 @@ const logConnectionLimit = ({ network }: Platform, logger: Logger): Disposable =
 async function startTls(
   { platform, loaded: { config } }: StartAgentOptions,
   logger: Logger,
+  memory: MemoryBudget,
 ): Promise<TlsConfigurator> {
   const loaded = await loadTls(platform.disk, config.tls);
   for (const warning of tlsWarnings(loaded, config.ports)) logger.warn(warning);
-  return new TlsConfigurator({ platform, logger, config, loaded });
+  return new TlsConfigurator({ platform, logger, memory, config, loaded });
 }
 
 /** Parts that do not exist yet when the agent requests its certificate. */
@@ -300,6 +300,7 @@ interface LaterParts {
 }
 
 interface NewClientParts {
+  readonly memory: MemoryBudget;
   readonly logger: Logger;
   readonly tls: TlsConfigurator;
   readonly later: LaterParts;
@@ -307,10 +308,11 @@ interface NewClientParts {
 
 const newClientOptions = (
   { platform, loaded, onWaiting }: StartAgentOptions,
-  { logger, tls, later }: NewClientParts,
+  { logger, memory, tls, later }: NewClientParts,
 ): NewClientOptions => ({
   platform,
   logger,
+  memory,
   tls,
   config: () => loaded.config,
   knownServers: () => serverAddresses(later.pools?.lan.members() ?? []),
@@ -356,18 +358,10 @@ function startMetrics(
   return { metrics, setGauges: (read) => void (readGauges = read) };
 }
 
-/** The share of the memory limit that is the default of `limits.memory_max_bytes`. */
-const BUDGET_SHARE = 0.25;
-
-function startMemoryBudget({
-  platform: { clock, host },
-  logger,
-  config,
-  metrics: meter,
-  scope,
-}: Pick<Core, "platform" | "logger" | "metrics" | "scope"> & {
-  readonly config: RuntimeConfig;
-}): MemoryBudget {
+function startMemoryBudget(
+  { platform: { clock, host }, loaded: { config } }: StartAgentOptions,
+  { logger, metrics: meter, scope }: Pick<Core, "logger" | "metrics" | "scope">,
+): MemoryBudget {
   const totalBytes = config.limits.memoryMaxBytes || BUDGET_SHARE * host.memoryLimitBytes;
   const memory = new MemoryBudget(totalBytes, new LimitLog({ clock, logger, meter }));
   scope.use(monitorHeap({ clock, host, logger, memory }));

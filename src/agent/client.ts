@@ -2,6 +2,7 @@
 import { AccessRecorder, type PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import { DisposableScope, type Logger, type Platform } from "../platform/index.ts";
 import {
   AclClient,
@@ -30,6 +31,7 @@ import type { RpcRate } from "./rpc-rate.ts";
 export interface ClientOptions {
   readonly platform: Platform;
   readonly logger: Logger;
+  readonly memory: MemoryBudget;
   readonly config: RuntimeConfig;
   readonly currentConfig: () => RuntimeConfig;
   readonly memberCount: () => number;
@@ -51,21 +53,20 @@ export interface Client extends AsyncDisposable {
   memberChanged(member: PoolMember): void;
   /** See `ServerList.markAsJoining`. */
   markAsJoining(): Disposable;
-  /** See `RpcPool.pauseLargeReplies`. */
-  pauseLargeReplies(): Disposable;
   transferLeadership(): Promise<void>;
   drain(): Promise<void>;
   waitForRemoval(): Promise<void>;
 }
 
 export function startClient(options: ClientOptions): Client {
-  const { platform, config, currentConfig, memberCount, tls } = options;
+  const { platform, memory, config, currentConfig, memberCount, tls } = options;
   const { clock, scheduler, random } = platform;
   const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs, maxQueryTimeMs } = config;
   const scope = new DisposableScope();
   const logger = options.logger.named("client");
   const pool: RpcPool = scope.use(
     new RpcPool({
+      memory,
       clock,
       scheduler,
       logger,
@@ -114,6 +115,7 @@ export function startClient(options: ClientOptions): Client {
     delegate,
     permissions: config.acl.enabled
       ? new AclClient({
+          memory,
           clock,
           scheduler,
           logger: logger.named("acl"),
@@ -128,7 +130,6 @@ export function startClient(options: ClientOptions): Client {
         requestRestore(await dialAny(), withDatacenter(request), archive),
     },
     markAsJoining: () => servers.markAsJoining(),
-    pauseLargeReplies: () => pool.pauseLargeReplies(),
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
     datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),
     keyring: async () => {

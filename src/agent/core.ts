@@ -104,6 +104,7 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const permissions = role.permissions && withRecoveryToken(role.permissions, config);
   const cache = parts.scope.use(
     new AgentCache({
+      memory: parts.memory,
       clock: platform.clock,
       scheduler: platform.scheduler,
       config,

@@ -38,7 +38,8 @@ export interface RoleOptions {
 
 /** @throws {RollcallError} `net/bind`, `disk/failed` */
 export function startRole(options: RoleOptions): Role | Promise<Role> {
-  const { platform, logger, meter, config, currentConfig, nodeId, pools, tls, onFailure } = options;
+  const { platform, logger, meter, memory, config, currentConfig, nodeId, pools, tls, onFailure } =
+    options;
   if (options.serverModule !== undefined) {
     const { startServer } = options.serverModule;
     const pool = serverPool(pools, config);
@@ -47,7 +48,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       platform,
       logger,
       meter,
-      memory: options.memory,
+      memory,
       config,
       currentConfig,
       nodeId,

@@ -116,7 +116,7 @@ test("fails a query that needs further names while the waiting queries have larg
     ID: "a",
     Service: "a",
     Address: "b.service.consul",
-    Tags: ["x".repeat(POOL_BYTES / 5)],
+    Tags: ["x".repeat(POOL_BYTES / 8)],
   };
   delegate.register({ Node: "n1", Address: "10.0.0.1", Service });
   // As on a client agent, each query gets a result of its own.

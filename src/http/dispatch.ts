@@ -13,7 +13,7 @@ import {
   parseIp,
   type Cidr,
 } from "../go/index.ts";
-import { LimitError, LimitLog } from "../limits/index.ts";
+import { LimitError, LimitLog, heapFull } from "../limits/index.ts";
 import {
   clientMessageOf,
   hostPort,
@@ -31,7 +31,6 @@ import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
-import { HandlerMemory, countHeadBytes } from "./handler-memory.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import {
   describeInvalidQuery,
@@ -68,14 +67,13 @@ export class Dispatcher {
   readonly #denied: RepeatLimit;
   readonly #limitLog: LimitLog;
   readonly #watches: SharedWatches;
-  readonly #largeEncodings = { last: Promise.resolve() };
+  readonly #largeEncodings = { last: Promise.resolve(), count: 0 };
   readonly #writes: AbandonedWrites;
-  readonly #memory = new HandlerMemory();
 
   constructor(context: HttpContext) {
     this.#context = context;
     this.#writes = new AbandonedWrites(context);
-    this.#watches = new SharedWatches(context.platform);
+    this.#watches = new SharedWatches(context.platform, context.memory);
     this.#logger = context.logger.named("http");
     this.#limitLog = new LimitLog({
       clock: context.platform.clock,
@@ -127,7 +125,7 @@ export class Dispatcher {
       const refusal = text === "" ? respondEmpty(500) : respond(textBody(text), [], 400);
       response = this.#reject(refusal, logged, text || "Failed to decode query");
     } else {
-      request = new HttpRequest(exchange, this.#memory, {
+      request = new HttpRequest(exchange, {
         context: SAFE_METHODS.has(exchange.method)
           ? this.#context
           : this.#writes.contextFor(exchange),
@@ -139,7 +137,8 @@ export class Dispatcher {
         query,
       });
       try {
-        request.reserveMemory(countHeadBytes(exchange.url, exchange.headers));
+        if (this.#context.memory.isHeapFull && !isVital(route, exchange)) throw heapFull();
+        request.reserveMemory(countHeadBytes(exchange));
         response = await (this.#context.audit === undefined
           ? this.#respond(route, settings, request, logged)
           : this.#respondAudited(this.#context.audit, settings, request, logged));
@@ -160,7 +159,7 @@ export class Dispatcher {
       negotiates: true,
       generation: settings.config.http.apiCompatibility,
       encodings: this.#encodings,
-      encodeLarge: request && ((encoding) => request.encodeLarge(encoding)),
+      encodeLarge: request && ((encoding, value) => request.encodeLarge(encoding, value)),
     };
     try {
       const written = writeResponse(exchange, response, options);
@@ -300,6 +299,21 @@ export class Dispatcher {
     const stack = isUnexpected && error.stack !== undefined ? { stack: error.stack } : {};
     this.#logger.error("Request error", { ...logFields(logged), error: text, ...stack });
   }
+}
+
+const VITAL_PATHS = /\/(?:deregister|destroy|metrics|leave|pprof)\b/;
+
+/** Reports whether an agent with a full heap accepts a request: it frees memory, helps operators, or its refusal would look like a failure. */
+const isVital = ({ prefix }: Route, { method, url }: Exchange): boolean =>
+  method === "DELETE" ||
+  LIVENESS_PATHS.test(prefix) ||
+  VITAL_PATHS.test(prefix) ||
+  (method === "PUT" && /^\/v1\/kv\/.*[?&]release=/.test(url));
+
+function countHeadBytes({ url, headers }: Exchange): number {
+  let sizeBytes = url.length;
+  for (const name in headers) sizeBytes += name.length + String(headers[name]).length;
+  return sizeBytes;
 }
 
 /** Describes a request, without the secret that the paths of legacy tokens contain. */

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory, testMemoryWith } from "../limits/testkit.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { HttpRequest } from "./request.ts";
@@ -8,7 +9,10 @@ import { anEntry, META, startTestServer } from "./testkit.ts";
 
 test("encodes one large response at a time, and none for disconnected clients", async () => {
   const platform = simPlatform({ seed: 1 });
-  const request = { context: { platform }, largeEncodings: { last: Promise.resolve() } };
+  const request = {
+    context: { platform, memory: testMemory() },
+    largeEncodings: { last: Promise.resolve(), count: 0 },
+  };
   const log: string[] = [];
   const [, b, c] = ["a", "b", "c", "d"].map((name) => {
     const controller = new AbortController();
@@ -21,7 +25,7 @@ test("encodes one large response at a time, and none for disconnected clients", 
       }
     };
     HttpRequest.prototype.encodeLarge
-      .call(request, encoding, controller.signal)
+      .call(request, encoding, {}, controller.signal)
       .catch(() => log.push(`${name} aborted`));
     return controller;
   });
@@ -29,6 +33,32 @@ test("encodes one large response at a time, and none for disconnected clients", 
   b?.abort();
   await platform.clock.run(1);
   expect(log.join()).toBe("a1,other request,a2,b aborted,c1,c aborted,d1,d2");
+});
+
+test.each([
+  ["different results", true, [200, 200, 200, 503, 503]],
+  ["one result", false, [200, 200, 200, 200, 200]],
+])("limits the memory of responses that wait to be encoded: %s", async (_, isCopied, statuses) => {
+  const platform = simPlatform({ seed: 1 });
+  const value = { Entries: [anEntry("a", "x".repeat(2_000_000))] };
+  let start = (): void => {};
+  const started = new Promise<void>((resolve) => (start = resolve));
+  const memory = testMemoryWith("replies", 10_000_000);
+  await using server = await startTestServer({
+    platform,
+    memory,
+    handlers: {
+      "KVS.List": () =>
+        started.then(() => ({ value: isCopied ? { ...value } : value, meta: META })),
+    },
+  });
+  const responses = statuses.map(() => server.send({ method: "GET", path: "/v1/kv/a?recurse" }));
+  await platform.clock.run(100);
+  start();
+  expect((await platform.clock.until(Promise.all(responses))).map(({ status }) => status)).toEqual(
+    statuses,
+  );
+  expect(memory.pinnedBytes("replies")).toBe(0);
 });
 
 test.each(["/v1/kv/a?recurse", "/v1/kv/a?keys"])(

@@ -192,8 +192,6 @@ export interface HttpContext {
   readonly delegate: Delegate;
   readonly cache: AgentCache;
   readonly snapshots: Snapshots;
-  /** Receives no large replies of servers until the result is disposed. */
-  readonly pauseLargeReplies: () => Disposable;
   /** Performs the TLS handshake of a connection to the HTTPS port. Resolves with undefined if it failed. */
   readonly acceptTls: (
     stream: Duplex,

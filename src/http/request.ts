@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { decodeKeyText } from "../go/index.ts";
+import type { Account } from "../limits/index.ts";
 import {
   checkJsonKeys,
   checkJsonValues,
@@ -13,11 +14,13 @@ import {
 import { jsonDecoder, type DecodeOptions, type Static, type TSchema } from "../model/index.ts";
 import type { ApiChangeName } from "./api-changes.ts";
 import { DEFAULT_BODY_LIMIT, type BodyLimit, type Exchange } from "./connection/exchange.ts";
-import type { HandlerMemory } from "./handler-memory.ts";
 import type { HttpContext } from "./local-agent.ts";
 import type { Query } from "./query-string.ts";
 import type { Pause } from "./response.ts";
 import type { SharedWatches } from "./routes/watch-stream.ts";
+
+/** Smaller parts of a request need no account, and are never refused. */
+const COUNTED_MIN_BYTES = 8192;
 
 export class HttpRequest {
   readonly context: HttpContext;
@@ -28,12 +31,11 @@ export class HttpRequest {
   readonly query: Query;
   readonly watches: SharedWatches;
   /** The end of the queue of `encodeLarge`, which all requests share. */
-  readonly largeEncodings: { last: Promise<unknown> };
+  readonly largeEncodings: { last: Promise<unknown>; count: number };
   /** IP address of the client; empty on a Unix socket. */
   readonly peerHost: string;
   readonly #exchange: Exchange;
-  readonly #memory: HandlerMemory;
-  #reservedBytes = 0;
+  #account: Account | undefined;
   #signal: AbortSignal | undefined;
   /** Headers of the response if the handler fails. */
   errorHeaders: readonly string[] = [];
@@ -42,7 +44,6 @@ export class HttpRequest {
 
   constructor(
     exchange: Exchange,
-    memory: HandlerMemory,
     parts: Pick<
       HttpRequest,
       "context" | "config" | "path" | "pathParameter" | "query" | "watches" | "largeEncodings"
@@ -57,15 +58,18 @@ export class HttpRequest {
     this.largeEncodings = parts.largeEncodings;
     this.peerHost = exchange.peer.host;
     this.#exchange = exchange;
-    this.#memory = memory;
   }
-  /** Counts memory until `releaseMemory`. @throws {RollcallError} `request/too-large` if the client uses too much */
+  /**
+   * Counts memory until `releaseMemory`. Closing the connection would not free it: a write waits for a leader without its client.
+   * @throws {LimitError} `memory_requests`
+   */
   reserveMemory(sizeBytes: number): void {
-    this.#reservedBytes += this.#memory.reserve(this.peerHost, sizeBytes);
+    if (sizeBytes < COUNTED_MIN_BYTES) return;
+    const account = (this.#account ??= this.context.memory.open("requests", this.peerHost));
+    if (!account.grow(sizeBytes)) throw account.exceeded();
   }
   releaseMemory(): void {
-    this.#memory.release(this.peerHost, this.#reservedBytes);
-    this.#reservedBytes = 0;
+    this.#account?.[Symbol.dispose]();
   }
   /** Whether the agent follows a change of the API since Consul 1.8 (`api_compatibility`). */
   follows(_change: ApiChangeName): boolean {
@@ -104,22 +108,26 @@ export class HttpRequest {
   }
   /**
    * Runs the encoding of a large response as `bulk` work. One runs at a time, so that only one incomplete response is in memory.
-   * @throws the signal's reason if the client disconnects, or the error of the encoding
+   * @param value is in memory while the encoding waits
+   * @throws `memory_replies`, the signal's reason if the client disconnects, or the error of the encoding
    */
-  encodeLarge<T>(
+  async encodeLarge<T>(
     encoding: (pause: Pause) => Promise<T>,
+    value: object,
     signal = this.disconnectSignal,
   ): Promise<T> {
     const { scheduler } = this.context.platform;
+    const queue = this.largeEncodings;
+    using account = this.context.memory.open("replies", this.peerHost);
+    if (queue.count > 0 && !account.hold(value)) throw account.exceeded();
     const pause: Pause = () => scheduler.yield("bulk", "large responses", signal);
-    const encoded = this.largeEncodings.last
+    const encoded = queue.last
       .then(() => scheduler.wait("bulk", "large responses", signal))
       .then(() => encoding(pause));
-    this.largeEncodings.last = encoded.then(
-      () => {},
-      () => {},
-    );
-    return encoded;
+    const done = (): void => void (queue.count -= 1);
+    queue.count += 1;
+    queue.last = encoded.then(done, done);
+    return await encoded;
   }
   /**
    * Returns the whole body; no promise if it has been received already.

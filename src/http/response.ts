@@ -33,6 +33,8 @@ type Encoding = Encoded | Promise<Encoded> | LargeEncoding;
 
 export interface Body {
   readonly contentType: string;
+  /** The value of a JSON body. */
+  readonly value?: unknown;
   /** @param cache keeps the long encodings of `cachedJsonBody` */
   encode(variant: Variant, cache?: EncodingCache): Encoding;
 }
@@ -192,10 +194,10 @@ export function textBody(text: string, contentType = TEXT_TYPE): Body {
 /** Returns a function that makes JSON bodies; each is encoded again for each response. */
 export function jsonBody<T extends TSchema>(schema: T): (value: Static<T>) => Body {
   const encode = variantEncoder(schema);
-  return (value) => rawJsonBody((variant) => encode(value, variant));
+  return (value) => rawJsonBody((variant) => encode(value, variant), value);
 }
-function rawJsonBody(json: Json): Body {
-  return { contentType: JSON_TYPE, encode: (variant) => encodeVariant(json, variant) };
+function rawJsonBody(json: Json, value?: unknown): Body {
+  return { contentType: JSON_TYPE, value, encode: (variant) => encodeVariant(json, variant) };
 }
 
 /** Compiles the encoder of a variant on its first use, because most agents use only one. */
@@ -245,7 +247,7 @@ export function cachedJsonBody<V extends object, T extends TSchema>(
     const known = (value as { readonly [cached]?: Body })[cached];
     if (known !== undefined) return known;
     const json: Json = (variant) => encode(select(value), variant);
-    const body = new CachedBody(json);
+    const body = new CachedBody(json, value);
     // Has no effect on a frozen value.
     Reflect.defineProperty(value, cached, { value: body });
     return body;
@@ -283,11 +285,13 @@ export class EncodingCache {
 /** Caches each variant's bytes, but not the JSON text: most bodies are requested in only one variant. */
 class CachedBody implements Body {
   readonly contentType = JSON_TYPE;
+  readonly value: object;
   readonly #json: Json;
   /** Short encodings, and those that are not complete. */
   readonly #variants: Array<Encoding | undefined> = [];
 
-  constructor(json: Json) {
+  constructor(json: Json, value: object) {
+    this.value = value;
     this.#json = json;
   }
   encode(variant: Variant, cache?: EncodingCache): Encoding {

@@ -40,6 +40,7 @@ export async function startHttpServer(context: HttpContext): Promise<HttpServer>
   const connections = new Connections({
     clock,
     scheduler,
+    memory: context.memory,
     maxPerClient: () => context.config().limits.httpMaxConnsPerClient,
   });
   const handle = requestHandler(context);

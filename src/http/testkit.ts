@@ -210,7 +210,13 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
   const delegate = fakeDelegate(options.handlers ?? {});
   const agent = options.agent ?? fakeAgent();
   const { permissions, memory = testMemory() } = options;
-  const cache = new AgentCache({ ...platform, config: () => config, delegate, permissions });
+  const cache = new AgentCache({
+    memory,
+    ...platform,
+    config: () => config,
+    delegate,
+    permissions,
+  });
   const context: HttpContext = {
     platform,
     logger: recordingLogger(lines),
@@ -226,7 +232,6 @@ export async function startTestServer(options: TestOptions): Promise<TestServer>
     permissions,
     audit: undefined,
     readWebUi: options.readWebUi ?? (async () => undefined),
-    pauseLargeReplies: () => ({ [Symbol.dispose]: () => {} }),
     dnsSelection: ({ nodes, excluded }) => ({ included: nodes, excluded, limit: "all" }),
   };
   const server = await startHttpServer(context);

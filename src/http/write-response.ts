@@ -21,7 +21,7 @@ export interface ResponseOptions {
   readonly generation: ApiGeneration;
   readonly encodings?: EncodingCache;
   /** Without it, a large body is encoded at once. */
-  readonly encodeLarge?: ((encoding: LargeEncoding) => Promise<Encoded>) | undefined;
+  readonly encodeLarge?: ((encoding: LargeEncoding, value: object) => Promise<Encoded>) | undefined;
 }
 
 /** Resolves once the response was passed to the socket; returns no promise if that happened at once. */
@@ -48,7 +48,8 @@ export function writeResponse(
     options.encodings,
   );
   const { encodeLarge = encodeAtOnce } = options;
-  const encoded = typeof encoding === "function" ? encodeLarge(encoding) : encoding;
+  const encoded =
+    typeof encoding === "function" ? encodeLarge(encoding, Object(body.value)) : encoding;
   if (encoded instanceof Promise) {
     return encoded.then((bytes) => write(exchange, response, options, bytes, gzip));
   }

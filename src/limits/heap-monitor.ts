@@ -3,6 +3,7 @@
  * full after a full collection, the agent keeps its caches empty and refuses new work. Model: the overload manager of Envoy.
  */
 import type { Clock, Host, Instant, Logger } from "../platform/index.ts";
+import { LimitError } from "./limit-log.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 
 const INTERVAL_MS = 1000;
@@ -46,3 +47,7 @@ export function monitorHeap({ clock, host, logger, memory }: HeapMonitorOptions)
   let timer = clock.after(INTERVAL_MS, check);
   return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
 }
+
+/** Returns the error of a request that is refused while `MemoryBudget.isHeapFull`. */
+export const heapFull = (): LimitError =>
+  new LimitError("heap", "The memory of this agent is nearly full. Delete data, or retry later.");

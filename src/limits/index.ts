@@ -18,7 +18,8 @@ export {
 } from "./limit-log.ts";
 export { LIMITS } from "./limits.ts";
 export type { Limit, LimitName } from "./limits.ts";
-export { monitorHeap } from "./heap-monitor.ts";
-export { MemoryBudget } from "./memory-budget.ts";
+export { heapFull, monitorHeap } from "./heap-monitor.ts";
+export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";
 export { TokenBucket } from "./token-bucket.ts";
+export { CONNECTION_BYTES, StreamMemory } from "./stream-memory.ts";

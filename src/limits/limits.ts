@@ -161,6 +161,13 @@ export const LIMITS = {
     reason:
       "Incomplete Raft messages from the addresses of servers. Other clients cannot use this pool.",
   },
+  heap: {
+    value: "90 % of the memory limit",
+    unit: "bytes",
+    code: "request/overloaded",
+    reason:
+      "The heap after a full garbage collection. Above it, an agent clears its caches, and accepts only deletes, renewals of sessions, updates of checks, and requests for its status and metrics.",
+  },
 
   // Scheduler.
 

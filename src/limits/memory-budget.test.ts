@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
+import { COMMAND_BYTES_MAX } from "../model/index.ts";
 import { noLogger, noMeter, type Meter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { LimitLog } from "./limit-log.ts";
 import { MemoryBudget, type Account, type Pool } from "./memory-budget.ts";
+import { testMemory } from "./testkit.ts";
 
 /** The pool "requests" has 300 bytes. */
 function setup(meter: Meter = noMeter) {
@@ -56,18 +58,15 @@ test("an evicted or disposed account counts nothing", () => {
   expect(usedBytes()).toBe(0);
 });
 
-test("a client whose accounts cannot be evicted does not lock out others, and the pool stays bounded", () => {
-  const { memory, usedBytes } = setup();
+test("accounts that cannot be evicted leave room for other clients and for new connections", () => {
+  const { memory, evicted, open } = setup();
   const grow = (client: string, bytes: number) => memory.open("requests", client).grow(bytes);
-  expect([grow("a", 150), memory.isBacklogged("requests")]).toEqual([true, false]);
-  expect([grow("a", 150), memory.isBacklogged("requests")]).toEqual([true, true]);
-  expect([grow("a", 1), grow("b", 50), grow("c", 25), grow("d", 1)]).toEqual([
-    false,
-    true,
-    true,
-    false,
-  ]);
-  expect(usedBytes()).toBe(375);
+  expect([grow("a", 180), grow("a", 1)]).toEqual([true, false]);
+  expect([grow("b", 30), grow("c", 15), grow("d", 1)]).toEqual([true, true, false]);
+  expect(memory.pinnedBytes("requests")).toBe(225);
+  open("e1", 70);
+  open("f1", 10);
+  expect(evicted).toEqual(["e1"]);
 });
 
 test("a value that many accounts hold counts once, in the pool and for its client", () => {
@@ -84,11 +83,18 @@ test("a value that many accounts hold counts once, in the pool and for its clien
   expect(usedBytes()).toBe(100);
 });
 
-test("one value of any size fits beside small accounts, but not two", () => {
+test("two values of any size fit beside small accounts, but not three", () => {
   const { evicted, open } = setup();
-  open("a1", 100);
-  expect([open("b1").hold({}, 1e9), evicted]).toEqual([true, []]);
-  expect([open("c1").hold({}, 1e9), evicted]).toEqual([true, ["b1"]]);
+  open("a1", 90);
+  expect([open("b1").hold({}, 1e9), open("c1").hold({}, 1e9), evicted]).toEqual([true, true, []]);
+  expect([open("d1").hold({}, 1e9), evicted]).toEqual([true, ["b1"]]);
+});
+
+test("on a machine with 512 MB, the pools admit the largest command and the largest Raft message", () => {
+  const memory = testMemory((0.75 * 512_000_000) / 4);
+  // The command as it was received, and decoded.
+  expect(memory.open("requests", "a").grow(2 * COMMAND_BYTES_MAX)).toBe(true);
+  expect(memory.open("raft", "b", () => {}).grow(2 * 65 * 2 ** 20)).toBe(true);
 });
 
 test.each<Pool>(["requests", "replies", "mesh", "local", "raft"])(

@@ -9,6 +9,8 @@ import { largestOf, type Gauge } from "../platform/index.ts";
 import { memoryUpTo } from "./expanded-size.ts";
 import type { LimitError, LimitLog } from "./limit-log.ts";
 
+/** The share of the memory limit that is the default of `limits.memory_max_bytes`. */
+export const BUDGET_SHARE = 0.25;
 const POOL_SHARES = { requests: 0.3, replies: 0.22, mesh: 0.2, local: 0.08, raft: 0.02 };
 const CACHE_SHARES = { results: 0.05, encodings: 0.04, agent: 0.04, acl: 0.03, dns: 0.02 };
 export type Pool = keyof typeof POOL_SHARES;
@@ -16,9 +18,11 @@ type CacheName = keyof typeof CACHE_SHARES;
 
 /** The largest Raft message, in a buffer that has doubled. A follower that refuses it would never catch up. */
 const RAFT_MIN_BYTES = 160 * 1024 * 1024;
-/** A held value counts as this share of its pool at most. So one value of any size fits, but never two. */
-const VALUE_SHARE = 2 / 3;
-/** If the largest client has nothing to evict, the others may fill the pool to this multiple of its size. */
+/** A held value counts as this share of its pool at most. So a result of any size fits together with its encoding, but never three. */
+const VALUE_SHARE = 0.35;
+/** Accounts that cannot be evicted may use this share of a pool, so that they cannot keep new connections out. */
+const PINNED_SHARES = { requests: 0.6, replies: 0.5, mesh: 1, local: 1, raft: 1 };
+/** Beyond that share, all clients but the largest may continue to this multiple of it. */
 const OVERDRAFT = 1.25;
 
 const TEXTS: Readonly<Record<Pool, string>> = {
@@ -87,15 +91,14 @@ export class MemoryBudget {
     return this.#pools[pool].sizeBytes;
   }
 
-  /** Reports whether accounts that cannot be evicted use half of the pool. Their producers should then wait. */
-  isBacklogged(name: Pool): boolean {
-    const pool = this.#pools[name];
-    return pool.pinned.sizeBytes > pool.capacityBytes / 2;
+  /** Returns the part of `usedBytes` in accounts that cannot be evicted. */
+  pinnedBytes(pool: Pool): number {
+    return this.#pools[pool].pinned.sizeBytes;
   }
 
   /** Returns the size of a cache in bytes. @param clear called when the heap is full */
-  cache(name: CacheName, clear: () => void): number {
-    this.#clears.push(clear);
+  cache(name: CacheName, clear?: () => void): number {
+    if (clear !== undefined) this.#clears.push(clear);
     return Math.floor(this.#totalBytes * CACHE_SHARES[name]);
   }
 
@@ -136,8 +139,10 @@ class Ledger {
 }
 
 class Client extends Ledger {
-  /** Those that are not empty, the oldest first. */
-  readonly accounts = new Set<PoolAccount>();
+  /** The number of its accounts that are not empty. */
+  accountCount = 0;
+  /** Those of them that can be evicted, the oldest first. */
+  readonly evictable = new Set<PoolAccount>();
 }
 
 class MemoryPool extends Ledger {
@@ -166,20 +171,28 @@ class MemoryPool extends Ledger {
   }
 
   /** Evicts accounts until the pool is within its size. @returns false if `grown` must shrink again instead */
-  makeRoom(grown: PoolAccount): boolean {
+  makeRoom(grown: PoolAccount, owner: Client): boolean {
+    if (grown.evict === undefined && !this.#mayPin(owner)) return false;
     while (this.sizeBytes > this.capacityBytes) {
-      const [client, { accounts }] = largestOf(this.clients, ({ sizeBytes }) => sizeBytes);
+      const [name, client] = largestOf(this.clients, (one) =>
+        one === owner || one.evictable.size > 0 ? one.sizeBytes : -1,
+      );
       let largest: PoolAccount | undefined;
-      for (const account of accounts) {
-        const isCandidate = account.evict !== undefined || account === grown;
-        if (isCandidate && account.sizeBytes > (largest?.sizeBytes ?? 0)) largest = account;
+      for (const account of client.evictable) {
+        if (largest === undefined || account.sizeBytes > largest.sizeBytes) largest = account;
       }
-      if (largest === undefined) return this.sizeBytes <= OVERDRAFT * this.capacityBytes;
-      if (largest === grown) return false;
+      if (largest === undefined || largest === grown) return false;
+      if (client === owner && grown.sizeBytes > largest.sizeBytes) return false;
       largest[Symbol.dispose]();
-      largest.evict?.(this.exceeded(client));
+      largest.evict?.(this.exceeded(name));
     }
     return true;
+  }
+
+  #mayPin(owner: Client): boolean {
+    const usedRatio = this.pinned.sizeBytes / (PINNED_SHARES[this.name] * this.capacityBytes);
+    if (usedRatio <= 1 || usedRatio > OVERDRAFT) return usedRatio <= 1;
+    return largestOf(this.clients, ({ sizeBytes }) => sizeBytes)[1] !== owner;
   }
 
   exceeded(client: string): LimitError {
@@ -245,7 +258,9 @@ class PoolAccount extends Ledger implements Account {
 
   /** The eviction of another account can dispose this one. */
   #fits(): boolean {
-    return !this.#isDisposed && this.#pool.makeRoom(this) && !this.#isDisposed;
+    return (
+      (this.#client === undefined || this.#pool.makeRoom(this, this.#client)) && !this.#isDisposed
+    );
   }
 
   #book(bytes: number, value: object | undefined, count: number): void {
@@ -256,17 +271,19 @@ class PoolAccount extends Ledger implements Account {
     client.add(bytes, value, count);
     pool.add(bytes, value, count);
     if (this.evict === undefined) pool.pinned.add(bytes, value, count);
-    if (this.sizeBytes > 0) return;
+    if (this.sizeBytes > 0 || (this.values?.size ?? 0) > 0) return;
     this.#client = undefined;
-    client.accounts.delete(this);
-    if (client.accounts.size === 0) pool.clients.delete(this.#clientName);
+    client.evictable.delete(this);
+    client.accountCount -= 1;
+    if (client.accountCount === 0) pool.clients.delete(this.#clientName);
   }
 
   #joinClient(): Client {
     const { clients } = this.#pool;
     const client = clients.get(this.#clientName) ?? new Client();
     clients.set(this.#clientName, client);
-    client.accounts.add(this);
+    client.accountCount += 1;
+    if (this.evict !== undefined) client.evictable.add(this);
     return client;
   }
 }

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { AccessRecorder, type AclAccess, type ResolvedToken } from "../acl/index.ts";
 import { loadConfig, type AclConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN } from "../model/index.ts";
 import { zeroValue } from "../model/zero-value.ts";
 import { noLogger } from "../platform/index.ts";
@@ -32,6 +33,7 @@ async function setUp(config: Partial<AclConfig> = {}) {
     },
   };
   const client = new AclClient({
+    memory: testMemory(2 ** 27),
     clock,
     scheduler,
     logger: noLogger,
@@ -149,6 +151,7 @@ test("accepts a new token that a follower does not have yet", async () => {
   const config = () => ({ acl: ACL_CONFIG, datacenter: "dc1" });
   const recorder = new AccessRecorder(() => clock.now());
   const client = new AclClient({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,
@@ -176,6 +179,7 @@ test("reads a token again if its policies change between two calls", async () =>
   const { clock, scheduler } = acl.platform;
   const { recorder } = client;
   const other = new AclClient({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,
@@ -210,7 +214,7 @@ test("caches fewer tokens if their policies are large", async () => {
   });
   const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: policy.ID, Name: "" }] };
   const secrets: string[] = [];
-  for (let i = 0; i < 90; i += 1) {
+  for (let i = 0; i < 12; i += 1) {
     const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
     secrets.push(SecretID);
     await acl.platform.clock.until(client.resolve(SecretID));
@@ -220,18 +224,18 @@ test("caches fewer tokens if their policies are large", async () => {
     await acl.platform.clock.until(client.resolve(secret));
     return servers.callCount === 0;
   };
-  expect([await isCached(secrets[10]), await isCached(secrets[0])]).toEqual([true, false]);
+  expect([await isCached(secrets[5]), await isCached(secrets[0])]).toEqual([true, false]);
 });
 
 test.each([
-  [16_384, 7],
-  [256, 65_536],
+  [3000, 7],
+  [200, 65_536],
 ])("limits the requests that wait for their tokens: %i of %i characters", async (length, chars) => {
   const { clock, token, allows } = await setUp();
   await allows(token.SecretID);
   await clock.run(TTL_MS);
   const waiting = Array.from({ length }, () => allows("x".repeat(chars)));
-  const further = await Promise.all([allows("other"), allows(token.SecretID)]);
+  const further = await Promise.all([allows("y".repeat(chars)), allows(token.SecretID)]);
   expect(further).toEqual([expect.stringContaining("Retry later"), true]);
   await Promise.all(waiting);
   expect(await allows("other")).toBe("ACL not found");

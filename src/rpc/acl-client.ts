@@ -19,6 +19,7 @@ import {
 } from "../acl/index.ts";
 import type { AclConfig, RuntimeConfig } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
+import type { Account, MemoryBudget } from "../limits/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
   ANONYMOUS_SECRET,
@@ -35,21 +36,17 @@ import {
   type Logger,
   type Scheduler,
 } from "../platform/index.ts";
-import { tooManyWaitingRequests } from "./call-failure.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 
-/** The least recently resolved tokens are removed first. */
-const CACHED_TOKENS_MAX = 1024;
-/** Characters of the rules of all cached tokens. Each token has a copy of its policies, and logins can create many tokens. */
-const CACHED_RULES_MAX_CHARS = 32 * 1024 * 1024;
+/** A cached token without its rules, or a request that waits for a server. */
+const TOKEN_BYTES = 8192;
 /** Characters of a secret. Clients can send megabytes, and unknown tokens are cached too. */
 const CACHED_SECRET_MAX = 1024;
-/** Requests that wait for a server. They stay in memory after their clients have disconnected. A long secret counts as several. */
-const WAITING_MAX = 16_384;
 
 export interface AclClientOptions {
   readonly clock: Clock;
+  readonly memory: MemoryBudget;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Returns the current configuration. */
@@ -68,11 +65,11 @@ interface FoundToken {
   readonly policies: readonly NamedPolicy[];
   readonly defaultPolicy: AclConfig["defaultPolicy"];
   readonly resolved: ResolvedToken;
-  readonly ruleChars: number;
+  readonly ruleBytes: number;
 }
 
-/** Approximate length of a rule besides its name. */
-const RULE_CHARS = 30;
+/** The memory of a rule besides its name. Each token has a copy of its policies, and logins can create many tokens. */
+const RULE_BYTES = 128;
 
 function resolveWith(
   defaultPolicy: AclConfig["defaultPolicy"],
@@ -80,10 +77,10 @@ function resolveWith(
 ): FoundToken {
   const authorizer = createAuthorizer(policies, defaultPolicy);
   const resolved = { accessor: token.AccessorID, authorizer };
-  const ruleChars = policies
+  const ruleBytes = policies
     .flatMap(({ rules }) => rules.rules)
-    .reduce((sum, rule) => sum + RULE_CHARS + ("name" in rule ? rule.name.length : 0), 0);
-  return { token, policies, defaultPolicy, resolved, ruleChars };
+    .reduce((sum, rule) => sum + RULE_BYTES + ("name" in rule ? rule.name.length : 0), 0);
+  return { token, policies, defaultPolicy, resolved, ruleBytes };
 }
 
 interface CachedToken {
@@ -92,17 +89,25 @@ interface CachedToken {
   readonly refreshAt: Instant;
 }
 
+const sizeOf = ({ found }: CachedToken): number => TOKEN_BYTES + (found?.ruleBytes ?? 0);
+
 export class AclClient implements PermissionSource {
   readonly recorder: AccessRecorder;
   readonly #options: AclClientOptions;
+  /** The least recently resolved token is the first. */
   readonly #cached = new Map<string, CachedToken>();
-  #ruleChars = 0;
-  #waitingCount = 0;
+  readonly #cacheBytes: number;
+  #cachedBytes = 0;
+  /** Requests that wait for a server. They stay in memory after their clients have disconnected. */
+  readonly #waiting: Account;
   readonly #running = new Map<string, Promise<ResolvedToken>>();
 
   constructor(options: AclClientOptions) {
     this.#options = options;
     this.recorder = options.recorder;
+    // A full heap does not clear it: without servers, only the cached tokens keep their permissions.
+    this.#cacheBytes = options.memory.cache("acl");
+    this.#waiting = options.memory.open("requests", "tokens");
   }
 
   async resolve(secret: string): Promise<ResolvedToken> {
@@ -121,10 +126,9 @@ export class AclClient implements PermissionSource {
 
   async #waitForRefresh(id: string): Promise<ResolvedToken> {
     const isFirstOfValidToken = this.#cached.get(id)?.found !== undefined && !this.#running.has(id);
-    if (this.#waitingCount >= WAITING_MAX && !isFirstOfValidToken) throw tooManyWaitingRequests();
-    const count = Math.ceil(id.length / CACHED_SECRET_MAX);
-    this.#waitingCount += count;
-    const resolved = await this.#refresh(id).finally(() => (this.#waitingCount -= count));
+    const sizeBytes = isFirstOfValidToken ? 0 : TOKEN_BYTES + 2 * id.length;
+    if (!this.#waiting.grow(sizeBytes)) throw this.#waiting.exceeded();
+    const resolved = await this.#refresh(id).finally(() => this.#waiting.shrink(sizeBytes));
     // Thousands of requests can wait for one token.
     await this.#options.scheduler.wait("normal", clientOfToken(id));
     return resolved;
@@ -185,17 +189,17 @@ export class AclClient implements PermissionSource {
     this.#remove(id);
     if (id.length > CACHED_SECRET_MAX) return cached;
     this.#cached.set(id, cached);
-    this.#ruleChars += current?.ruleChars ?? 0;
+    this.#cachedBytes += sizeOf(cached);
     for (const oldest of this.#cached.keys()) {
-      if (this.#cached.size <= CACHED_TOKENS_MAX && this.#ruleChars <= CACHED_RULES_MAX_CHARS)
-        break;
+      if (this.#cachedBytes <= this.#cacheBytes) break;
       this.#remove(oldest);
     }
     return cached;
   }
 
   #remove(id: string): void {
-    this.#ruleChars -= this.#cached.get(id)?.found?.ruleChars ?? 0;
+    const cached = this.#cached.get(id);
+    if (cached !== undefined) this.#cachedBytes -= sizeOf(cached);
     this.#cached.delete(id);
   }
 

@@ -2,11 +2,10 @@ import { describe, expect, test } from "vitest";
 import { loadConfig } from "../config/index.ts";
 import { testConfig } from "../config/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
-import { MsgpackReader } from "../msgpack/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { pause } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { AgentCache, ANY_AGE, type CacheControl } from "./agent-cache.ts";
-import { readWithSize } from "./decoded-size.ts";
 import { DEFAULT_QUERY, type QueryOptions } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 
@@ -35,6 +34,7 @@ function startCache(settings = testConfig.cache, createReply = (reply: object): 
     return createReply({ value: {}, meta });
   };
   const cache = new AgentCache({
+    memory: testMemory(25_000_000),
     clock,
     scheduler,
     config: () => ({ ...testConfig, cache: settings }),
@@ -182,9 +182,10 @@ test("evicts the least recently used of too many results, and ends its query", a
   using cache = startCache();
   await cache.read("old");
   await cache.read("used");
-  for (let i = 0; i < 4094; i += 1) await cache.execute(`q${i}`);
-  await cache.read("used");
-  await cache.execute("one more");
+  for (let i = 0; i < 200; i += 1) {
+    await cache.execute(`q${i}`);
+    await cache.read("used");
+  }
   await cache.clock.run(0);
   expect(cache.servers.blockedCount).toBe(1);
   expect(await cache.read("used")).toBe("1 age 0");
@@ -192,17 +193,7 @@ test("evicts the least recently used of too many results, and ends its query", a
 });
 
 test("keeps fewer results if they are large", async () => {
-  using cache = startCache(undefined, (reply) => {
-    const from = new MsgpackReader(new Uint8Array());
-    for (let i = 0; i < 250_000; i += 1) from.createMap();
-    return readWithSize(from, () => reply);
-  });
-  for (let key = 0; key < 6; key += 1) await cache.execute(`${key}`);
-  expect([await cache.execute("1"), await cache.execute("0")]).toEqual(["1 age 0", "1 miss"]);
-});
-
-test("counts the size of results that were not decoded", async () => {
-  const Notes = "x".repeat(8_000_000);
+  const Notes = "x".repeat(50_000);
   using cache = startCache(undefined, (reply) => ({ ...reply, Notes }));
   for (let i = 0; i < 40; i += 1) await cache.execute(`k${i}`);
   expect([await cache.execute("k39"), await cache.execute("k0")]).toEqual(["1 age 0", "1 miss"]);

@@ -8,7 +8,7 @@
 import { ALLOW_ALL, type Authorizer, type PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
-import { sizeUpTo } from "../limits/index.ts";
+import { memoryUpTo, type MemoryBudget } from "../limits/index.ts";
 import { oncePer } from "../model/index.ts";
 import {
   clientOfToken,
@@ -18,16 +18,12 @@ import {
   type Instant,
   type Scheduler,
 } from "../platform/index.ts";
-import { decodedSizeOf } from "./decoded-size.ts";
 import { LastReply } from "./last-reply.ts";
 import type { Answer, QueryOptions } from "./methods/query.ts";
 import type { Delegate, MethodName, Methods } from "./methods/table.ts";
 
-/** The least recently used entries are evicted above this total weight. */
-const MAX_WEIGHT = 8192;
-const RESULT_WEIGHT = 2;
-/** A large result has a higher weight. */
-const BYTES_PER_WEIGHT = 32 * 1024;
+/** An entry without its result, and its blocking query. */
+const ENTRY_BYTES = 8192;
 /** An entry that was not requested for this long has expired, as in Consul. */
 const IDLE_MAX_MS = 3 * 24 * 3600 * 1000;
 /** A caller that accepts the cached result if the servers fail waits this long for them. Failures take longer than DNS clients wait. */
@@ -55,6 +51,7 @@ export interface CacheResult<R> {
 
 export interface AgentCacheOptions {
   readonly clock: Clock;
+  readonly memory: MemoryBudget;
   readonly scheduler: Scheduler;
   readonly config: () => Pick<RuntimeConfig, "acl" | "cache">;
   /** Must not add a token: the token of the arguments selects the entry. */
@@ -73,7 +70,7 @@ interface Entry extends Query {
   readonly last: LastReply<unknown>;
   /** Permissions of the token when the result was first fetched. */
   readonly authorizer: Authorizer | undefined;
-  weight: number;
+  sizeBytes: number;
   usedAt: Instant;
 }
 
@@ -82,11 +79,13 @@ export class AgentCache implements Disposable {
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #fetches = new Map<string, Promise<unknown>>();
-  #weight = 0;
+  readonly #maxBytes: number;
+  #sizeBytes = 0;
   #isClosed = false;
 
   constructor(options: AgentCacheOptions) {
     this.#options = options;
+    this.#maxBytes = options.memory.cache("agent", () => this.#clear());
   }
 
   /**
@@ -145,7 +144,7 @@ export class AgentCache implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    for (const entry of this.#entries.values()) this.#delete(entry);
+    this.#clear();
   }
 
   /** While the servers do not respond, `acl.down_policy` decides whether the token keeps the permissions of the entry. */
@@ -221,10 +220,10 @@ export class AgentCache implements Disposable {
     if (this.#isClosed) return;
     const { clock } = this.#options;
     const last = new LastReply(clock, reply);
-    const entry = { ...query, last, authorizer, weight: 0, usedAt: clock.now() };
+    const entry = { ...query, last, authorizer, sizeBytes: 0, usedAt: clock.now() };
     this.#delete(this.#entries.get(query.key));
     this.#entries.set(query.key, entry);
-    this.#weigh(entry, reply);
+    this.#measure(entry, reply);
     if (!CANNOT_BLOCK.has(query.method)) this.#refresh(entry);
   }
 
@@ -243,7 +242,7 @@ export class AgentCache implements Disposable {
       signal.throwIfAborted();
       const answer = await this.#call(entry, { ...wait, MaxStaleMs: undefined }, signal);
       signal.throwIfAborted();
-      this.#weigh(entry, answer);
+      this.#measure(entry, answer);
       return answer as Answer<object>;
     });
   }
@@ -265,23 +264,29 @@ export class AgentCache implements Disposable {
     return entry;
   }
 
-  /** Updates the weight of an entry, and evicts entries above the limit. */
-  #weigh(entry: Entry, reply: unknown): void {
-    const sizeBytes = memoryOf(reply) + memoryOf(entry.args);
-    const weight = RESULT_WEIGHT + Math.floor(sizeBytes / BYTES_PER_WEIGHT);
-    this.#weight += weight - entry.weight;
-    entry.weight = weight;
-    if (weight > MAX_WEIGHT) this.#delete(entry);
+  /**
+   * Updates the size of an entry, and evicts the least recently used ones. The results of a server count too: they keep records in
+   * memory that its state store has replaced.
+   */
+  #measure(entry: Entry, reply: unknown): void {
+    const sizeBytes = ENTRY_BYTES + memoryUpTo([reply, entry.args], this.#maxBytes);
+    this.#sizeBytes += sizeBytes - entry.sizeBytes;
+    entry.sizeBytes = sizeBytes;
+    if (sizeBytes > this.#maxBytes) this.#delete(entry);
     for (const oldest of this.#entries.values()) {
-      if (this.#weight <= MAX_WEIGHT) return;
+      if (this.#sizeBytes <= this.#maxBytes) return;
       this.#delete(oldest);
     }
+  }
+
+  #clear(): void {
+    for (const entry of this.#entries.values()) this.#delete(entry);
   }
 
   #delete(entry: Entry | undefined): void {
     if (entry === undefined || this.#entries.get(entry.key) !== entry) return;
     this.#entries.delete(entry.key);
-    this.#weight -= entry.weight;
+    this.#sizeBytes -= entry.sizeBytes;
     entry.last[Symbol.dispose]();
   }
 }
@@ -294,14 +299,6 @@ const indexOf = (reply: unknown): number => (reply as Answer<object>).meta.Index
 const invalidatesResult = (error: unknown): boolean =>
   error instanceof RollcallError &&
   (error.code === "request/forbidden" || error.code === "request/not-found");
-
-/** Bytes of memory for each byte of a result as JSON. */
-const MEMORY_PER_BYTE = 8;
-
-/** Returns approximate bytes. The results of a server count too: they keep records in memory that its state store has replaced. */
-const memoryOf = (result: unknown): number =>
-  decodedSizeOf(result) ||
-  MEMORY_PER_BYTE * sizeUpTo(result, (MAX_WEIGHT * BYTES_PER_WEIGHT) / MEMORY_PER_BYTE);
 
 /** Returns the arguments that select the result, as text. DNS uses the same object for each repeated question. */
 const selectionOf = oncePer((args: Partial<QueryOptions>): string => {

@@ -8,10 +8,6 @@ import { codeOfLimitMessage } from "../limits/index.ts";
 /** Each forwarding server adds this prefix. */
 const PREFIX = "rpc error making call: ";
 
-const TOO_MANY_WAITING = "Too many requests wait for another server. Retry later.";
-const TOO_MANY_LARGE_REPLIES =
-  "Too many large replies at the same time. The request was executed; repeat it only if it is a read.";
-
 const RATE_LIMIT_OF_AGENT = "RPC rate limit exceeded";
 const RATE_LIMIT_OF_SERVER = "rate limit exceeded, try again later or against a different server";
 const RATE_LIMIT_OF_LEADER = "rate limit exceeded for operation that can only be performed by";
@@ -47,8 +43,6 @@ const CODES: CodesByText = [
   [RATE_LIMIT_OF_AGENT, "request/rate-limited"],
   [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
   [RATE_LIMIT_OF_LEADER, "request/overloaded"],
-  [TOO_MANY_WAITING, "request/overloaded"],
-  [TOO_MANY_LARGE_REPLIES, "request/overloaded"],
 ];
 
 /** Returns the error that a server replied with. */
@@ -73,15 +67,6 @@ function codeOf(text: string): ErrorCode {
 /** Whether the server did not know a leader: nothing was done. */
 export function isNoLeader(error: unknown): boolean {
   return error instanceof RollcallError && error.code === "raft/no-leader";
-}
-
-/** Returns the error that replaces a reply for which an agent has no memory. */
-export function tooManyLargeReplies(): RollcallError {
-  return new RollcallError("request/overloaded", TOO_MANY_LARGE_REPLIES);
-}
-
-export function tooManyWaitingRequests(): RollcallError {
-  return new RollcallError("request/overloaded", TOO_MANY_WAITING);
 }
 
 export function noServers(): RollcallError {

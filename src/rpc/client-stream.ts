@@ -3,10 +3,9 @@ import { RollcallError } from "../errors/index.ts";
 import { LimitError } from "../limits/index.ts";
 import type { MsgpackReader } from "../msgpack/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import { CallFailure, errorOfText, tooManyLargeReplies, unknownOutcome } from "./call-failure.ts";
-import { readWithSize } from "./decoded-size.ts";
+import { CallFailure, errorOfText, unknownOutcome } from "./call-failure.ts";
 import type { IncompleteReplies, IncompleteReply } from "./incomplete-replies.ts";
-import { SMALL_REPLY_BYTES } from "./memory-limits.ts";
+import { SMALL_REPLY_BYTES } from "./reply-queue.ts";
 import { rpcResponseReader, type RpcMessage, type RpcResponseHeader } from "./wire/index.ts";
 
 /** A reply with more elements counts as large. `SMALL_REPLY_BYTES` can contain 32,000 empty maps, which need 6 MB when decoded. */
@@ -77,7 +76,7 @@ export class ClientStream implements StreamEvents {
           return;
         }
         try {
-          resolve(readWithSize(body, read));
+          resolve(read(body));
           settle();
         } catch (error) {
           onError(failureOf(error));
@@ -125,11 +124,9 @@ export class ClientStream implements StreamEvents {
         sizeBytes: 0,
         unreleasedBytes: 0,
         release: (count) => this.#stream.release(count),
+        fail: (error) => this.#fail(error),
       });
-      if (!this.#incomplete.add(reply, bytes.length)) {
-        this.#pending?.onError(tooManyLargeReplies());
-        if (!this.#isClosed) this.destroy();
-      } else if (message !== undefined) {
+      if (this.#incomplete.add(reply, bytes.length) && message !== undefined) {
         this.#isReplyComplete = true;
         this.#incomplete.complete(reply, () => this.#decode(message, 0));
       }

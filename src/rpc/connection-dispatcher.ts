@@ -1,7 +1,8 @@
 /**
  * Accepts connections to the RPC port, and dispatches them by their first byte. Clients that do not send it in time are
  * disconnected. The connections of a client are limited. At the limit, its oldest connection without any request makes room
- * for a new one, so that idle connections cannot lock out the other agents behind the same address.
+ * for a new one, so that idle connections cannot lock out the other agents behind the same address. The limit of open files bounds all
+ * connections, and each handler counts its connection in the memory budget.
  */
 import type { Duplex } from "node:stream";
 import { type Clock, type IpAddress, type Logger } from "../platform/index.ts";
@@ -31,9 +32,6 @@ const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
 
 /** The header of a gRPC call that has the secret of its token. */
 export const TOKEN_METADATA = "x-consul-token";
-
-/** Of all clients together. */
-const CONNECTIONS_MAX = 16_384;
 
 /** Time that clients get for calls in progress when their connections are replaced. */
 const REPLACED_AFTER_MS = 30_000;
@@ -101,9 +99,8 @@ export class ConnectionDispatcher implements Disposable {
   accept(stream: Duplex, peer: IpAddress): void {
     const { logger, connectionsPerClientMax } = this.#options;
     const client = this.#clients.get(peer.host) ?? { connectionCount: 0, unused: new Set() };
-    const isClientAtLimit =
+    const isAtLimit =
       connectionsPerClientMax > 0 && client.connectionCount >= connectionsPerClientMax;
-    const isAtLimit = isClientAtLimit || this.#connections.size >= CONNECTIONS_MAX;
     const [replaced] = isAtLimit ? client.unused : [];
     if (isAtLimit && replaced === undefined) {
       logger.warn("connection refused: too many connections", { from: peer.host });

@@ -10,6 +10,8 @@ import process from "node:process";
 import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { CONNECTION_BYTES } from "../limits/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { MsgpackReader, MsgpackWriter } from "../msgpack/index.ts";
 import { RandomBytes, tally } from "../msgpack/testkit.ts";
 import { noLogger, type Logger } from "../platform/index.ts";
@@ -110,7 +112,9 @@ function startServer(kind: StreamKind) {
   const errors: unknown[] = [];
   const onError = (_: string, fields: unknown): void => void errors.push(fields);
   const logger = { ...noLogger, error: onError } as unknown as Logger;
-  const server = new RpcServer({ clock, scheduler, logger, handlers: SERVER });
+  const memory = testMemory();
+  const usedBytes = (): number => memory.usedBytes("requests") + memory.usedBytes("replies");
+  const server = new RpcServer({ memory, clock, scheduler, logger, handlers: SERVER });
   const totals = { replied: 0, closed: 0 };
   return {
     totals,
@@ -127,7 +131,7 @@ function startServer(kind: StreamKind) {
       await runMicrotasks();
       clock.advance(0);
       await runMicrotasks();
-      const { bufferedBytes } = server;
+      const bufferedBytes = usedBytes() - CONNECTION_BYTES;
       if (bufferedBytes > streams * BUFFERED_PER_STREAM_MAX)
         throw new Error(`${bufferedBytes} bytes are buffered`);
       if (connection.destroyed) totals.closed += 1;
@@ -137,8 +141,8 @@ function startServer(kind: StreamKind) {
       connection.destroy();
       await runMicrotasks();
       // Compared without `expect` first, which would double the duration of the test.
-      if (server.bufferedBytes === 0 && clock.timerCount === 0 && errors.length === 0) return;
-      expect([server.bufferedBytes, clock.timerCount, errors]).toEqual([0, 0, []]);
+      if (usedBytes() === 0 && clock.timerCount === 0 && errors.length === 0) return;
+      expect([usedBytes(), clock.timerCount, errors]).toEqual([0, 0, []]);
     },
   };
 }

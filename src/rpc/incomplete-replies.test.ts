@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { testMemoryWith } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { IncompleteReplies, type IncompleteReply } from "./incomplete-replies.ts";
 
@@ -6,17 +7,26 @@ const MIB = 1024 * 1024;
 
 function setup() {
   const { clock, scheduler } = simPlatform({ seed: 1 });
-  const replies = new IncompleteReplies(clock, scheduler);
+  const memory = testMemoryWith("replies", 512 * MIB - 16);
+  const replies = new IncompleteReplies({ clock, scheduler, memory });
+  /** As results that wait for their encoding. */
+  const pause = (): Disposable => {
+    const account = memory.open("replies", "client");
+    account.grow(65 * MIB);
+    return account;
+  };
   const released: Record<string, number> = {};
+  const failed: string[] = [];
   const reply = (name: string): IncompleteReply => ({
     sizeBytes: 0,
     unreleasedBytes: 0,
+    fail: ({ limit }) => void failed.push(`${name}: ${limit}`),
     release: (bytes) => (released[name] = (released[name] ?? 0) + bytes),
   });
-  return { clock, scheduler, replies, released, reply };
+  return { clock, scheduler, replies, released, reply, pause, failed };
 }
 
-test("beyond 64 MiB, only the oldest reply is received further", async () => {
+test("beyond an eighth of the pool, only the oldest reply is received further", async () => {
   const { clock, replies, released, reply } = setup();
   const [first, second, third] = [reply("first"), reply("second"), reply("third")];
   replies.add(first, 40 * MIB);
@@ -43,21 +53,21 @@ test("an aborted reply is not received further", async () => {
 });
 
 test("no reply is received further during a pause", async () => {
-  const { clock, replies, released, reply } = setup();
-  const paused = replies.pause();
+  const { clock, replies, released, reply, pause } = setup();
+  const paused = pause();
   replies.add(reply("first"), MIB);
   await clock.run(1);
   expect(released).toEqual({});
   paused[Symbol.dispose]();
-  await clock.run(1);
+  await clock.run(20);
   expect(released).toEqual({ first: MIB });
 });
 
 test("a complete reply is not decoded during a pause, or after its call was aborted", async () => {
-  const { clock, replies, reply } = setup();
+  const { clock, replies, reply, pause } = setup();
   const decoded: IncompleteReply[] = [];
   const [needed, aborted] = [reply("needed"), reply("aborted")];
-  const paused = replies.pause();
+  const paused = pause();
   for (const one of [aborted, needed]) {
     replies.add(one, MIB);
     replies.complete(one, () => decoded.push(one));
@@ -66,7 +76,7 @@ test("a complete reply is not decoded during a pause, or after its call was abor
   expect(decoded).toEqual([]);
   replies.remove(aborted);
   paused[Symbol.dispose]();
-  await clock.run(1);
+  await clock.run(20);
   expect(decoded).toHaveLength(1);
   expect(decoded[0]).toBe(needed);
 });
@@ -88,9 +98,22 @@ test("decodes one slow reply in each iteration of the event loop", async () => {
   expect(count).toBe(3);
 });
 
-test("beyond 1 GiB, the calls of all replies but the oldest fail", () => {
-  const { replies, reply } = setup();
-  const [first, second] = [reply("first"), reply("second")];
-  expect([replies.add(first, 500 * MIB), replies.add(second, 524 * MIB)]).toEqual([true, true]);
-  expect([replies.add(first, 1), replies.add(second, 1)]).toEqual([true, false]);
+test("in a full pool, the call of the largest reply fails, but not that of the oldest", () => {
+  const { replies, reply, failed } = setup();
+  const [first, second, third] = [reply("first"), reply("second"), reply("third")];
+  const sizes = [
+    [first, 900],
+    [second, 400],
+    [third, 100],
+    [third, 100],
+    [third, 400],
+  ] as const;
+  expect(sizes.map(([one, size]) => replies.add(one, size * MIB))).toEqual([
+    true,
+    true,
+    true,
+    true,
+    false,
+  ]);
+  expect(failed).toEqual(["second: memory_replies", "third: memory_replies"]);
 });

@@ -1,14 +1,16 @@
 /**
- * Limits the memory for replies that are not complete yet. Beyond `INCOMPLETE_MAX_BYTES`, only the oldest one is received
- * further, so that a client that requests many large results at once does not exhaust the memory of its agent.
+ * Flow control for the large replies that an agent receives, so that a client that requests many large results at once does not fill the
+ * pool `replies`. A reply counts until it is decoded, which can multiply its size by a hundred.
  *
- * A large reply counts until it is decoded. Decoding can multiply its size by a hundred, and blocks the event loop, so it happens in portions.
+ * While the replies use more than `BUSY_SHARE` of the pool, only the oldest one is received further. While decoded results that wait
+ * for their encoding use as much, no reply is received or decoded.
  */
+import type { Account, LimitError, MemoryBudget } from "../limits/index.ts";
 import type { Clock, Job, Scheduler } from "../platform/index.ts";
 
-const INCOMPLETE_MAX_BYTES = 64 * 1024 * 1024;
-/** A server sends the first yamux window of each reply without waiting. Calls fail beyond this total size of the replies. */
-const ALL_MAX_BYTES = 1024 * 1024 * 1024;
+const BUSY_SHARE = 0.125;
+/** Other accounts do not report when they free memory. */
+const RETRY_MS = 20;
 
 export interface IncompleteReply {
   sizeBytes: number;
@@ -16,35 +18,50 @@ export interface IncompleteReply {
   unreleasedBytes: number;
   /** Lets the server send as many bytes again. */
   readonly release: (bytes: number) => void;
+  /** Ends its call. */
+  readonly fail: (error: LimitError) => void;
+}
+
+export interface IncompleteRepliesOptions {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
 }
 
 export class IncompleteReplies {
-  readonly #clock: Pick<Clock, "now" | "after">;
-  /** The oldest is the first. */
-  readonly #replies = new Set<IncompleteReply>();
-  readonly #scheduler: Scheduler;
+  readonly #options: IncompleteRepliesOptions;
+  readonly #busyBytes: number;
+  /** The oldest is the first. It can have any size, so its account is empty. */
+  readonly #replies = new Map<IncompleteReply, Account>();
   /** The job that decodes each complete reply. */
   readonly #jobs = new Map<IncompleteReply, Job>();
-  /** The jobs that were due during a pause. */
-  readonly #pausedJobs = new Set<Job>();
   #totalBytes = 0;
-  #pauseCount = 0;
-  #isTimerSet = false;
+  #timer: Disposable | undefined;
 
-  constructor(clock: Pick<Clock, "now" | "after">, scheduler: Scheduler) {
-    this.#clock = clock;
-    this.#scheduler = scheduler;
+  constructor(options: IncompleteRepliesOptions) {
+    this.#options = options;
+    this.#busyBytes = BUSY_SHARE * options.memory.poolBytes("replies");
   }
 
-  /** Adds bytes that `reply` has received. @returns false if its call must fail */
+  /**
+   * Adds bytes that `reply` has received. A server sends the first yamux window of each reply without waiting.
+   * @returns false if its call has failed
+   */
   add(reply: IncompleteReply, sizeBytes: number): boolean {
-    this.#replies.add(reply);
+    const account =
+      this.#replies.get(reply) ?? this.#options.memory.open("replies", "servers", reply.fail);
+    this.#replies.set(reply, account);
     reply.sizeBytes += sizeBytes;
     reply.unreleasedBytes += sizeBytes;
     this.#totalBytes += sizeBytes;
-    const [oldest] = this.#replies;
-    if (this.#pauseCount === 0 && (this.#hasRoom || reply === oldest)) release(reply);
-    return this.#totalBytes <= ALL_MAX_BYTES || reply === oldest;
+    const [oldest] = this.#replies.keys();
+    if (!account.resize(reply === oldest ? 0 : reply.sizeBytes)) {
+      reply.fail(account.exceeded());
+      return false;
+    }
+    if (this.#isPaused) this.#continueAfter(RETRY_MS);
+    else if (this.#totalBytes < this.#busyBytes || reply === oldest) release(reply);
+    return true;
   }
 
   /** Calls `decode` for a reply that is now complete, in a job, unless the reply is removed before. */
@@ -52,56 +69,36 @@ export class IncompleteReplies {
     const job: Job = {
       priority: "bulk",
       kind: "large replies",
-      run: () => (this.#pauseCount > 0 ? void this.#pausedJobs.add(job) : decode()),
+      run: () => (this.#isPaused ? this.#continueAfter(RETRY_MS) : decode()),
     };
     this.#jobs.set(reply, job);
-    this.#scheduler.add(job);
-  }
-
-  /** Decodes no large reply, and lets the servers send no more than one window of each, until the result is disposed. Dispose it once. */
-  pause(): Disposable {
-    this.#pauseCount += 1;
-    return {
-      [Symbol.dispose]: () => {
-        this.#pauseCount -= 1;
-        this.#continueSoon();
-      },
-    };
+    this.#options.scheduler.add(job);
   }
 
   /** Call this when a reply is decoded or not needed any more. */
   remove(reply: IncompleteReply): void {
+    this.#replies.get(reply)?.[Symbol.dispose]();
     if (!this.#replies.delete(reply)) return;
     this.#totalBytes -= reply.sizeBytes;
     const job = this.#jobs.get(reply);
-    if (job !== undefined) {
-      this.#jobs.delete(reply);
-      this.#pausedJobs.delete(job);
-      this.#scheduler.delete(job);
-    }
-    this.#continueSoon();
+    if (job !== undefined) this.#options.scheduler.delete(job);
+    this.#jobs.delete(reply);
+    // In another iteration of the event loop, so that complete replies are processed before more are received.
+    if (this.#replies.size > 0) this.#continueAfter(0);
   }
 
-  get #hasRoom(): boolean {
-    return this.#totalBytes < INCOMPLETE_MAX_BYTES;
+  get #isPaused(): boolean {
+    return this.#options.memory.pinnedBytes("replies") > this.#busyBytes;
   }
 
-  /** In another iteration of the event loop, so that complete replies are processed before more are received. */
-  #continueSoon(): void {
-    if (this.#isTimerSet || this.#replies.size === 0) return;
-    this.#isTimerSet = true;
-    this.#clock.after(0, () => {
-      this.#isTimerSet = false;
-      for (const job of this.#pausedJobs) {
-        if (this.#pauseCount > 0) break;
-        this.#pausedJobs.delete(job);
-        this.#scheduler.add(job);
-      }
-      if (this.#pauseCount > 0) return;
-      const [oldest] = this.#replies;
-      for (const reply of this.#replies) {
-        if (!this.#hasRoom && reply !== oldest) return;
+  #continueAfter(delayMs: number): void {
+    this.#timer ??= this.#options.clock.after(delayMs, () => {
+      this.#timer = undefined;
+      if (this.#replies.size > 0 && this.#isPaused) return this.#continueAfter(RETRY_MS);
+      for (const job of this.#jobs.values()) this.#options.scheduler.add(job);
+      for (const reply of this.#replies.keys()) {
         release(reply);
+        if (this.#totalBytes >= this.#busyBytes) return;
       }
     });
   }

@@ -40,8 +40,6 @@ export {
   noServers,
   notSent,
   outcomeOf,
-  tooManyLargeReplies,
-  tooManyWaitingRequests,
 } from "./call-failure.ts";
 export type { CallOptions } from "./client-connection.ts";
 export { clientDelegate, ServerList } from "./client-delegate.ts";

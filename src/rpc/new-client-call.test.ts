@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { callAsNewClient } from "./new-client-call.ts";
 import { connectionPair, recordedCalls } from "./testkit.ts";
@@ -23,7 +24,13 @@ function call(reply: Uint8Array | undefined) {
     if (reply !== undefined) far.write(reply);
   });
   const caller = new AbortController();
-  const options = { clock, scheduler, dial: async () => near, signal: caller.signal };
+  const options = {
+    clock,
+    scheduler,
+    memory: testMemory(),
+    dial: async () => near,
+    signal: caller.signal,
+  };
   return { clock, near, seen, caller, result: callAsNewClient(options, "AutoEncrypt.Sign", ARGS) };
 }
 
@@ -74,7 +81,11 @@ test("names a server that cannot be reached", async () => {
     throw new RollcallError("net/dial", "dial tcp 10.0.0.1:8300: connect: connection refused");
   };
   await expect(
-    callAsNewClient({ clock, scheduler, dial, signal }, "AutoEncrypt.Sign", ARGS),
+    callAsNewClient(
+      { memory: testMemory(), clock, scheduler, dial, signal },
+      "AutoEncrypt.Sign",
+      ARGS,
+    ),
   ).rejects.toThrow(
     "rpcinsecure error establishing connection: dial tcp 10.0.0.1:8300: connect: connection refused",
   );

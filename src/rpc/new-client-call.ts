@@ -4,6 +4,7 @@
  */
 import type { Duplex } from "node:stream";
 import { messageOf, RollcallError } from "../errors/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import type { Clock, Scheduler } from "../platform/index.ts";
 import { ConnectionStream, type StreamEvents } from "./byte-stream.ts";
@@ -20,6 +21,7 @@ const TIMEOUT_MS = 30_000;
 export interface NewClientCallOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   /** Opens a connection without client certificate, after its first byte. */
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
   readonly signal: AbortSignal;
@@ -27,7 +29,7 @@ export interface NewClientCallOptions {
 
 /** @throws {RollcallError} with Consul's texts, or the signal's reason */
 export async function callAsNewClient<M extends NewClientMethod>(
-  { clock, scheduler, dial, signal }: NewClientCallOptions,
+  { clock, scheduler, memory, dial, signal }: NewClientCallOptions,
   method: M,
   args: RemoteMethods[M]["args"],
 ): Promise<RemoteMethods[M]["reply"]> {
@@ -39,7 +41,7 @@ export async function callAsNewClient<M extends NewClientMethod>(
   let connection: Duplex | undefined;
   try {
     connection = await dial(either);
-    return await callOn(connection, { clock, scheduler, signal: either }, method, args);
+    return await callOn(connection, { clock, scheduler, memory, signal: either }, method, args);
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof RollcallError)) throw error;
@@ -51,7 +53,7 @@ export async function callAsNewClient<M extends NewClientMethod>(
 
 function callOn<M extends NewClientMethod>(
   connection: Duplex,
-  { clock, scheduler, signal }: Omit<NewClientCallOptions, "dial">,
+  { signal, ...parts }: Omit<NewClientCallOptions, "dial">,
   method: M,
   args: RemoteMethods[M]["args"],
 ): Promise<RemoteMethods[M]["reply"]> {
@@ -59,7 +61,7 @@ function callOn<M extends NewClientMethod>(
   const session = {
     open: (events: StreamEvents) => new ConnectionStream(connection, events),
   };
-  const stream = new ClientStream(session, new IncompleteReplies(clock, scheduler), () => {});
+  const stream = new ClientStream(session, new IncompleteReplies(parts), () => {});
   const writer = new MsgpackWriter();
   writeRpcRequestHeader(writer, { Seq: 1n, ServiceMethod: method });
   encoding.args.codec.write(writer, encoding.args.toWire(args, ""));

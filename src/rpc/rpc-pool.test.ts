@@ -2,11 +2,11 @@
 import type { Duplex } from "node:stream";
 import { afterEach, expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
+import { testMemory, testMemoryWith } from "../limits/testkit.ts";
 import { ZERO_KV_ENTRY, type DirEntry, type KvsRequest } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { DisposableScope, noLogger, type Clock } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { decodedSizeOf } from "./decoded-size.ts";
 import type { StreamEvents } from "./byte-stream.ts";
 import { outcomeOf } from "./call-failure.ts";
 import {
@@ -43,7 +43,7 @@ type Handler = (method: string, args: never, signal: AbortSignal) => Promise<unk
 async function startPool(
   handle: Handler = async () => nothing,
   serveConnection?: (clock: Clock, connection: Duplex) => void,
-  streamsMax = 100_000,
+  serverMemory = testMemoryWith("replies", 64 * 2 ** 20),
 ) {
   const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const handlers = {
@@ -52,7 +52,13 @@ async function startPool(
     hooks: {},
   } as unknown as RpcHandlers;
   const logger = noLogger;
-  const server = new RpcServer({ clock, scheduler, logger, handlers, streamsMax });
+  const server = new RpcServer({
+    clock,
+    scheduler,
+    logger,
+    handlers,
+    memory: serverMemory,
+  });
   const dispatcher = new ConnectionDispatcher({
     clock,
     logger,
@@ -73,7 +79,15 @@ async function startPool(
     arrived.push(stream);
     dispatcher.accept(stream, peer);
   });
+  const memory = testMemory();
+  /** As results that wait for their encoding on the client. */
+  const pause = (): Disposable => {
+    const account = memory.open("replies", "client");
+    account.grow(memory.poolBytes("replies") / 3);
+    return account;
+  };
   const pool: RpcPool = new RpcPool({
+    memory,
     clock,
     scheduler,
     logger,
@@ -83,7 +97,7 @@ async function startPool(
   scope.use(pool);
   scope.use(listener);
   const call = (key = "k", options = {}) => pool.call(SERVER, "KVS.Get", query(key), options);
-  return { clock, scheduler, network, pool, call, arrived, server, dispatcher, listener };
+  return { clock, scheduler, network, pool, pause, call, arrived, server, dispatcher, listener };
 }
 
 const errorOf = (call: Promise<unknown>): Promise<RollcallError> =>
@@ -106,7 +120,7 @@ test("thousands of blocking queries leave streams for other calls", async () => 
   const { clock, pool, arrived } = await startPool(
     async (_, { MinQueryIndex }: KeyQuery) => (MinQueryIndex > 0 ? new Promise(() => {}) : nothing),
     undefined,
-    2000,
+    testMemoryWith("requests", 2000 * 5120),
   );
   for (let at = 0; at < 3000; at += 1)
     pool.call(SERVER, "KVS.Get", query(`k${at}`, 1)).catch(() => {});
@@ -172,6 +186,7 @@ test("reports a refused connection as not sent", async () => {
 test("stops connecting after 10 s", async () => {
   const { clock, scheduler, pool } = await startPool();
   const slow = new RpcPool({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,
@@ -292,6 +307,7 @@ test("keeps a connection that cannot be replaced", async () => {
   const { clock, scheduler, network, arrived } = await startPool();
   let dials = 0;
   const pool = new RpcPool({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,
@@ -433,7 +449,6 @@ test("reuses streams, and closes surplus ones", async () => {
 test.each<[string, (seq: bigint) => Uint8Array]>([
   ["a reply to another call", (seq) => response(seq + 1n)],
   ["an invalid reply", () => Buffer.from("c1", "hex")],
-  ["a reply of 1 GB", () => Buffer.from("db40000000", "hex")],
   ["a reply of another type", (seq) => Buffer.concat([responseHeader(seq), Buffer.of(5)])],
 ])("reports an unknown outcome after %s, and closes the stream", async (_, reply) => {
   let isOpen = true;
@@ -450,6 +465,14 @@ test.each<[string, (seq: bigint) => Uint8Array]>([
   expect(outcomeOf(error)).toBe("unknown");
   await clock.run(10);
   expect(isOpen).toBe(false);
+});
+
+test("refuses a reply of 1 GB at its first bytes", async () => {
+  const reply = (): Uint8Array => Buffer.from("db40000000", "hex");
+  const { clock, call } = await startPool(undefined, (own, connection) =>
+    serveManually(own, connection, (answer) => answer(), undefined, reply),
+  );
+  expect((await clock.until(errorOf(call()))).message).toContain("(limit: reply_size)");
 });
 
 test("rejects calls after it is disposed", async () => {
@@ -536,34 +559,10 @@ function serveManually(
   });
 }
 
-test("a follower keeps a limited size of replies that its client does not read", async () => {
-  const Value = new Uint8Array(8 * 2 ** 20);
-  const Entries = [{ ...ZERO_KV_ENTRY, Key: "k", Value }];
-  const leader = await startPool(async () => ({ value: { Entries }, meta: META }));
-  const decoded = await leader.clock.until(leader.call());
-  expect(decodedSizeOf(decoded)).toBeGreaterThan(Value.length);
-  // It counts as a copy for each call.
-  const { clock, pool, call } = await startPool(async () => decoded);
-  const paused = pool.pauseLargeReplies();
-  const outcomes = Array.from({ length: 100 }, () =>
-    call().then(
-      () => "received",
-      (error: RollcallError) => error.code,
-    ),
-  );
-  await clock.run(100);
-  paused[Symbol.dispose]();
-  expect(await clock.until(Promise.all(outcomes))).toEqual([
-    ...Array.from({ length: 65 }, () => "received"),
-    ...Array.from({ length: 35 }, () => "request/overloaded"),
-  ]);
-  await expect(clock.until(call())).resolves.toBeDefined();
-});
-
 test("a short reply with thousands of values waits during a pause, like a long one", async () => {
   const Keys = Array.from({ length: 5000 }, () => "");
-  const { clock, pool } = await startPool(async () => ({ value: { Keys }, meta: META }));
-  const paused = pool.pauseLargeReplies();
+  const { clock, pool, pause } = await startPool(async () => ({ value: { Keys }, meta: META }));
+  const paused = pause();
   let isReceived = false;
   const args = { ...DEFAULT_QUERY, Prefix: "", Seperator: "" };
   const reply = pool.call(SERVER, "KVS.ListKeys", args).finally(() => (isReceived = true));
@@ -574,17 +573,17 @@ test("a short reply with thousands of values waits during a pause, like a long o
 });
 
 test.each([
-  ["different results", true, 35],
+  ["different results", true, 5],
   ["one result", false, 0],
 ])("a server limits the memory of unread replies with %s", async (_, isCopied, refusedCount) => {
-  const value = { Entries: [{ ...ZERO_KV_ENTRY, Key: "k", Value: new Uint8Array(8 * 2 ** 20) }] };
-  const { clock, pool, call } = await startPool(async () => ({
+  const value = { Entries: [{ ...ZERO_KV_ENTRY, Key: "k", Value: new Uint8Array(5 * 2 ** 20) }] };
+  const { clock, pause, call } = await startPool(async () => ({
     value: isCopied ? { ...value } : value,
     meta: META,
   }));
-  const paused = pool.pauseLargeReplies();
+  const paused = pause();
   const codes: string[] = [];
-  const calls = Array.from({ length: 100 }, () =>
+  const calls = Array.from({ length: 17 }, () =>
     call().then(
       () => {},
       (error: RollcallError) => codes.push(error.code),

@@ -1,4 +1,5 @@
 /** Calls to servers, over up to four connections per server. Unused connections are closed after a while. */
+import type { MemoryBudget } from "../limits/index.ts";
 import type { Clock, Logger, Scheduler } from "../platform/index.ts";
 import { notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
@@ -10,6 +11,7 @@ import type { RpcTls } from "./rpc-tls.ts";
 export interface RpcPoolOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   readonly logger: Logger;
   /** Opens a connection to the RPC port of a server. */
   readonly dial: RpcTls["connect"];
@@ -59,7 +61,7 @@ export class RpcPool implements AsyncDisposable {
 
   constructor(options: RpcPoolOptions) {
     this.#options = options;
-    this.#incomplete = new IncompleteReplies(options.clock, options.scheduler);
+    this.#incomplete = new IncompleteReplies(options);
   }
 
   /**
@@ -85,11 +87,6 @@ export class RpcPool implements AsyncDisposable {
       if (!canRetry) throw error;
       return this.#connection(server, method, args).call(method, args, options);
     }
-  }
-
-  /** Receives no large replies until the result is disposed. Small ones still arrive. */
-  pauseLargeReplies(): Disposable {
-    return this.#incomplete.pause();
   }
 
   /**

@@ -1,6 +1,7 @@
-import { PassThrough, type Duplex } from "node:stream";
+import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { noLogger } from "../platform/index.ts";
+import { testMemoryWith } from "../limits/testkit.ts";
+import { noLogger, type LogFields } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { RpcHandlers } from "./methods/table.ts";
 import { RpcServer, type StreamKind } from "./rpc-server.ts";
@@ -19,18 +20,19 @@ const UNFINISHED = Buffer.from(
   "hex",
 );
 
-async function startServer(kind: StreamKind = "plain") {
+async function startServer(kind: StreamKind = "plain", poolBytes = 8 * MEBIBYTE) {
   const { clock, scheduler, network } = simPlatform({ seed: 1 });
   const warnings: string[] = [];
-  const warn = (message: string): void => void warnings.push(message);
+  const warn = (_: string, fields?: LogFields): void =>
+    void warnings.push(String(fields?.["limit"]));
+  const memory = testMemoryWith("requests", poolBytes, { ...noLogger, warn });
   const server = new RpcServer({
     clock,
     scheduler,
-    logger: { ...noLogger, warn },
+    logger: noLogger,
     // Calls never end.
     handlers: { call: () => new Promise(() => {}) } as unknown as RpcHandlers,
-    bufferedMaxBytes: 8 * MEBIBYTE,
-    streamsMax: 10,
+    memory,
   });
   await network.listen(PORT, (stream) => server.serve(stream, kind));
   const dial = async (): Promise<Duplex> => {
@@ -44,12 +46,12 @@ async function startServer(kind: StreamKind = "plain") {
     stream.write(bytes);
     await clock.run(1);
   };
-  return { clock, server, dial, send, warnings };
+  return { clock, server, memory, dial, send, warnings };
 }
 const isOpen = (stream: Duplex): boolean => !stream.readableEnded && !stream.destroyed;
 
 test("closes the connection that uses the most memory, and serves the others", async () => {
-  const { clock, server, dial, send, warnings } = await startServer();
+  const { clock, memory, dial, send, warnings } = await startServer();
   const peers = [await dial(), await dial(), await dial()];
   for (const peer of peers) await send(peer, UNFINISHED);
   const [first, second, third] = peers;
@@ -57,10 +59,10 @@ test("closes the connection that uses the most memory, and serves the others", a
   await send(third as Duplex, Buffer.alloc(MEBIBYTE));
   for (let i = 0; i < 12 && isOpen(second as Duplex); i += 1) {
     await send(second as Duplex, Buffer.alloc(MEBIBYTE));
-    expect(server.bufferedBytes).toBeLessThanOrEqual(8 * MEBIBYTE);
+    expect(memory.usedBytes("requests")).toBeLessThanOrEqual(8 * MEBIBYTE);
   }
   expect(peers.map(isOpen)).toEqual([true, false, true]);
-  expect(warnings).toEqual(["connection closed: too much unsent or incomplete data"]);
+  expect(warnings).toEqual(["memory_requests"]);
   const other = await dial();
   let answer = "";
   other.on("data", (chunk: Buffer) => (answer += chunk.toString("latin1")));
@@ -68,27 +70,11 @@ test("closes the connection that uses the most memory, and serves the others", a
   expect(answer).toContain("Status.Ping");
   for (const peer of [...peers, other]) peer.destroy();
   await clock.run(10);
-  expect(server.bufferedBytes).toBe(0);
+  expect(memory.usedBytes("requests")).toBe(0);
 });
 
-test.each([
-  ["one address", () => "attacker", false],
-  ["many addresses", (at: number) => `attacker-${at}`, true],
-])(
-  "small incomplete requests from %s do not close a large one of a server",
-  async (_, addressOf, isRaft) => {
-    const { server } = await startServer();
-    const flood = Array.from({ length: 100 }, () => new PassThrough());
-    for (const [at, one] of flood.entries()) server.limitMemory(one, addressOf(at)).add(100_000);
-    const leader = new PassThrough();
-    server.limitMemory(leader, "leader", isRaft).add(2 * MEBIBYTE);
-    expect(flood.some(({ destroyed }) => destroyed)).toBe(true);
-    expect(leader.destroyed).toBe(false);
-  },
-);
-
 test("counts the decoded arguments of calls that wait", async () => {
-  const { server, dial, send } = await startServer();
+  const { memory, dial, send } = await startServer();
   const registration = (count: number): Uint8Array =>
     Buffer.concat([
       encodeAny({ Seq: 1, ServiceMethod: "Catalog.Register" }),
@@ -98,9 +84,11 @@ test("counts the decoded arguments of calls that wait", async () => {
     ]);
   const peers = [await dial(), await dial()];
   await send(peers[0] as Duplex, registration(10_000));
-  expect(server.bufferedBytes).toBeGreaterThan(2 * MEBIBYTE);
-  await send(peers[1] as Duplex, registration(30_000));
-  expect(peers.map(isOpen)).toEqual([true, false]);
+  expect(memory.usedBytes("requests")).toBeGreaterThan(2 * MEBIBYTE);
+  let answer = "";
+  peers[1]?.on("data", (chunk: Buffer) => (answer += chunk.toString("latin1")));
+  await send(peers[1] as Duplex, registration(15_000));
+  expect(answer).toContain("(limit: memory_requests)");
 });
 
 test.each([
@@ -119,20 +107,30 @@ test.each([
   expect(isOpen(stream)).toBe(false);
 });
 
-test("resets the streams of a client that has too many, and keeps its connection", async () => {
-  const { clock, dial, warnings } = await startServer("multiplexed");
+test("refuses the calls and then the streams of a client that has too many, and keeps its connection", async () => {
+  // Room for the connection, ten calls with their streams, and two further streams.
+  const { clock, dial, warnings } = await startServer("multiplexed", 8192 + 10 * 5200 + 2 * 1024);
   const connection = await dial();
   using session = new YamuxSession(connection, { clock, role: "dialer" });
   const refused: string[] = [];
-  const open = (name: string): void => {
-    const closed = (error: Error | undefined): void => void refused.push(`${name}: ${error}`);
-    const stream = session.open({ data: () => {}, ended: () => {}, drained: () => {}, closed });
-    stream.write(PING.subarray(0, 10));
-  };
-  for (let count = 1; count <= 12; count += 1) open(`${count}`);
-  await clock.run(10);
-  expect(refused).toEqual(["11: RollcallError: stream reset", "12: RollcallError: stream reset"]);
-  expect([session.streamCount, isOpen(connection), warnings]).toEqual([10, true, []]);
+  for (let count = 1; count <= 14; count += 1) {
+    const data = (bytes: Uint8Array): void =>
+      void refused.push(`${count}: ${/limit: \w+/.exec(String(Buffer.from(bytes)))?.[0]}`);
+    const closed = (error: Error | undefined): void =>
+      void refused.push(`${count}: ${error?.message}`);
+    const stream = session.open({ data, ended: () => {}, drained: () => {}, closed });
+    stream.write(
+      Buffer.concat([encodeAny({ Seq: 1, ServiceMethod: "KVS.Get" }), encodeAny({ Key: "a" })]),
+    );
+    await clock.run(10);
+  }
+  expect(refused).toEqual([
+    "11: limit: memory_requests",
+    "12: limit: memory_requests",
+    "13: stream reset",
+    "14: stream reset",
+  ]);
+  expect([isOpen(connection), warnings]).toEqual([true, ["memory_requests"]]);
 });
 
 test("closes all connections, and rejects new ones, after it is disposed", async () => {

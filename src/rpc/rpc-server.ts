@@ -1,7 +1,7 @@
-/** Accepts RPC connections, and limits their streams and memory. The calls are handled by `RpcHandlers`. */
+/** Accepts RPC connections, and counts their memory. The calls are handled by `RpcHandlers`. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
-import { LimitLog } from "../limits/index.ts";
+import { LimitLog, CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
 import {
   noMeter,
   readFairly,
@@ -11,21 +11,11 @@ import {
   type Scheduler,
 } from "../platform/index.ts";
 import { ConnectionStream, type ByteStream } from "./byte-stream.ts";
-import {
-  AbandonedCalls,
-  MemoryLimiter,
-  ReplyQueue,
-  UnsentReplies,
-  type ConnectionMemory,
-} from "./memory-limits.ts";
 import type { RpcHandlers } from "./methods/table.ts";
-import { ServerStream, type ServerStreamOptions } from "./server-stream.ts";
+import { ReplyQueue } from "./reply-queue.ts";
+import { ServerStream, STREAM_BYTES, type ServerStreamOptions } from "./server-stream.ts";
 import { YamuxSession } from "./yamux-session.ts";
 
-/** Four times the largest request. */
-const BUFFERED_MAX_BYTES = 256 * 1024 * 1024;
-/** An idle stream uses about 700 bytes, and one with a blocking query up to 11 kB. */
-const STREAMS_MAX = 110_000;
 /** Time that calls in progress get before the server stops. */
 const DRAIN_MS = 1000;
 
@@ -35,10 +25,7 @@ export interface RpcServerOptions {
   readonly logger: Logger;
   readonly meter?: Meter;
   readonly handlers: RpcHandlers;
-  /** Limit for all connections together. Beyond it, the address that uses the most memory loses a connection. */
-  readonly bufferedMaxBytes?: number;
-  /** Limit for all connections together. Beyond it, the connections with the most streams cannot open new ones. */
-  readonly streamsMax?: number;
+  readonly memory: MemoryBudget;
 }
 /**
  * "plain": the connection is one stream. "multiplexed": it is a yamux session. "new-client": it is one stream, for the methods
@@ -49,11 +36,6 @@ export type StreamKind = "plain" | "multiplexed" | "new-client";
 export class RpcServer implements Disposable {
   readonly #options: RpcServerOptions;
   readonly #limitLog: LimitLog;
-  readonly #limit: MemoryLimiter;
-  /** Other clients must not be able to interrupt the replication. */
-  readonly #limitOfRaft: MemoryLimiter;
-  readonly #abandoned = new AbandonedCalls();
-  readonly #unsent: UnsentReplies;
   /** With their sessions, if they are multiplexed. */
   readonly #connections = new Map<Duplex, YamuxSession | undefined>();
   #drained: (() => void) | undefined;
@@ -62,39 +44,6 @@ export class RpcServer implements Disposable {
   constructor(options: RpcServerOptions) {
     this.#options = options;
     this.#limitLog = new LimitLog({ meter: noMeter, ...options });
-    const limits = {
-      maxBytes: options.bufferedMaxBytes ?? BUFFERED_MAX_BYTES,
-      maxStreams: options.streamsMax ?? STREAMS_MAX,
-    };
-    this.#limit = new MemoryLimiter(limits);
-    this.#limitOfRaft = new MemoryLimiter(limits);
-    this.#unsent = new UnsentReplies(options.clock);
-  }
-
-  /** Incomplete requests and unsent replies of all connections. */
-  get bufferedBytes(): number {
-    return this.#limit.totalBytes;
-  }
-
-  /**
-   * Counts the memory of a connection in the limit for all connections, and closes it if it uses the most. Connections that
-   * this server does not serve can have it too.
-   *
-   * @param isRaftOfServer whether it is a Raft connection from the address of a server; these have a limit of their own
-   */
-  limitMemory(connection: Duplex, from: string, isRaftOfServer = false): ConnectionMemory {
-    const { logger } = this.#options;
-    const limit = isRaftOfServer ? this.#limitOfRaft : this.#limit;
-    const memory = limit.addConnection(() => {
-      logger.warn("connection closed: too much unsent or incomplete data", {
-        from,
-        buffered_bytes: memory.bytes,
-        streams: memory.streams,
-      });
-      connection.destroy();
-    }, from);
-    connection.once("close", () => limit.remove(memory));
-    return memory;
   }
 
   /**
@@ -113,8 +62,9 @@ export class RpcServer implements Disposable {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#drained?.();
     });
-    const memory = this.limitMemory(connection, from);
-    const replies = new ReplyQueue(this.#unsent);
+    const memory = new StreamMemory(this.#options.memory, connection, from);
+    if (!memory.add(CONNECTION_BYTES + (kind === "multiplexed" ? 0 : STREAM_BYTES))) return;
+    const replies = new ReplyQueue(clock, this.#options.memory);
     readFairly(connection, this.#options.scheduler, from);
     if (kind !== "multiplexed") {
       const stream = new ConnectionStream(connection, {
@@ -131,9 +81,9 @@ export class RpcServer implements Disposable {
       clock,
       role: "acceptor",
       accept: (stream) =>
-        memory.hasRoomForStream
+        memory.requests.grow(STREAM_BYTES)
           ? this.#newStream(stream, { from, memory, replies, onRequest, scope: "all" })
-          : undefined,
+          : void memory.requests.exceeded(),
       onClosed: (error) => {
         if (error !== undefined) logger.debug("RPC connection closed", { error: messageOf(error) });
       },
@@ -174,7 +124,7 @@ export class RpcServer implements Disposable {
       limitLog: this.#limitLog,
       handlers,
       scheduler: this.#options.scheduler,
-      abandoned: this.#abandoned,
+      budget: this.#options.memory,
       ...ofConnection,
     });
   }

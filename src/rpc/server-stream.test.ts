@@ -1,21 +1,23 @@
 // The server side of an RPC stream: requests may be split into chunks of any size.
+import { PassThrough } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
-import { LimitLog } from "../limits/index.ts";
+import { LimitLog, StreamMemory } from "../limits/index.ts";
+import { testMemory, testMemoryWith } from "../limits/testkit.ts";
 import { ZERO_KV_ENTRY } from "../model/index.ts";
 import { MsgpackWriter } from "../msgpack/index.ts";
 import { noLogger, noMeter, type Logger } from "../platform/index.ts";
 import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
-import { AbandonedCalls, MemoryLimiter, ReplyQueue, UnsentReplies } from "./memory-limits.ts";
 import type { KeyQuery } from "./methods/kv.ts";
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { MethodScope } from "./methods/server-codecs.ts";
 import { METHODS, type RpcHandlers } from "./methods/table.ts";
-import { ServerStream } from "./server-stream.ts";
+import { ReplyQueue } from "./reply-queue.ts";
+import { ServerStream, STREAM_BYTES } from "./server-stream.ts";
 import { rpcResponseReader, writeRpcRequestHeader } from "./wire/index.ts";
 
 const nothing = { value: { Entries: [] }, meta: { Index: 7, KnownLeader: true, LastContactMs: 0 } };
@@ -61,16 +63,18 @@ function startStream(
   logger: Logger = noLogger,
   scope: MethodScope = "all",
   { clock, scheduler } = simPlatform({ seed: 1 }),
-  abandoned = new AbandonedCalls(),
+  budget = testMemory(),
 ) {
   const peer = new Peer();
-  const limit = new MemoryLimiter({ maxBytes: 1e9, maxStreams: 10 });
   const handlers = {
     call: (_: string, args: KeyQuery, { signal }: { signal: AbortSignal }) => handle(args, signal),
     hooks: {},
   } as unknown as RpcHandlers;
-  const replies = new ReplyQueue(new UnsentReplies(clock));
-  const memory = limit.addConnection(() => {});
+  const replies = new ReplyQueue(clock, budget);
+  const memory = new StreamMemory(budget, new PassThrough(), "10.0.0.2");
+  memory.add(STREAM_BYTES);
+  /** Besides those of an idle stream. */
+  const usedBytes = (): number => Math.max(0, budget.usedBytes("requests") - STREAM_BYTES);
   const stream = new ServerStream(peer, {
     logger,
     handlers,
@@ -78,13 +82,13 @@ function startStream(
     replies,
     limitLog: new LimitLog({ clock, logger: noLogger, meter: noMeter }),
     scheduler,
-    abandoned,
+    budget,
     from: "10.0.0.2",
     onRequest: () => {},
     scope,
   });
   const block = (durationMs: number): void => scheduler.spend(durationMs);
-  return { peer, stream, limit, clock, block, scheduler, replies, memory };
+  return { peer, stream, usedBytes, clock, block, scheduler, replies, memory };
 }
 
 let seq = 0n;
@@ -137,7 +141,7 @@ test("handles one call after the other", async () => {
 });
 
 test("accepts a request byte by byte, and releases all bytes", async () => {
-  const { peer, stream, limit } = startStream();
+  const { peer, stream, usedBytes } = startStream();
   const bytes = requests("a", "b");
   for (const byte of bytes) {
     stream.data(Uint8Array.of(byte));
@@ -145,17 +149,17 @@ test("accepts a request byte by byte, and releases all bytes", async () => {
   }
   expect(peer.replies()).toEqual(["1", "2"]);
   expect(peer.releasedBytes).toBe(bytes.length);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
-test("counts a few bytes of a request as 8 KiB, until the request is complete", async () => {
-  const { stream, limit } = startStream();
+test("counts a few bytes of a request as 4 KiB, until the request is complete", async () => {
+  const { stream, usedBytes } = startStream();
   const bytes = requests("a");
   stream.data(bytes.subarray(0, 10));
-  expect(limit.totalBytes).toBe(8192);
+  expect(usedBytes()).toBe(4096);
   stream.data(bytes.subarray(10));
   await yieldToEventLoop();
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("neither decodes nor releases further data during a call", async () => {
@@ -180,7 +184,7 @@ test("neither decodes nor releases further data during a call", async () => {
 
 test("delays the next call until the last reply was sent", async () => {
   const called: string[] = [];
-  const { peer, stream, limit } = startStream(async ({ Key }) => {
+  const { peer, stream, usedBytes } = startStream(async ({ Key }) => {
     called.push(Key);
     return nothing;
   });
@@ -188,12 +192,12 @@ test("delays the next call until the last reply was sent", async () => {
   stream.data(requests("a", "b"));
   await yieldToEventLoop();
   expect(called).toEqual(["a"]);
-  expect(limit.totalBytes).toBeGreaterThan(peer.written[0]?.length ?? 0);
+  expect(usedBytes()).toBeGreaterThan(peer.written[0]?.length ?? 0);
   peer.isReading = true;
   stream.drained();
   await yieldToEventLoop();
   expect(called).toEqual(["a", "b"]);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("replies with the error of a handler, and continues", async () => {
@@ -242,14 +246,14 @@ test.each([
   ["KVS.Bar", "1 rpc: can't find method KVS.Bar"],
   ["Foo.Bar", "1 rpc: can't find service Foo.Bar"],
 ])("replies to %s with an error, and ends the stream", async (method, reply) => {
-  const { peer, stream, limit } = startStream();
+  const { peer, stream, usedBytes } = startStream();
   seq = 0n;
   stream.data(request("a", method));
   stream.data(request("b"));
   await yieldToEventLoop();
   expect(peer.replies()).toEqual([reply]);
   expect(peer.hasEnded).toBe(true);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("replies to invalid arguments with an error, and ends the stream", async () => {
@@ -293,7 +297,7 @@ test("replies to all requests before it ends the stream", async () => {
 
 test("aborts the call of a closed stream, and does not reply", async () => {
   let isAborted = false;
-  const { peer, stream, limit } = startStream(
+  const { peer, stream, usedBytes } = startStream(
     (_, signal) =>
       new Promise((_resolve, reject) => {
         signal.addEventListener("abort", () => {
@@ -307,17 +311,17 @@ test("aborts the call of a closed stream, and does not reply", async () => {
   await yieldToEventLoop();
   expect(isAborted).toBe(true);
   expect(peer.written).toEqual([]);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("refuses a message of 1 GB at its first bytes", () => {
-  const { peer, stream, limit } = startStream();
+  const { peer, stream, usedBytes } = startStream();
   const head = request("");
   // Replaces the empty key by the header of a 1 GB key.
   const at = Buffer.from(head).lastIndexOf("Key") + 3;
   stream.data(Buffer.concat([head.subarray(0, at), Buffer.from("db40000000", "hex")]));
   expect(peer.isDestroyed).toBe(true);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("refuses a list of a billion elements at its first bytes", () => {
@@ -327,7 +331,7 @@ test("refuses a list of a billion elements at its first bytes", () => {
 });
 
 test("refuses a message of more than 64 MiB in total, and buffers at most twice as much", async () => {
-  const { peer, stream, limit, clock } = startStream();
+  const { peer, stream, usedBytes, clock } = startStream();
   const head = request("");
   const at = Buffer.from(head).lastIndexOf("Key") + 3;
   const sixtyMebibytes = Buffer.from("db03c00000", "hex");
@@ -338,15 +342,15 @@ test("refuses a message of more than 64 MiB in total, and buffers at most twice 
     await clock.settle();
   }
   expect(peer.isDestroyed).toBe(false);
-  expect(limit.totalBytes).toBeLessThan(128 * 1024 * 1024);
+  expect(usedBytes()).toBeLessThan(128 * 1024 * 1024);
   stream.data(Buffer.concat([Buffer.from("a5546f6b656e", "hex"), sixtyMebibytes]));
   expect(peer.isDestroyed).toBe(true);
-  expect(limit.totalBytes).toBe(0);
+  expect(usedBytes()).toBe(0);
 });
 
 test("after a long request, the next one waits for another iteration of the event loop", async () => {
   const keys: string[] = [];
-  const { stream, clock, limit, block } = startStream(async ({ Key }) => {
+  const { stream, clock, usedBytes, block } = startStream(async ({ Key }) => {
     keys.push(Key);
     block(300);
     return nothing;
@@ -354,7 +358,7 @@ test("after a long request, the next one waits for another iteration of the even
   stream.data(Buffer.concat([request("a"), request("b")]));
   await clock.settle();
   expect(keys).toEqual(["a"]);
-  expect(limit.totalBytes).toBeGreaterThan(0);
+  expect(usedBytes()).toBeGreaterThan(0);
   await clock.run(10);
   expect(keys).toEqual(["a", "b"]);
 });
@@ -463,10 +467,9 @@ test("a refused stream and its unread reply count until the client closes it", (
   const { peer, stream, memory } = startStream();
   peer.isReading = false;
   stream.data(request("a", "KVS.Unknown"));
-  expect(memory.streams).toBe(1);
-  expect(memory.bytes).toBeGreaterThan(0);
+  expect(memory.requests.sizeBytes).toBeGreaterThan(STREAM_BYTES);
   stream.closed();
-  expect([memory.streams, memory.bytes]).toEqual([0, 0]);
+  expect(memory.requests.sizeBytes).toBe(0);
 });
 
 test("replies to a request with too many elements before it resets the stream", () => {
@@ -481,17 +484,17 @@ test("replies to a request with too many elements before it resets the stream", 
 });
 
 test("limits the large calls that continue after their streams were closed", async () => {
-  const abandoned = new AbandonedCalls();
+  const budget = testMemoryWith("requests", 5_000_000);
   const waiting: Array<(reply: unknown) => void> = [];
   const wait: Handler = () => new Promise((resolve) => waiting.push(resolve));
   const callAndClose = (keyChars: number): readonly string[] => {
-    const { peer, stream } = startStream(wait, noLogger, "all", undefined, abandoned);
+    const { peer, stream } = startStream(wait, noLogger, "all", undefined, budget);
     stream.data(requests("k".repeat(keyChars)));
     stream.closed();
     return peer.replies();
   };
-  for (let count = 0; count < 5000; count += 1) callAndClose(8000);
-  expect(waiting.length).toBeLessThan(4800);
+  for (let count = 0; count < 200; count += 1) callAndClose(8000);
+  expect(waiting.length).toBeLessThan(120);
   expect(callAndClose(8000)).toEqual([expect.stringContaining("Retry later")]);
   expect(callAndClose(100)).toEqual([]);
   for (const finish of waiting) finish(nothing);

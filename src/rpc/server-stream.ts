@@ -3,18 +3,17 @@
  * the last reply was sent, so that a stream buffers at most one reply.
  */
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { LIMITS, replyTooLarge, type LimitLog } from "../limits/index.ts";
+import {
+  LIMITS,
+  replyTooLarge,
+  type LimitLog,
+  type Account,
+  type MemoryBudget,
+  type StreamMemory,
+} from "../limits/index.ts";
 import { malformed, MsgpackWriter } from "../msgpack/index.ts";
 import { clientMessageOf, type Job, type Logger, type Scheduler } from "../platform/index.ts";
 import type { ByteStream, StreamEvents } from "./byte-stream.ts";
-import { tooManyLargeReplies, tooManyWaitingRequests } from "./call-failure.ts";
-import { resultMemoryOf } from "./decoded-size.ts";
-import {
-  SMALL_REPLY_BYTES,
-  type AbandonedCalls,
-  type ConnectionMemory,
-  type ReplyQueue,
-} from "./memory-limits.ts";
 import { NO_REPLY } from "./methods/method.ts";
 import {
   decodeCall,
@@ -25,6 +24,7 @@ import {
   type WriteReply,
 } from "./methods/server-codecs.ts";
 import { priorityOf, type RpcHandlers } from "./methods/table.ts";
+import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
 import {
   rpcMessageArena,
   rpcRequestReader,
@@ -37,16 +37,18 @@ import {
 const UNIDENTIFIED_BYTES_MAX = 65_536;
 /** Reading a header of this size takes no noticeable time. */
 const USUAL_HEADER_BYTES = 256;
-/** An incomplete request counts as much at least, since Node's small buffers are parts of one of this size. */
-const INCOMPLETE_BYTES_MIN = 8192;
 /** Memory of a decoded element at most: an empty map. */
 const ELEMENT_BYTES = 256;
-/** The size of a usual blocking query. It does not count, since the number of streams limits such calls. */
+/** An idle stream. The server adds this to the account of the connection, and the stream removes it when it closes. */
+export const STREAM_BYTES = 1024;
+/** A call in progress, such as a blocking query. A waiting or incomplete request counts as much at least: it is part of a larger buffer. */
+const CALL_BYTES = 4096;
+/** The encoded arguments of a usual call, which `CALL_BYTES` includes. */
 const USUAL_CALL_BYTES = 1024;
 const USUAL_CALL_ELEMENTS = 64;
-/** The keys of caches repeat the texts of a query. Larger calls are usually writes. */
+const SMALL_ARGUMENT_BYTES = 16_384;
+/** The keys of caches repeat the texts of a query. Larger arguments are usually those of writes. */
 const TEXT_COPIES = 3;
-const COPIED_BYTES_MAX = 16_384;
 
 /** An empty error text means success. */
 const NO_TEXT = "unknown error";
@@ -69,11 +71,11 @@ export interface ServerStreamOptions {
   readonly handlers: RpcHandlers;
   readonly scope: MethodScope;
   readonly scheduler: Scheduler;
-  readonly abandoned: AbandonedCalls;
+  readonly budget: MemoryBudget;
   /** The IP address of the client. */
   readonly from: string;
   /** Those of the stream's connection. */
-  readonly memory: ConnectionMemory;
+  readonly memory: StreamMemory;
   readonly replies: ReplyQueue;
   readonly onRequest: () => void;
 }
@@ -86,7 +88,9 @@ export class ServerStream implements StreamEvents {
   #unreleasedBytes = 0;
   /** Size of the last reply, until it is sent. */
   #replyBytes = 0;
-  /** Approximate memory of the decoded arguments of the current call. */
+  /** The buffer of a large reply until it is sent, or its result until it is encoded. The connection's account holds it. */
+  #held: object | undefined;
+  /** The part of the current call that counts for the connection. */
   #callBytes = 0;
   #reportedBytes = 0;
   /** The part of `#replyBytes` that was reported to `ReplyQueue`. */
@@ -107,7 +111,6 @@ export class ServerStream implements StreamEvents {
   constructor(stream: ByteStream, options: ServerStreamOptions) {
     this.#stream = stream;
     this.#options = options;
-    options.memory.addStream(1);
   }
 
   data(bytes: Uint8Array): void {
@@ -129,6 +132,7 @@ export class ServerStream implements StreamEvents {
   }
 
   drained(): void {
+    if (this.#replyBytes > 0) this.#releaseHeld();
     this.#replyBytes = 0;
     this.#next();
     this.#reportMemory();
@@ -137,9 +141,8 @@ export class ServerStream implements StreamEvents {
   closed(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#options.memory.addStream(-1);
-    // A delayed reply is dropped, and its handler has finished.
-    if (this.#delayed === undefined) this.#options.abandoned.add(this.#callBytes);
+    this.#options.memory.add(-STREAM_BYTES);
+    this.#releaseHeld();
     this.#stop();
     this.#reportMemory();
   }
@@ -233,7 +236,7 @@ export class ServerStream implements StreamEvents {
   }
 
   #start({ header, body }: RpcMessage<RpcRequestHeader>): void {
-    const { handlers, scope, abandoned } = this.#options;
+    const { handlers, scope, memory, budget, from } = this.#options;
     const { elementsLeft } = body;
     let decoded: DecodedCall;
     try {
@@ -245,15 +248,22 @@ export class ServerStream implements StreamEvents {
       this.#refuse(header, messageOf(error));
       return;
     }
-    // A call can wait for a long time, for example for another datacenter.
-    const callBytes = estimateCallBytes(body.offset, elementsLeft - body.elementsLeft);
-    if (!abandoned.canAccept(callBytes)) {
-      this.#refuse(header, tooManyWaitingRequests().message);
+    // The received request no longer counts.
+    this.#reportMemory();
+    const argumentBytes = estimateArgumentBytes(body.offset, elementsLeft - body.elementsLeft);
+    // Large arguments have an account that outlives the stream: not every wait of a handler can be aborted.
+    const own = argumentBytes > SMALL_ARGUMENT_BYTES ? budget.open("requests", from) : undefined;
+    const callBytes = CALL_BYTES + (own === undefined ? argumentBytes : 0);
+    if (own?.grow(argumentBytes) === false || !memory.requests.grow(callBytes)) {
+      own?.[Symbol.dispose]();
+      this.#refuse(header, memory.requests.exceeded().message);
       return;
     }
     this.#callBytes = callBytes;
+    this.#reportedBytes += callBytes;
     this.#aborting = controllers.pop() ?? new AbortController();
-    decoded(handlers, this.#aborting.signal).then(
+    const handled = decoded(handlers, this.#aborting.signal);
+    (own === undefined ? handled : disposeAfter(handled, own)).then(
       (write) => this.#reply(header, "", write),
       (error: unknown) => this.#fail(header, error),
     );
@@ -281,26 +291,38 @@ export class ServerStream implements StreamEvents {
       this.#sendReply(header, error, write);
       return;
     }
-    const memory = resultMemoryOf(write.reply);
-    if (memory !== undefined && !replies.canQueueResult(memory)) {
-      this.#reply(header, tooManyLargeReplies().message, nothing);
+    // Replies with the same cached result count once.
+    const result = (write.reply as { readonly value?: unknown } | undefined)?.value ?? write.reply;
+    if (typeof result === "object" && result !== null && !this.#hold(result)) {
+      this.#reply(header, this.#options.memory.replies.exceeded().message, nothing);
       return;
     }
     this.#delayed = () => this.#sendReply(header, error, write);
-    replies.wait(this.#delayed, memory);
+    replies.wait(this.#delayed);
+  }
+
+  #hold(value: object, sizeBytes?: number): boolean {
+    const fits = this.#options.memory.replies.hold(value, sizeBytes);
+    if (fits) this.#held = value;
+    return fits;
+  }
+
+  #releaseHeld(): void {
+    if (this.#held !== undefined) this.#options.memory.replies.release(this.#held);
+    this.#held = undefined;
   }
 
   #sendReply(header: RpcRequestHeader, error: string, write: (into: MsgpackWriter) => void): void {
     this.#delayed = undefined;
+    this.#releaseHeld();
     const finished = this.#aborting;
     this.#aborting = undefined;
     // The next call may get the same controller.
     if (this.#abortJob !== undefined) this.#options.scheduler.delete(this.#abortJob);
     this.#abortJob = undefined;
     this.#startJob = undefined;
-    if (this.#isClosed) this.#options.abandoned.add(-this.#callBytes);
     this.#callBytes = 0;
-    if (this.#isStopped) return;
+    if (this.#isStopped) return this.#reportMemory();
     if (finished?.signal.aborted === false && controllers.length < CONTROLLERS_MAX)
       controllers.push(finished);
     try {
@@ -325,7 +347,12 @@ export class ServerStream implements StreamEvents {
     write(writer);
     const bytes = writer.finish(rpcMessageArena);
     // Until it is sent, a reply keeps the whole buffer that it is part of in memory.
-    if (!this.#stream.write(bytes)) this.#replyBytes = bytes.buffer.byteLength;
+    const { byteLength } = bytes.buffer;
+    if (bytes.length > SMALL_REPLY_BYTES && write !== nothing && !this.#hold(bytes, byteLength)) {
+      throw this.#options.memory.replies.exceeded();
+    }
+    if (this.#stream.write(bytes)) this.#releaseHeld();
+    else this.#replyBytes = byteLength;
   }
 
   #end(): void {
@@ -360,9 +387,9 @@ export class ServerStream implements StreamEvents {
 
   #reportMemory(): void {
     const { lengthBytes, bufferBytes } = this.#reader;
-    const requestBytes =
-      lengthBytes > 0 ? Math.max(bufferBytes, INCOMPLETE_BYTES_MIN) : bufferBytes;
-    const bytes = this.#isClosed ? 0 : requestBytes + this.#callBytes + this.#replyBytes;
+    const requestBytes = lengthBytes > 0 ? Math.max(bufferBytes, CALL_BYTES) : bufferBytes;
+    const smallReplyBytes = this.#held === undefined ? this.#replyBytes : 0;
+    const bytes = this.#isClosed ? 0 : requestBytes + this.#callBytes + smallReplyBytes;
     const more = bytes - this.#reportedBytes;
     this.#reportedBytes = bytes;
     const replyBytes = this.#isClosed ? 0 : this.#replyBytes;
@@ -374,11 +401,14 @@ export class ServerStream implements StreamEvents {
 }
 
 /** Returns the memory of decoded arguments, beyond that of usual ones. */
-function estimateCallBytes(encodedBytes: number, elementCount: number): number {
+function estimateArgumentBytes(encodedBytes: number, elementCount: number): number {
   const textBytes = Math.max(0, encodedBytes - USUAL_CALL_BYTES);
   const elementBytes = Math.max(0, elementCount - USUAL_CALL_ELEMENTS) * ELEMENT_BYTES;
-  return textBytes + TEXT_COPIES * Math.min(textBytes, COPIED_BYTES_MAX) + elementBytes;
+  return textBytes + TEXT_COPIES * Math.min(textBytes, SMALL_ARGUMENT_BYTES) + elementBytes;
 }
+
+const disposeAfter = <T>(handled: Promise<T>, account: Account): Promise<T> =>
+  handled.finally(() => account[Symbol.dispose]());
 
 function isSmall(
   { Seq, ServiceMethod }: RpcRequestHeader,

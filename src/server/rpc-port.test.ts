@@ -32,6 +32,7 @@ async function outcomes(acl: Partial<typeof testConfig.acl>): Promise<Record<str
   const dial = (address: string, signal: AbortSignal) =>
     platform.network.at("10.0.0.9").connect(ipAddress(address), { signal });
   const rpc = new RpcPool({
+    memory: testMemory(),
     clock,
     scheduler,
     logger: noLogger,

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import type { RuntimeConfig } from "../config/index.ts";
 import { messageOf } from "../errors/index.ts";
 import type { GrpcServer } from "../grpc/index.ts";
+import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
 import { type Logger, type Meter, type Platform } from "../platform/index.ts";
 import type { IncomingConnection } from "../raft/index.ts";
 import {
@@ -20,6 +21,7 @@ const SNAPSHOT_CONNECTION_BYTES = 192 * 1024;
 interface RpcPortOptions {
   readonly platform: Platform;
   readonly logger: Logger;
+  readonly memory: MemoryBudget;
   readonly config: RuntimeConfig;
   readonly tls: RpcTls;
   readonly meter: Meter;
@@ -40,10 +42,17 @@ export interface RpcPort extends AsyncDisposable {
 
 /** @throws {RollcallError} `net/bind` */
 export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
-  const { platform, config, tls, handlers, snapshots, acceptRaft } = options;
+  const { platform, memory, config, tls, handlers, snapshots, acceptRaft } = options;
   const { clock, scheduler, network } = platform;
   const logger = options.logger.named("rpc");
-  const server = new RpcServer({ clock, scheduler, logger, meter: options.meter, handlers });
+  const server = new RpcServer({
+    memory,
+    clock,
+    scheduler,
+    logger,
+    meter: options.meter,
+    handlers,
+  });
   let loadingGrpc: Promise<GrpcServer> | undefined;
   let grpc: GrpcServer | undefined;
   const serveGrpc = async (stream: Duplex, from: string): Promise<void> => {
@@ -65,11 +74,14 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
     connectionsPerClientMax: config.limits.rpcMaxConnsPerClient,
     rpc: (stream, kind, from, onRequest) => server.serve(stream, kind, from, onRequest),
     raft: (stream, from, onRequest) => {
-      const memory = server.limitMemory(stream, from, options.isServerAddress(from));
-      acceptRaft(stream, { from, onRequest, onBuffered: (bytes) => memory.add(bytes) });
+      // Other clients must not be able to interrupt the replication.
+      const pool = options.isServerAddress(from) ? "raft" : "requests";
+      const own = new StreamMemory(memory, stream, from, pool);
+      if (!own.add(CONNECTION_BYTES)) return;
+      acceptRaft(stream, { from, onRequest, onBuffered: (bytes) => own.add(bytes) });
     },
     snapshot: (stream, from) => {
-      server.limitMemory(stream, from).add(SNAPSHOT_CONNECTION_BYTES);
+      if (!new StreamMemory(memory, stream, from).add(SNAPSHOT_CONNECTION_BYTES)) return;
       void serveSnapshot(stream, { clock, logger, snapshots });
     },
     grpc: (stream, from, onRequest) => {

@@ -60,8 +60,6 @@ export interface Server extends AsyncDisposable {
   bootstrapConfigEntries(): Promise<void>;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
-  /** See `RpcPool.pauseLargeReplies`. */
-  pauseLargeReplies(): Disposable;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
   transferLeadership(): Promise<void>;
   /** Asks clients to use other servers, and waits until their calls have ended. Call it before a stop without a leave. */
@@ -186,7 +184,6 @@ async function start(setup: ServerSetup): Promise<Server> {
       bootstrap?.check();
       routines.memberChanged(member);
     },
-    pauseLargeReplies: () => rpc.pauseLargeReplies(),
     transferLeadership: () => transferLeadershipAway(consensus, logger),
     drain: () => port.drain(),
     waitForRemoval: () => {

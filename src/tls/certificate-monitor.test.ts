@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import { lineLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { CertificateMonitor } from "./certificate-monitor.ts";
@@ -29,7 +30,13 @@ async function monitored(certificate = "server", wallMs?: () => number) {
   const { tls: off } = testConfig;
   const settings = { ...off, rpc: { ...off.rpc, ...FILES } };
   const loaded = await loadTls(disk, settings);
-  const tls = new TlsConfigurator({ platform, logger, config: testConfig, loaded });
+  const tls = new TlsConfigurator({
+    memory: testMemory(),
+    platform,
+    logger,
+    config: testConfig,
+    loaded,
+  });
   const monitor = new CertificateMonitor({
     platform: {
       disk,

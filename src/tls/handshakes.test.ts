@@ -1,13 +1,15 @@
 import { expect, test } from "vitest";
+import { testMemory, testMemoryWith } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { Handshakes, type Handshake } from "./handshakes.ts";
+import { startHandshake, type Handshake } from "./handshakes.ts";
 
-test("beyond the limit, the client with the most handshakes loses its oldest", () => {
-  const handshakes = new Handshakes(simPlatform({ seed: 1 }).scheduler);
+test("in a full pool, the client with the most handshakes loses its oldest", () => {
+  const { scheduler } = simPlatform({ seed: 1 });
+  const memory = testMemoryWith("requests", 2048 * 50_000);
   const aborted: string[] = [];
   const add = (host: string, count: number): readonly Handshake[] =>
     Array.from({ length: count }, (_, i) =>
-      handshakes.add(host, () => void aborted.push(`${host} ${i}`)),
+      startHandshake({ scheduler, memory }, host, () => void aborted.push(`${host} ${i}`)),
     );
   const [completed] = add("one", 2);
   add("many", 1500);
@@ -22,10 +24,10 @@ test("beyond the limit, the client with the most handshakes loses its oldest", (
 
 test("handshakes share the time of the scheduler, and many of one client do not delay others", async () => {
   const { clock, scheduler } = simPlatform({ seed: 1 });
-  const handshakes = new Handshakes(scheduler);
+  const memory = testMemory();
   const started: string[] = [];
   const start = (name: string): Handshake => {
-    const handshake = handshakes.add(name.slice(0, -1), () => {});
+    const handshake = startHandshake({ scheduler, memory }, name.slice(0, -1), () => {});
     void handshake.turn().then(() => {
       started.push(name);
       scheduler.spend(6);

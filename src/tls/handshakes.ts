@@ -1,77 +1,46 @@
 /**
- * Shares memory and processor time between the clients whose TLS handshakes are in progress, on all ports together. Many slow or
- * new connections of one client therefore do not delay others.
+ * The memory and the processor time of a TLS handshake in progress. Many slow or new connections of one client do not delay those of
+ * others.
  */
+import type { MemoryBudget } from "../limits/index.ts";
 import type { Job, Scheduler } from "../platform/index.ts";
 
-/** Each uses up to 50 KB. Beyond the limit, the client with the most handshakes loses its oldest. */
-const HANDSHAKES_MAX = 2048;
+/** OpenSSL's buffers, with the largest messages that `handshake-reader.ts` accepts. */
+const HANDSHAKE_BYTES = 50_000;
 
 export interface Handshake extends Disposable {
-  /** Resolves when the handshake may use processor time, or was disposed. */
+  /** Resolves when the handshake may use processor time, or was disposed. It takes 0.5 to 10 ms, depending on the key exchange. */
   turn(): Promise<void>;
 }
 
-interface Entry {
-  /** The address of the client. */
-  readonly host: string;
-  readonly abort: () => void;
-  /** Ends the wait for its turn. */
-  start?: Job;
+interface HandshakeOptions {
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
 }
 
-export class Handshakes {
-  readonly #scheduler: Scheduler;
-  /** By the address of the client. The oldest handshake of each is the first. */
-  readonly #clients = new Map<string, Set<Entry>>();
-  #count = 0;
-
-  constructor(scheduler: Scheduler) {
-    this.#scheduler = scheduler;
+/**
+ * Dispose the handshake when it is complete or has failed.
+ * @param client an IP address
+ * @param abort called if there is no memory for the handshake, also before this function returns
+ */
+export function startHandshake(
+  { scheduler, memory }: HandshakeOptions,
+  client: string,
+  abort: () => void,
+): Handshake {
+  const account = memory.open("requests", client, abort);
+  if (!account.grow(HANDSHAKE_BYTES)) {
+    account.exceeded();
+    abort();
   }
-
-  /**
-   * Dispose the handshake when it is complete or has failed.
-   * @param abort called if other handshakes need the memory
-   */
-  add(host: string, abort: () => void): Handshake {
-    const entry: Entry = { host, abort };
-    const ofClient = this.#clients.get(host) ?? new Set();
-    this.#clients.set(host, ofClient.add(entry));
-    this.#count += 1;
-    if (this.#count > HANDSHAKES_MAX) this.#abortOne();
-    return {
-      turn: () => this.#turn(entry),
-      [Symbol.dispose]: () => this.#remove(entry),
-    };
-  }
-
-  #remove(entry: Entry): void {
-    const ofClient = this.#clients.get(entry.host);
-    if (ofClient?.delete(entry) !== true) return;
-    this.#count -= 1;
-    if (ofClient.size === 0) this.#clients.delete(entry.host);
-    if (entry.start === undefined) return;
-    this.#scheduler.delete(entry.start);
-    entry.start.run();
-  }
-
-  #abortOne(): void {
-    let largest: ReadonlySet<Entry> = new Set();
-    for (const entries of this.#clients.values()) {
-      if (entries.size > largest.size) largest = entries;
-    }
-    const [oldest] = largest;
-    if (oldest === undefined) return;
-    this.#remove(oldest);
-    oldest.abort();
-  }
-
-  /** A handshake takes 0.5 to 10 ms, depending on the client's key exchange. */
-  #turn(entry: Entry): Promise<void> {
-    return new Promise((run) => {
-      entry.start = { kind: "handshakes", client: entry.host, run };
-      this.#scheduler.add(entry.start);
-    });
-  }
+  let start: Job | undefined;
+  return {
+    turn: () => new Promise((run) => scheduler.add((start = { kind: "handshakes", client, run }))),
+    [Symbol.dispose](): void {
+      account[Symbol.dispose]();
+      if (start === undefined) return;
+      scheduler.delete(start);
+      start.run();
+    },
+  };
 }

@@ -1,4 +1,4 @@
-export { Handshakes, type Handshake } from "./handshakes.ts";
+export { startHandshake, type Handshake } from "./handshakes.ts";
 export { loadTls, TlsConfigurator, tlsWarnings } from "./tls-configurator.ts";
 export { CertificateMonitor, certificatesOf } from "./certificate-monitor.ts";
 export type { AutoCertificate } from "./auto-certificate.ts";

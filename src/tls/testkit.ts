@@ -3,6 +3,7 @@ import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import type { TlsConfig } from "../config/index.ts";
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
 import {
   lineLogger,
   type IpAddress,
@@ -57,6 +58,7 @@ export async function configurator(
   const write = (line: string): void => void lines.push(line.replace(/^\S+ /, ""));
   const logger = lineLogger({ clock, level: "info", json: false, write });
   const tls = new TlsConfigurator({
+    memory: testMemory(),
     platform: { clock, scheduler, network },
     logger,
     config: { ...testConfig, bindAddr },

@@ -7,6 +7,7 @@
 import type { Duplex } from "node:stream";
 import type { RuntimeConfig, TlsConfig, TlsSettings } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
+import type { MemoryBudget } from "../limits/index.ts";
 import {
   hostPort,
   type AcceptedTls,
@@ -20,7 +21,7 @@ import {
 import { ipAddress, type RpcTls, type SecuredConnection } from "../rpc/index.ts";
 import { firstRecordType, HANDSHAKE_RECORD } from "./first-record.ts";
 import { HandshakeLog } from "./handshake-log.ts";
-import { Handshakes } from "./handshakes.ts";
+import { startHandshake } from "./handshakes.ts";
 import { withAutoCertificate, type AutoCertificate } from "./auto-certificate.ts";
 import { certificateBlocks, readTlsFiles, type LoadedTls, type TlsFiles } from "./tls-files.ts";
 
@@ -66,6 +67,7 @@ interface TlsConfiguratorOptions {
   readonly logger: Logger;
   readonly config: Pick<RuntimeConfig, "bindAddr" | "datacenter" | "dnsDomain" | "limits">;
   readonly loaded: LoadedTls;
+  readonly memory: MemoryBudget;
 }
 
 /** The authorities of the service mesh, which also sign the certificates of client agents. */
@@ -86,7 +88,6 @@ interface Incoming {
 export class TlsConfigurator {
   readonly #options: TlsConfiguratorOptions;
   readonly #log: HandshakeLog;
-  readonly #handshakes: Handshakes;
   readonly #listeners = { dialer: new Set<() => void>(), acceptor: new Set<() => void>() };
   #files: LoadedTls;
   #issued: AutoCertificate | undefined;
@@ -103,7 +104,6 @@ export class TlsConfigurator {
     this.#options = options;
     this.#files = options.loaded;
     this.#loaded = options.loaded;
-    this.#handshakes = new Handshakes(options.platform.scheduler);
     this.#log = new HandshakeLog(options.platform.clock, options.logger.named("tls"));
     const isRequired = (): boolean => this.#loaded.settings.rpc.verifyIncoming;
     this.rpc = {
@@ -301,14 +301,14 @@ export class TlsConfigurator {
     timeoutMs: number,
     accept: (signal: AbortSignal) => Promise<AcceptedTls>,
   ): Promise<AcceptedTls | undefined> {
-    const { clock } = this.#options.platform;
+    const { clock, scheduler } = this.#options.platform;
     const deadline = new AbortController();
     const abort = (reason: string): void => {
       deadline.abort(new RollcallError("net/dial", reason));
       stream.destroy();
     };
     const timer = clock.after(timeoutMs, () => abort("tls: handshake timeout"));
-    const handshake = this.#handshakes.add(peer.host, () =>
+    const handshake = startHandshake({ scheduler, memory: this.#options.memory }, peer.host, () =>
       abort("tls: too many handshakes in progress"),
     );
     const settled = (): void => {

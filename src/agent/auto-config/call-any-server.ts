@@ -2,6 +2,7 @@
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseJoinAddress } from "../../gossip/index.ts";
+import type { MemoryBudget } from "../../limits/index.ts";
 import { hostPort, type Logger, type Platform, type Random } from "../../platform/index.ts";
 import { callAsNewClient, type NewClientMethod, type RemoteMethods } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
@@ -10,6 +11,7 @@ import { discoverAddresses, type DiscoveryPlatform } from "../pools/discover-add
 export interface NewClientOptions {
   readonly platform: DiscoveryPlatform & Pick<Platform, "scheduler">;
   readonly logger: Logger;
+  readonly memory: MemoryBudget;
   readonly config: () => RuntimeConfig;
   readonly tls: TlsConfigurator;
   /** Returns the RPC addresses of the servers in the gossip pool; none before this agent has joined it. */
@@ -29,7 +31,7 @@ interface AnyServerCall<M extends NewClientMethod, T> {
 
 /** Returns the first usable reply; undefined if there is none. The errors of the servers are logged. */
 export async function callAnyServer<M extends NewClientMethod, T>(
-  { platform, logger, config, tls, knownServers }: NewClientOptions,
+  { platform, logger, memory, config, tls, knownServers }: NewClientOptions,
   { method, args, isExpired, accept }: AnyServerCall<M, T>,
   signal: AbortSignal,
 ): Promise<T | undefined> {
@@ -42,7 +44,9 @@ export async function callAnyServer<M extends NewClientMethod, T>(
     logger.debug(`making ${method} RPC`, { addr: address });
     try {
       const dial = (dialing: AbortSignal) => tls.connectAsNewClient(address, isExpired, dialing);
-      return accept(await callAsNewClient({ clock, scheduler, dial, signal }, method, args));
+      return accept(
+        await callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args),
+      );
     } catch (error) {
       if (signal.aborted) return undefined;
       if (!(error instanceof RollcallError)) throw error;

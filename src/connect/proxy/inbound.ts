@@ -1,15 +1,17 @@
 /** The public listener: accepts TLS connections of other services, and passes those that intentions allow to the service. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
+import { BUDGET_SHARE, LimitLog, MemoryBudget } from "../../limits/index.ts";
 import {
   RepeatLimit,
   hostPort,
+  noMeter,
   type IpAddress,
   type Logger,
   type Platform,
   type StreamListener,
 } from "../../platform/index.ts";
-import { Handshakes, type Handshake } from "../../tls/index.ts";
+import { startHandshake, type Handshake } from "../../tls/index.ts";
 import type { Authorizer } from "./authorizer.ts";
 import type { Identity } from "./identity.ts";
 import { relay } from "./relay.ts";
@@ -29,13 +31,15 @@ export interface InboundOptions {
 /** @throws {RollcallError} `net/bind` */
 export function listenInbound(options: InboundOptions): Promise<StreamListener> {
   const { platform, settings, logger } = options;
-  const handshakes = new Handshakes(platform.scheduler);
-  const failures = new RepeatLimit(platform.clock);
+  const { clock, scheduler, host } = platform;
+  const limitLog = new LimitLog({ clock, logger, meter: noMeter });
+  const memory = new MemoryBudget(BUDGET_SHARE * host.memoryLimitBytes, limitLog);
+  const failures = new RepeatLimit(clock);
   return platform.network.listen(settings.listen, (stream, peer) => {
     const accept = async (): Promise<void> => {
       const caller = await secureCaller(
         stream,
-        handshakes.add(peer.host, () => stream.destroy()),
+        startHandshake({ scheduler, memory }, peer.host, () => stream.destroy()),
         options,
       );
       await serve(caller, options);

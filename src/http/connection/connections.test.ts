@@ -1,5 +1,6 @@
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
+import { testMemory } from "../../limits/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { Connections } from "./connections.ts";
 
@@ -22,7 +23,12 @@ class CountingStream extends Duplex {
 
 function setUp() {
   const { clock, scheduler } = simPlatform({ seed: 1 });
-  const connections = new Connections({ clock, scheduler, maxPerClient: () => 9 });
+  const connections = new Connections({
+    memory: testMemory(),
+    clock,
+    scheduler,
+    maxPerClient: () => 9,
+  });
   const stream = new CountingStream();
   expect(connections.admit(stream, PEER)).toBe(true);
   stream.on("data", () => {});

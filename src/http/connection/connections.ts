@@ -4,10 +4,8 @@
  * this server receives its streams from the platform.
  */
 import type { Duplex } from "node:stream";
+import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../../limits/index.ts";
 import type { Clock, Instant, IpAddress, Scheduler } from "../../platform/index.ts";
-import { BodyBudget } from "./body-budget.ts";
-import { RequestMemory } from "./request-memory.ts";
-import { UnreadResponses } from "./unread-responses.ts";
 
 /** Time to send the head of a request, from its first byte. */
 const HEAD_TIMEOUT_MS = 60_000;
@@ -23,7 +21,7 @@ const FULL_CLIENT_TIMEOUT_MS = 2000;
 const FULL_CLIENT_SWEEP_EVERY_MS = 1000;
 /** Time that unfinished responses get at shutdown. */
 const DRAIN_MS = 1000;
-/** Unread bytes of a connection that do not count against the limit of unread-responses.ts. */
+/** Unread bytes of a connection that need no account. */
 const UNCOUNTED_MAX_BYTES = 64 * 1024;
 
 const BODY_TIMEOUT_RESPONSE = [
@@ -44,6 +42,7 @@ export interface IncomingBody {
 interface Connection {
   readonly stream: Duplex;
   readonly peer: IpAddress;
+  readonly memory: StreamMemory;
   /** Number of requests without a response; more than one if the client pipelines. */
   inFlight: number;
   /** Whether its request waits for a change, so that the connection can be closed at any time. */
@@ -66,19 +65,17 @@ interface Connection {
 export interface ConnectionOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   readonly maxPerClient: () => number;
 }
 
 export class Connections implements AsyncDisposable {
   readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
+  readonly scheduler: Scheduler;
+  readonly memory: MemoryBudget;
   readonly #maxPerClient: () => number;
   readonly #connections = new Map<Duplex, Connection>();
   readonly #perClient = new Map<string, number>();
-  readonly unreadResponses = new UnreadResponses();
-  /** Of the requests that Node's HTTP servers parse. */
-  readonly bodyBudget: BodyBudget;
-  readonly requestMemory = new RequestMemory();
   #sweep: Disposable | undefined;
   #sweepDelayMs = 0;
   #isClosing = false;
@@ -86,20 +83,19 @@ export class Connections implements AsyncDisposable {
 
   constructor(options: ConnectionOptions) {
     this.#clock = options.clock;
-    this.#scheduler = options.scheduler;
-    this.bodyBudget = new BodyBudget(options.scheduler);
+    this.scheduler = options.scheduler;
+    this.memory = options.memory;
     this.#maxPerClient = options.maxPerClient;
   }
 
-  /** @returns false if the stream was closed, because the client has too many connections or the server is closing */
+  /** @returns false if the stream was closed, because the client has too many connections, there is no memory, or the server is closing */
   admit(stream: Duplex, peer: IpAddress): boolean {
     if (!this.#count(stream, peer)) return false;
     stream.once("close", () => {
       this.#remove(stream);
       this.#release(peer);
     });
-    this.#add(stream, peer);
-    return true;
+    return this.#add(stream, peer);
   }
 
   /** Counts a connection whose TLS handshake is in progress. `admitSecured` follows. @returns false as `admit` */
@@ -119,8 +115,7 @@ export class Connections implements AsyncDisposable {
       return false;
     }
     stream.once("close", () => this.#remove(stream));
-    this.#add(stream, peer);
-    return true;
+    return this.#add(stream, peer);
   }
 
   #count(stream: Duplex, peer: IpAddress): boolean {
@@ -139,10 +134,13 @@ export class Connections implements AsyncDisposable {
     return true;
   }
 
-  #add(stream: Duplex, peer: IpAddress): void {
+  #add(stream: Duplex, peer: IpAddress): boolean {
+    const memory = new StreamMemory(this.memory, stream, peer.host);
+    if (!memory.add(CONNECTION_BYTES)) return false;
     const connection: Connection = {
       stream,
       peer,
+      memory,
       inFlight: 0,
       isBlocking: false,
       abortsAtEnd: false,
@@ -162,11 +160,16 @@ export class Connections implements AsyncDisposable {
       if (connection.abortsAtEnd) stream.destroy();
     });
     if (this.#sweep === undefined) this.#sweepAfter(SWEEP_EVERY_MS);
+    return true;
   }
 
   #isFull(peer: IpAddress): boolean {
     const max = this.#maxPerClient();
     return max > 0 && (this.#perClient.get(peer.host) ?? 0) >= max;
+  }
+
+  memoryOf(stream: Duplex): StreamMemory | undefined {
+    return this.#connections.get(stream)?.memory;
   }
 
   peerOf(stream: Duplex): IpAddress | undefined {
@@ -212,11 +215,10 @@ export class Connections implements AsyncDisposable {
     if (connection.hasEnded) stream.destroy();
   }
 
-  /** As `UnreadResponses.add`, for a connection of HTTP/1.1. */
+  /** As `StreamMemory.holdUntilSent`, unless little is unread. */
   countUnread(stream: Duplex, body: Uint8Array): (() => void) | undefined {
     if (stream.writableLength + body.length < UNCOUNTED_MAX_BYTES) return undefined;
-    const peer = this.peerOf(stream);
-    return peer && this.unreadResponses.add(stream, peer.host, body);
+    return this.memoryOf(stream)?.holdUntilSent(body);
   }
 
   requestFinished(stream: Duplex): void {
@@ -233,7 +235,7 @@ export class Connections implements AsyncDisposable {
 
   /** Continues with the pipelined requests of a connection in a job, so that a client that sends many does not delay others. */
   runLater(stream: Duplex, run: () => void): void {
-    this.#scheduler.add({ kind: "pipelines", client: this.peerOf(stream)?.host ?? "", run });
+    this.scheduler.add({ kind: "pipelines", client: this.peerOf(stream)?.host ?? "", run });
   }
 
   /** Closes idle connections and blocking queries at once, the others after their response or `DRAIN_MS`. */

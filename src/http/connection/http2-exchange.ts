@@ -2,28 +2,26 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { IncomingHttpHeaders as Http2Headers, ServerHttp2Stream } from "node:http2";
 import { RollcallError } from "../../errors/index.ts";
+import { StreamMemory } from "../../limits/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
-import type { BodyBudget } from "./body-budget.ts";
+import type { Connections } from "./connections.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
 import { readBody } from "./read-body.ts";
-import type { UnreadResponses } from "./unread-responses.ts";
 import type { WriteSlicer } from "./write-slicer.ts";
 
 export type { Http2Headers };
 
 interface Http2ExchangeOptions {
   readonly peer: IpAddress;
-  readonly budget: BodyBudget;
-  readonly onRequestBody: (sizeBytes: number) => void;
+  readonly connections: Connections;
   readonly onBlocking: () => void;
-  readonly unreadResponses: UnreadResponses;
   /** Shared by all streams of the connection. */
   readonly slicer: WriteSlicer;
 }
 
-/** Unread bytes of a stream that do not count against the limit of unread-responses.ts. */
-const UNCOUNTED_MAX_BYTES = 4096;
+/** A stream with a blocking query, and a short response that its client has not read. */
+export const STREAM_BYTES = 16_384;
 const NO_BYTES = new Uint8Array();
 
 /** Headers about the connection, which HTTP/2 does not allow (RFC 9113 §8.2.2). */
@@ -44,6 +42,7 @@ export class Http2Exchange implements Exchange {
   readonly peer: IpAddress;
   readonly #stream: ServerHttp2Stream;
   readonly #options: Http2ExchangeOptions;
+  readonly #memory: StreamMemory;
 
   constructor(stream: ServerHttp2Stream, headers: Http2Headers, options: Http2ExchangeOptions) {
     const { ":authority": authority, host = authority } = headers;
@@ -54,14 +53,20 @@ export class Http2Exchange implements Exchange {
     this.peer = options.peer;
     this.#stream = stream;
     this.#options = options;
+    this.#memory = new StreamMemory(options.connections.memory, stream, options.peer.host);
     options.slicer.add(stream);
   }
   async readBody(limit: BodyLimit): Promise<Uint8Array> {
     if (this.#stream.endAfterHeaders) return new Uint8Array();
     const declaredBytes = Number(this.headers["content-length"] ?? 0);
     this.#continue();
-    const { budget, onRequestBody: onComplete } = this.#options;
-    const body = await readBody(this.#stream, { declaredBytes, limit, budget, onComplete });
+    const { connections, peer } = this.#options;
+    const body = await readBody(this.#stream, {
+      declaredBytes,
+      limit,
+      connections,
+      client: peer.host,
+    });
     // Node also emits "end" after a reset of the stream, or the loss of the connection.
     if (this.#isClosed) throw new RollcallError("request/aborted");
     return body;
@@ -112,9 +117,8 @@ export class Http2Exchange implements Exchange {
   };
   #write(bytes: Uint8Array): void {
     const stream = this.#stream;
-    const { unreadResponses, peer } = this.#options;
-    const isCounted = stream.writableLength + bytes.length > UNCOUNTED_MAX_BYTES;
-    stream.write(bytes, isCounted ? unreadResponses.add(stream, peer.host, bytes) : undefined);
+    const isCounted = stream.writableLength + bytes.length > STREAM_BYTES / 4;
+    stream.write(bytes, isCounted ? this.#memory.holdUntilSent(bytes) : undefined);
   }
   /** With an earlier `end`, Node would send the next slice as the last one. */
   #endAfterWrites(): void {

@@ -2,7 +2,9 @@ import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import { gzipSync } from "node:zlib";
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { MemoryBudget } from "../../limits/index.ts";
+import { testMemory } from "../../limits/testkit.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
 import {
@@ -14,14 +16,14 @@ import {
   type WireRequest,
 } from "../testkit.ts";
 import { Connections } from "./connections.ts";
-import { Http2Server, StreamCounts } from "./http2-server.ts";
-import { RequestMemory } from "./request-memory.ts";
+import { Http2Server } from "./http2-server.ts";
 
 /** HTTP/2 has no text for a status, and no headers about the connection. */
 const VARYING = ["date", "connection"];
 
 let http1: TestServer;
 let server: TestServer;
+let memory: MemoryBudget;
 let client: ClientHttp2Session;
 /** Signals of the blocking queries in progress. */
 let blocked: AbortSignal[];
@@ -55,7 +57,8 @@ beforeEach(async () => {
   const platform = nodePlatform();
   http1 = await startTestServer({ platform, handlers });
   const config = { ports: { ...TEST_CONFIG.ports, http: -1, https: 0 } };
-  server = await startTestServer({ platform, handlers, config });
+  memory = testMemory();
+  server = await startTestServer({ platform, memory, handlers, config });
   client = connect(`http://127.0.0.1:${server.address.port}`);
   client.on("error", () => {});
 });
@@ -138,29 +141,22 @@ test("sends the events of a watch", async () => {
   stream.close();
 });
 
-test("refuses more than 2000 requests of a client", async () => {
-  const url = `http://127.0.0.1:${server.address.port}`;
-  const sessions: ClientHttp2Session[] = [];
-  const refused = new Set<ClientHttp2Stream>();
-  while (sessions.length < 9) {
-    const session = connect(url);
-    sessions.push(session);
-    session.on("error", () => {});
-    await once(session, "remoteSettings");
-    const { maxConcurrentStreams = 0 } = session.remoteSettings;
-    for (let i = 0; i < maxConcurrentStreams; i += 1) {
-      const stream = session.request({ ":path": BLOCKING.path });
-      stream.on("error", () => {});
-      stream.on("close", () => {
-        if (stream.rstCode === constants.NGHTTP2_REFUSED_STREAM) refused.add(stream);
-      });
-    }
-  }
-  await waitForBlocked(2000);
-  while (refused.size < 250) await yieldToEventLoop();
-  expect([blocked.length, refused.size]).toEqual([2000, 250]);
-  for (const session of sessions) session.destroy();
-  while (blocked.some(({ aborted }) => !aborted)) await yieldToEventLoop();
+test("refuses the streams that do not fit into the budget, and frees their memory", async () => {
+  await responseTo({ path: "/v1/kv/a" });
+  await expect.poll(() => memory.usedBytes("requests")).toBeLessThan(30_000);
+  const idleBytes = memory.usedBytes("requests");
+  // Other clients leave room for 100 streams.
+  const freeBytes = memory.poolBytes("requests") - idleBytes - 100.5 * 16_500;
+  for (let at = 0; at < 1000; at += 1)
+    memory.open("requests", `${at}`, () => {}).grow(Math.floor(freeBytes / 1000));
+  const fullBytes = memory.usedBytes("requests");
+  const streams = Array.from({ length: 150 }, () => start(BLOCKING));
+  const countRefused = () =>
+    streams.filter(({ rstCode }) => rstCode === constants.NGHTTP2_REFUSED_STREAM).length;
+  while (blocked.length + countRefused() < 150) await yieldToEventLoop();
+  expect([blocked.length, countRefused()]).toEqual([100, 50]);
+  for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
+  await expect.poll(() => memory.usedBytes("requests")).toBeLessThanOrEqual(fullBytes);
 });
 
 /** Returns a frame (RFC 9113 §4.1). */
@@ -225,7 +221,12 @@ test("at shutdown, blocking queries end at once, and other requests get their re
 
 test("a frame that is written while the connection ends does not end the process", async () => {
   const { clock, scheduler } = nodePlatform();
-  const connections = new Connections({ clock, scheduler, maxPerClient: () => 0 });
+  const connections = new Connections({
+    memory: testMemory(),
+    clock,
+    scheduler,
+    maxPerClient: () => 0,
+  });
   const http2 = new Http2Server({ clock, scheduler, connections, handle: () => {} });
   let finish: (() => void) | undefined;
   // Its end stays pending, as with a client that does not read.
@@ -243,19 +244,6 @@ test("a frame that is written while the connection ends does not end the process
   await yieldToEventLoop();
   connection.destroy();
   await expect(closed).resolves.toBeUndefined();
-});
-
-test("the streams of all clients share a limit, beyond which each has a few", () => {
-  const counts = new StreamCounts();
-  const open = (host: string): number => {
-    let count = 0;
-    while (counts.add(host)) count += 1;
-    return count;
-  };
-  const opened = Array.from({ length: 35 }, (_, at) => open(`10.0.0.${at}`));
-  expect(opened.slice(31)).toEqual([2000, 1536, 4, 4]);
-  for (let i = 0; i < 100; i += 1) counts.remove("10.0.0.0");
-  expect(open("10.0.1.1")).toBe(100 - 2 * 4);
 });
 
 test.each([
@@ -291,10 +279,8 @@ test("resets the stream with an error if a snapshot is incomplete", async () => 
 });
 
 test("a body that no handler reads shares the limit of heads", async () => {
-  const add = vi.spyOn(RequestMemory.prototype, "add");
-  onTestFinished(() => add.mockRestore());
   const stream = start({ path: "/v1/kv/a?index=9", body: "x".repeat(50_000) });
   await once(stream, "finish");
   await responseTo({ path: "/v1/kv/a" });
-  expect(add.mock.calls.reduce((sum, call) => sum + call[2], 0)).toBeGreaterThan(50_000);
+  expect(memory.usedBytes("requests")).toBeGreaterThan(100_000);
 });

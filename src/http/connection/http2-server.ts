@@ -6,6 +6,7 @@
  */
 import type { Http2Server as NodeServer, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
+import { CONNECTION_BYTES, StreamMemory } from "../../limits/index.ts";
 import {
   protectSession,
   type Clock,
@@ -15,17 +16,11 @@ import {
 } from "../../platform/index.ts";
 import type { Connections } from "./connections.ts";
 import type { Exchange } from "./exchange.ts";
-import { Http2Exchange, type Http2Headers } from "./http2-exchange.ts";
+import { Http2Exchange, STREAM_BYTES, type Http2Headers } from "./http2-exchange.ts";
 import { countUnreadBody } from "./read-body.ts";
 import { WriteSlicer } from "./write-slicer.ts";
 
-/** Requests of a client address on all its connections. Clients repeat refused ones. */
-const STREAMS_PER_CLIENT_MAX = 2000;
-/** Of all clients. Each stream needs 6 KB, and closing them all takes about two seconds. */
-const STREAMS_MAX = 65_536;
-/** Replaces `STREAMS_PER_CLIENT_MAX` beyond that, so that other clients still get responses. */
-const RESERVED_PER_CLIENT = 4;
-/** RFC 9113 §7. */
+/** RFC 9113 §7. Clients repeat the request. */
 const REFUSED_STREAM = 7;
 const SETTINGS = {
   /** As in Go. */
@@ -33,7 +28,7 @@ const SETTINGS = {
   /** In bytes. A blocking query keeps its headers in memory. */
   maxHeaderListSize: 65_536,
 };
-/** In megabytes. Nearly unlimited, because it counts unread responses, which unread-responses.ts limits for all connections. */
+/** In megabytes. Nearly unlimited, because it counts unread responses, which have accounts. */
 const SESSION_MEMORY_MAX = 1000;
 /** Time that unfinished responses get at shutdown. */
 const DRAIN_MS = 1000;
@@ -48,13 +43,14 @@ export interface Http2ServerOptions {
 interface Connection {
   readonly peer: IpAddress;
   readonly slicer: WriteSlicer;
+  /** Counts all requests of the connection. */
+  readonly memory: StreamMemory;
 }
 
 export class Http2Server implements AsyncDisposable {
   readonly #options: Http2ServerOptions;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #blocking = new Set<ServerHttp2Stream>();
-  readonly #streams = new StreamCounts();
   #server: NodeServer | undefined;
   #drained: (() => void) | undefined;
   #isClosing = false;
@@ -66,7 +62,8 @@ export class Http2Server implements AsyncDisposable {
   async accept(connection: Duplex, peer: IpAddress): Promise<void> {
     // Loaded at the first use: it needs memory, and many agents have no such clients.
     const { createServer } = await import("node:http2");
-    if (this.#isClosing || connection.destroyed) {
+    const memory = new StreamMemory(this.#options.connections.memory, connection, peer.host);
+    if (this.#isClosing || !memory.add(CONNECTION_BYTES + STREAM_BYTES)) {
       connection.destroy();
       return;
     }
@@ -78,7 +75,7 @@ export class Http2Server implements AsyncDisposable {
       protectSession(session);
       this.#sessions.add(session);
       session.on("error", () => {});
-      const shared = { peer, slicer: new WriteSlicer() };
+      const shared = { peer, memory, slicer: new WriteSlicer() };
       session.on("stream", (stream, headers) => this.#start(stream, headers, shared));
       session.once("close", () => {
         this.#sessions.delete(session);
@@ -103,35 +100,37 @@ export class Http2Server implements AsyncDisposable {
     deadline[Symbol.dispose]();
   }
 
-  #start(stream: ServerHttp2Stream, headers: Http2Headers, { peer, slicer }: Connection): void {
+  #start(
+    stream: ServerHttp2Stream,
+    headers: Http2Headers,
+    { peer, memory, slicer }: Connection,
+  ): void {
     const { connections, scheduler, handle } = this.#options;
     stream.on("error", () => {});
-    if (!this.#streams.add(peer.host)) {
+    let sizeBytes = Object.entries(headers)
+      .flat(2)
+      .reduce<number>((sum, text) => sum + String(text).length, STREAM_BYTES);
+    if (!memory.requests.grow(sizeBytes)) {
+      memory.requests.exceeded();
       stream.close(REFUSED_STREAM);
       return;
     }
     stream.once("close", () => {
       this.#blocking.delete(stream);
       scheduler.delete(start);
-      this.#streams.remove(peer.host);
+      memory.add(-sizeBytes);
     });
-    const countBytes = (sizeBytes: number): void =>
-      connections.requestMemory.add(stream, peer.host, sizeBytes);
-    countBytes(
-      Object.entries(headers)
-        .flat(2)
-        .reduce<number>((sum, text) => sum + String(text).length, 0),
-    );
+    const countBytes = (moreBytes: number): void => {
+      if (!stream.destroyed && memory.add(moreBytes)) sizeBytes += moreBytes;
+    };
     if (!stream.endAfterHeaders) countUnreadBody(stream, countBytes);
     const exchange = new Http2Exchange(stream, headers, {
       peer,
-      onRequestBody: countBytes,
-      budget: connections.bodyBudget,
+      connections,
       onBlocking: () => {
         this.#blocking.add(stream);
         if (this.#isClosing) stream.destroy();
       },
-      unreadResponses: connections.unreadResponses,
       slicer,
     });
     // A later frame of the same chunk can cancel the stream.
@@ -140,28 +139,5 @@ export class Http2Server implements AsyncDisposable {
     };
     const start: Job = { kind: "pipelines", client: peer.host, run };
     scheduler.add(start);
-  }
-}
-
-/** Counts open streams by the address of their client. */
-export class StreamCounts {
-  readonly #byHost = new Map<string, number>();
-  #total = 0;
-
-  /** @returns false if the stream must be refused */
-  add(host: string): boolean {
-    const count = this.#byHost.get(host) ?? 0;
-    if (count >= (this.#total < STREAMS_MAX ? STREAMS_PER_CLIENT_MAX : RESERVED_PER_CLIENT))
-      return false;
-    this.#byHost.set(host, count + 1);
-    this.#total += 1;
-    return true;
-  }
-
-  remove(host: string): void {
-    const left = (this.#byHost.get(host) ?? 1) - 1;
-    if (left === 0) this.#byHost.delete(host);
-    else this.#byHost.set(host, left);
-    this.#total -= 1;
   }
 }

@@ -1,8 +1,9 @@
 /** Clients that send a part of a request body, and then nothing. */
+import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
+import { testMemoryWith } from "../../limits/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { parseResponse, readStream, startTestServer, TEST_CONFIG } from "../testkit.ts";
-import { BodyBudget, type BufferedBody } from "./body-budget.ts";
 
 const HEAD = "HTTP/1.1\r\nHost: x\r\n";
 const HALF_BODIES = [
@@ -78,25 +79,26 @@ test("a body in thousands of small chunks closes its connection", async () => {
   expect(await received).toBe("");
 });
 
-test("rejects the bodies that have waited longest when all exceed the budget", () => {
-  const MIB = 1024 * 1024;
-  const budget = new BodyBudget(simPlatform({ seed: 1 }).scheduler);
-  const rejected: string[] = [];
-  const body = (name: string): BufferedBody => ({
-    sizeBytes: 0,
-    reject: () => rejected.push(name),
+test("in a full pool, the largest incomplete body gets 503, and a smaller one is accepted", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const memory = testMemoryWith("requests", 1_000_000);
+  await using server = await startTestServer({
+    platform,
+    memory,
+    handlers: { "KVS.Apply": () => true },
   });
-  const [stalled, active, complete, last] = ["stalled", "active", "complete", "last"].map(body);
-  if (!stalled || !active || !complete || !last) throw new Error("missing");
-  budget.add(active, 15 * MIB);
-  budget.add(stalled, 15 * MIB);
-  budget.add(complete, 30 * MIB);
-  budget.remove(complete);
-  budget.add(active, 15 * MIB);
-  budget.add(last, 15 * MIB);
-  expect(rejected).toEqual([]);
-  budget.add(last, 10 * MIB);
-  expect(rejected).toEqual(["stalled"]);
-  budget.add(last, 100 * MIB);
-  expect(rejected).toEqual(["stalled", "active"]);
+  const responses: string[] = [];
+  const streams: Duplex[] = [];
+  for (const sentBytes of [400_000, 450_000]) {
+    const stream = await server.connect();
+    streams.push(stream);
+    stream.on("data", (bytes: Buffer) => responses.push(`${sentBytes}: ${String(bytes)}`));
+    stream.write(`PUT /v1/kv/a ${HEAD}Content-Length: 500000\r\n\r\n${"x".repeat(sentBytes)}`);
+    await platform.clock.run(100);
+  }
+  const put = server.send({ method: "PUT", path: "/v1/kv/a", body: "x".repeat(200_000) });
+  expect((await platform.clock.until(put)).status).toBe(200);
+  for (const stream of streams) stream.destroy();
+  await platform.clock.run(100);
+  expect(responses.join()).toMatch(/^450000: HTTP.1.1 503 .*limit: memory_requests.$/s);
 });

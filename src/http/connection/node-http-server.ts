@@ -30,7 +30,7 @@ import { CHUNK_BYTES, drainBody, dropBodyAtClose, readBody } from "./read-body.t
 const HEADS_MAX = 16;
 /** Node omits further headers without an error, and one of them can be the token. */
 const HEADERS_MAX = 1000;
-/** The part of each head that does not count against the memory limits. */
+/** The part of each head that does not count in the account of its connection. */
 const USUAL_HEAD_BYTES = 1024;
 /** Further chunks of a body count if they are smaller than `CHUNK_BYTES`. */
 const USUAL_CHUNKS = 16;
@@ -87,7 +87,7 @@ export class NodeHttpServer {
     if (end > 0 && !stream.destroyed) parse(bytes.subarray(0, end));
     const parserBytes = Math.max(0, end - this.#exemptBytes);
     this.#parserBytes.set(stream, (this.#parserBytes.get(stream) ?? 0) + parserBytes);
-    this.#countBytes(stream, parserBytes);
+    this.#options.connections.memoryOf(stream)?.add(parserBytes);
     if (end === bytes.length || stream.destroyed) return;
     // Node itself pauses the stream while the client does not read responses, and resumes it later.
     const isPausedByNode = stream.isPaused();
@@ -96,11 +96,6 @@ export class NodeHttpServer {
     if (!isPausedByNode && !this.#hasWaiting(stream)) {
       this.#options.connections.runLater(stream, () => stream.resume());
     }
-  }
-
-  #countBytes(stream: Duplex, moreBytes: number): void {
-    const { connections } = this.#options;
-    connections.requestMemory.add(stream, (connections.peerOf(stream) ?? NO_PEER).host, moreBytes);
   }
 
   /** Excludes a usual head and the body from `#parserBytes`. Drops the trailers, which no handler reads. */
@@ -174,17 +169,10 @@ export class NodeHttpServer {
       isComplete: () => request.complete,
       hasResponse: () => response.headersSent,
     });
-    let sizeBytes = 0;
-    const onBody = (bodyBytes: number): void => {
-      if (response.closed) return;
-      sizeBytes += bodyBytes;
-      this.#countBytes(socket, bodyBytes);
-    };
     response.once("close", () => {
-      // The rest of a body that no handler has read follows later, and its request counts until then.
+      // The rest of a body that no handler has read follows later.
       const release = (): void => {
         if (this.#latest.get(socket) === request) this.#latest.delete(socket);
-        this.#countBytes(socket, -sizeBytes);
       };
       if (request.complete) release();
       else request.once("end", release);
@@ -194,7 +182,7 @@ export class NodeHttpServer {
     const isLast = (): boolean => socket.readableEnded && !this.#hasWaiting(socket);
     const start = (): void => {
       if (refusal !== undefined) response.writeHead(refusal, { "Content-Length": 0 }).end();
-      else handle(new NodeExchange(request, response, connections, onBody, isLast));
+      else handle(new NodeExchange(request, response, connections, isLast));
     };
     if (inFlight <= 1) start();
     else this.#wait(socket, start);
@@ -240,7 +228,6 @@ class NodeExchange implements Exchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #connections: Connections;
-  readonly #onBody: (sizeBytes: number) => void;
   /** Reports whether the client has closed its side after this request. */
   readonly #isLast: () => boolean;
   /** Whether the handler iterated over the body, which may leave a part unread. */
@@ -250,12 +237,10 @@ class NodeExchange implements Exchange {
     request: IncomingMessage,
     response: ServerResponse,
     connections: Connections,
-    onBody: (sizeBytes: number) => void,
     isLast: () => boolean,
   ) {
     this.#isLast = isLast;
     this.#request = request;
-    this.#onBody = onBody;
     this.#response = response;
     this.#connections = connections;
   }
@@ -279,8 +264,12 @@ class NodeExchange implements Exchange {
   }
   readBody(limit: BodyLimit): Promise<Uint8Array> {
     const declaredBytes = Number(this.#request.headers["content-length"] ?? 0);
-    const budget = this.#connections.bodyBudget;
-    return readBody(this.#request, { declaredBytes, limit, budget, onComplete: this.#onBody });
+    return readBody(this.#request, {
+      declaredBytes,
+      limit,
+      connections: this.#connections,
+      client: this.peer.host,
+    });
   }
   bodyChunks(): AsyncIterable<Uint8Array> {
     this.#isBodyIterated = true;
@@ -310,7 +299,7 @@ class NodeExchange implements Exchange {
     this.#writeHead(status, headers);
     if (body === undefined) {
       response.end();
-    } else if (status === 413 || this.#isBodyIterated) {
+    } else if (status === 413 || status === 503 || this.#isBodyIterated) {
       // Closing a connection with unread bytes resets it, and the client could lose the response.
       response.write(body.data);
       drainBody(this.#request, () => response.end());

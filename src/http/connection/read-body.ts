@@ -2,7 +2,7 @@
 import type { Readable } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { interceptPush } from "../../platform/index.ts";
-import type { BodyBudget, BufferedBody } from "./body-budget.ts";
+import type { Connections } from "./connections.ts";
 import type { BodyLimit } from "./exchange.ts";
 
 /**
@@ -12,7 +12,6 @@ import type { BodyLimit } from "./exchange.ts";
 const SMALL_CHUNKS_MAX = 4096;
 const SMALL_CHUNK_BYTES = 64;
 const CHUNKS_TEXT = "Request body in too many small chunks.";
-const BUDGET_TEXT = "Too many large request bodies at the same time. Retry later.";
 
 /** Stays on the request. A closure would keep the body in memory. */
 const ignore = (): void => {};
@@ -21,15 +20,18 @@ interface ReadOptions {
   /** The Content-Length header; 0 without one. */
   readonly declaredBytes: number;
   readonly limit: BodyLimit;
-  readonly budget: BodyBudget;
-  /** Called when the body leaves the budget, because it is complete. */
-  readonly onComplete: (sizeBytes: number) => void;
+  readonly connections: Pick<Connections, "memory" | "scheduler">;
+  /** The IP address of the sender. */
+  readonly client: string;
 }
 
-/** @throws {RollcallError} `request/too-large`, at once if the client declared the length; `request/aborted` */
+/**
+ * The body has an account until it is complete. Then the caller counts it.
+ * @throws {RollcallError} `request/too-large`, at once if the client declared the length; `request/overloaded`; `request/aborted`
+ */
 export function readBody(
   request: Readable,
-  { declaredBytes, limit, budget, onComplete }: ReadOptions,
+  { declaredBytes, limit, connections: { memory, scheduler }, client }: ReadOptions,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const tooLarge = (): void => reject(limit.tooLarge());
@@ -38,12 +40,10 @@ export function readBody(
       return;
     }
     const chunks: Buffer[] = [];
-    const body: BufferedBody = {
-      sizeBytes: 0,
-      reject: () => settle(() => reject(new RollcallError("request/too-large", BUDGET_TEXT))),
-    };
+    const refuse = (error: Error): void => settle(() => reject(error));
+    const account = memory.open("requests", client, refuse);
     const settle = (end: () => void): void => {
-      budget.remove(body);
+      account[Symbol.dispose]();
       request.off("data", onData);
       request.off("end", onEnd);
       request.off("close", onClose);
@@ -52,27 +52,28 @@ export function readBody(
     };
     let smallCount = 0;
     const onData = (chunk: Buffer): void => {
-      if (body.sizeBytes + chunk.length > limit.maxBytes) {
+      if (account.sizeBytes + chunk.length > limit.maxBytes) {
         settle(tooLarge);
         return;
       }
       if (chunk.length < SMALL_CHUNK_BYTES) smallCount += 1;
       if (smallCount > SMALL_CHUNKS_MAX) {
-        settle(() => reject(new RollcallError("request/aborted", CHUNKS_TEXT)));
+        refuse(new RollcallError("request/aborted", CHUNKS_TEXT));
         return;
       }
-      chunks.push(chunk);
-      budget.add(body, chunk.length);
+      if (account.grow(chunk.length)) chunks.push(chunk);
+      else refuse(account.exceeded());
     };
     const complete = (): void => {
-      onComplete(body.sizeBytes);
       resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
     };
     const onEnd = (): void => {
       request.off("close", onClose);
-      budget.whenUsable(() => settle(complete));
+      // Many bodies can be complete together.
+      if (scheduler.mayStart("normal")) settle(complete);
+      else scheduler.add({ kind: "bodies", client, run: () => settle(complete) });
     };
-    const onClose = (): void => settle(() => reject(new RollcallError("request/aborted")));
+    const onClose = (): void => refuse(new RollcallError("request/aborted"));
     if (request.readableEnded) {
       resolve(new Uint8Array());
       return;

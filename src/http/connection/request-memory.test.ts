@@ -1,33 +1,20 @@
 import { IncomingMessage, Server } from "node:http";
-import { PassThrough } from "node:stream";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { afterEach, expect, test, vi } from "vitest";
+import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestServer, TEST_CONFIG } from "../testkit.ts";
-import { RequestMemory } from "./request-memory.ts";
 
 const MIB = 1024 * 1024;
 
 afterEach(() => vi.restoreAllMocks());
 
-test("closes the largest request of the client with the most bytes", () => {
-  const memory = new RequestMemory();
-  const start = (host: string, mebibytes: number): PassThrough => {
-    const stream = new PassThrough();
-    memory.add(stream, host, mebibytes * MIB);
-    return stream;
-  };
-  const answered = start("a", 200);
-  memory.add(answered, "a", -200 * MIB);
-  const streams = [answered, start("a", 100), start("b", 70), start("b", 80), start("c", 7)];
-  expect(streams.map(({ destroyed }) => destroyed)).toEqual([false, false, false, true, false]);
-});
-
-async function sendFromMany(request: string, count: number) {
+async function sendFromMany(request: string, count: number, memory = testMemory()) {
   const platform = simPlatform({ seed: 1 });
   const server = await startTestServer({
     platform,
+    memory,
     config: { limits: { ...TEST_CONFIG.limits, httpMaxConnsPerClient: 0 } },
   });
   const streams = [];
@@ -44,10 +31,20 @@ async function sendFromMany(request: string, count: number) {
   return { server, openCount: streams.filter(({ destroyed }) => !destroyed).length };
 }
 
-test("incomplete heads share a limit", async () => {
-  const sent = await sendFromMany(`GET / HTTP/1.1\r\nA: ${"a".repeat(1_000_000)}`, 280);
+test("the number of connections follows from the budget", async () => {
+  const sent = await sendFromMany("", 20, testMemoryWith("requests", 10 * 8192));
   await using _server = sent.server;
-  expect(sent.openCount).toBe(268);
+  expect(sent.openCount).toBe(10);
+});
+
+test("incomplete heads share a limit", async () => {
+  const sent = await sendFromMany(
+    `GET / HTTP/1.1\r\nA: ${"a".repeat(1_000_000)}`,
+    20,
+    testMemoryWith("requests", 10_500_000),
+  );
+  await using _server = sent.server;
+  expect(sent.openCount).toBe(10);
 });
 
 test("an idle connection keeps neither the head nor the body of its last request", async () => {
@@ -63,19 +60,23 @@ test("an idle connection keeps neither the head nor the body of its last request
   const before = usedBytes();
   const long = " ".repeat(999_999);
   const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
-  const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 150);
+  const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 40);
   await using _server = sent.server;
-  expect(sent.openCount).toBe(150);
-  expect(usedBytes() - before).toBeLessThan(50 * MIB);
+  expect(sent.openCount).toBe(40);
+  expect(usedBytes() - before).toBeLessThan(15 * MIB);
 });
 
 const GET = "GET /v1/unknown HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\n";
 
 test("trailers share the limit of heads", async () => {
   const head = `${GET}Transfer-Encoding: chunked\r\n\r\n`;
-  const sent = await sendFromMany(`${head}0\r\nA: ${"a".repeat(1_000_000)}\r\n\r\n`, 280);
+  const sent = await sendFromMany(
+    `${head}0\r\nA: ${"a".repeat(1_000_000)}\r\n\r\n`,
+    20,
+    testMemoryWith("requests", 10_500_000),
+  );
   await using _server = sent.server;
-  expect(sent.openCount).toBe(268);
+  expect(sent.openCount).toBe(10);
 });
 
 test.each([
@@ -95,7 +96,8 @@ test.each([
 async function sendUnreadBody(body: string) {
   const platform = simPlatform({ seed: 1 });
   const handlers = { "KVS.Get": () => new Promise<never>(() => {}) };
-  const server = await startTestServer({ platform, handlers });
+  const memory = testMemory();
+  const server = await startTestServer({ platform, memory, handlers });
   const stream = await server.connect();
   const emit = vi.spyOn(Server.prototype, "emit");
   stream.write(
@@ -105,19 +107,20 @@ async function sendUnreadBody(body: string) {
   const request = (emit.mock.calls.flat() as unknown[]).find(
     (one) => one instanceof IncomingMessage,
   );
+  const usedBytes = memory.usedBytes("requests");
   stream.destroy();
   await platform.clock.run(5000);
+  expect(memory.usedBytes("requests")).toBe(0);
   await server[Symbol.asyncDispose]();
-  return request;
+  return { request, usedBytes };
 }
 
 test("small chunks count with the memory of their buffers", async () => {
-  const add = vi.spyOn(RequestMemory.prototype, "add");
-  await sendUnreadBody("1\r\na\r\n".repeat(2000));
-  expect(add.mock.calls.reduce((sum, call) => sum + call[2], 0)).toBeGreaterThan(2000 * 200);
+  const { usedBytes } = await sendUnreadBody("1\r\na\r\n".repeat(2000));
+  expect(usedBytes).toBeGreaterThan(2000 * 200);
 });
 
 test("a handler keeps neither the trailers nor the unread body of a closed connection", async () => {
-  const request = await sendUnreadBody("3\r\nabc\r\n0\r\nA: b\r\n\r\n");
+  const { request } = await sendUnreadBody("3\r\nabc\r\n0\r\nA: b\r\n\r\n");
   expect([request?.rawTrailers, request?.readableLength]).toEqual([[], 0]);
 });

@@ -1,6 +1,7 @@
 import { setImmediate as afterTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
+import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import type { StreamPiece, StreamSink } from "../response.ts";
 import type { Random } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -49,8 +50,11 @@ test("sends nothing more to a client whose connection has closed", async () => {
 
 test("limits the size of all watches together, but not that of a single one", async () => {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches({ clock, scheduler, random });
-  const item = "x".repeat(10_000_000);
+  const watches = new SharedWatches(
+    { clock, scheduler, random },
+    testMemoryWith("replies", 10_000_000),
+  );
+  const item = "x".repeat(1_000_000);
   const resultOf = (itemCount: number): WatchResult => ({
     index: 1,
     items: new Map(Array.from({ length: itemCount }, (_, i) => [String(i), item])),
@@ -63,27 +67,35 @@ test("limits the size of all watches together, but not that of a single one", as
     });
     const subscriber = watch.subscribe();
     await watch.started;
+    await clock.run(1);
     return { watch, subscriber };
   };
   const large = await open("large", 10);
-  await expect(open("refused", 1)).rejects.toThrow("too large");
   large.subscriber[Symbol.dispose]();
 
-  const first = await open("first", 5);
-  await expect(open("refused", 2)).rejects.toThrow("too large");
-  const second = await open("second", 1);
-  let isClosed = false;
-  const sink = { backlogBytes: 0, write: () => {}, close: () => (isClosed = true) };
-  second.watch.start(second.subscriber, sink as unknown as StreamSink, "lines", 1);
-  changes.at(-1)?.();
-  await expect.poll(() => isClosed).toBe(true);
-  first.subscriber[Symbol.dispose]();
-  await open("third", 6);
+  const opened = [await open("first", 1), await open("second", 3), await open("third", 3)];
+  const closed: number[] = [];
+  for (const [at, { watch, subscriber }] of opened.entries()) {
+    const sink = { backlogBytes: 0, write: () => {}, close: () => closed.push(at) };
+    watch.start(subscriber, sink as unknown as StreamSink, "lines", 1);
+  }
+  await expect(open("refused", 4)).rejects.toThrow("(limit: memory_replies)");
+  await open("fourth", 2);
+  await clock.run(1);
+  expect(closed).toEqual([]);
+  // The first watch grows, and would be the largest.
+  changes[1]?.();
+  await clock.run(1);
+  expect(closed).toEqual([0]);
+  // A smaller watch displaces the largest one.
+  await open("fifth", 2);
+  await clock.run(1);
+  expect(closed).toEqual([0, 1]);
 });
 
 test("disconnects its clients when their token is deleted, and lets no other join", async () => {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches({ clock, scheduler, random });
+  const watches = new SharedWatches({ clock, scheduler, random }, testMemory());
   let deleteToken = (): void => {};
   let isDeleted = false;
   const open = async () => {
@@ -108,7 +120,7 @@ test("disconnects its clients when their token is deleted, and lets no other joi
 
 test("sends a change to many clients in portions, and the events of each in their order", async () => {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
-  const watches = new SharedWatches({ clock, scheduler, random });
+  const watches = new SharedWatches({ clock, scheduler, random }, testMemory());
   let change = (): void => {};
   const watch = watches.get("keys", async (minIndex) => {
     if (minIndex > 0) await new Promise<void>((resolve) => (change = resolve));
@@ -148,7 +160,10 @@ test("repeats the slow queries of many watches in portions", async () => {
   const { clock, scheduler } = simPlatform({ seed: 1 });
   let [readCount, togetherCount, togetherMax] = [0, 0, 0];
   // Without jitter, all retries are due together, as after a long iteration of the event loop.
-  const watches = new SharedWatches({ clock, scheduler, random: { float: () => 0 } as Random });
+  const watches = new SharedWatches(
+    { clock, scheduler, random: { float: () => 0 } as Random },
+    testMemory(),
+  );
   const read = async (minIndex: number): Promise<WatchResult> => {
     if (minIndex === 0) return { index: 1, items: new Map() };
     scheduler.spend(200);

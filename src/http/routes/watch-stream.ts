@@ -3,18 +3,13 @@
  * and encoded once. The query goes through the delegate, so watches work on client agents too.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import type { Account, MemoryBudget } from "../../limits/index.ts";
 import { backoffMs, pause, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
 import { BACKLOG_MAX_BYTES, streamPiece, type StreamPiece, type StreamSink } from "../response.ts";
 
 export const HEARTBEAT_MS = 15_000;
 /** First delay after a failed query. It doubles with each failure, with a jitter of 50 %. */
 const RETRY_MS = 500;
-
-/**
- * JSON of all watches of an agent together. If a watch grows beyond it, it ends: its clients reconnect, and get an error. A
- * single watch may be larger.
- */
-const WATCHED_MAX_BYTES = 64 * 1024 * 1024;
 
 /** The JSON of each item by its key. V8 cannot hash keys of more than 16,383 characters. */
 export type Items = ReadonlyMap<string, string>;
@@ -157,8 +152,9 @@ export interface SharedWatchOptions {
   readonly random: Random;
   /** Resolves when the index is greater than `minIndex`; at once for 0. */
   readonly read: (minIndex: number, signal: AbortSignal) => Promise<WatchResult>;
-  /** Called with the sizes of the result before and after a change. @throws {RollcallError} if there is no space for it */
-  readonly resize: (beforeBytes: number, afterBytes: number) => void;
+  readonly memory: MemoryBudget;
+  /** The IP address of the first subscriber, whose account has the result. */
+  readonly host: string;
   /** Called after the last subscriber has left, or the first read has failed. */
   readonly onEnd: () => void;
   /** A change can have thousands of subscribers, and thousands of watches can be due together. */
@@ -184,13 +180,15 @@ export class SharedWatch {
   /** The event of `#last`, for new subscribers. */
   #state: WatchEvent | undefined;
   #error: string | undefined;
-  #sizeBytes = 0;
+  /** If the result does not fit, the watch ends: its clients reconnect, and get the error. */
+  readonly #account: Account;
   #timer: Disposable | undefined;
   /** Resolves after the first read, or rejects with its error. */
   readonly started: Promise<void>;
 
   constructor(options: SharedWatchOptions) {
     this.#options = options;
+    this.#account = options.memory.open("replies", options.host, () => this.#disconnectAll());
     this.started = this.#start();
   }
 
@@ -239,7 +237,8 @@ export class SharedWatch {
   async #start(): Promise<void> {
     try {
       const first = await this.#options.read(0, this.#ending.signal);
-      this.#resize(sizeOf(first.items));
+      this.#ending.signal.throwIfAborted();
+      this.#hold(first);
       this.#last = first;
     } catch (error) {
       this.#end();
@@ -256,13 +255,16 @@ export class SharedWatch {
       try {
         await scheduler.wait("normal", client, signal);
         const next = await read(this.#last.index, signal);
-        if (!this.#hasSpaceFor(next)) return;
+        signal.throwIfAborted();
+        this.#hold(next);
         this.#update(next);
         this.#error = undefined;
         failureCount = 0;
       } catch (error) {
         if (signal.aborted) return;
-        if (error instanceof RollcallError && error.code === "request/forbidden") {
+        const isForbidden = error instanceof RollcallError && error.code === "request/forbidden";
+        const hasLostMemory = this.#account.sizeBytes === 0;
+        if (isForbidden || hasLostMemory) {
           this.#disconnectAll();
           return;
         }
@@ -274,25 +276,15 @@ export class SharedWatch {
     }
   }
 
-  /** Disconnects all clients if there is no space. */
-  #hasSpaceFor({ items }: WatchResult): boolean {
-    try {
-      this.#resize(sizeOf(items));
-      return true;
-    } catch {
-      this.#disconnectAll();
-      return false;
-    }
+  /** Replaces the last result in the account. A single watch can have any size. @throws {LimitError} */
+  #hold({ items }: WatchResult): void {
+    this.#account.release(this.#last.items);
+    if (!this.#account.hold(items, sizeOf(items))) throw this.#account.exceeded();
   }
 
   #disconnectAll(): void {
     for (const subscriber of this.#subscribers) subscriber.disconnect();
     this.#end();
-  }
-
-  #resize(sizeBytes: number): void {
-    this.#options.resize(this.#sizeBytes, sizeBytes);
-    this.#sizeBytes = sizeBytes;
   }
 
   #update(next: WatchResult): void {
@@ -324,19 +316,19 @@ export class SharedWatch {
   #end(): void {
     this.#timer?.[Symbol.dispose]();
     this.#ending.abort(new RollcallError("request/aborted"));
-    this.#resize(0);
+    this.#account[Symbol.dispose]();
     this.#options.onEnd();
   }
 }
 
+/** A watch with its blocking query, besides its items. */
+const WATCH_BYTES = 4096;
+
 function sizeOf(items: Items): number {
-  let sizeBytes = 0;
+  let sizeBytes = WATCH_BYTES;
   for (const item of items.values()) sizeBytes += item.length;
   return sizeBytes;
 }
-
-const tooLarge = (): RollcallError =>
-  new RollcallError("request/rate-limited", "The results of all watches are too large");
 
 type WatchPlatform = Pick<SharedWatchOptions, "clock" | "random" | "scheduler">;
 
@@ -344,25 +336,23 @@ type WatchPlatform = Pick<SharedWatchOptions, "clock" | "random" | "scheduler">;
 export class SharedWatches {
   readonly #platform: WatchPlatform;
   readonly #watches = new Map<string, SharedWatch>();
-  #totalBytes = 0;
+  readonly #memory: MemoryBudget;
 
-  constructor(platform: WatchPlatform) {
+  constructor(platform: WatchPlatform, memory: MemoryBudget) {
+    this.#memory = memory;
     this.#platform = platform;
   }
 
-  /**
-   * Returns the running watch with this key, or starts one.
-   * @throws {RollcallError} `request/rate-limited` if the running watches are too large together
-   */
-  get(key: string, read: SharedWatchOptions["read"], client = ""): SharedWatch {
+  /** Returns the running watch with this key, or starts one. */
+  get(key: string, read: SharedWatchOptions["read"], client = "", host = ""): SharedWatch {
     const running = this.#watches.get(key);
     if (running !== undefined) return running;
-    if (this.#totalBytes >= WATCHED_MAX_BYTES) throw tooLarge();
     const watch = new SharedWatch({
       ...this.#platform,
       client,
       read,
-      resize: (beforeBytes, afterBytes) => this.#resize(beforeBytes, afterBytes),
+      memory: this.#memory,
+      host,
       onEnd: () => {
         if (this.#watches.get(key) === watch) this.#watches.delete(key);
       },
@@ -381,14 +371,5 @@ export class SharedWatches {
     const { items } = await read();
     if (this.#watches.get(key) === running && running.hasItemsMissingFrom(items))
       this.#watches.delete(key);
-  }
-
-  #resize(beforeBytes: number, afterBytes: number): void {
-    const othersBytes = this.#totalBytes - beforeBytes;
-    const totalBytes = othersBytes + afterBytes;
-    if (afterBytes > beforeBytes && othersBytes > 0 && totalBytes > WATCHED_MAX_BYTES) {
-      throw tooLarge();
-    }
-    this.#totalBytes = totalBytes;
   }
 }

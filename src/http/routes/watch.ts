@@ -89,7 +89,11 @@ function encodeItems<V>(
     sizeChars += item.length;
     // Starts again, so that a waiting result keeps no text in memory.
     if (sizeChars > AT_ONCE_MAX_CHARS)
-      return request.encodeLarge((pause) => encodeLargeItems(itemsOf(value), pause), signal);
+      return request.encodeLarge(
+        (pause) => encodeLargeItems(itemsOf(value), pause),
+        Object(value),
+        signal,
+      );
     items.set(key, item);
   }
   return items;
@@ -170,7 +174,7 @@ async function watch<M extends ListMethod>(
   request.errorHeaders = FAILED_READ_HEADERS;
   if (request.config.acl.enabled)
     await request.watches.unshareIfForbidden(key, () => read(0, request.signal));
-  const shared = request.watches.get(key, read, clientOfToken(args.Token));
+  const shared = request.watches.get(key, read, clientOfToken(args.Token), request.peerHost);
   const subscriber = shared.subscribe();
   const unsubscribe = (): void => subscriber[Symbol.dispose]();
   if (request.signal.aborted) unsubscribe();

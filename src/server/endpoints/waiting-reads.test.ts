@@ -55,7 +55,7 @@ test("limits the large prepared queries that wait for another datacenter", async
   const statuses = await clock.until(
     Promise.all([...listOf(200, () => execute("large")), execute("small")]),
   );
-  expect([statuses[100], statuses[199], statuses[200]]).toEqual([200, 503, 200]);
+  expect([statuses[50], statuses[199], statuses[200]]).toEqual([200, 503, 200]);
   expect(await clock.until(execute("large"))).toBe(200);
 });
 

@@ -57,6 +57,7 @@ export function createAclContext(
     datacenter === source
       ? undefined
       : new AclClient({
+          memory: setup.memory,
           clock,
           scheduler,
           logger,

@@ -45,7 +45,7 @@ function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathO
 }
 
 function toLeader(
-  { platform: { clock, scheduler, random }, config, tls, rules, lookup }: ServerSetup,
+  { platform: { clock, scheduler, random }, memory, config, tls, rules, lookup }: ServerSetup,
   { raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
 ): Wrapper {
   // A development agent is always the leader.
@@ -56,7 +56,7 @@ function toLeader(
     // As in Consul, the leader accepts the call of a new client agent only on a connection for such agents.
     const dial = (dialing: AbortSignal) => tls.connectAsNewClient(server.address, dialing);
     const signal = options?.signal ?? new AbortController().signal;
-    return callAsNewClient({ clock, scheduler, dial, signal }, method, args as never);
+    return callAsNewClient({ clock, scheduler, memory, dial, signal }, method, args as never);
   };
   return (local) => {
     const forwarding = forwardingDelegate({

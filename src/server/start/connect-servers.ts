@@ -21,6 +21,7 @@ export function createRpcPool(setup: ServerSetup): RpcPool {
   const { platform, logger, config, currentConfig, tls, scope } = setup;
   const rpc = scope.use(
     new RpcPool({
+      memory: setup.memory,
       clock: platform.clock,
       scheduler: platform.scheduler,
       logger: logger.named("rpc"),

@@ -1,5 +1,6 @@
 /** Connects port 8300 with the parts of a server that answer on it. */
-import type { Delegate, RpcHandlers, Snapshots } from "../../rpc/index.ts";
+import { heapFull } from "../../limits/index.ts";
+import { priorityOf, type Delegate, type RpcHandlers, type Snapshots } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { raftStatsOf } from "../consensus.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
@@ -32,8 +33,12 @@ export function openRpcPort(
   { store, raft, wan, delegate, requestLimits, snapshots, verifier, tokens, isOpen }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
-    call: metrics.countRequests((method, args, options) => delegate.call(method, args, options)),
     refusalOf: (name, from) => requestLimits.refusalOf(name, from),
+    call: metrics.countRequests((method, args, options) =>
+      memory.isHeapFull && !isVital(method, args)
+        ? Promise.reject(heapFull())
+        : delegate.call(method, args, options),
+    ),
     hooks: {
       raftStats: () => raftStatsOf(raft.consensus),
       replica: () => verifier.hooks,
@@ -48,6 +53,7 @@ export function openRpcPort(
     platform,
     logger,
     meter,
+    memory,
     config,
     tls,
     handlers,
@@ -62,4 +68,15 @@ export function openRpcPort(
     isServerAddress: (host) => lookup.hasAddress(undefined, host),
     isOpen,
   });
+}
+
+/** Agents report failed checks with `Catalog.Register`, and resolve the tokens of deletes with the methods of `ACL`. */
+const VITAL_METHODS = /Delete$|^Catalog\.(?:Der|R)egister$|^ACL\.(?:TokenRead|\w+Resolve)$/;
+const VITAL_OPERATIONS = /^(?:delete|destroy|unlock)/;
+
+/** Reports whether a server with a full heap accepts a call: it frees memory, or its refusal would look like a failure. */
+function isVital(method: string, args: unknown): boolean {
+  const { Op } = (args ?? {}) as { readonly Op?: unknown };
+  const isDelete = typeof Op === "string" && VITAL_OPERATIONS.test(Op);
+  return isDelete || VITAL_METHODS.test(method) || priorityOf(method) === "liveness";
 }

@@ -1,32 +1,22 @@
 import { expect, test } from "vitest";
+import { testMemoryWith } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { HandlerMemory } from "./handler-memory.ts";
 import { startTestServer, TEST_CONFIG } from "./testkit.ts";
-
-const MIB = 1024 * 1024;
-
-test("beyond the limit, refuses only clients that exceed their share", () => {
-  const memory = new HandlerMemory();
-  memory.reserve("a", 128 * MIB);
-  expect(() => memory.reserve("a", MIB)).toThrow("Retry later");
-  expect(memory.reserve("a", 1000)).toBe(0);
-  expect(memory.reserve("b", MIB)).toBe(MIB);
-  memory.release("a", 128 * MIB);
-  expect(memory.reserve("a", MIB)).toBe(MIB);
-});
 
 const RECORDS = `{"Node":"n","Address":"a","Checks":[${Array(15_000).fill("{}").join()}]}`;
 
 test.each([
-  ["many records", "/v1/catalog/register", RECORDS, 23],
-  ["a long query", `/v1/kv/a?a=${"a".repeat(1_000_000)}`, "", 135],
-  ["a long value", "/v1/kv/a", "a".repeat(500_000), 269],
+  ["many records", "/v1/catalog/register", RECORDS, 2],
+  ["a long query", `/v1/kv/a?a=${"a".repeat(1_000_000)}`, "", 12],
+  ["a long value", "/v1/kv/a", "a".repeat(500_000), 24],
 ])("limits the memory of writes that wait: %s", async (_, path, body, expectedCount) => {
   const platform = simPlatform({ seed: 1 });
   const waiting: (() => void)[] = [];
   const wait = () => new Promise<never>((resolve) => waiting.push(resolve as () => void));
   await using server = await startTestServer({
     platform,
+    // Such requests may use 12.3 MB of it.
+    memory: testMemoryWith("requests", 20_500_000),
     config: { limits: { ...TEST_CONFIG.limits, httpMaxConnsPerClient: 0 } },
     handlers: { "Catalog.Register": wait, "KVS.Apply": wait },
   });
@@ -45,6 +35,6 @@ test.each([
     await platform.clock.run(10);
     return startedCount;
   };
-  expect(await sendWrites(expectedCount + 10)).toBe(expectedCount);
+  expect(await sendWrites(expectedCount + 3)).toBe(expectedCount);
   expect(await sendWrites(1)).toBe(1);
 });

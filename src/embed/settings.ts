@@ -297,6 +297,8 @@ export interface Settings {
   readonly limits?: {
     /** Maximum number of HTTP connections per IP address. Default: 200. */
     readonly http_max_conns_per_client?: number;
+    /** Maximum number of services that intentions may permit a transparent proxy to reach. Default: 10000. */
+    readonly transparent_proxy_max_services?: number;
     /** Maximum size of a KV value, in bytes. Default: 524288. */
     readonly kv_max_value_size?: number;
     /** Versions of each key that servers keep in memory (32 MB in all), for the history in the web UI. 0 keeps none. Default: 20. */

@@ -26,9 +26,14 @@ import { createCaContext } from "./start/ca-context.ts";
 import { createCallPath } from "./start/call-path.ts";
 import { connectDatacenters, createRpcPool } from "./start/connect-servers.ts";
 import { createLeader, type Leader } from "./start/create-leader.ts";
-import { bootstrapCluster, createRaft, startRaft, type OnApplied } from "./start/create-raft.ts";
+import {
+  bootstrapCluster,
+  createRaft,
+  createWrites,
+  startRaft,
+  type OnApplied,
+} from "./start/create-raft.ts";
 import { createBackups, createSnapshots, createVerifier } from "./start/create-snapshots.ts";
-import { createWrites } from "./start/create-writes.ts";
 import { createEndpointContext } from "./start/endpoint-context.ts";
 import { openRpcPort } from "./start/open-rpc-port.ts";
 import {

@@ -4,6 +4,7 @@
  * data directory before it resolves.
  */
 import { MIN_DEREGISTER_AFTER_MS, deregisterAfterMs } from "../../checks/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { MILLISECOND, formatDuration } from "../../go/index.ts";
 import {
@@ -28,7 +29,6 @@ import type { RegistrationContext } from "./registration-context.ts";
 import type { RegistrationMemory } from "./registration-memory.ts";
 import { requireCheckFits, requireServiceFits } from "./registration-size.ts";
 import type { RegistrationStore } from "./registration-store.ts";
-import { sidecarPort } from "./sidecar-port.ts";
 
 const bad = (text: string): RollcallError => new RollcallError("request/bad", text);
 const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
@@ -338,4 +338,35 @@ export class LocalServices {
     this.#options.state.removeCheck(checkId);
     this.#options.memory?.remove("check", checkId);
   }
+}
+
+type PortRange = Pick<RuntimeConfig["ports"], "sidecarMin" | "sidecarMax">;
+
+interface PortsInUse {
+  readonly services: ReadonlyMap<string, ServiceEntry>;
+  /** Ports of services that are not registered yet. They are assigned last, so that clients cannot prevent the start of an agent. */
+  readonly reserved: Iterable<number>;
+}
+
+const noSidecarPort = (reason: string): RollcallError =>
+  new RollcallError("request/bad", `Invalid SidecarService: no port provided for ${reason}`);
+
+/**
+ * Returns the port of a sidecar that defines none: the first free one in the range. It keeps its port when it is registered again.
+ * @throws {RollcallError} `request/bad` if there is no free port
+ */
+function sidecarPort(
+  { services, reserved }: PortsInUse,
+  id: string,
+  { sidecarMin: min, sidecarMax: max }: PortRange,
+): number {
+  if (min < 1 || max < 1)
+    throw noSidecarPort("sidecar_service and auto-assignment disabled in config");
+  const current = services.get(id)?.service.Port ?? 0;
+  if (current >= min && current <= max) return current;
+  const used = Array.from(services.values(), ({ service }) => service.Port);
+  for (const avoided of [new Set([...used, ...reserved]), new Set(used)]) {
+    for (let port = min; port <= max; port += 1) if (!avoided.has(port)) return port;
+  }
+  throw noSidecarPort(`sidecar_service and none left in the configured range [${min}, ${max}]`);
 }

@@ -1,8 +1,16 @@
-/** Status: the servers of a datacenter, and how they probe each other. */
-import { int, msgpackCodec, struct, text } from "../../model/index.ts";
+/** Status and Replica: the servers of a datacenter, and how they probe and compare each other. */
+import {
+  bool,
+  int,
+  msgpackCodec,
+  RecordHash,
+  ReplicaRequest,
+  struct,
+  TableHashes,
+  text,
+} from "../../model/index.ts";
 import {
   DATACENTER_ARGS,
-  type DatacenterArgs,
   listReply,
   method,
   NO_ARGS,
@@ -10,8 +18,12 @@ import {
   serverMethod,
   TEXT_REPLY,
   unconvertedReply,
+  type ArgsCodec,
+  type DatacenterArgs,
+  type ReplyCodec,
+  type ServerMethod,
 } from "./method.ts";
-import type { RaftStats } from "./server-hooks.ts";
+import type { RaftStats, ReplicaHooks } from "./server-hooks.ts";
 
 type NoArgs = Readonly<Record<string, never>>;
 
@@ -41,4 +53,29 @@ export const STATUS = {
     ),
     handle: (hooks) => hooks.raftStats(),
   }),
+};
+
+const REPLICA_ARGS: ArgsCodec<ReplicaRequest, ReplicaRequest> = {
+  codec: msgpackCodec(ReplicaRequest),
+  toWire: (args) => args,
+  fromWire: (wire) => wire,
+};
+
+const replicaMethod = <R>(
+  reply: ReplyCodec<R, ReplicaRequest>,
+  hookOf: (hooks: ReplicaHooks) => (request: ReplicaRequest) => Promise<R> | R,
+): ServerMethod<ReplicaRequest, R> =>
+  serverMethod({
+    args: REPLICA_ARGS,
+    reply,
+    handle: (hooks, request) => hookOf(hooks.replica())(request),
+  });
+
+/** The calls between servers that compare their states. Consul does not have these methods. */
+export const REPLICA = {
+  "Replica.Confirm": replicaMethod(unconvertedReply(msgpackCodec(bool())), (on) => on.confirm),
+  "Replica.Open": replicaMethod(unconvertedReply(msgpackCodec(int())), (on) => on.open),
+  "Replica.Hashes": replicaMethod(listReply(TableHashes), (on) => on.hashes),
+  "Replica.Records": replicaMethod(listReply(RecordHash), (on) => on.records),
+  "Replica.Close": replicaMethod(NO_REPLY, (on) => on.close),
 };

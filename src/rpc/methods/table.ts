@@ -22,10 +22,9 @@ import {
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
-import { REPLICA } from "./replica.ts";
 import type { ServerHooks } from "./server-hooks.ts";
 import { SESSION } from "./session.ts";
-import { STATUS } from "./status.ts";
+import { REPLICA, STATUS } from "./status.ts";
 import { TXN } from "./txn.ts";
 
 const DEFINITIONS = {

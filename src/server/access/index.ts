@@ -11,10 +11,9 @@ import {
 } from "./catalog.ts";
 import { configEntryAccess } from "./config-entry.ts";
 import { intentionAccess } from "./intention.ts";
-import { kvAccess } from "./kv.ts";
+import { kvAccess, sessionAccess } from "./kv.ts";
 import { connectCaAccess, operatorAccess, statusAccess } from "./operator.ts";
 import { preparedQueryAccess } from "./prepared-query.ts";
-import { sessionAccess } from "./session.ts";
 
 export {
   withFilterNote,

@@ -1,14 +1,15 @@
-/** Internal: dumps of the catalog for the web UI. */
+/** Internal and AgentTask: dumps of the catalog for the web UI, and its changes on other agents. */
 import { refused } from "../../errors/index.ts";
 import { goQuote, parseIp } from "../../go/index.ts";
 import {
   CheckServiceNode,
+  isAgentAction,
   NodeInfo,
-  type ManualVirtualIpsResult,
   oncePer,
   overviewOf,
   statusTimes,
   type CatalogSummary,
+  type ManualVirtualIpsResult,
 } from "../../model/index.ts";
 import { KeyedQueue } from "../../platform/index.ts";
 import type { Answer, Methods, QueryOptions } from "../../rpc/index.ts";
@@ -143,3 +144,22 @@ function allInstances(view: ReadView): CheckServiceNode[] {
   const join = new InstanceJoin(view);
   return view.services().flatMap((record) => join.get(record) ?? []);
 }
+
+/** Ours, not Consul's: maintenance mode and deregistration on other nodes. */
+export const agentTaskHandlers: Handlers<"AgentTask"> = {
+  "AgentTask.Request": async ({ store, agentTasks }, { Node, Action, ServiceID, Reason }) => {
+    if (!isAgentAction(Action)) throw refused(`Unknown action "${Action}"`);
+    if (Action === "deregister" && ServiceID === "") throw refused("ServiceID missing");
+    const view = store.view();
+    const node = view.node(Node);
+    if (node === undefined) throw refused(`Unknown node "${Node}"`);
+    const service = ServiceID === "" ? undefined : view.service(Node, ServiceID)?.Service;
+    if (ServiceID !== "" && service === undefined) throw refused(`Unknown service "${ServiceID}"`);
+    const { ID = "", Service: ServiceName = "" } = service ?? {};
+    await agentTasks.run(node.Node, { Action, ServiceID: ID, ServiceName, Reason });
+  },
+  "AgentTask.Next": ({ agentTasks }, { Node, DoneID, Error: error }) => {
+    agentTasks.report(Node, DoneID, error);
+    return agentTasks.next(Node);
+  },
+};

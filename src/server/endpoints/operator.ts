@@ -1,6 +1,6 @@
-/** Operator and Status: the Raft servers, and autopilot. */
-import { DEFAULT_AUTOPILOT, usageOf } from "../../model/index.ts";
-import { indexRow } from "../state/index.ts";
+/** Operator, Status and Coordinate: the Raft servers, autopilot, and the network coordinates of nodes. */
+import { DEFAULT_AUTOPILOT, usageOf, validateCoordinate } from "../../model/index.ts";
+import { indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { refused, valueOf, type Handlers } from "./handler.ts";
 
@@ -54,4 +54,26 @@ export const operatorHandlers: Handlers<"Operator"> = {
     const body = { Datacenter: context.datacenter, Config, CAS };
     return valueOf(await context.apply({ type: "Autopilot", body })) === true;
   },
+};
+
+const COORDINATE_RESULT = {
+  index: (indexes: IndexView): number => indexes.index(indexRow.coordinates),
+};
+
+export const coordinateHandlers: Handlers<"Coordinate"> = {
+  "Coordinate.Update": ({ coordinates }, { Node, Segment, Coord }) => {
+    const fault = validateCoordinate(Coord);
+    if (fault !== undefined) throw refused(fault);
+    coordinates.update({ Node, Segment, Coord });
+  },
+  "Coordinate.ListNodes": queryHandler(() => ({
+    cacheKey: cacheKeyOf("Coordinate.ListNodes"),
+    evaluate: (view) => ({ Coordinates: view.coordinates() }),
+    ...COORDINATE_RESULT,
+  })),
+  "Coordinate.Node": queryHandler(({ Node }) => ({
+    cacheKey: cacheKeyOf("Coordinate.Node", Node),
+    evaluate: (view) => ({ Coordinates: view.coordinatesOfNode(Node) }),
+    ...COORDINATE_RESULT,
+  })),
 };

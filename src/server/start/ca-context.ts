@@ -5,8 +5,7 @@ import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
 import { valueOf, type CaContext } from "../endpoints/index.ts";
 import type { Store } from "../state/index.ts";
-import type { RaftParts } from "./create-raft.ts";
-import type { Writes } from "./create-writes.ts";
+import type { RaftParts, Writes } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
 interface CaOptions {

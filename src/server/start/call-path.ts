@@ -1,4 +1,7 @@
-/** The path of a call through a server: the wrappers that it passes before its handler. Each can answer, forward or refuse it. */
+/**
+ * The path of a call through a server: the wrappers that it passes before its handler. Each can answer, forward or refuse it.
+ * `limits.request_limits` comes before them, where a call enters the server, because the server's own calls are exempt.
+ */
 import { RollcallError } from "../../errors/index.ts";
 import { callAsNewClient, isForNewClients, type Delegate, type RpcPool } from "../../rpc/index.ts";
 import { localDelegate, type EndpointContext } from "../endpoints/index.ts";

@@ -12,8 +12,7 @@ import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
 import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
-import type { RaftParts } from "./create-raft.ts";
-import type { Writes } from "./create-writes.ts";
+import type { RaftParts, Writes } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
 interface LeaderOptions {

@@ -1,9 +1,11 @@
 /** Creates the replicated log of a server, with its transport and its state machine. Nothing runs before `start`. */
 import { MILLISECOND } from "../../go/index.ts";
+import type { Command } from "../../model/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
 import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
+import { valueOf, type EndpointContext } from "../endpoints/index.ts";
 import { FeatureGates, supportsPreVote } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../fsm.ts";
 import { RaftConsensus } from "../raft-consensus.ts";
@@ -149,4 +151,28 @@ export async function bootstrapCluster(
   if (bootstrap || bootstrapExpect <= 1) expect[Symbol.dispose]();
   else expect.check();
   return expect;
+}
+
+export interface Writes {
+  /** For the leader's own writes, which the storage quota never refuses. */
+  readonly apply: Consensus["apply"];
+  /** For the data of clients. */
+  readonly applyWithinQuota: EndpointContext["apply"];
+  /** @throws {RollcallError} the store's error */
+  readonly applyOrThrow: (command: Command) => Promise<void>;
+}
+
+/** Returns the ways of a command from a handler or a leader routine into the log. */
+export function createWrites(
+  { config, metrics }: ServerSetup,
+  { invalidations, pendingOwners, quota }: LocalState,
+  consensus: Consensus,
+): Writes {
+  const timed = invalidations.track(metrics.timeApply((command) => consensus.apply(command)));
+  const apply = config.acl.enabled ? pendingOwners.track(timed) : timed;
+  return {
+    apply,
+    applyWithinQuota: quota.enforce(apply),
+    applyOrThrow: async (command) => void valueOf(await apply(command)),
+  };
 }

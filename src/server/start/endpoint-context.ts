@@ -17,8 +17,7 @@ import { loadLogins } from "./acl-context.ts";
 import { createAutoConfigContext } from "./auto-config-context.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { Leader } from "./create-leader.ts";
-import type { RaftParts } from "./create-raft.ts";
-import type { Writes } from "./create-writes.ts";
+import type { RaftParts, Writes } from "./create-raft.ts";
 import type { LocalState, ServerSetup } from "./server-setup.ts";
 
 interface EndpointOptions {

@@ -4,7 +4,7 @@
  * Gossip only starts a request to the leader: the task itself comes from there, after it has checked the client's permissions.
  */
 import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, refused } from "../errors/index.ts";
 import type { IncomingQuery } from "../gossip/serf/index.ts";
 import { AGENT_TASK_QUERY, isAgentAction, type AgentTask } from "../model/index.ts";
 import type { Logger } from "../platform/index.ts";
@@ -86,7 +86,7 @@ export class AgentTasks implements Disposable {
   async #execute(task: AgentTask): Promise<void> {
     const { logger, services, state, config } = this.#options;
     const { Action, ServiceID, ServiceName, Reason: reason } = task;
-    if (!isAgentAction(Action)) throw new RollcallError("request/refused", "Unknown action");
+    if (!isAgentAction(Action)) throw refused("Unknown action");
     logger.info("change requested through another agent", { action: Action, service: ServiceID });
     const { tokens } = config();
     const enable = Action === "start-maintenance";
@@ -97,7 +97,7 @@ export class AgentTasks implements Disposable {
     const entry = state.services.get(ServiceID);
     // The leader has checked the permissions for the name in the catalog, which can be outdated.
     if (entry?.service.Service !== ServiceName) {
-      throw new RollcallError("request/refused", `No service registered with ID "${ServiceID}"`);
+      throw refused(`No service registered with ID "${ServiceID}"`);
     }
     if (Action === "deregister") await services.deregisterService(ServiceID);
     else {

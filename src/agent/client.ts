@@ -1,7 +1,7 @@
 /** A client agent: finds the servers of its datacenter in the LAN pool, and forwards every request to one of them. */
 import { AccessRecorder, type PermissionSource } from "../acl/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { refused } from "../errors/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
 import { DisposableScope, type Logger, type Platform } from "../platform/index.ts";
 import {
@@ -133,10 +133,7 @@ export function startClient(options: ClientOptions): Client {
     fireEvent: async (event) => pool.call(current(), "Internal.EventFire", event),
     datacenterMaps: async () => pool.call(current(), "Coordinate.ListDatacenters", {}),
     keyring: async () => {
-      throw new RollcallError(
-        "request/refused",
-        "keyring operations must run against a server node",
-      );
+      throw refused("keyring operations must run against a server node");
     },
     get knownServerCount() {
       return servers.count;

@@ -2,7 +2,7 @@
  * User events: fired by one agent, propagated by gossip, and stored by each agent that matches their filters (Consul:
  * agent/user_event.go).
  */
-import { RollcallError, messageOf } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import type { SerfUserEvent } from "../gossip/serf/index.ts";
 import { withPrefix } from "../limits/index.ts";
 import { regexMatcher } from "../model/filter/index.ts";
@@ -21,7 +21,7 @@ import {
   USER_EVENT_VERSION,
 } from "../rpc/wire/index.ts";
 
-const MAX_EVENTS = 256;
+const EVENTS_MAX = 256;
 /** Received events whose filters are not checked yet. Further ones are dropped. */
 const WAITING_MAX = 4096;
 /** Time for the filters of one event, over all services and tags. */
@@ -82,7 +82,7 @@ export class UserEvents {
         (error.code === "dc/unknown" || error.code === "request/forbidden");
       if (isKept) throw error;
       const fault = messageOf(error);
-      throw refuse(`1 error occurred:\n\t* error broadcasting event to segment "": ${fault}\n\n`);
+      throw refused(`1 error occurred:\n\t* error broadcasting event to segment "": ${fault}\n\n`);
     }
     return event;
   }
@@ -144,7 +144,7 @@ export class UserEvents {
       this.#startRemoteExec(event);
       return;
     }
-    this.#events = [...this.#events, event].slice(-MAX_EVENTS);
+    this.#events = [...this.#events, event].slice(-EVENTS_MAX);
     this.#options.logger.debug("new event", { event_name: event.Name, event_id: event.ID });
     for (const listener of this.#listeners) listener();
   }
@@ -168,7 +168,7 @@ export class UserEvents {
     const matcherOf = (pattern: string): ((text: string) => boolean) => {
       const matches = regexMatcher(pattern);
       return (text) => {
-        if (clock.now() > deadline) throw refuse("Filter takes too long");
+        if (clock.now() > deadline) throw refused("Filter takes too long");
         return matches(text);
       };
     };
@@ -182,11 +182,9 @@ export class UserEvents {
   }
 }
 
-const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
-
 function validateFilters({ NodeFilter, ServiceFilter, TagFilter }: UserEventRequest): void {
   if (TagFilter !== "" && ServiceFilter === "") {
-    throw refuse("Cannot provide tag filter without service filter");
+    throw refused("Cannot provide tag filter without service filter");
   }
   const filters = { node: NodeFilter, service: ServiceFilter, tag: TagFilter };
   for (const [name, filter] of Object.entries(filters)) {

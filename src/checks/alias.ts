@@ -17,7 +17,7 @@ import type {
 /** Local changes trigger an evaluation at once; this interval covers missed notifications. */
 const ALIAS_REFRESH_MS = 60_000;
 /** Added to the output limit for the text that the alias puts before the aliased check's output. */
-const ALIAS_PREFIX_MAX_LENGTH = 1_024;
+const ALIAS_PREFIX_MAX_CHARS = 1_024;
 
 /** A single failed query is normal during a leader election. */
 const FAILURES_BEFORE_CRITICAL = 2;
@@ -34,7 +34,7 @@ export interface AliasTarget {
 
 export function startAlias(context: CheckContext): RunningCheck {
   const { checkId, definition, outputMaxBytes } = context;
-  const outputMaxLength = outputMaxBytes + ALIAS_PREFIX_MAX_LENGTH;
+  const outputMaxLength = outputMaxBytes + ALIAS_PREFIX_MAX_CHARS;
   const target = { checkId, definition, outputMaxLength };
   return definition.AliasNode === ""
     ? watchLocalService(context, target)

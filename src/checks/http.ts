@@ -30,7 +30,7 @@ import { startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 import { textOf } from "./output.ts";
 
-const MAX_REDIRECTS = 10;
+const REDIRECTS_MAX = 10;
 /** For a `Location` header, and for the URL that results from it. */
 const REDIRECT_MAX_CHARS = 16_384;
 const LONG_REDIRECT = `the URL of the redirect has more than ${REDIRECT_MAX_CHARS} characters`;
@@ -133,8 +133,8 @@ async function sendWithRedirects(
     if (!isRedirect(response) || context.definition.DisableRedirects) return response;
     const next = followRedirect(request, response);
     if (typeof next === "string") return clientError(method, showUrl(url), next);
-    if (redirects === MAX_REDIRECTS - 1) {
-      const problem = `stopped after ${MAX_REDIRECTS} redirects`;
+    if (redirects === REDIRECTS_MAX - 1) {
+      const problem = `stopped after ${REDIRECTS_MAX} redirects`;
       return clientError(next.method, response.location ?? "", problem);
     }
     request = await restrictRedirect(context, first as OutgoingRequest, next);

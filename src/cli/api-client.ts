@@ -5,7 +5,7 @@
  * with the messages of Go's HTTP client.
  */
 import type { Duplex } from "node:stream";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import { jsonDecoder, struct, text } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
 import { readApiConfig, type ApiConfig } from "./api-config.ts";
@@ -300,7 +300,7 @@ function failed(message: string, cause?: unknown): RollcallError {
 
 export function unexpectedStatus(status: number, body: string): RollcallError {
   const text = `Unexpected response code: ${status} (${body.trim()})`;
-  return new RollcallError("request/refused", text);
+  return refused(text);
 }
 
 function aborted(cause: unknown): RollcallError {

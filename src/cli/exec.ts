@@ -1,5 +1,5 @@
 /** `rollcall exec`: runs a command on other nodes, and prints their output. `model/remote-exec.ts` describes the protocol. */
-import { RollcallError } from "../errors/index.ts";
+import { refused, RollcallError } from "../errors/index.ts";
 import { encodeKeyText, MILLISECOND } from "../go/index.ts";
 import {
   jsonDecoder,
@@ -163,7 +163,7 @@ async function describeSession(
   const failure = "Failed to find Consul server in remote datacenter";
   const request = api.fetch("GET", "/v1/health/service/consul", { query: [["passing", "1"]] });
   const [server] = (await prefixMessage(failure, request.then(decodeServers))) ?? [];
-  if (server === undefined) throw new RollcallError("request/refused", failure);
+  if (server === undefined) throw refused(failure);
   const node = server.Node.Node;
   log(`Binding session to remote node ${node}@${datacenter}`);
   return { Name: `Remote Exec via ${self.nodeName}@${self.datacenter}`, Node: node, Checks: [] };
@@ -176,7 +176,7 @@ async function storeJob(
 ): Promise<void> {
   const key = remoteExecKey(location, "job");
   if (await putKey(api, key, encodeKeyText(encodeJob(job)), { acquire: location.Session })) return;
-  throw new RollcallError("request/refused", `failed to acquire key ${key}`);
+  throw refused(`failed to acquire key ${key}`);
 }
 
 type Result =

@@ -28,7 +28,7 @@ const API_LIMITS = { timeoutMs: 15_000, bodyMaxBytes: 16 * 1024 * 1024 };
 /** The metadata service is on the same machine. Elsewhere, nothing responds at its address. */
 const METADATA_LIMITS = { timeoutMs: 3000, bodyMaxBytes: 64 * 1024 };
 const PAGES_MAX = 100;
-const ERROR_MAX_CHARACTERS = 300;
+const ERROR_MAX_CHARS = 300;
 
 /** @throws {Error} unless the status is 2xx, with the status and the beginning of the body */
 export async function request(
@@ -50,11 +50,7 @@ export async function requestBytes(
   const { statusCode, statusText, body } = response;
   if (statusCode >= 200 && statusCode < 300) return response;
   const { origin, pathname } = new URL(rest.url);
-  const text = new TextDecoder()
-    .decode(body)
-    .replace(/\s+/g, " ")
-    .trim()
-    .slice(0, ERROR_MAX_CHARACTERS);
+  const text = new TextDecoder().decode(body).replace(/\s+/g, " ").trim().slice(0, ERROR_MAX_CHARS);
   const reason = text === "" ? "" : `: ${text}`;
   throw new Error(`${method} ${origin}${pathname}: ${statusCode} ${statusText}${reason}`);
 }

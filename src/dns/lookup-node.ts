@@ -54,11 +54,11 @@ export async function nodeReply(
 const PLAIN_KEY_PREFIX = "rfc1035-";
 
 /** Longer metadata is omitted, because a record is limited to 64 KiB. Escapes can double the length. */
-const TEXT_MAX_CHARACTERS = 8192;
+const TEXT_MAX_CHARS = 8192;
 
 export function metaRecords(node: Node, name: Name, ttlS: number): RecordOf<"TXT">[] {
   return Object.entries(node.Meta ?? {})
-    .filter(([key, value]) => key.length + value.length < TEXT_MAX_CHARACTERS)
+    .filter(([key, value]) => key.length + value.length < TEXT_MAX_CHARS)
     .map(([key, value]) => ({ name, type: "TXT", ttlS, data: metaText(key, value) }));
 }
 

@@ -17,14 +17,14 @@ export function parseBool(text: string): Parsed<boolean> {
   return { error: syntaxError("ParseBool", text) };
 }
 
-export const MAX_UINT64 = 2n ** 64n - 1n;
-export const MAX_INT64 = 2n ** 63n - 1n;
+export const UINT64_MAX = 2n ** 64n - 1n;
+export const INT64_MAX = 2n ** 63n - 1n;
 
 /** Accepts decimal digits without a sign or underscores. */
 export function parseUint(text: string): Parsed<bigint> {
   if (!/^[0-9]+$/.test(text)) return { error: syntaxError("ParseUint", text) };
   const value = natural(text);
-  if (value > MAX_UINT64) return { error: rangeError("ParseUint", text) };
+  if (value > UINT64_MAX) return { error: rangeError("ParseUint", text) };
   return { value };
 }
 
@@ -52,7 +52,7 @@ export function parseInt64(text: string): Parsed<bigint> {
   const magnitude = parseMagnitude(text.replace(/^[+-]/, ""));
   if (magnitude === undefined) return { error: syntaxError("ParseInt", text) };
   const negative = text.startsWith("-");
-  if (magnitude > (negative ? MAX_INT64 + 1n : MAX_INT64)) {
+  if (magnitude > (negative ? INT64_MAX + 1n : INT64_MAX)) {
     return { error: rangeError("ParseInt", text) };
   }
   return { value: negative ? -magnitude : magnitude };
@@ -62,7 +62,7 @@ export function parseInt64(text: string): Parsed<bigint> {
 export function parseUint64(text: string): Parsed<bigint> {
   const value = parseMagnitude(text);
   if (value === undefined) return { error: syntaxError("ParseUint", text) };
-  return value > MAX_UINT64 ? { error: rangeError("ParseUint", text) } : { value };
+  return value > UINT64_MAX ? { error: rangeError("ParseUint", text) } : { value };
 }
 
 function parseMagnitude(text: string): bigint | undefined {
@@ -75,11 +75,11 @@ function parseMagnitude(text: string): bigint | undefined {
 }
 
 /** A number with more significant digits is out of range in every base. */
-const MAX_DIGITS = 72;
+const DIGITS_MAX = 72;
 
 function natural(digits: string, prefix = ""): bigint {
   const significant = digits.replace(/^0+(?=.)/, "");
-  return BigInt(prefix + significant.slice(0, MAX_DIGITS));
+  return BigInt(prefix + significant.slice(0, DIGITS_MAX));
 }
 
 function syntaxError(parser: string, text: string): string {

@@ -9,7 +9,7 @@
  * membership.ts applies messages, prober.ts detects failures, broadcasts.ts spreads updates, push-pull.ts repairs
  * missed ones.
  */
-import { RollcallError } from "../errors/index.ts";
+import { refused, RollcallError } from "../errors/index.ts";
 import { noMeter, type Clock, type IpAddress, type Logger } from "../platform/index.ts";
 import { META_BYTES_MAX, type GossipMessage, type Ping, type StreamMessage } from "./wire/index.ts";
 import { Awareness } from "./awareness.ts";
@@ -244,7 +244,7 @@ class GossipNode implements Gossip {
     readonly signal?: AbortSignal;
   }): Promise<void> {
     if (this.#membership.isLeaving) {
-      throw new RollcallError("request/refused", "this node is leaving");
+      throw refused("this node is leaving");
     }
     const effects = this.#membership.announce(this.#ownMeta(), this.#clock.now());
     await this.#broadcastAndWait(effects, { ...options, what: "update" });
@@ -401,7 +401,7 @@ class GossipNode implements Gossip {
         deadline.signal.addEventListener("abort", () => {
           const isAborted = stopping.aborted || signal?.aborted;
           const text = `timeout waiting for ${what} broadcast`;
-          reject(isAborted ? deadline.signal.reason : new RollcallError("request/refused", text));
+          reject(isAborted ? deadline.signal.reason : refused(text));
         });
         this.#membershipDriver.perform(effects, resolve);
         if (this.#isAlone) resolve();
@@ -419,7 +419,7 @@ class GossipNode implements Gossip {
     const meta = this.#options.delegate.meta();
     if (meta.length > META_BYTES_MAX) {
       const text = `Node meta data provided is longer than the limit (${META_BYTES_MAX} bytes)`;
-      throw new RollcallError("request/refused", text);
+      throw refused(text);
     }
     return meta;
   }

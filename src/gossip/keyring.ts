@@ -2,7 +2,7 @@
  * The encryption keys of a cluster (memberlist: keyring.go). Messages are encrypted with the first key, the primary,
  * and decrypted with any. To rotate: install the new key on every member, then use it, then remove the old one.
  */
-import { RollcallError } from "../errors/index.ts";
+import { refused } from "../errors/index.ts";
 import { gossipKey, type GossipKey } from "./wire/index.ts";
 
 export class Keyring {
@@ -31,7 +31,7 @@ export class Keyring {
   use(bytes: Uint8Array): void {
     const key = this.#find(bytes);
     if (key === undefined) {
-      throw new RollcallError("request/refused", "Requested key is not in the keyring");
+      throw refused("Requested key is not in the keyring");
     }
     this.#keys = [key, ...this.#keys.filter((other) => other !== key)];
   }
@@ -41,7 +41,7 @@ export class Keyring {
     const key = this.#find(bytes);
     if (key === undefined) return;
     if (key === this.#keys[0]) {
-      throw new RollcallError("request/refused", "Removing the primary key is not allowed");
+      throw refused("Removing the primary key is not allowed");
     }
     this.#keys = this.#keys.filter((other) => other !== key);
   }

@@ -1,6 +1,6 @@
 /** A member as known to this node, and the protocol versions in its `vsn`. */
 import type { Instant, IpAddress } from "../platform/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { refused } from "../errors/index.ts";
 import type { NodeState } from "./wire/index.ts";
 import { ipText } from "../go/index.ts";
 
@@ -93,7 +93,7 @@ export function verifyProtocol(members: Iterable<GossipMember>): void {
       if (version >= low && version <= high) continue;
       const range = `[${low}, ${high}]`;
       const text = `Node '${member.name}' ${name} (${version}) is incompatible: ${range}`;
-      throw new RollcallError("request/refused", text);
+      throw refused(text);
     }
   }
 }

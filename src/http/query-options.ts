@@ -211,7 +211,7 @@ export function requireParameter({ pathParameter }: HttpRequest, missing: string
 }
 
 const DEFAULT_WAIT_MS = (5 * MINUTE) / MILLISECOND;
-const MAX_WAIT_MS = (10 * MINUTE) / MILLISECOND;
+const WAIT_MAX_MS = (10 * MINUTE) / MILLISECOND;
 /** Maximum jitter as a share of the wait time, so that many clients do not return at the same moment. */
 const JITTER_SHARE = 1 / 16;
 
@@ -220,7 +220,7 @@ const JITTER_SHARE = 1 / 16;
  * @param waitMs from `?wait=`; 0 for the default
  */
 export function blockingTimeoutMs(waitMs: number, random: Pick<Random, "float">): number {
-  const boundedMs = Math.min(waitMs === 0 ? DEFAULT_WAIT_MS : waitMs, MAX_WAIT_MS);
+  const boundedMs = Math.min(waitMs === 0 ? DEFAULT_WAIT_MS : waitMs, WAIT_MAX_MS);
   return boundedMs + random.float() * boundedMs * JITTER_SHARE;
 }
 

@@ -5,7 +5,7 @@
 import { percentDecodeKey } from "../go/index.ts";
 
 /** Queries with more pairs are rejected. Real clients send less than a hundredth of this. */
-const MAX_PAIRS = 10_000;
+const PAIRS_MAX = 10_000;
 
 /** Parameters that are neither logged nor in errors. */
 export const SECRET_PARAMETER = /token|secret/i;
@@ -58,8 +58,8 @@ export function partOf(url: string, part: string): string {
 
 /** Returns why `parseQuery` has refused a query; "" for an invalid escape, for which Consul has no text. */
 export const describeInvalidQuery = (raw: string): string =>
-  raw.split(/[&;]+/, MAX_PAIRS + 1).length > MAX_PAIRS
-    ? `The URL has more than ${MAX_PAIRS} parameters`
+  raw.split(/[&;]+/, PAIRS_MAX + 1).length > PAIRS_MAX
+    ? `The URL has more than ${PAIRS_MAX} parameters`
     : "";
 
 /** @returns undefined if a `%` is not followed by two hex digits, or if there are too many pairs */
@@ -71,7 +71,7 @@ export function parseQuery(raw: string): Query | undefined {
     const equals = part.indexOf("=");
     const name = unescapeQuery(equals === -1 ? part : part.slice(0, equals));
     const value = equals === -1 ? "" : unescapeQuery(part.slice(equals + 1));
-    if (name === undefined || value === undefined || pairs.length === MAX_PAIRS) return undefined;
+    if (name === undefined || value === undefined || pairs.length === PAIRS_MAX) return undefined;
     pairs.push([partOf(raw, name), partOf(raw, value)]);
   }
   // Consul prefers `datacenter` to its short form, wherever that is accepted.

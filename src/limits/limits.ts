@@ -3,7 +3,7 @@
  * The limits of protocols and of Consul are beside their codecs. Model: TigerBeetle's `src/constants.zig`.
  */
 import type { ErrorCode } from "../errors/index.ts";
-import { HASHED_CHARS_MAX, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
+import { HASHED_MAX_CHARS, INTEGER_KEYS_MAX } from "../msgpack/index.ts";
 
 export interface Limit {
   /** A text describes a value that follows from the machine or the configuration. */
@@ -61,7 +61,7 @@ export const LIMITS = {
       "One map in a request, and all keys of a request that are integers. Large maps are slow in V8.",
   },
   name_length: {
-    value: HASHED_CHARS_MAX,
+    value: HASHED_MAX_CHARS,
     unit: "characters",
     code: "request/too-large",
     reason:

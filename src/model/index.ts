@@ -63,7 +63,7 @@ export * from "./version.ts";
 export * from "./zero-value.ts";
 export {
   entriesOf,
-  HASHED_CHARS_MAX,
+  HASHED_MAX_CHARS,
   hasTooManyIntegerKeys,
   mapFromEntries,
 } from "../msgpack/index.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import {
   entriesOf,
-  HASHED_CHARS_MAX,
+  HASHED_MAX_CHARS,
   hasLongKey,
   hasTooManyIntegerKeys,
   INTEGER_KEYS_MAX,
@@ -38,11 +38,11 @@ test("accepts fewer of them, any number of other keys, and integers as values", 
 });
 
 test("refuses requests with long keys, but not with long values", () => {
-  const longest = "k".repeat(HASHED_CHARS_MAX);
+  const longest = "k".repeat(HASHED_MAX_CHARS);
   const accepted = [{ [longest]: `${longest}": \\`, a: "" }];
   expect(decodeRequest(accepted)).toEqual(accepted);
   expect(hasLongKey(JSON.stringify(accepted))).toBe(false);
-  for (const key of [`${longest}k`, 'k"'.repeat(HASHED_CHARS_MAX)]) {
+  for (const key of [`${longest}k`, 'k"'.repeat(HASHED_MAX_CHARS)]) {
     const refused = [...accepted, { [key]: "" }];
     expect(() => decodeRequest(refused)).toThrow("map key is too long");
     expect(hasLongKey(JSON.stringify(refused).replaceAll('":"', '" :"'))).toBe(true);

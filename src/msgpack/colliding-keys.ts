@@ -8,7 +8,7 @@
  */
 
 /** Limit of every text of a client that becomes a key. It leaves room for a prefix, and for lower case, which can double the length. */
-export const HASHED_CHARS_MAX = 8000;
+export const HASHED_MAX_CHARS = 8000;
 
 /** Keys of one request that are integers of two to ten digits. */
 export const INTEGER_KEYS_MAX = 2048;
@@ -62,13 +62,13 @@ function hasManyColons(json: string): boolean {
   return true;
 }
 
-/** Reports whether a JSON text has a key with more than `HASHED_CHARS_MAX` characters, without parsing it. */
+/** Reports whether a JSON text has a key with more than `HASHED_MAX_CHARS` characters, without parsing it. */
 export function hasLongKey(json: string): boolean {
-  if (json.length <= HASHED_CHARS_MAX) return false;
+  if (json.length <= HASHED_MAX_CHARS) return false;
   const colon = /\s*:/y;
   for (let open = json.indexOf('"'); open !== -1;) {
     const end = (colon.lastIndex = closingQuote(json, open) + 1);
-    if (end - open - 2 > HASHED_CHARS_MAX && colon.test(json)) return true;
+    if (end - open - 2 > HASHED_MAX_CHARS && colon.test(json)) return true;
     open = json.indexOf('"', end);
   }
   return false;

@@ -12,7 +12,7 @@ export { decodeGoText, encodeGoText } from "./go-text.ts";
 export {
   closingQuote,
   entriesOf,
-  HASHED_CHARS_MAX,
+  HASHED_MAX_CHARS,
   hasLongKey,
   isIntegerKey,
   hasTooManyIntegerKeys,

@@ -12,7 +12,7 @@
 import { RollcallError } from "../errors/index.ts";
 import { viewOf, type ByteArena } from "./byte-arena.ts";
 import { decodeGoText } from "./go-text.ts";
-import { HASHED_CHARS_MAX, isIntegerKey } from "./colliding-keys.ts";
+import { HASHED_MAX_CHARS, isIntegerKey } from "./colliding-keys.ts";
 
 /** Returns the error for invalid bytes. All codecs in this module throw it. */
 export function malformed(detail: string): RollcallError {
@@ -216,7 +216,7 @@ export class MsgpackReader {
   /** Reads a key of a map that has no fixed fields. */
   mapKey(): string {
     const key = this.text();
-    if (key.length > HASHED_CHARS_MAX) throw malformed("map key is too long");
+    if (key.length > HASHED_MAX_CHARS) throw malformed("map key is too long");
     if (isIntegerKey(key)) this.countOmitted(INTEGER_KEY_ELEMENTS - 1);
     return key;
   }

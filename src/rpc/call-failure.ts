@@ -2,7 +2,7 @@
  * Errors of remote calls. They are sent as text only: `errorOfText` recovers their codes. `CallFailure` is the error
  * of a call without a reply.
  */
-import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
+import { messageOf, refused, RollcallError, type ErrorCode } from "../errors/index.ts";
 import { codeOfLimitMessage } from "../limits/index.ts";
 
 /** Each forwarding server adds this prefix. */
@@ -70,7 +70,7 @@ export function isNoLeader(error: unknown): boolean {
 }
 
 export function noServers(): RollcallError {
-  return new RollcallError("request/refused", NO_SERVERS);
+  return refused(NO_SERVERS);
 }
 const NO_SERVERS = "No known Consul servers";
 

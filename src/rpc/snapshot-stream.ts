@@ -8,7 +8,7 @@
  * by an archive.
  */
 import type { Duplex } from "node:stream";
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import {
   bool,
   codecOf,
@@ -156,7 +156,7 @@ async function execute(
       await snapshots.restore(archive, options);
       return undefined;
     case undefined:
-      throw new RollcallError("request/refused", "unrecognized snapshot op");
+      throw refused("unrecognized snapshot op");
   }
 }
 

@@ -2,7 +2,7 @@
  * The replicated log as the rest of the server uses it: commands in one order for all servers, and the leader. Raft
  * implements it (raft-consensus.ts); a development agent uses `inMemoryConsensus`.
  */
-import { RollcallError } from "../errors/index.ts";
+import { refused, RollcallError } from "../errors/index.ts";
 import { formatLastContact } from "../go/index.ts";
 import type { Command } from "../model/index.ts";
 import type { Change, Peer } from "../raft/index.ts";
@@ -81,7 +81,7 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
   let isOpen = true;
   const refuse = (): Promise<never> => {
     const text = "need at least one voter in configuration";
-    return Promise.reject(new RollcallError("request/refused", text));
+    return Promise.reject(refused(text));
   };
   return {
     get isLeader() {

@@ -3,7 +3,7 @@
  * is sent, from the tables as they were at the request. A restored archive is read and decoded completely before any
  * state changes. Nothing is written to disk after the first invalid byte of its state.
  */
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import {
   paced,
   pacedBytes,
@@ -116,9 +116,9 @@ export class ServerSnapshots implements Snapshots {
     }
     const isStale = options.consistency === "stale";
     await this.#options.authorize(options.token);
-    if (isStale) throw new RollcallError("request/refused", STALE_RESTORE);
+    if (isStale) throw refused(STALE_RESTORE);
     if (this.#isRestoring) {
-      throw new RollcallError("request/refused", "another snapshot is being restored");
+      throw refused("another snapshot is being restored");
     }
     this.#isRestoring = true;
     try {
@@ -255,7 +255,7 @@ export async function diskSpool(disk: Disk, path: string): Promise<StateSpool> {
       const freeBytes = await disk.freeBytes(dirname(path));
       if (COPIES * stateBytes <= freeBytes) return;
       const text = `the snapshot needs ${COPIES * stateBytes} bytes on the leader's disk, and ${freeBytes} are free`;
-      throw new RollcallError("request/refused", text);
+      throw refused(text);
     },
     async write(bytes) {
       await file.write(sizeBytes, bytes);

@@ -9,7 +9,7 @@ import type { HealthCheck } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 
 const WAIT_MS = 60_000;
-const MAX_STALE_MS = 15_000;
+const STALE_MAX_MS = 15_000;
 
 interface Target {
   readonly node: string;
@@ -80,7 +80,7 @@ const queryOf = ({ node, token }: Target) => ({
   ...DEFAULT_QUERY,
   Token: token,
   Consistency: "stale" as const,
-  MaxStaleMs: MAX_STALE_MS,
+  MaxStaleMs: STALE_MAX_MS,
   Node: node,
 });
 

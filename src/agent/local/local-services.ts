@@ -5,7 +5,7 @@
  */
 import { MIN_DEREGISTER_AFTER_MS, deregisterAfterMs } from "../../checks/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { MILLISECOND, formatDuration } from "../../go/index.ts";
 import {
   ZERO_CHECK,
@@ -31,7 +31,6 @@ import { requireCheckFits, requireServiceFits } from "./registration-size.ts";
 import type { RegistrationStore } from "./registration-store.ts";
 
 const bad = (text: string): RollcallError => new RollcallError("request/bad", text);
-const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
 
 export interface LocalServicesOptions extends RegistrationContext {
   readonly runners: Pick<CheckRunners, "start" | "stop" | "ttlSetter">;
@@ -131,7 +130,7 @@ export class LocalServices {
   /** Also deregisters the service's sidecar, if it was registered together with the service. */
   async deregisterService(serviceId: string): Promise<void> {
     const { state } = this.#options;
-    if (serviceId === "") throw refuse("ServiceID missing");
+    if (serviceId === "") throw refused("ServiceID missing");
     const sidecar = state.services.get(sidecarId(serviceId));
     const serviceIds = [serviceId, ...(sidecar?.isSidecar === true ? [sidecar.service.ID] : [])];
     const checkIds = serviceIds.flatMap((id) =>
@@ -158,7 +157,7 @@ export class LocalServices {
   }
 
   async deregisterCheck(checkId: string): Promise<void> {
-    if (checkId === "") throw refuse("CheckID missing");
+    if (checkId === "") throw refused("CheckID missing");
     this.#removeCheck(checkId);
     await this.#saveAndSync([], [checkId]);
   }
@@ -166,7 +165,7 @@ export class LocalServices {
   async updateTtl(checkId: string, status: CheckStatus, output: string): Promise<void> {
     const setTtl = this.#options.runners.ttlSetter(checkId);
     if (setTtl === undefined) {
-      throw refuse(`CheckID "${checkId}" does not have associated TTL`);
+      throw refused(`CheckID "${checkId}" does not have associated TTL`);
     }
     const { state, store } = this.#options;
     setTtl({ status, output });
@@ -252,13 +251,13 @@ export class LocalServices {
     if ((definition.ScriptArgs?.length ?? 0) === 0) return;
     const { enableLocalScriptChecks, enableRemoteScriptChecks } = this.#options.config();
     if (origin === "config" && !enableLocalScriptChecks) {
-      throw refuse(
+      throw refused(
         "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or " +
           "'enable_local_script_checks' to true",
       );
     }
     if (origin === "api" && !enableRemoteScriptChecks) {
-      throw refuse(
+      throw refused(
         "Scripts are disabled on this agent from remote calls; to enable, configure " +
           "'enable_script_checks' to true",
       );
@@ -322,7 +321,7 @@ export class LocalServices {
   #serviceEntry(serviceId: string): ServiceEntry | undefined {
     if (serviceId === "") return undefined;
     const instance = this.#options.state.services.get(serviceId);
-    if (instance === undefined) throw refuse(`ServiceID "${serviceId}" does not exist`);
+    if (instance === undefined) throw refused(`ServiceID "${serviceId}" does not exist`);
     return instance;
   }
 

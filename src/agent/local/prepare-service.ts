@@ -1,5 +1,5 @@
 /** Validates a service definition, and converts it into the catalog's record and its checks. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, ipVersion } from "../../go/index.ts";
 import {
   ZERO_PROXY,
@@ -16,7 +16,6 @@ import {
 } from "../../model/index.ts";
 
 const bad = (text: string): RollcallError => new RollcallError("request/bad", text);
-const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
 
 const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const STATUSES = new Set(["", "passing", "warning", "critical"]);
@@ -111,7 +110,7 @@ function validateTaggedAddresses(addresses: NodeService["TaggedAddresses"]): voi
   for (const [name, { Address }] of Object.entries(addresses)) {
     const version = /^(?:lan|wan)_ipv([46])$/.exec(name)?.[1];
     if (version === undefined || ipVersion(Address) === Number(version)) continue;
-    throw refuse(`Service tagged address "${name}" must be a valid ipv${version} address`);
+    throw refused(`Service tagged address "${name}" must be a valid ipv${version} address`);
   }
 }
 

@@ -1,5 +1,5 @@
 /** The gossip pools of this agent, and the operations of the API that span both. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import type { KeyOutcome, OldEvents, Serf } from "../../gossip/serf/index.ts";
 import type { WireCoordinate } from "../../gossip/serf/wire/index.ts";
 import type { KeyringRequest, Member } from "../../http/index.ts";
@@ -71,7 +71,7 @@ export class Pools implements AsyncDisposable {
     oldEvents: OldEvents = "ignore",
   ): Promise<number> {
     const serf = pool === "lan" ? this.lan : this.wan;
-    if (serf === undefined) throw refuse("this agent is not in the WAN pool");
+    if (serf === undefined) throw refused("this agent is not in the WAN pool");
     return serf.join(addresses, { signal, oldEvents });
   }
 
@@ -84,13 +84,13 @@ export class Pools implements AsyncDisposable {
     options: { readonly prune: boolean; readonly pools: "all" | "wan" },
   ): Promise<void> {
     if (options.pools === "wan" && this.wan === undefined) {
-      throw refuse("Must be a server to force-leave a node from the WAN cluster");
+      throw refused("Must be a server to force-leave a node from the WAN cluster");
     }
     const wanName = node.endsWith(`.${this.#datacenter}`) ? node : `${node}.${this.#datacenter}`;
     const isInLan = options.pools === "all" && this.lan.member(node) !== undefined;
     const isInWan = this.wan?.member(wanName) !== undefined;
     if (!isInLan && this.wan?.member(node) === undefined && !isInWan) {
-      throw refuse(`agent: No node found with name '${node}'`);
+      throw refused(`agent: No node found with name '${node}'`);
     }
     if (isInLan) await this.lan.forceLeave(node, options);
     if (isInWan) await this.wan?.forceLeave(wanName, options);
@@ -143,8 +143,4 @@ function toKeyringResponse(
     NumNodes: outcome.nodeCount,
     Error: outcome.failure ?? "",
   };
-}
-
-function refuse(text: string): RollcallError {
-  return new RollcallError("request/refused", text);
 }

@@ -1,5 +1,5 @@
 /** Polls the HTTP API of an agent with blocking queries, and yields each changed result. Retries after failures. */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { formatDuration } from "../../go/index.ts";
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 import type { WatchPlan } from "./watch-plan.ts";
@@ -90,7 +90,7 @@ async function poll(
   if (lastHash !== "") query.push(["hash", lastHash]);
   const { status, body, index, hash = "" } = await get(plan.path, query, signal);
   if (status !== 200 && (status !== 404 || !plan.path.startsWith("/v1/kv/"))) {
-    throw new RollcallError("request/refused", `Unexpected response code: ${status} (${body})`);
+    throw refused(`Unexpected response code: ${status} (${body})`);
   }
   const json = plan.convert(status === 404 ? undefined : body, lastIndex);
   return { json, index, hash: plan.usesHash === true ? hash : "" };

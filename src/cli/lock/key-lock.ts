@@ -2,7 +2,7 @@
  * A lock with one holder: the key `<prefix>/.lock`, acquired by the holder's session. A constant in the key's flags
  * distinguishes locks from other keys (Consul docs: "Application Leader Elections").
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import type { DirEntry } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { deleteKeys, putKey, readKey } from "../kv/kv-api.ts";
@@ -24,7 +24,7 @@ export function createKeyLock({ api, clock, prefix, nextWaitMs }: LockOptions): 
   const key = `${prefix}/.lock`;
   const holderOf = (entry: DirEntry | undefined): string => {
     if (entry !== undefined && entry.Flags !== LOCK_FLAGS) {
-      throw new RollcallError("request/refused", "Existing key does not match lock use");
+      throw refused("Existing key does not match lock use");
     }
     return entry?.Session ?? "";
   };

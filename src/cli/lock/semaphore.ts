@@ -7,7 +7,7 @@
  * watches the session before it. So a free slot wakes one or two sessions, not all. Consul's contenders have no value: each change
  * wakes them, and they can get a slot first.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import {
   bool,
   int,
@@ -65,7 +65,7 @@ export function createSemaphore(
     const entry = entries.find(({ Key }) => Key === lockKey);
     if (entry === undefined) return { lockLimit: limit, holders: [] };
     if (entry.Flags !== SEMAPHORE_FLAGS) {
-      throw new RollcallError("request/refused", "Existing key does not match semaphore use");
+      throw refused("Existing key does not match semaphore use");
     }
     const text = Buffer.from(entry.Value ?? "").toString("utf8");
     const { Limit, Holders } = text === "" ? { Limit: limit, Holders: {} } : decodeLock(text);
@@ -89,7 +89,7 @@ export function createSemaphore(
         const contender = { acquire: session, flags: SEMAPHORE_FLAGS };
         const writing = putKey(api, contenderKey(session), value, contender);
         if (await prefixMessage(NO_CONTENDER, writing)) return;
-        throw new RollcallError("request/refused", NO_CONTENDER);
+        throw refused(NO_CONTENDER);
       };
       await contend(WAITING);
       let lastIndex = 0n;
@@ -101,7 +101,7 @@ export function createSemaphore(
         const { entry, lockLimit, holders } = stateOf(entries);
         if (lockLimit !== limit) {
           const limits = `(lock: ${lockLimit}, local: ${limit})`;
-          throw new RollcallError("request/refused", `semaphore limit conflict ${limits}`);
+          throw refused(`semaphore limit conflict ${limits}`);
         }
         const earlier = findEarlier(entries, holders, session);
         if (earlier !== undefined) {

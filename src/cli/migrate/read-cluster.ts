@@ -1,5 +1,5 @@
 /** Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to 1.22 and Rollcall answer. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import {
   bool,
   int,
@@ -87,8 +87,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   const hidden = aliveNodes.find((name) => !names.has(name));
   const hasAcls = members.every(({ Tags }) => Tags?.["acls"] !== "0");
   if (hidden !== undefined && hasAcls) {
-    throw new RollcallError(
-      "request/refused",
+    throw refused(
       `the agent ${hidden} is in the catalog, but not among the members. Let it join again; otherwise the token needs the rule node_prefix "" { policy = "read" } to list it`,
     );
   }
@@ -136,7 +135,4 @@ const byName = (a: { readonly name: string }, b: { readonly name: string }): num
   a.name < b.name ? -1 : 1;
 
 const missingPermission = (rule: string, purpose: string): RollcallError =>
-  new RollcallError(
-    "request/refused",
-    `the token needs the rule ${rule} to ${purpose}. Pass a management token with -token`,
-  );
+  refused(`the token needs the rule ${rule} to ${purpose}. Pass a management token with -token`);

@@ -1,5 +1,5 @@
 /** Normalizes and validates a `service-splitter`: its weights add up to 100. */
-import { HASHED_CHARS_MAX, type HeaderModifiers, type ServiceSplitter } from "../../model/index.ts";
+import { HASHED_MAX_CHARS, type HeaderModifiers, type ServiceSplitter } from "../../model/index.ts";
 import { roundWeight } from "../discovery-chain/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
@@ -27,7 +27,7 @@ export function validateSplitter({ Name, Splits }: ServiceSplitter): string | un
     if (error !== undefined) return `Splits[${i}] ${error}`;
     // Does not repeat the name of the entry, which can be long.
     const key = JSON.stringify([Service === Name ? "" : Service, ServiceSubset, Namespace]);
-    if (key.length > HASHED_CHARS_MAX)
+    if (key.length > HASHED_MAX_CHARS)
       return `Splits[${i}] has a destination whose names are too long`;
     if (destinations.has(key)) {
       return `split destination occurs more than once: service="${Service || Name}", subset="${ServiceSubset}", namespace="${Namespace}", partition="${Partition}"`;

@@ -11,7 +11,7 @@ import {
   type Status,
 } from "../../grpc/index.ts";
 import { LIMITS, type MemoryBudget } from "../../limits/index.ts";
-import { HASHED_CHARS_MAX } from "../../model/index.ts";
+import { HASHED_MAX_CHARS } from "../../model/index.ts";
 import {
   clientOfToken,
   type Clock,
@@ -154,8 +154,8 @@ class AdsCall implements CallHandler, ProxySubscriber {
     };
     const id = node?.id ?? "";
     if (id === "") throw refused("the first request has no node ID");
-    if (id.length > HASHED_CHARS_MAX) {
-      throw refused(`the node ID has more than ${HASHED_CHARS_MAX} characters`);
+    if (id.length > HASHED_MAX_CHARS) {
+      throw refused(`the node ID has more than ${HASHED_MAX_CHARS} characters`);
     }
     this.#proxyId = id;
     const token = this.#call.header(TOKEN_HEADER);

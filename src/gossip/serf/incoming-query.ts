@@ -1,5 +1,5 @@
 /** Queries from other members, and the responses to them. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import type { Clock, Instant, IpAddress, Logger, Random } from "../../platform/index.ts";
 import { ipText } from "../../go/index.ts";
 import { encodeSerfMessage, type Query, type QueryResponse, type Relay } from "./wire/index.ts";
@@ -60,10 +60,6 @@ export class IncomingQuery {
     const { self } = this.#options;
     return { LTime: this.ltime, ID: this.#id, From: self, Flags: 0, Payload: payload };
   }
-}
-
-export function refused(text: string): RollcallError {
-  return new RollcallError("request/refused", text);
 }
 
 /** memberlist protocol version that supports relaying. */

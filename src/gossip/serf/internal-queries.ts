@@ -2,7 +2,7 @@
  * Serf's internal queries, which are not delivered as events (serf: internal_query.go): name conflicts, pings and
  * keyring changes.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import type { Disk, Logger } from "../../platform/index.ts";
 import type { Keyring } from "../index.ts";
 import { decodeSerfMessage, encodeSerfMessage, type KeyResponse } from "./wire/index.ts";
@@ -116,7 +116,7 @@ function listKeys(
     query.respond(payload);
     return;
   }
-  throw new RollcallError("request/refused", "response size limit is too small for a key list");
+  throw refused("response size limit is too small for a key list");
 
   function list(): KeyResponse {
     try {
@@ -141,7 +141,7 @@ function failure(error: unknown): KeyResponse {
 
 function requireKeys(keyring: Keyring | undefined, errorText: string): Keyring {
   if (keyring !== undefined && keyring.keys.length > 0) return keyring;
-  throw new RollcallError("request/refused", errorText);
+  throw refused(errorText);
 }
 
 /** @throws {RollcallError} `wire/malformed` */

@@ -1,6 +1,6 @@
 /** A member with its tags and status, derived from memberlist's member. */
 import type { GossipMember } from "../index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import {
   decodeTags,
   MEMBER_STATUSES,
@@ -67,7 +67,7 @@ export function candidateOf(node: GossipMember): Candidate {
   const { name, addr, port, state } = node;
   if (!ADDRESS_BYTES.includes(addr.length)) {
     const text = `IP byte length is invalid: ${addr.length} bytes is not either 4 or 16`;
-    throw new RollcallError("request/refused", text);
+    throw refused(text);
   }
   return { name, addr, port, tags: tagsOf(node), state };
 }

@@ -2,7 +2,7 @@
  * Applies member events and intents to the member table, reports changes, and broadcasts this node's own intents
  * (serf: serf.go). memberlist detects nodes that join and leave; Serf spreads intents.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { ipText } from "../../go/index.ts";
 import type { GossipMember } from "../index.ts";
 import type { Clock, Logger, Meter } from "../../platform/index.ts";
@@ -157,7 +157,7 @@ export class SerfMembership implements Disposable {
   async forceLeave(name: string, options: { readonly prune: boolean }): Promise<void> {
     const outcome = await this.broadcastLeave(name, options);
     if (outcome !== "timeout") return;
-    throw new RollcallError("request/refused", "timed out broadcasting node removal");
+    throw refused("timed out broadcasting node removal");
   }
 
   /** Removes members that left or failed long ago. */

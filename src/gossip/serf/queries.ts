@@ -1,8 +1,9 @@
 /**
  * Serf queries: filters and deduplicates received queries, and collects the responses to local ones (serf: query.go).
  */
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import type { Clock, Instant, Logger, Meter, Random } from "../../platform/index.ts";
+import { IncomingQuery, type QueryResponder } from "./incoming-query.ts";
 import {
   decodeFilter,
   encodeFilter,
@@ -13,7 +14,6 @@ import {
   type QueryResponse,
   type Tags,
 } from "./wire/index.ts";
-import { refused, IncomingQuery, type QueryResponder } from "./incoming-query.ts";
 import type { BroadcastQueues } from "./broadcast-queues.ts";
 import type { LamportClock } from "./lamport-clock.ts";
 import { RecentMessages } from "./recent-messages.ts";

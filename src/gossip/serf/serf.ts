@@ -5,11 +5,10 @@
  * This file starts and stops a node and defines its API. components.ts creates the components, delegate.ts receives
  * the messages.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { DisposableScope, every, noMeter, pause, type IpAddress } from "../../platform/index.ts";
 import { startGossip, type Gossip, type Keyring } from "../index.ts";
 import { encodeTags, type Tags, type WireCoordinate } from "./wire/index.ts";
-import { refused } from "./incoming-query.ts";
 import { gossipDelegate, type OldEvents } from "./delegate.ts";
 import type { SerfListener } from "./events.ts";
 import type { KeyManager } from "./key-manager.ts";

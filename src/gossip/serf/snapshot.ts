@@ -97,7 +97,7 @@ const BYTES_PER_MEMBER = 128;
 const GROWTH_FACTOR = 2;
 const COMPACT_FROM_BYTES = 128 * 1024;
 /** Maximum size of lines waiting for a slow disk. Beyond it they are dropped, and the file is rewritten. */
-const PENDING_CHARACTERS_MAX = 256 * 1024;
+const PENDING_MAX_CHARS = 256 * 1024;
 
 export interface SnapshotOptions {
   readonly clock: Clock;
@@ -201,7 +201,7 @@ export class Snapshot implements AsyncDisposable {
     this.#state.apply(line, this.#options.afterLeave);
     if (!this.#isComplete) return;
     this.#pending += encodeSnapshotLine(line);
-    if (this.#pending.length > PENDING_CHARACTERS_MAX) this.#discardPending();
+    if (this.#pending.length > PENDING_MAX_CHARS) this.#discardPending();
   }
 
   #recordTime(): void {

@@ -1,7 +1,7 @@
 /** User events, delivered once to each member (serf: serf.go). */
+import { refused } from "../../errors/index.ts";
 import type { Logger, Meter } from "../../platform/index.ts";
 import { encodeSerfMessage, type SerfPushPull, type UserEvent } from "./wire/index.ts";
-import { refused } from "./incoming-query.ts";
 import type { BroadcastQueues } from "./broadcast-queues.ts";
 import type { LamportClock } from "./lamport-clock.ts";
 import { MESSAGES_PER_TIME_MAX, RecentMessages, RING_SLOTS } from "./recent-messages.ts";

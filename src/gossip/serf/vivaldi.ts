@@ -7,7 +7,7 @@
  * (adjustment); Ledlie, Gardner, Seltzer, "Network Coordinates in the Wild", NSDI 2007 (gravity). The
  * constants and the order of the steps are Serf's (serf: coordinate/client.go).
  */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import type { Random } from "../../platform/index.ts";
 import type { WireCoordinate } from "./wire/index.ts";
 
@@ -187,8 +187,4 @@ export class Vivaldi {
       Array.from({ length: DIMENSIONS }, () => this.#random.float() - 0.5);
     return applyForce(point, source, force, direction);
   }
-}
-
-function refused(text: string): RollcallError {
-  return new RollcallError("request/refused", text);
 }

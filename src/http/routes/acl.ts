@@ -8,7 +8,7 @@ import {
   tokenNotFound,
   translateLegacyRules,
 } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { decodeKeyText } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
@@ -86,7 +86,7 @@ async function translateTokenRules(request: HttpRequest): Promise<HttpResponse> 
   const { Rules } = value.Token;
   if (Rules === "") {
     const text = "The specified token does not have any rules set";
-    throw new RollcallError("request/refused", text);
+    throw refused(text);
   }
   return respond(textBody(translateLegacyRules(Rules)));
 }

@@ -3,7 +3,7 @@
  * passing, 429 warning, 503 critical or in maintenance, 404 unknown.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { encodeKeyText } from "../../go/index.ts";
 import { requireReplyFits } from "../../limits/index.ts";
 import {
@@ -129,8 +129,7 @@ function fullCheck(check: HealthCheck): Static<typeof FullCheck> {
 
 async function getHealthById(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
-  if (pathParameter === "")
-    throw new RollcallError("request/refused", "Bad request: Missing serviceID");
+  if (pathParameter === "") throw refused("Bad request: Missing serviceID");
   const found = await readableService(request);
   if (found === undefined) {
     const reason = `ServiceId ${pathParameter} not found`;
@@ -148,8 +147,7 @@ async function getHealthById(request: HttpRequest): Promise<HttpResponse> {
 
 async function getHealthByName(request: HttpRequest): Promise<HttpResponse> {
   const { pathParameter } = request;
-  if (pathParameter === "")
-    throw new RollcallError("request/refused", "Bad request: Missing service Name");
+  if (pathParameter === "") throw refused("Bad request: Missing service Name");
   const caller = await callerOf(request);
   const { agent } = request.context;
   const checksOfNode = agent.checksOfService("");

@@ -1,5 +1,5 @@
 /** `/v1/agent`: the agent itself, its members and its log. Services, checks and metrics have files of their own. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool } from "../../go/index.ts";
 import {
   any,
@@ -68,7 +68,7 @@ async function listMembers(request: HttpRequest): Promise<HttpResponse> {
   if (isWan && isSegment) throw badRequest("Cannot provide a segment with wan=true");
   if (isSegment) {
     const text = "Network segments are not supported in this version of Consul";
-    throw new RollcallError("request/refused", text);
+    throw refused(text);
   }
   const filter = query.get("filter");
   const matches = filter === "" ? undefined : compileFilter(filter, Member);

@@ -9,7 +9,7 @@ import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS, type Operation } from "../route.ts";
 
-const MAX_RELAY_FACTOR = 5;
+const RELAY_FACTOR_MAX = 5;
 const KeyringArgs = struct("keyringArgs", { Key: text({ description: "16, 24 or 32 bytes" }) });
 const readKeyringArgs = jsonBodyReader(KeyringArgs, {
   unknown: "refuse",
@@ -78,10 +78,10 @@ function requireRelayFactor({ query }: HttpRequest): number {
   if (given === "") return 0;
   const { value, error } = atoi(given);
   if (value === undefined) throw badRequest(`Bad request: Error parsing relay factor: ${error}`);
-  if (value < 0 || value > MAX_RELAY_FACTOR) {
+  if (value < 0 || value > RELAY_FACTOR_MAX) {
     throw badRequest(
       "Bad request: Invalid relay-factor: Relay factor must be in range: " +
-        `[0, ${MAX_RELAY_FACTOR}]`,
+        `[0, ${RELAY_FACTOR_MAX}]`,
     );
   }
   return value;
@@ -132,7 +132,7 @@ function keyringError(responses: readonly KeyringResponse[]): RollcallError {
   });
   const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
   const lines = errors.map((error) => `\t* ${error}\n`).join("");
-  return new RollcallError("request/refused", `${count} occurred:\n${lines}\n`);
+  return refused(`${count} occurred:\n${lines}\n`);
 }
 
 const QUERY = {

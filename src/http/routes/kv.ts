@@ -1,5 +1,5 @@
 /** `/v1/kv` (Consul HTTP API, "KV Store"). */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { compareKeys, MILLISECOND, parseDuration, parseUint } from "../../go/index.ts";
 import {
   bool,
@@ -274,7 +274,7 @@ function rejectCombined({ query }: HttpRequest, names: readonly string[]): void 
 
 function parseUnsigned(digits: string): bigint {
   const { value, error } = parseUint(digits);
-  if (value === undefined) throw new RollcallError("request/refused", error);
+  if (value === undefined) throw refused(error);
   return value;
 }
 

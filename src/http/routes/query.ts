@@ -1,5 +1,5 @@
 /** `/v1/query` (Consul HTTP API, "Prepared Queries"). */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { atoi, ipVersion, parseBool } from "../../go/index.ts";
 import {
   CheckServiceNode,
@@ -154,7 +154,7 @@ function nearOf({ query, config }: HttpRequest): string {
 function limitOf(given: string): number {
   if (given === "") return 0;
   const { value, error } = atoi(given);
-  if (value === undefined) throw new RollcallError("request/refused", `Bad limit: ${error}`);
+  if (value === undefined) throw refused(`Bad limit: ${error}`);
   return value;
 }
 
@@ -162,7 +162,7 @@ function connectOf(given: string): boolean {
   if (given === "") return false;
   const { value, error } = parseBool(given);
   if (value !== undefined) return value;
-  throw new RollcallError("request/refused", `Error parsing 'connect' value: ${error}`);
+  throw refused(`Error parsing 'connect' value: ${error}`);
 }
 
 /** Returns the address in X-Forwarded-For or of the client, for `?near=_ip`; "" if neither is an IP address. */

@@ -26,8 +26,8 @@ import { configuredBodyLimit, jsonBodyReader, type HttpRequest } from "../reques
 import { jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
-const MAX_OPS = 128;
-const OLD_MAX_OPS = 64;
+const OPS_MAX = 128;
+const OLD_OPS_MAX = 64;
 
 const TxnReadResponse = struct("TxnReadResponse", { ...TxnResponse.properties, ...META_FIELDS });
 
@@ -83,7 +83,7 @@ async function readOps(request: HttpRequest): Promise<readonly ApiTxnOp[]> {
   const maxBytes = Math.max(kvMaxValueSizeBytes, txnMaxReqLenBytes);
   const limit = configuredBodyLimit(request, "txn_max_req_len", maxBytes);
   const ops = (await readBody(request, limit)) ?? [];
-  const max = request.follows("transaction size") ? MAX_OPS : OLD_MAX_OPS;
+  const max = request.follows("transaction size") ? OPS_MAX : OLD_OPS_MAX;
   if (ops.length > max) {
     throw limitExceeded(`Transaction contains too many operations (${ops.length} > ${max})`);
   }

@@ -9,7 +9,7 @@
  *   2. A missing key of a map satisfies `!=`, `not in`, `matches` and `not matches`.
  *   3. Selectors are always validated, even if no record needs them.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool, parseInt64, type Parsed } from "../../go/index.ts";
 import { LimitError, LIMITS, withPrefix } from "../../limits/index.ts";
 import {
@@ -136,7 +136,7 @@ function compileKey(
 /** Go's text has the part of the selector up to the first invalid step. */
 function invalidSelector(match: Match, depth: number): RollcallError {
   const part = match.selector.slice(0, depth + 1).join(".");
-  return new RollcallError("request/refused", `Selector ${goQuote(part)} is not valid`);
+  return refused(`Selector ${goQuote(part)} is not valid`);
 }
 
 /** Characters that count as one operator, for usual texts and for the slowest searches. */
@@ -194,8 +194,7 @@ function compileOperator(match: Match, schema: FieldSchema, budget: Budget): Tes
 function operatorTest(match: Match, schema: FieldSchema, budget: RegexBudget): Test {
   const { operator } = match;
   if (!operatorsOf(schema).includes(operator)) {
-    throw new RollcallError(
-      "request/refused",
+    throw refused(
       `Invalid match operator ${goQuote(operator)} for selector ${goQuote(match.selector.join("."))}`,
     );
   }
@@ -238,7 +237,7 @@ function coerce(match: Match, schema: FieldSchema): string | boolean | number {
 function valueOrThrow<T>({ value, selector }: Match, parsed: Parsed<T>): T {
   if (parsed.error === undefined) return parsed.value;
   const text = `Failed to coerce value ${goQuote(value)} for selector ${goQuote(selector.join("."))}`;
-  throw new RollcallError("request/refused", `${text}: ${parsed.error}`);
+  throw refused(`${text}: ${parsed.error}`);
 }
 
 function contains(wanted: string, schema: FieldSchema): Test {

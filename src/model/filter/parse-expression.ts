@@ -10,7 +10,7 @@
  * A prefix that several alternatives share is parsed only once. So nested parentheses take linear time, unlike in
  * go-bexpr.
  */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { decodeKeyText } from "../../go/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import { Cursor } from "./cursor.ts";
@@ -41,22 +41,22 @@ export type Expression =
   | Readonly<{ kind: "not"; operand: Expression }>
   | Readonly<{ kind: "and" | "or"; operands: readonly Expression[] }>;
 
-const MAX_EXPRESSION_LENGTH = 65_536;
+const EXPRESSION_MAX_CHARS = 65_536;
 /** Maximum nesting of parentheses and `not`. Limits the recursion over the tree. */
-const MAX_DEPTH = 200;
+const DEPTH_MAX = 200;
 
 /** @throws {RollcallError} `request/refused`; the message has no prefix */
 export function parseExpression(text: string): Expression {
-  if (text.length > MAX_EXPRESSION_LENGTH) {
+  if (text.length > EXPRESSION_MAX_CHARS) {
     throw new LimitError(
       "filter_work",
-      `expression is longer than ${MAX_EXPRESSION_LENGTH} characters`,
+      `expression is longer than ${EXPRESSION_MAX_CHARS} characters`,
     );
   }
   const cursor = new Cursor(text);
   const expression = new Grammar(cursor).input();
   if (expression === undefined || cursor.failed) {
-    throw new RollcallError("request/refused", cursor.errorText());
+    throw refused(cursor.errorText());
   }
   return expression;
 }
@@ -159,8 +159,8 @@ class Grammar {
   }
 
   #nested<T>(rule: () => T): T {
-    if (this.#depth >= MAX_DEPTH) {
-      throw new RollcallError("request/refused", "expression is nested too deeply");
+    if (this.#depth >= DEPTH_MAX) {
+      throw refused("expression is nested too deeply");
     }
     this.#depth++;
     const result = rule();

@@ -6,26 +6,26 @@
  * need more states than fit into the DFA's cache. Matching them takes up to one step for each instruction of the program
  * at each character. The budget limits these steps, and separately those that build the DFA:
  *
- *     steps for n records  ≤  MAX_STEPS + n * STEPS_PER_RECORD
+ *     steps for n records  ≤  STEPS_MAX + n * STEPS_PER_RECORD
  */
 import { RE2JS, RE2JSException, RE2Set } from "re2js";
-import { RollcallError, messageOf } from "../../errors/index.ts";
+import { messageOf, refused, type RollcallError } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 
 /** A step takes 50 to 100 ns, and an operator of a filter 20 ns. */
-const MAX_STEPS = LIMITS.filter_work.value / 10;
+const STEPS_MAX = LIMITS.filter_work.value / 10;
 const STEPS_PER_RECORD = 4_000;
 /** Maximum size of all patterns that share a budget. */
-const MAX_INSTRUCTIONS = 10_000;
+const INSTRUCTIONS_MAX = 10_000;
 /** Copying the positions of this many groups counts as one more step. */
 const GROUPS_PER_STEP = 32;
 /** A new transition compares its character with each instruction of its state. */
 const COMPARISONS_PER_STEP = 8;
-const MAX_DFA_BYTES = 1 << 20;
+const DFA_MAX_BYTES = 1 << 20;
 
 export class RegexBudget {
-  #instructionsLeft = MAX_INSTRUCTIONS;
-  readonly #stepsLeft = { search: MAX_STEPS, transition: MAX_STEPS };
+  #instructionsLeft = INSTRUCTIONS_MAX;
+  readonly #stepsLeft = { search: STEPS_MAX, transition: STEPS_MAX };
   readonly #onSteps: (count: number) => void;
 
   /** @param onSteps can limit the steps of all records together, by throwing */
@@ -49,8 +49,8 @@ export class RegexBudget {
   /** Allows more steps, for the next record. */
   nextRecord(): void {
     const left = this.#stepsLeft;
-    left.search = Math.min(MAX_STEPS, left.search + STEPS_PER_RECORD);
-    left.transition = Math.min(MAX_STEPS, left.transition + STEPS_PER_RECORD);
+    left.search = Math.min(STEPS_MAX, left.search + STEPS_PER_RECORD);
+    left.transition = Math.min(STEPS_MAX, left.transition + STEPS_PER_RECORD);
   }
 
   /** @throws {LimitError} */
@@ -79,8 +79,8 @@ export function compileRegex(pattern: string, budget: RegexBudget): (text: strin
     // The one-pass engine takes a step for each group and assertion at each character, which the budget would not notice.
     Reflect.set(regex.re2(), "onepass", null);
     const { dfa } = regex.re2();
-    dfa.stateBudget = MAX_DFA_BYTES;
-    dfa.memBudget = MAX_DFA_BYTES;
+    dfa.stateBudget = DFA_MAX_BYTES;
+    dfa.memBudget = DFA_MAX_BYTES;
     const clearCache = dfa.clearCache.bind(dfa);
     dfa.clearCache = () => {
       budget.takeSteps(regex.programSize() * lengthChars);
@@ -166,13 +166,13 @@ export function submatchFinder(pattern: string): (text: string) => readonly stri
 }
 
 /** re2js analyzes a pattern that begins with `^` for its one-pass engine, which takes cubic time. */
-const ONE_PASS_MAX_INSTRUCTIONS = 64;
+const ONE_PASS_INSTRUCTIONS_MAX = 64;
 /** Prevents this analysis. It matches the empty text, and a repetition after it is still an error. */
 const EMPTY_GROUP = "()*?";
 
 /** @param size the estimated number of instructions */
 function parse(pattern: string, size: number): { regex: RE2JS; addedGroups: number } {
-  if (size > ONE_PASS_MAX_INSTRUCTIONS) {
+  if (size > ONE_PASS_INSTRUCTIONS_MAX) {
     try {
       const regex = RE2JS.compile(EMPTY_GROUP + pattern);
       // The prefilter searches for the literals of the pattern with `String.indexOf`, which can take quadratic time.
@@ -191,7 +191,9 @@ function compile(pattern: string): RE2JS {
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error;
     const text = messageOf(error);
-    throw refuse(text.endsWith("trailing backslash at end of expression") ? `${text}: \`\`` : text);
+    throw refused(
+      text.endsWith("trailing backslash at end of expression") ? `${text}: \`\`` : text,
+    );
   }
 }
 
@@ -220,7 +222,7 @@ function estimateInstructions(pattern: string): number {
   let termSize = 0;
   for (const [token, min, max] of pattern.matchAll(TOKEN)) {
     if (min !== undefined) {
-      const copies = Math.min(Math.max(1, Number(min), Number(max ?? 0)), 2 * MAX_INSTRUCTIONS);
+      const copies = Math.min(Math.max(1, Number(min), Number(max ?? 0)), 2 * INSTRUCTIONS_MAX);
       // re2js reads some of these tokens as literals.
       total += Math.max(token.length, termSize * (copies - 1));
       termSize *= copies;
@@ -233,7 +235,7 @@ function estimateInstructions(pattern: string): number {
       total += termSize;
     }
     // Infinity would lead to NaN, which exceeds no limit.
-    if (total > MAX_INSTRUCTIONS) return total;
+    if (total > INSTRUCTIONS_MAX) return total;
   }
   // Ranges are compiled once, however often they are repeated.
   return total + (IGNORE_CASE_FLAG.test(pattern) ? estimateRanges(pattern) : 0);
@@ -249,7 +251,7 @@ interface SyntaxNode {
 }
 
 /**
- * Counts the instructions with re2js's own parser, up to the first above `MAX_INSTRUCTIONS`. Only it knows which part a repetition
+ * Counts the instructions with re2js's own parser, up to the first above `INSTRUCTIONS_MAX`. Only it knows which part a repetition
  * repeats: in `(abc)(?i){1000}`, it is the first group.
  *
  * @returns 0 for an invalid pattern
@@ -264,7 +266,7 @@ function countInstructions(pattern: string): number {
   }
   const [literal, ...waiting] = parsed.regexps as SyntaxNode[];
   let count = 0;
-  for (let node; count <= MAX_INSTRUCTIONS && (node = waiting.pop()) !== undefined;) {
+  for (let node; count <= INSTRUCTIONS_MAX && (node = waiting.pop()) !== undefined;) {
     count += node.op === literal?.op ? (node.runes?.length ?? 1) : 1;
     for (const part of node.subs ?? []) waiting.push(part);
   }
@@ -281,6 +283,5 @@ function estimateRanges(pattern: string): number {
   return Math.floor(characters / CHARACTERS_PER_INSTRUCTION);
 }
 
-const refuse = (text: string): RollcallError => new RollcallError("request/refused", text);
 const tooLarge = (pattern: string): RollcallError =>
   new LimitError("filter_work", `error parsing regexp: expression too large: \`${pattern}\``);

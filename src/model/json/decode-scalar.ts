@@ -5,7 +5,7 @@ import {
   decodeBase64,
   DURATION_MAX_NS,
   durationError,
-  MAX_UINT64,
+  UINT64_MAX,
   parseDuration,
   parseTime,
   timeError,
@@ -70,7 +70,7 @@ function decodeUint64(
   }
   const text = typeof value === "number" ? String(value) : value.text;
   const number = INTEGER.test(text) ? BigInt(text) : -1n;
-  if (number >= 0n && number <= MAX_UINT64) return number;
+  if (number >= 0n && number <= UINT64_MAX) return number;
   return addTypeError(context, value, goType, `number ${text}`);
 }
 
@@ -133,7 +133,7 @@ function decodeTime(value: JsonValue, context: DecodeContext): GoTime | undefine
  * Maximum depth of values without a schema, so that code can recurse over them. Must be below the limit for log entries,
  * which may contain such a value in another one: an entry that cannot be read stops every server.
  */
-const MAX_ANY_DEPTH = 200;
+const ANY_DEPTH_MAX = 200;
 
 /** Numbers become doubles, like in Go. Objects have no prototype. */
 function decodeAny(value: JsonValue, context: DecodeContext): unknown {
@@ -143,7 +143,7 @@ function decodeAny(value: JsonValue, context: DecodeContext): unknown {
 function plainValue(value: JsonValue, context: DecodeContext, depth: number): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof JsonNumber) return decodeFloat(value, context) ?? null;
-  if (depth === MAX_ANY_DEPTH) {
+  if (depth === ANY_DEPTH_MAX) {
     context.error ??= { kind: "text", text: "json: exceeded max depth" };
     return null;
   }

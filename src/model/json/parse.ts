@@ -37,7 +37,7 @@ export function isJsonObject(value: JsonValue): value is JsonObject {
   );
 }
 
-const MAX_DEPTH = 10_000;
+const DEPTH_MAX = 10_000;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
@@ -52,7 +52,7 @@ const INEXACT_NUMBER = /[ \t\r\n]*-?(?:\d+[.eE]|\d{16})/y;
  *
  * @throws {RollcallError} `request/bad` with Go's text
  */
-export function parseJson(text: string, maxDepth = MAX_DEPTH): JsonValue {
+export function parseJson(text: string, maxDepth = DEPTH_MAX): JsonValue {
   if (!mayLosePrecision(text) && !mayNestTooDeeply(text, maxDepth)) {
     try {
       return JSON.parse(text) as JsonValue;

@@ -1,5 +1,5 @@
 /** Reads the usual forms of JSON values from bytes, for json-decode-fast.ts. Reports no errors: it only tells that it cannot continue. */
-import { dataViewOf, decodeGoText, HASHED_CHARS_MAX } from "../../msgpack/index.ts";
+import { dataViewOf, decodeGoText, HASHED_MAX_CHARS } from "../../msgpack/index.ts";
 import { tryDecodeBase64 } from "../../go/index.ts";
 
 /** Returned instead of a value: the full decoder has to decode the text. */
@@ -84,12 +84,12 @@ export class JsonReader {
     return this.#at === start || this.#at - start > DIGITS_MAX ? NOT_DECODED : value;
   }
 
-  /** Does not read a text that can have more than `HASHED_CHARS_MAX` characters, so that callers need not search the result for one. */
+  /** Does not read a text that can have more than `HASHED_MAX_CHARS` characters, so that callers need not search the result for one. */
   text(): string | NotDecoded {
     if (!this.take(QUOTE)) return NOT_DECODED;
     const bytes = this.#bytes;
     const start = this.#at;
-    const last = Math.min(bytes.length - 1, start + HASHED_CHARS_MAX);
+    const last = Math.min(bytes.length - 1, start + HASHED_MAX_CHARS);
     let isPlain = true;
     for (let at = start; at <= last; at++) {
       const code = bytes[at] ?? 0;

@@ -12,13 +12,13 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /** Longer texts are escaped in a buffer: `replace` needs a microsecond for each escape, and clients can send millions. */
-const REPLACED_CHARS_MAX = 4096;
-const ESCAPE_CHARS_MAX = 6;
+const REPLACED_MAX_CHARS = 4096;
+const ESCAPE_MAX_CHARS = 6;
 
 export function encodeString(text: string): string {
   if (text === "") return '""';
   if (!NEEDS_ESCAPE.test(text)) return `"${text}"`;
-  return `"${text.length > REPLACED_CHARS_MAX ? escapeLong(text) : text.replace(ESCAPED, escapeCharacter)}"`;
+  return `"${text.length > REPLACED_MAX_CHARS ? escapeLong(text) : text.replace(ESCAPED, escapeCharacter)}"`;
 }
 
 /** By the code of an ASCII character. */
@@ -32,10 +32,10 @@ export const isPlainAscii = (code: number): boolean => ASCII_ESCAPES[code] === u
 
 function escapeLong(text: string): string {
   const parts: string[] = [];
-  const units = new Uint16Array((REPLACED_CHARS_MAX + 1) * ESCAPE_CHARS_MAX);
+  const units = new Uint16Array((REPLACED_MAX_CHARS + 1) * ESCAPE_MAX_CHARS);
   for (let at = 0; at < text.length;) {
     let length = 0;
-    for (const end = Math.min(at + REPLACED_CHARS_MAX, text.length); at < end; at += 1) {
+    for (const end = Math.min(at + REPLACED_MAX_CHARS, text.length); at < end; at += 1) {
       const code = text.codePointAt(at) ?? 0;
       let escape = ASCII_ESCAPES[code];
       if (code >= 0xd800 && code <= 0xdfff) escape = "\\ufffd";

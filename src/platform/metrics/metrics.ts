@@ -9,13 +9,13 @@ import { secondsTimestamp } from "../log/log-timestamp.ts";
 import type { Clock } from "../platform.ts";
 
 export const METRICS_INTERVAL_MS = 10_000;
-const MAX_NAMES = 4096;
-const MAX_LABELLED = 2048;
+const NAMES_MAX = 4096;
+const LABELED_MAX = 2048;
 /** Measurements with a longer label, or with more labels, are ignored. */
 const LABEL_MAX_CHARS = 512;
 const LABELS_MAX = 16;
 /** Samples per name and interval that are kept for quantiles. */
-const MAX_SAMPLE_VALUES = 256;
+const SAMPLE_VALUES_MAX = 256;
 
 /** In the order of the caller. Names may repeat. */
 export type Labels = ReadonlyArray<readonly [name: string, value: string]>;
@@ -167,7 +167,7 @@ export class Metrics implements Meter {
     const { prefix, allows } = this.#naming;
     const name = prefix === "" ? internalName : `${prefix}.${internalName}`;
     const published = allows(name) ? name : undefined;
-    if (this.#publishedNames.size < MAX_NAMES) this.#publishedNames.set(internalName, published);
+    if (this.#publishedNames.size < NAMES_MAX) this.#publishedNames.set(internalName, published);
     return published;
   }
 
@@ -255,7 +255,7 @@ class Aggregates {
     running.sumOfSquares += value * value;
     if (value < running.min) running.min = value;
     if (value > running.max) running.max = value;
-    if (running.values.length < MAX_SAMPLE_VALUES) running.values.push(value);
+    if (running.values.length < SAMPLE_VALUES_MAX) running.values.push(value);
     return true;
   }
 
@@ -275,7 +275,7 @@ class Aggregates {
 
   #start(name: string, labels: Labels): RunningAggregate | undefined {
     const [all, max] =
-      labels.length === 0 ? [this.#plain, MAX_NAMES] : [this.#labelled, MAX_LABELLED];
+      labels.length === 0 ? [this.#plain, NAMES_MAX] : [this.#labelled, LABELED_MAX];
     if (all.length >= max) return undefined;
     let at = this.#root;
     for (const part of [name, ...labels.flat()]) {

@@ -1,5 +1,5 @@
 /** Internal: dumps of the catalog for the web UI, user events, and the gossip keyring. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
 import {
   bool,
@@ -183,10 +183,10 @@ export const INTERNAL = {
 
 function checkKeyringRequest({ Operation, LocalOnly }: KeyringRequest): void {
   if (!KEYRING_OPERATIONS.includes(Operation)) {
-    throw new RollcallError("request/refused", `unknown keyring operation "${Operation}"`);
+    throw refused(`unknown keyring operation "${Operation}"`);
   }
   if (LocalOnly && Operation !== "list") {
     const text = "argument error: LocalOnly can only be used for List operations";
-    throw new RollcallError("request/refused", text);
+    throw refused(text);
   }
 }

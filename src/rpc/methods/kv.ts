@@ -1,5 +1,5 @@
 /** KVS: keys, values and locks. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import {
   bool,
   extension,
@@ -110,7 +110,7 @@ export const KV = {
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
       const text = "The leader runs Consul, which does not support the parameter fence";
-      return Promise.reject(new RollcallError("request/refused", text));
+      return Promise.reject(refused(text));
     },
   }),
   /** Writes a key that the servers delete after `TtlMs`. Returns false if the condition of the operation was not met. */
@@ -120,7 +120,7 @@ export const KV = {
     reply: unconvertedReply(msgpackCodec(bool())),
     fallback: () => {
       const text = "The leader runs Consul, which does not support the parameter ttl";
-      return Promise.reject(new RollcallError("request/refused", text));
+      return Promise.reject(refused(text));
     },
   }),
   /** `Entries` has 0 or 1 element. */

@@ -1,5 +1,5 @@
 /** The methods that a server decodes and responds to, by their names in Consul's protocol. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused } from "../../errors/index.ts";
 import { checkRequest } from "../../limits/index.ts";
 import { isScopeField, requireLocalScope } from "../../model/index.ts";
 import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
@@ -55,8 +55,6 @@ export function serverCodecOf(name: string, scope: MethodScope = "all"): ServerC
   const what = scope === "all" && SERVICES.has(serviceOf(name)) ? "method" : "service";
   throw refused(`rpc: can't find ${what} ${name}`);
 }
-
-const refused = (why: string): RollcallError => new RollcallError("request/refused", why);
 
 export interface WriteReply {
   (into: MsgpackWriter): void;

@@ -15,7 +15,7 @@ import {
   type StateChange,
 } from "../../model/index.ts";
 import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
-import { NAME_MAX_LENGTH } from "../state/index.ts";
+import { NAME_MAX_CHARS } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
 import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
@@ -213,12 +213,12 @@ function canSeeChange(
 ): boolean {
   const { authorizer } = caller;
   const canRead = (resource: "node" | "service" | "session", name: string): boolean =>
-    name.length >= NAME_MAX_LENGTH
+    name.length >= NAME_MAX_CHARS
       ? authorizer.allowsAll(resource, "read")
       : authorizer.allows(resource, name, "read");
   switch (Kind) {
     case "key":
-      return Count > 0 || Name.length >= NAME_MAX_LENGTH
+      return Count > 0 || Name.length >= NAME_MAX_CHARS
         ? authorizer.allowsPrefix("key", Name, "read")
         : canReadKey(caller, Name);
     case "session":

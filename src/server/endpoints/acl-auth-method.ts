@@ -1,4 +1,5 @@
 /** ACL.AuthMethod* and ACL.BindingRule*: which logins create tokens, with which permissions. */
+import { refused } from "../../errors/index.ts";
 import { formatDuration, goQuote, MINUTE } from "../../go/index.ts";
 import {
   validateUuid,
@@ -14,9 +15,9 @@ import {
   requireLookupId,
   requireTemplateSupport,
 } from "./acl-id.ts";
-import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import type { Logins } from "../login/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 const AUTH_METHOD_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclAuthMethods),

@@ -1,8 +1,8 @@
 /** IDs and names of ACL records. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import { createUuid, validateUuid, validateUuidPrefix } from "../../model/index.ts";
-import { refused, type EndpointContext } from "./handler.ts";
+import type { EndpointContext } from "./handler.ts";
 
 export function newId(
   { platform }: Pick<EndpointContext, "platform">,

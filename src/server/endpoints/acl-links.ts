@@ -1,5 +1,6 @@
 /** The parts that tokens and roles have in common: links to policies, identities and templated policies. */
 import { templatedPolicy } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
   IDENTITY_NAME,
@@ -16,7 +17,7 @@ import {
   type NamedRecord,
   type RecordLookup,
 } from "./acl-id.ts";
-import { refused, type EndpointContext } from "./handler.ts";
+import type { EndpointContext } from "./handler.ts";
 
 export const policyLookup = (acl: AclView): RecordLookup<AclPolicy> => ({
   byId: (id) => acl.policy(id),

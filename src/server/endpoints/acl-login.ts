@@ -1,5 +1,5 @@
 /** Methods that create or delete a token without `acl:write`: bootstrap, login and logout. */
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND, timeAt } from "../../go/index.ts";
 import {
   GLOBAL_MANAGEMENT_ID,
@@ -17,7 +17,7 @@ import { aclCommand, indexRow } from "../state/index.ts";
 import { callerOf } from "./acl-caller.ts";
 import { checkedIdentities, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
 import { newTokenIds } from "./acl-token-write.ts";
-import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 export const aclLoginHandlers: Pick<
   Handlers<"ACL">,

@@ -1,5 +1,6 @@
 /** ACL.Policy*: policies, which contain rules. */
 import { parsePolicy, requireShortRules } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import {
   BUILT_IN_POLICIES,
   policyHash,
@@ -9,8 +10,8 @@ import {
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { findUpdated, newId, reportMissing, requireLookupId } from "./acl-id.ts";
 import { findAll, policyLookup } from "./acl-links.ts";
-import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 const POLICY_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclPolicies),

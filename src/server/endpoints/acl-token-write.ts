@@ -1,4 +1,5 @@
 /** Checks and completes tokens before they are written. Error texts are Consul's. */
+import { refused } from "../../errors/index.ts";
 import { formatDuration, goQuote, MILLISECOND, MINUTE, timeAt, wallMsOf } from "../../go/index.ts";
 import {
   ANONYMOUS_ACCESSOR_ID,
@@ -12,7 +13,7 @@ import {
 import type { AclView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { checkedIdentities, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
-import { refused, type EndpointContext } from "./handler.ts";
+import type { EndpointContext } from "./handler.ts";
 
 const LIFETIME_MIN_MS = MINUTE / MILLISECOND;
 

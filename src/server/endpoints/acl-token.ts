@@ -1,5 +1,6 @@
 /** ACL.Token*: tokens, and the legacy tokens among them. */
 import { expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import {
   isExpired,
   matchesServiceIdentity,
@@ -15,8 +16,8 @@ import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { reportMissing, requireLookupId } from "./acl-id.ts";
 import { findAll } from "./acl-links.ts";
 import { requireDeletable, tokenToWrite } from "./acl-token-write.ts";
-import { aclOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 const TOKEN_RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.aclTokens),

@@ -3,6 +3,7 @@
  * certificate and a token (Consul: agent/consul/auto_config_endpoint.go).
  */
 import type { SpiffeId } from "../../connect/csr/index.ts";
+import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
   toCertificateMessage,
@@ -13,7 +14,7 @@ import {
 import { indexRow } from "../state/index.ts";
 import { tokenToWrite } from "./acl-token-write.ts";
 import { writeToken } from "./acl-token.ts";
-import { caOf, refused, type EndpointContext, type Handlers } from "./handler.ts";
+import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 export const autoConfigHandlers: Handlers<"AutoConfig"> = {
   "AutoConfig.InitialConfiguration": async (context, { Request }) => {

@@ -1,5 +1,6 @@
 /** Catalog: registers and lists nodes, services and checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
   catalogCheckType,
@@ -24,7 +25,7 @@ import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
-import { refused, valueOf, type Handlers } from "./handler.ts";
+import { valueOf, type Handlers } from "./handler.ts";
 import {
   selectComparableNodes,
   FilterCache,

@@ -8,7 +8,7 @@ import {
 } from "../../connect/config-entries/index.ts";
 import { compileDiscoveryChain } from "../../connect/discovery-chain/index.ts";
 import { resolveServiceConfig } from "../../connect/proxy-config/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import {
   CONFIG_ENTRIES,
   configEntryHash,
@@ -26,8 +26,8 @@ import { canReadEntry } from "../access/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
 import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { caOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
+import { caOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { writeLegacyEntry } from "./legacy-intention-writes.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 

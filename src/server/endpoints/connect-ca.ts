@@ -1,11 +1,12 @@
 /** ConnectCA: the certificate authority of the service mesh. Its code is loaded at the first use. */
 import { MANAGE_ALL, requireAccess, type ResolvedToken } from "../../acl/index.ts";
 import type { SpiffeId } from "../../connect/csr/index.ts";
+import { refused } from "../../errors/index.ts";
 import { withoutPrivateKey, type CaRoots } from "../../model/index.ts";
 import type { QueryOptions } from "../../rpc/index.ts";
 import { indexRow } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { caOf, refused, type EndpointContext, type Handlers } from "./handler.ts";
+import { caOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 /** The caller of every request without access control. */
 const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };

@@ -1,6 +1,6 @@
 /** The handlers of RPC methods, and the parts of a server that they use. */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import type {
   AclRecording,
@@ -196,8 +196,6 @@ export function caOf({ ca }: EndpointContext): CaContext {
   if (ca === undefined) throw refused("Connect must be enabled in order to use this endpoint");
   return ca;
 }
-
-export const refused = (text: string): RollcallError => new RollcallError("request/refused", text);
 
 /** Returns the result of a command. @throws {RollcallError} if the store refused it */
 export function valueOf(

@@ -164,9 +164,9 @@ function exclusionRule(
 }
 
 /** The reasons of each excluded instance repeat arguments of the request. */
-const REPEATED_CHARS_MAX = 512;
+const REPEATED_MAX_CHARS = 512;
 const shorten = (text: string): string =>
-  text.length > REPEATED_CHARS_MAX ? `${text.slice(0, REPEATED_CHARS_MAX)}…` : text;
+  text.length > REPEATED_MAX_CHARS ? `${text.slice(0, REPEATED_MAX_CHARS)}…` : text;
 
 function isExcludedBy(wanted: HealthServiceQuery["Status"], status: string): boolean {
   switch (wanted) {

@@ -8,6 +8,7 @@ import {
   validateServiceName,
   requireFewPermissions,
 } from "../../connect/intentions/index.ts";
+import { refused } from "../../errors/index.ts";
 import { goQuote, timeAt } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
@@ -29,7 +30,7 @@ import type { Methods } from "../../rpc/index.ts";
 import { faultBesideConsul } from "../entry-gates.ts";
 import { configEntryCommand, encodeCommand, intentionCommand } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
-import { refused, valueOf, type EndpointContext } from "./handler.ts";
+import { valueOf, type EndpointContext } from "./handler.ts";
 
 type Args = Methods["Intention.Apply"]["args"];
 type Context = Pick<EndpointContext, "apply" | "gates" | "platform" | "store">;

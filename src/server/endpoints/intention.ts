@@ -1,12 +1,13 @@
 /** Intention: which services may connect to which. */
 import { byPrecedence, decidingIntention } from "../../connect/intentions/index.ts";
+import { refused } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import { Intention, validateUuidPrefix, type IntentionOrigin } from "../../model/index.ts";
 import { canReadIntention, requireIntentionWrite } from "../access/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { allowsByDefault, refused, type Handlers } from "./handler.ts";
+import { allowsByDefault, type Handlers } from "./handler.ts";
 import { writeIntention } from "./intention-writes.ts";
 import { writeLegacyIntention } from "./legacy-intention-writes.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";

@@ -1,6 +1,6 @@
 /** KVS: keys, values and locks. */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, startsWith } from "../../go/index.ts";
 import { LIMITS, nameTooLong } from "../../limits/index.ts";
 import {
@@ -23,14 +23,8 @@ import {
   type IndexView,
   type ReadView,
 } from "../state/index.ts";
-import {
-  refused,
-  valueOf,
-  type EndpointContext,
-  type HandlerContext,
-  type Handlers,
-} from "./handler.ts";
 import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
+import { valueOf, type EndpointContext, type HandlerContext, type Handlers } from "./handler.ts";
 
 /** Each is an entry in the log. Without a limit, one write of the lock's key would repeat all waiting writes. */
 const FENCED_ATTEMPTS_MAX = 5;

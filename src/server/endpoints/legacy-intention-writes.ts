@@ -12,6 +12,7 @@ import {
   tableChangeOf,
   validateIntentions,
 } from "../../connect/intentions/index.ts";
+import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
@@ -32,7 +33,7 @@ import {
   legacyIntentionsCommand,
 } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
-import { refused, valueOf, type EndpointContext } from "./handler.ts";
+import { valueOf, type EndpointContext } from "./handler.ts";
 
 type Args = Methods["Intention.Apply"]["args"];
 type Context = Pick<EndpointContext, "apply" | "platform" | "store">;

@@ -1,8 +1,9 @@
 /** Operator, Status and Coordinate: the Raft servers, autopilot, and the network coordinates of nodes. */
+import { refused } from "../../errors/index.ts";
 import { DEFAULT_AUTOPILOT, usageOf, validateCoordinate } from "../../model/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { refused, valueOf, type Handlers } from "./handler.ts";
+import { valueOf, type Handlers } from "./handler.ts";
 
 export const statusHandlers: Handlers<"Status"> = {
   "Status.Leader": ({ leadership }) => leadership.leader(),

@@ -3,7 +3,7 @@
  * "Execute Prepared Query").
  */
 import { requireAccessToStored } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { refused, RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../go/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";
 import {
@@ -34,7 +34,7 @@ import {
   type ReadView,
 } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
-import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { missingMeta, sortByDistance } from "./list-options.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";

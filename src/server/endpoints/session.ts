@@ -1,9 +1,10 @@
 /** Session: sessions, which hold locks. */
+import { refused } from "../../errors/index.ts";
 import { durationError, formatDuration, HOUR, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { createUuid, validateUuidPrefix, ZERO_SESSION, type Session } from "../../model/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
-import { refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 const TTL_MAX_NS = 24 * HOUR;
 

@@ -3,6 +3,7 @@
  * applied.
  */
 import type { ResolvedToken } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import { compareKeys, goQuote, startsWith } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
@@ -19,7 +20,7 @@ import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts"
 import { faultOfCheckKey } from "../state/index.ts";
 import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
-import { metaOf, refused, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
 
 /** More than agents accept from their clients. Each takes the leader several microseconds. */

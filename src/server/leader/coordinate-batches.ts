@@ -9,8 +9,8 @@ import type { Clock, Logger } from "../../platform/index.ts";
 
 export const COORDINATE_PERIOD_MS = 5000;
 const BATCH_SIZE = 128;
-const MAX_BATCHES = 5;
-const MAX_PENDING = BATCH_SIZE * MAX_BATCHES;
+const BATCHES_MAX = 5;
+const PENDING_MAX = BATCH_SIZE * BATCHES_MAX;
 
 export class CoordinateBatches implements Disposable {
   readonly #clock: Clock;
@@ -33,7 +33,7 @@ export class CoordinateBatches implements Disposable {
 
   update(coordinate: NodeCoordinate): void {
     const key = `${coordinate.Segment}\0${foldCase(coordinate.Node)}`;
-    if (this.#pending.size >= MAX_PENDING && !this.#pending.has(key)) {
+    if (this.#pending.size >= PENDING_MAX && !this.#pending.has(key)) {
       this.#droppedCount += 1;
       return;
     }

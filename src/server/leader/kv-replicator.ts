@@ -8,7 +8,7 @@
  *
  * A Consul server cannot send changes only: it returns all keys whenever one has changed.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND } from "../../go/index.ts";
 import {
   sameBytes,
@@ -184,7 +184,7 @@ export class KvReplicator implements Disposable {
     const { store, rule } = this.#options;
     if (store.view().keysUnder(rule.prefix).length === 0) return;
     const detail = `${rule.from} has no keys under "${rule.prefix}"; keeping the keys of this datacenter`;
-    throw new RollcallError("request/refused", detail);
+    throw refused(detail);
   }
 
   *#changesOf(entries: readonly DirEntry[]): Generator<TxnOp, void> {

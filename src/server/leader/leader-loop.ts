@@ -4,7 +4,7 @@
  * sessions, write the ACL records and the autopilot configuration of a new cluster, create the entries of
  * `config_entries.bootstrap`, answer consistent reads, start the leader routines.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { ZERO_SESSION, type AutopilotConfig, type Command } from "../../model/index.ts";
 import { DisposableScope, type Clock, type Logger, type Meter } from "../../platform/index.ts";
 import type { Consensus } from "../consensus.ts";
@@ -106,7 +106,7 @@ export class LeaderLoop implements AsyncDisposable {
       };
       const abort = (): void => waiter.reject(signal?.reason);
       const timer = clock.after(waitMs, () => {
-        waiter.reject(new RollcallError("request/refused", "Not ready to serve consistent reads"));
+        waiter.reject(refused("Not ready to serve consistent reads"));
       });
       signal?.addEventListener("abort", abort);
       this.#waiters.add(waiter);

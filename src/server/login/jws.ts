@@ -26,11 +26,11 @@ export const CONFIGURABLE_ALGORITHMS: ReadonlySet<string> = new Set(
 /** Without `none` and the symmetric algorithms, so a public key is never used as a shared secret (RFC 8725 §2.1). */
 const OPTIONS = { algorithms: [...CONFIGURABLE_ALGORITHMS, "EdDSA"] };
 
-const TOKEN_MAX_CHARACTERS = 64 * 1024;
+const TOKEN_MAX_CHARS = 64 * 1024;
 
 /** @throws {RollcallError} `request/refused` with the text of Consul's library */
 export function parseJws(token: string): Jws {
-  const parts = token.length > TOKEN_MAX_CHARACTERS ? [] : token.replace(/\s+/g, "").split(".");
+  const parts = token.length > TOKEN_MAX_CHARS ? [] : token.replace(/\s+/g, "").split(".");
   if (parts.length !== 3) throw refused("square/go-jose: compact JWS format must have three parts");
   const [headerText = "", payload = ""] = parts.map((part) => decodeBase64Url(part).toString());
   const header = tryParseJson(headerText);

@@ -33,7 +33,7 @@ const ALGORITHM = "aes-256-gcm";
 const IV_BYTES = 12;
 const TAG_BYTES = 16;
 /** Providers refuse long URLs. */
-const STATE_MAX_CHARACTERS = 2048;
+const STATE_MAX_CHARS = 2048;
 
 /** A state belongs to one auth method. */
 export interface StateOwner {
@@ -61,7 +61,7 @@ export function sealState(
 }
 
 function refuseLongState(parts: readonly string[]): void {
-  if (parts.reduce((sum, { length }) => sum + length, 0) > STATE_MAX_CHARACTERS)
+  if (parts.reduce((sum, { length }) => sum + length, 0) > STATE_MAX_CHARS)
     throw refused("Meta and ClientNonce are too long");
 }
 

@@ -24,7 +24,7 @@ import { mappingFault, textOf, textsOf, unknownKeysFault, type Settings } from "
 
 /** From the request for the URL until the callback. */
 const LOGIN_MAX_MS = 10 * 60_000;
-const REASON_MAX_CHARACTERS = 100;
+const REASON_MAX_CHARS = 100;
 
 const REQUIRED = [
   "OIDCDiscoveryURL",
@@ -136,9 +136,7 @@ function openBrowserLogin(settings: Settings, platform: LoginPlatform): BrowserL
     });
     const token = isRecord(document) ? document["id_token"] : undefined;
     if (status === "200 OK" && typeof token === "string") return token;
-    const reason = isRecord(document)
-      ? textOf(document["error"]).slice(0, REASON_MAX_CHARACTERS)
-      : "";
+    const reason = isRecord(document) ? textOf(document["error"]).slice(0, REASON_MAX_CHARS) : "";
     throw refused(`cannot exchange the authorization code: ${status} ${reason}`.trimEnd());
   }
 

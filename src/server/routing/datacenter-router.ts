@@ -18,7 +18,7 @@ import {
   type PoolMember,
   type RemoteServer,
 } from "../../rpc/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 
 interface DatacenterRouterOptions {
   /** This server's datacenter. */
@@ -219,7 +219,7 @@ export async function forwardToDatacenter<R>(
     if (server === undefined) {
       logger.warn("RPC request for DC is currently failing as no path was found", { datacenter });
       if (!datacenters.isKnown(datacenter)) throw new RollcallError("dc/unknown");
-      throw new RollcallError("request/refused", UNREACHABLE);
+      throw refused(UNREACHABLE);
     }
     meter.count("rpc.cross-dc", 1, [["datacenter", datacenter]]);
     try {

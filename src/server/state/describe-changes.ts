@@ -16,7 +16,7 @@ export type ChangeDescription = Omit<StateChange, "Index" | "Time">;
 /** More keys of one command are described by their common prefix. */
 const KEYS_MAX = 64;
 /** Longer names are cut. Consul limits neither. */
-export const NAME_MAX_LENGTH = 500;
+export const NAME_MAX_CHARS = 500;
 
 /** @param index of the command */
 export function describeChanges(
@@ -80,7 +80,7 @@ const change = (
   rest: Partial<ChangeDescription> = {},
 ): ChangeDescription => {
   const described = { ...NOTHING, Kind, Action, Name: name, ...rest };
-  for (const field of TEXT_FIELDS) described[field] = startOf(described[field], NAME_MAX_LENGTH);
+  for (const field of TEXT_FIELDS) described[field] = startOf(described[field], NAME_MAX_CHARS);
   return described;
 };
 
@@ -152,7 +152,7 @@ function describeCheck(
 function describeKeys(keys: readonly RecordChange[]): ChangeDescription {
   const actions = new Set(keys.map(keyAction));
   const [action = ""] = actions;
-  let prefix = keys[0]?.key.slice(0, NAME_MAX_LENGTH + 1) ?? "";
+  let prefix = keys[0]?.key.slice(0, NAME_MAX_CHARS + 1) ?? "";
   for (const { key } of keys) prefix = prefix.slice(0, commonLengthOf(prefix, key));
   return change("key", actions.size === 1 ? action : "changed", prefix, { Count: keys.length });
 }

@@ -6,7 +6,7 @@ export type { ConfigEntryView } from "./config-entry-view.ts";
 export { nodeOf } from "./catalog-write.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
-export { describeChanges, NAME_MAX_LENGTH } from "./describe-changes.ts";
+export { describeChanges, NAME_MAX_CHARS } from "./describe-changes.ts";
 export { escapeKeyPart, foldCase } from "./keys.ts";
 export {
   finishMigrationCommand,

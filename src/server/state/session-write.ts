@@ -12,7 +12,7 @@ import { dependency } from "./watch-registry.ts";
 import type { WriteTx } from "./write-tx.ts";
 
 /** Upper limit of a session's LockDelay. */
-const MAX_LOCK_DELAY_NS = 60e9;
+const LOCK_DELAY_MAX_NS = 60e9;
 
 /** @returns the session's ID; null for a destroy */
 export function applySession(tx: WriteTx, request: SessionRequest): string | null {
@@ -66,7 +66,7 @@ function destroySession(tx: WriteTx, id: string): void {
     if (session.LockDelay > 0) {
       tx.lockDelays.push({
         key: entry.Key,
-        delayNs: Math.min(session.LockDelay, MAX_LOCK_DELAY_NS),
+        delayNs: Math.min(session.LockDelay, LOCK_DELAY_MAX_NS),
       });
     }
     if (session.Behavior === "delete") deleteKey(tx, entry.Key);

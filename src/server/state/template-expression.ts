@@ -48,7 +48,7 @@ type Expression = Readonly<{ at: Position }> &
 type Step = Readonly<{ operator: Operator; operand: Expression }>;
 
 /** Limits the recursion of the parser and the evaluation. */
-const MAX_DEPTH = 50;
+const DEPTH_MAX = 50;
 
 /** @throws {RollcallError} `request/refused`, `parse error: syntax error` */
 export function parseTemplate(text: string): TextTemplate {
@@ -241,7 +241,7 @@ class Parser {
   }
 
   #parseNested<T>(parse: () => T): T {
-    if (this.#depth === MAX_DEPTH)
+    if (this.#depth === DEPTH_MAX)
       throw new LimitError("query_template_size", "parse error: syntax is nested too deeply");
     this.#depth += 1;
     const parsed = parse();

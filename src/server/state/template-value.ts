@@ -3,7 +3,7 @@
  * operand that is a number determines the type of a calculation.
  */
 import { refused } from "../../errors/index.ts";
-import { MAX_INT64, parseInt64 } from "../../go/index.ts";
+import { INT64_MAX, parseInt64 } from "../../go/index.ts";
 
 export type Value =
   | Readonly<{ kind: "int"; value: bigint }>
@@ -87,7 +87,7 @@ function parseFloat64(text: string): number | undefined {
 function truncateToInt64(value: number): bigint {
   if (!Number.isFinite(value)) return INT_MIN;
   const whole = BigInt(Math.trunc(value));
-  return whole < INT_MIN || whole > MAX_INT64 ? INT_MIN : whole;
+  return whole < INT_MIN || whole > INT64_MAX ? INT_MIN : whole;
 }
 
 export function textOf(value: Value): string {

@@ -26,7 +26,7 @@ import {
   type Codec,
   type ValueOf,
 } from "../../../msgpack/index.ts";
-import { RollcallError } from "../../../errors/index.ts";
+import { refused } from "../../../errors/index.ts";
 import { META_BYTES_MAX } from "../../wire/index.ts";
 
 /** Index = type byte: append only. */
@@ -189,7 +189,7 @@ export function encodeTags(tags: Tags): Uint8Array {
   TAGS.write(into, tags);
   if (into.lengthBytes > META_BYTES_MAX) {
     const text = `Encoded length of tags exceeds limit of ${META_BYTES_MAX} bytes`;
-    throw new RollcallError("request/refused", text);
+    throw refused(text);
   }
   return into.finish();
 }

@@ -34,7 +34,7 @@ test("reads the token and the handler", async () => {
   expect(handler).toEqual({
     kind: "http",
     request: {
-      url: new URL("https://a/b"),
+      url: expect.objectContaining({ scheme: "https", authority: "a", path: "/b", query: "" }),
       method: "PUT",
       timeoutMs: 3000,
       headers: { a: ["b"] },

@@ -7,7 +7,7 @@ export {
   requestTooLarge,
   tooManyValues,
 } from "./check-request.ts";
-export { memoryUpTo, sizeUpTo, stringifyFreeForm } from "./expanded-size.ts";
+export { memoryUpTo, stringifyFreeForm } from "./memory-size.ts";
 export {
   codeOfLimitMessage,
   LimitError,

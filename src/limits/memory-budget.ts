@@ -6,7 +6,7 @@
  * Model: CockroachDB's `pkg/util/mon/bytes_usage.go`.
  */
 import { largestOf, type Gauge } from "../platform/index.ts";
-import { memoryUpTo } from "./expanded-size.ts";
+import { memoryUpTo } from "./memory-size.ts";
 import type { LimitError, LimitLog } from "./limit-log.ts";
 
 /** The share of the memory limit that is the default of `limits.memory_max_bytes`. */

@@ -61,7 +61,7 @@ export interface RpcBounds {
   readonly elements: number;
   readonly tooMany: () => LimitError;
 }
-export const RPC_REQUEST_BOUNDS: RpcBounds = {
+const RPC_REQUEST_BOUNDS: RpcBounds = {
   // A request that is somewhat too large is read to its end, so that its stream stays usable.
   messageBytes: 4 * LIMITS.request_size.value,
   tooLarge: requestTooLarge,

@@ -26,7 +26,7 @@ export { snapshotRecords } from "./snapshot-records.ts";
 export type { SnapshotRecord } from "./snapshot-records.ts";
 export { Store } from "./store.ts";
 export type { ApplyResult, StoreObserver } from "./store.ts";
-export { checksOfSession, indexRow, tablesOfPeer } from "./tables.ts";
+export { indexRow, tablesOfPeer } from "./tables.ts";
 export type { ServiceRecord, Tables } from "./tables.ts";
 export { faultOfCheckKey, missingRecordText } from "./txn-write.ts";
 export { indexOfDeletedKeys, readKeyPage, type ReadableKeys } from "./key-page.ts";

@@ -1,28 +1,4 @@
-/** Measures values that refer to the same records many times: they are small in memory, and large once they are encoded. */
-
-/** Two quotes, and a comma or colon. */
-const PUNCTUATION_BYTES = 3;
-
-/** Returns the approximate length of a value as JSON, without escapes. Stops as soon as it exceeds `maxBytes`. */
-export function sizeUpTo(value: unknown, maxBytes: number): number {
-  if (typeof value === "string" || value instanceof Uint8Array)
-    return value.length + PUNCTUATION_BYTES;
-  let sizeBytes = PUNCTUATION_BYTES;
-  if (typeof value !== "object" || value === null) return sizeBytes;
-  if (Array.isArray(value)) {
-    for (const item of value) {
-      sizeBytes += sizeUpTo(item, maxBytes - sizeBytes);
-      if (sizeBytes > maxBytes) break;
-    }
-    return sizeBytes;
-  }
-  for (const key in value) {
-    const item = (value as Record<string, unknown>)[key];
-    sizeBytes += key.length + PUNCTUATION_BYTES + sizeUpTo(item, maxBytes - sizeBytes);
-    if (sizeBytes > maxBytes) break;
-  }
-  return sizeBytes;
-}
+/** Estimates the memory of decoded values, for the memory budget and the storage quota. */
 
 const VALUE_BYTES = 16;
 const OBJECT_BYTES = 64;

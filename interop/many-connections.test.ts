@@ -18,7 +18,6 @@ const KEYS = ["a", "b"];
 const TIME_LIMIT_MS = 120_000;
 
 const platform = nodePlatform();
-const { signal } = new AbortController();
 let agent: Program;
 let MinQueryIndex: number;
 
@@ -26,7 +25,7 @@ let MinQueryIndex: number;
 const connect = (client: number, port: number) =>
   platform.network.connect(
     { host: AGENT, port },
-    { signal, fromHost: `127.0.93.${1 + (client % 200)}` },
+    { signal: new AbortController().signal, fromHost: `127.0.93.${1 + (client % 200)}` },
   );
 
 /** In groups, so that the backlog of the listener does not overflow. */

@@ -105,7 +105,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const memory = startMemoryBudget(given, { logger, metrics, scope });
   const tls = await startTls(given, logger, memory);
   scope.use(new CertificateMonitor({ platform, logger: logger.named("tls"), tls }));
-  scope.use(logConnectionLimit(platform, logger.named("connections")));
+  scope.use(reportConnectionLimit(platform, logger.named("connections"), metrics));
   const later: LaterParts = {};
   const autoConfig = await autoConfigure(given, { logger, memory, tls, later });
   const options = { ...given, ...autoConfig };
@@ -274,13 +274,20 @@ async function lockDataDir(
   return disk.lock(dataDir, onFailure);
 }
 
-const logConnectionLimit = ({ network }: Platform, logger: Logger): Disposable =>
-  network.onConnectionLimit(({ host, limit }) =>
-    logger.warn("Too many connections; closed one. Raise the limit of open files", {
-      from: host,
-      limit,
-    }),
+function reportConnectionLimit(
+  { clock, network }: Platform,
+  logger: Logger,
+  meter: Metrics,
+): Disposable {
+  const limitLog = new LimitLog({ clock, logger, meter });
+  return network.onConnectionLimit(({ host, limit }) =>
+    limitLog.exceeded(
+      "open_files",
+      host,
+      `Closed one of ${limit} connections. Raise the limit of open files.`,
+    ),
   );
+}
 
 async function startTls(
   { platform, loaded: { config } }: StartAgentOptions,

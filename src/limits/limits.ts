@@ -161,6 +161,13 @@ export const LIMITS = {
     reason:
       "Incomplete Raft messages from the addresses of servers. Other clients cannot use this pool.",
   },
+  open_files: {
+    value: "90 % of the limit of open files",
+    unit: "connections",
+    code: "request/overloaded",
+    reason:
+      "Accepted connections on Linux, so that files can still be opened. A new one closes the oldest one of the address with the most.",
+  },
   heap: {
     value: "90 % of the memory limit",
     unit: "bytes",

@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
-import { startAgentCluster } from "./testkit.ts";
+import { expect, test, vi } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
+import { startAgentCluster, startTestAgent } from "./testkit.ts";
 
 test.each(["server", "client"])(
   "a server with a full heap accepts only what frees memory or keeps sessions alive, through a %s",
@@ -43,3 +44,12 @@ test.each(["server", "client"])(
     expect((await send("PUT", "kv/a")).status).toBe(200);
   },
 );
+
+test("reports a connection that was closed for lack of open files", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const subscribe = vi.spyOn(platform.network, "onConnectionLimit");
+  await using agent = await startTestAgent("", { platform });
+  const report = subscribe.mock.calls[0]?.[0] as (closed: object) => void;
+  report({ host: "10.0.0.9", limit: 900 });
+  expect(agent.lines.at(-1)).toMatch(/Limit exceeded: limit=open_files client=10.0.0.9 /);
+});

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { nodePlatform } from "../../platform/node/index.ts";
 import { anEntry, META, startTestServer, type TestServer } from "../testkit.ts";
-import { replaceBareNewlines } from "./bare-newlines.ts";
+import { replaceBareNewlines } from "./plain-request.ts";
 
 let server: TestServer;
 /** The requests that reached a handler. */

@@ -11,10 +11,14 @@ import type { Duplex } from "node:stream";
 import type { IpAddress } from "../../platform/index.ts";
 import type { Encoded, StreamSource } from "../response.ts";
 import { malformedRequestResponse } from "../target.ts";
-import { addConnectionClose, replaceBareNewlines } from "./bare-newlines.ts";
 import type { Connections, IncomingBody } from "./connections.ts";
 import { drained, runSource, type BodyLimit, type Exchange } from "./exchange.ts";
-import { PlainRequestParser, type PlainRequest } from "./plain-request.ts";
+import {
+  addConnectionClose,
+  PlainRequestParser,
+  replaceBareNewlines,
+  type PlainRequest,
+} from "./plain-request.ts";
 import { ResponseTexts } from "./response-texts.ts";
 
 export interface FastPathOptions {

@@ -1,4 +1,6 @@
 /** TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and Go's error texts. */
+import { promises as fs } from "node:fs";
+import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -7,7 +9,6 @@ import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError } from "./internals.ts";
 import { RecordLimit } from "./record-limit.ts";
-import { readSystemAuthorities } from "./system-authorities.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 export const certificateBlocks = (pem: string): readonly string[] =>
@@ -327,3 +328,33 @@ function clientCertificateError(secured: TLSSocket): string | undefined {
   const text = TLS_TEXTS[errnoOf(error) ?? ""] ?? `x509: ${messageOf(error)}`;
   return `tls: failed to verify client certificate: ${text}`;
 }
+
+/** Locations of the bundle in Linux distributions. */
+const BUNDLES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+/** A directory has hundreds of files. One at a time would delay the first handshake of a busy agent, and all need many descriptors. */
+const BATCH_FILES = 32;
+
+/** Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the default places. */
+async function readSystemAuthorities(): Promise<readonly string[]> {
+  const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
+  let bundle = "";
+  for (const path of file === "" ? BUNDLES : [file]) bundle ||= await readText(path);
+  const texts = [bundle];
+  for (const directory of directories === "" ? DIRECTORIES : directories.split(delimiter)) {
+    const names = await fs.readdir(directory).catch(() => []);
+    while (names.length > 0) {
+      const batch = names.splice(0, BATCH_FILES).map((name) => readText(join(directory, name)));
+      texts.push(...(await Promise.all(batch)));
+    }
+  }
+  return texts;
+}
+
+const readText = (path: string): Promise<string> => fs.readFile(path, "utf8").catch(() => "");

@@ -92,7 +92,8 @@ export class IncompleteReplies {
   }
 
   #continueAfter(delayMs: number): void {
-    this.#timer ??= this.#options.clock.after(delayMs, () => {
+    if (this.#timer !== undefined) return;
+    this.#timer = this.#options.clock.after(delayMs, () => {
       this.#timer = undefined;
       if (this.#replies.size > 0 && this.#isPaused) return this.#continueAfter(RETRY_MS);
       for (const job of this.#jobs.values()) this.#options.scheduler.add(job);

@@ -168,8 +168,8 @@ test("after a long job, iterations without jobs follow while they have events", 
   clock.after(0, accept);
   add("a", 100, 2);
   await finish();
-  // One in the iteration of the job, and the others in a quarter of its time.
-  expect(connectionCount).toBe(1 + 25);
+  // The pause is as long as the job and its iteration.
+  expect(connectionCount).toBe(103);
 });
 
 test("samples the longest wait of each slice by priority", async () => {

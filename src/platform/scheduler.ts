@@ -54,11 +54,6 @@ const ROUND_MS = 1;
  * With 4, a follower forwards 7 % fewer reads.
  */
 const TOGETHER_MAX = 16;
-/**
- * Node accepts only one connection in each iteration. So iterations without jobs follow a full slice while they have events, for up
- * to this share of its duration.
- */
-const PAUSE_FRACTION = 0.25;
 /** An iteration that takes less has handled no events. */
 const IDLE_ITERATION_MS = 0.05;
 const TOKEN_MAX_CHARS = 64;
@@ -136,7 +131,8 @@ export class Scheduler {
   #sliceStartedAtMs = -Infinity;
   /** When the event loop could last handle events, as far as the scheduler knows. */
   #busySinceMs = 0;
-  #pauseEndsAtMs = 0;
+  /** Undefined from the end of a full slice until the next iteration. */
+  #pauseEndsAtMs: number | undefined = 0;
   /** Whether a timer reports the next iteration. To save timers, short iterations share one slice. */
   #hasTimer = false;
   /** Whether `#runNext` is due after the pending promises. */
@@ -250,6 +246,9 @@ export class Scheduler {
     this.#sampleWaits();
     // A simulated clock can fire timers before promises run.
     if (this.#isRunning || this.#root.round.first === undefined) return;
+    // Node accepts only one connection in each iteration. So after a full slice, iterations without jobs follow while they have
+    // events, for as long as the slice took.
+    this.#pauseEndsAtMs ??= this.#nowMs + (this.#nowMs - this.#sliceStartedAtMs);
     const hadEvents = this.#nowMs - this.#busySinceMs >= IDLE_ITERATION_MS;
     if (hadEvents && this.#nowMs < this.#pauseEndsAtMs) {
       this.#setTimer();
@@ -277,7 +276,7 @@ export class Scheduler {
     if (hasTime) this.#startJob();
     else if (charged !== undefined) {
       this.#busySinceMs = this.#nowMs;
-      this.#pauseEndsAtMs = this.#nowMs + PAUSE_FRACTION * (this.#nowMs - this.#sliceStartedAtMs);
+      this.#pauseEndsAtMs = undefined;
     }
   };
 

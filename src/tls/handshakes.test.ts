@@ -34,11 +34,12 @@ test("handshakes share the time of the scheduler, and many of one client do not 
     });
     return handshake;
   };
-  const [, , , failed] = ["many1", "many2", "many3", "many4", "many5"].map(start);
+  const handshakes = ["a1", "b1", "a2", "b2", "a3", "b3", "a4"].map(start);
   await clock.settle();
-  expect(started.splice(0)).toEqual(["many1", "many2"]);
-  failed?.[Symbol.dispose]();
-  start("one1");
+  expect(started.splice(0)).toEqual(["a1", "a2"]);
+  handshakes.at(-1)?.[Symbol.dispose]();
+  start("c1");
   await clock.run(1);
-  expect(started).toEqual(["many4", "one1", "many3", "many5"]);
+  expect(started).toHaveLength(6);
+  expect(started.indexOf("c1")).toBeLessThan(started.indexOf("a3"));
 });

@@ -18,6 +18,9 @@ interface HandshakeOptions {
   readonly memory: MemoryBudget;
 }
 
+/** The number of handshakes in progress on all ports of a process, by client. */
+const countsOf = new WeakMap<Scheduler, Map<string, number>>();
+
 /**
  * Dispose the handshake when it is complete or has failed.
  * @param client an IP address
@@ -33,11 +36,22 @@ export function startHandshake(
     account.exceeded();
     abort();
   }
+  const counts = countsOf.get(scheduler) ?? new Map<string, number>();
+  const othersCount = counts.get(client) ?? 0;
+  countsOf.set(scheduler, counts.set(client, othersCount + 1));
+  // The only handshake of a client does not wait for a round of all clients that have many.
+  const kind = othersCount === 0 ? "single handshakes" : "handshakes";
+  let isDisposed = false;
   let start: Job | undefined;
   return {
-    turn: () => new Promise((run) => scheduler.add((start = { kind: "handshakes", client, run }))),
+    turn: () => new Promise((run) => scheduler.add((start = { kind, client, run }))),
     [Symbol.dispose](): void {
+      if (isDisposed) return;
+      isDisposed = true;
       account[Symbol.dispose]();
+      const leftCount = (counts.get(client) ?? 1) - 1;
+      if (leftCount === 0) counts.delete(client);
+      else counts.set(client, leftCount);
       if (start === undefined) return;
       scheduler.delete(start);
       start.run();

@@ -112,6 +112,7 @@ test("disconnects its clients when their token is deleted, and lets no other joi
   let isClosed = false;
   const sink = { backlogBytes: 0, write: () => {}, close: () => (isClosed = true) };
   watch.start(subscriber, sink as unknown as StreamSink, "lines", 0);
+  await clock.settle();
   isDeleted = true;
   deleteToken();
   await expect.poll(() => isClosed).toBe(true);

@@ -3,10 +3,14 @@ import { Scheduler } from "../scheduler.ts";
 import { nodeClock } from "./clock.ts";
 
 const RESOLVED = Promise.resolve();
+const tickAgain = (run: () => void): void => process.nextTick(run);
 
-/** Calls `run` after all pending promises and those that they trigger: Node runs a tick of a promise only after them. */
+/**
+ * Calls `run` after all pending promises and those that they trigger: Node runs a tick of a promise only after them. The second tick
+ * lets the ticks of these promises run first, in which streams and TLS do their work.
+ */
 export function afterPromises(run: () => void): void {
-  void RESOLVED.then(() => process.nextTick(run));
+  void RESOLVED.then(() => process.nextTick(tickAgain, run));
 }
 
 /** All agents of a process share it, as they share the event loop. */

@@ -57,7 +57,8 @@ export function hasFinalHello(stream: Duplex): boolean {
 
 /** A job, because an accepted chain can still take tenths of a second. */
 class LimitedStream extends Duplex implements Job {
-  readonly kind = "handshakes";
+  /** A handshake that has started does not wait for a flood of new ones. */
+  readonly kind = "handshake records";
   readonly client: string;
   readonly #stream: Duplex;
   #fail: (error: Error) => void = () => {};

@@ -26,7 +26,7 @@ export interface Encoded {
 
 /** Resolves after other requests were handled, if they have waited long. Rejects if the client has disconnected. */
 export type Pause = () => Promise<void> | undefined;
-/** Encodes a body that takes too long for one iteration of the event loop. large-responses.ts calls it. */
+/** Encodes a body that takes too long for one iteration of the event loop. `HttpRequest.encodeLarge` calls it. */
 export type LargeEncoding = (pause: Pause) => Promise<Encoded>;
 /** A promise means that another thread compresses the body. */
 type Encoding = Encoded | Promise<Encoded> | LargeEncoding;

@@ -78,25 +78,29 @@ test.each(["leader", "follower"])(
 
 // Here, the datagrams of gossip stay lost after the partition. In real networks, connections also recover at different
 // times. All simulated ones recover at once, so the random runs of datacenters do not find this.
-test("a server that was isolated stays a peer and keeps its node in the catalog", async () => {
-  const { datacenter, clock, leader, call, isolate } = await startDatacenter("2");
-  const { servers, links } = datacenter;
-  const follower = servers.find((server) => server !== leader);
-  if (follower === undefined) throw new Error("there is no follower");
-  const partition = isolate(follower);
-  while (leader.failedUntilMs.get(follower.name) !== Infinity) await clock.run(10);
-  links.fault(({ kind, from, to }) =>
-    kind === "datagram" && [from, to].includes(follower.host) ? "drop" : "pass",
-  );
-  partition[Symbol.dispose]();
-  await clock.run(2000);
-  expect(leader.failedUntilMs.get(follower.name)).toBe(Infinity);
-  for (let second = 0; second < 60; second += 1) {
-    await clock.run(1000);
-    const peers = await call(leader, "/v1/status/peers");
-    expect(JSON.parse(peers?.body ?? "")).toHaveLength(servers.length);
-    const nodes = await call(leader, "/v1/catalog/nodes");
-    expect(JSON.parse(nodes?.body ?? "")).toHaveLength(servers.length);
-  }
-  await datacenter.stop();
-});
+test(
+  "a server that was isolated stays a peer and keeps its node in the catalog",
+  { tags: "slow" },
+  async () => {
+    const { datacenter, clock, leader, call, isolate } = await startDatacenter("2");
+    const { servers, links } = datacenter;
+    const follower = servers.find((server) => server !== leader);
+    if (follower === undefined) throw new Error("there is no follower");
+    const partition = isolate(follower);
+    while (leader.failedUntilMs.get(follower.name) !== Infinity) await clock.run(10);
+    links.fault(({ kind, from, to }) =>
+      kind === "datagram" && [from, to].includes(follower.host) ? "drop" : "pass",
+    );
+    partition[Symbol.dispose]();
+    await clock.run(2000);
+    expect(leader.failedUntilMs.get(follower.name)).toBe(Infinity);
+    for (let second = 0; second < 60; second += 1) {
+      await clock.run(1000);
+      const peers = await call(leader, "/v1/status/peers");
+      expect(JSON.parse(peers?.body ?? "")).toHaveLength(servers.length);
+      const nodes = await call(leader, "/v1/catalog/nodes");
+      expect(JSON.parse(nodes?.body ?? "")).toHaveLength(servers.length);
+    }
+    await datacenter.stop();
+  },
+);

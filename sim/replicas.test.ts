@@ -112,32 +112,36 @@ describe("operator verify", () => {
     ]);
   });
 
-  test("runs on the leader without a request, and reports a server until it is repaired", async () => {
-    await using dc = await startDatacenter("3");
-    const report = async () => {
-      await dc.clock.run(20_000);
-      type Named = readonly { Name: string; Value: number; Healthy: boolean }[];
-      const health = await dc.json<{ Servers: Named }>(
-        dc.leader,
-        "GET /v1/operator/autopilot/health",
-      );
-      const { Gauges } = await dc.json<{ Gauges: Named }>(dc.leader, "GET /v1/agent/metrics");
-      return [
-        health.Servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name),
-        Gauges.find(({ Name }) => Name.endsWith("verify.different"))?.Value,
-      ];
-    };
-    dc.corrupt(dc.follower, "set", "planted");
-    expect(await report()).toEqual([[], 0]);
-    await dc.clock.run(600_000);
-    expect(await report()).toEqual([[dc.follower.name], 1]);
-    // The restart applies the log again.
-    dc.datacenter.crash(dc.follower);
-    await dc.clock.until(dc.datacenter.restart(dc.follower));
-    await dc.clock.run(10_000);
-    await dc.verify();
-    expect(await report()).toEqual([[], 0]);
-  }, 120_000);
+  test(
+    "runs on the leader without a request, and reports a server until it is repaired",
+    { tags: "slow", timeout: 120_000 },
+    async () => {
+      await using dc = await startDatacenter("3");
+      const report = async () => {
+        await dc.clock.run(20_000);
+        type Named = readonly { Name: string; Value: number; Healthy: boolean }[];
+        const health = await dc.json<{ Servers: Named }>(
+          dc.leader,
+          "GET /v1/operator/autopilot/health",
+        );
+        const { Gauges } = await dc.json<{ Gauges: Named }>(dc.leader, "GET /v1/agent/metrics");
+        return [
+          health.Servers.filter(({ Healthy }) => !Healthy).map(({ Name }) => Name),
+          Gauges.find(({ Name }) => Name.endsWith("verify.different"))?.Value,
+        ];
+      };
+      dc.corrupt(dc.follower, "set", "planted");
+      expect(await report()).toEqual([[], 0]);
+      await dc.clock.run(600_000);
+      expect(await report()).toEqual([[dc.follower.name], 1]);
+      // The restart applies the log again.
+      dc.datacenter.crash(dc.follower);
+      await dc.clock.until(dc.datacenter.restart(dc.follower));
+      await dc.clock.run(10_000);
+      await dc.verify();
+      expect(await report()).toEqual([[], 0]);
+    },
+  );
 
   test.each(["follower", "leader"] as const)("names a %s that it cannot reach", async (role) => {
     await using dc = await startDatacenter("4");
@@ -173,6 +177,7 @@ describe("operator verify", () => {
 describe("a server that cannot decode the log", () => {
   test.each(["has stopped applying", "has never caught up"])(
     "answers no stale reads itself when it %s",
+    { tags: "slow" },
     async (fault) => {
       let isRefused = false;
       await using dc = await startDatacenter("6", {
@@ -206,17 +211,21 @@ describe("a write that waits for a leader", () => {
     ["client", "PUT /v1/kv/late", "", "/v1/kv/late"],
     ["client", "PUT /v1/txn", '[{"KV":{"Verb":"set","Key":"late"}}]', "/v1/kv/late"],
     ["follower", "PUT /v1/acl/policy", '{"Name":"late"}', "/v1/acl/policy/name/late"],
-  ] as const)("is dropped with its caller: %s, %s", async (role, request, body, path) => {
-    await using dc = await startDatacenter("7");
-    dc.datacenter.crash(dc.leader);
-    const partition = dc.datacenter.links.partition([dc.follower.host], [dc.other.host]);
-    await dc.clock.run(30_000);
-    expect(await dc.call(dc[role], request, { body, timeoutMs: 300 })).toBeUndefined();
-    const patient = dc.send(dc[role], "PUT /v1/kv/patient");
-    await dc.clock.run(100);
-    partition[Symbol.dispose]();
-    expect(await dc.clock.until(patient)).toMatchObject({ status: 200 });
-    await dc.clock.run(10_000);
-    expect((await dc.call(dc.follower, `GET ${path}`))?.status).toBe(404);
-  });
+  ] as const)(
+    "is dropped with its caller: %s, %s",
+    { tags: "slow" },
+    async (role, request, body, path) => {
+      await using dc = await startDatacenter("7");
+      dc.datacenter.crash(dc.leader);
+      const partition = dc.datacenter.links.partition([dc.follower.host], [dc.other.host]);
+      await dc.clock.run(30_000);
+      expect(await dc.call(dc[role], request, { body, timeoutMs: 300 })).toBeUndefined();
+      const patient = dc.send(dc[role], "PUT /v1/kv/patient");
+      await dc.clock.run(100);
+      partition[Symbol.dispose]();
+      expect(await dc.clock.until(patient)).toMatchObject({ status: 200 });
+      await dc.clock.run(10_000);
+      expect((await dc.call(dc.follower, `GET ${path}`))?.status).toBe(404);
+    },
+  );
 });

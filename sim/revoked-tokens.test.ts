@@ -8,7 +8,7 @@ const RANGES = seedRanges({ fixed: 3, fresh: 2 }, nodePlatform().random, process
 
 test.each(RANGES)(
   "a deleted or expired token is refused as soon as an agent can know of it: $count $name seeds",
-  { timeout: 3_600_000 },
+  { tags: "slow", timeout: 3_600_000 },
   async ({ from, count }) => {
     const totals = { deleted: 0, expired: 0, accepted: 0, refused: 0 };
     for (let seed = from; seed < from + count; seed += 1) {

@@ -201,7 +201,7 @@ const JSON_PIECES = [
 test.each([
   ...HCL_PIECES.map((piece) => ["", piece] as const),
   ...JSON_PIECES.map((piece) => ["{", piece] as const),
-])("parses %j and repetitions of %j in linear time", (start, piece) => {
+])("parses %j and repetitions of %j in linear time", { tags: "slow" }, (start, piece) => {
   const repeated = start + piece.repeat(1_000_000 / piece.length);
   const startedAt = clock.now();
   for (const text of [repeated, `a = "${repeated}`, `{"a":"${repeated}`]) {

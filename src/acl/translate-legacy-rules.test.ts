@@ -42,7 +42,7 @@ test("invalid rules are refused", () => {
   );
 });
 
-test("translated rules grant the same permissions", () => {
+test("translated rules grant the same permissions", { tags: "slow" }, () => {
   const sample = `# c\nkey "a" { policy = "read" } # d\noperator = "read"\nservice "" {\n  policy = "deny" // e\n  intentions = "read"\n}\nnode "b" { zz = [1, 2] policy = "read" yy = <<E\nread\nE\n }`;
   const chance = new SimRandom("translation");
   let count = 0;
@@ -71,6 +71,6 @@ test.each([
   ["a long value", `x {\na = "${"a".repeat(50_000)}"\n${"b = 1 #\n".repeat(10_000)}}`],
   ["deep blocks", `${"x {\n".repeat(25)}${"b = 1\n".repeat(80_000)}${"}".repeat(25)}`],
   ["deep lists", `x = ${"[\n".repeat(25)}${"1,".repeat(200_000)}${"]".repeat(25)}`],
-])("refuses rules whose formatted text would be too long: %s", (_, rules) => {
+])("refuses rules whose formatted text would be too long: %s", { tags: "slow" }, (_, rules) => {
   expect(() => translateLegacyRules(rules)).toThrow("the formatted text would be too long");
 });

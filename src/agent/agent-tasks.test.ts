@@ -52,32 +52,36 @@ async function setUp() {
   };
 }
 
-test("changes services and the maintenance mode of another agent, if the token may", async () => {
-  const { cluster, owner, change, catalog } = await setUp();
-  await using _cluster = cluster;
-  const start = { Action: "start-maintenance", Reason: "disk" };
-  const done = { status: 200 };
-  const denied = { status: 403 };
-  expect(await change({ ...start, ServiceID: "web" })).toMatchObject(done);
-  expect(await catalog()).toBe("_service_maintenance:web=disk db web");
-  expect(await change({ ...start, ServiceID: "db" })).toMatchObject(denied);
-  expect(await change({ ...start, ServiceID: "" })).toMatchObject(denied);
-  expect(await change({ Action: "deregister", ServiceID: "db" })).toMatchObject(denied);
-  expect(await catalog()).toBe("_service_maintenance:web=disk db web");
+test(
+  "changes services and the maintenance mode of another agent, if the token may",
+  { tags: "slow" },
+  async () => {
+    const { cluster, owner, change, catalog } = await setUp();
+    await using _cluster = cluster;
+    const start = { Action: "start-maintenance", Reason: "disk" };
+    const done = { status: 200 };
+    const denied = { status: 403 };
+    expect(await change({ ...start, ServiceID: "web" })).toMatchObject(done);
+    expect(await catalog()).toBe("_service_maintenance:web=disk db web");
+    expect(await change({ ...start, ServiceID: "db" })).toMatchObject(denied);
+    expect(await change({ ...start, ServiceID: "" })).toMatchObject(denied);
+    expect(await change({ Action: "deregister", ServiceID: "db" })).toMatchObject(denied);
+    expect(await catalog()).toBe("_service_maintenance:web=disk db web");
 
-  expect(await change({ Action: "end-maintenance", ServiceID: "web" })).toMatchObject(done);
-  expect(await change({ ...start, ServiceID: "" }, ROOT)).toMatchObject(done);
-  expect(await catalog()).toBe("_node_maintenance=disk db web");
-  expect(await change({ Action: "deregister", ServiceID: "web" })).toMatchObject(done);
-  // The agent would register the service again if only the catalog had changed.
-  await cluster.world.clock.run(5 * 60_000);
-  expect(await catalog()).toBe("_node_maintenance=disk db");
+    expect(await change({ Action: "end-maintenance", ServiceID: "web" })).toMatchObject(done);
+    expect(await change({ ...start, ServiceID: "" }, ROOT)).toMatchObject(done);
+    expect(await catalog()).toBe("_node_maintenance=disk db web");
+    expect(await change({ Action: "deregister", ServiceID: "web" })).toMatchObject(done);
+    // The agent would register the service again if only the catalog had changed.
+    await cluster.world.clock.run(5 * 60_000);
+    expect(await catalog()).toBe("_node_maintenance=disk db");
 
-  await cluster.world.clock.until(Promise.resolve(owner[Symbol.asyncDispose]()));
-  const failed = await change({ Action: "deregister", ServiceID: "db" }, ROOT);
-  expect(failed).toMatchObject({ status: 500 });
-  expect(failed.body).toContain(`The agent on ${owner.name} does not accept changes`);
-});
+    await cluster.world.clock.until(Promise.resolve(owner[Symbol.asyncDispose]()));
+    const failed = await change({ Action: "deregister", ServiceID: "db" }, ROOT);
+    expect(failed).toMatchObject({ status: 500 });
+    expect(failed.body).toContain(`The agent on ${owner.name} does not accept changes`);
+  },
+);
 
 test.each([
   ["for this node", AGENT_TASK_QUERY, "n1", ["AgentTask.Next"]],

@@ -166,33 +166,37 @@ test("a second agent on a data directory does not start until the first one has 
   await using _second = await start("127.0.0.2");
 });
 
-test("on a full disk, a write that appears later was answered with an error that says so", async () => {
-  const platform = simPlatform({ seed: 1, hostname: "n1" });
-  const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
-  const body = "x".repeat(500_000);
-  const { clock, disk } = platform;
-  /** Returns the error of a write; "" if it succeeded. */
-  const write = async (agent: TestAgent, key: number): Promise<string> => {
-    const request = { method: "PUT", path: `/v1/kv/${key}`, body };
-    const response = await clock.until(agent.send(request));
-    return response.status === 200 ? "" : response.body;
-  };
-  const errors: string[] = [];
-  {
-    await using agent = await startTestAgent("", { platform, argv });
+test(
+  "on a full disk, a write that appears later was answered with an error that says so",
+  { tags: "slow" },
+  async () => {
+    const platform = simPlatform({ seed: 1, hostname: "n1" });
+    const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
+    const body = "x".repeat(500_000);
+    const { clock, disk } = platform;
+    /** Returns the error of a write; "" if it succeeded. */
+    const write = async (agent: TestAgent, key: number): Promise<string> => {
+      const request = { method: "PUT", path: `/v1/kv/${key}`, body };
+      const response = await clock.until(agent.send(request));
+      return response.status === 200 ? "" : response.body;
+    };
+    const errors: string[] = [];
+    {
+      await using agent = await startTestAgent("", { platform, argv });
+      await clock.run(10_000);
+      disk.capacityBytes = 0;
+      // Some writes fit into the space that the log has reserved.
+      for (let key = 0; key < 60; key += 1) errors.push(await write(agent, key));
+      expect(errors.at(-1)).toMatch(/no space left on device$/);
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+      await clock.run(1000);
+    }
+    await using restarted = await startTestAgent("", { platform, argv });
     await clock.run(10_000);
-    disk.capacityBytes = 0;
-    // Some writes fit into the space that the log has reserved.
-    for (let key = 0; key < 60; key += 1) errors.push(await write(agent, key));
-    expect(errors.at(-1)).toMatch(/no space left on device$/);
-    disk.capacityBytes = Number.POSITIVE_INFINITY;
-    await clock.run(1000);
-  }
-  await using restarted = await startTestAgent("", { platform, argv });
-  await clock.run(10_000);
-  const keys = (await clock.until(restarted.get("/v1/kv/?keys"))) as readonly string[];
-  const expected = errors.flatMap((error, key) =>
-    error === "" || error.includes("may have taken effect") ? [String(key)] : [],
-  );
-  expect(keys.toSorted()).toEqual(expected.toSorted());
-});
+    const keys = (await clock.until(restarted.get("/v1/kv/?keys"))) as readonly string[];
+    const expected = errors.flatMap((error, key) =>
+      error === "" || error.includes("may have taken effect") ? [String(key)] : [],
+    );
+    expect(keys.toSorted()).toEqual(expected.toSorted());
+  },
+);

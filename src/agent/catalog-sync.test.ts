@@ -89,41 +89,49 @@ test.each([
   ["service", { Name: "my-long", Tags: LONG.match(/.{1,8000}/g) }],
   ["service", { Name: "my-long", Check: { TTL: "1h", Notes: LONG } }],
   ["check", { Name: "my-long", ServiceID: "my", TTL: "1h", Notes: LONG }],
-])("refuses a %s that the servers would refuse for its size", async (kind, body) => {
-  await using agent = await startAttackedAgent();
-  await agent.put("/v1/agent/service/register", LOW, { Name: "my" });
-  expect(await agent.send("PUT", `/v1/agent/${kind}/register`, LOW, body)).toMatchObject({
-    status: 413,
-    body: expect.stringContaining("max size: 8388608 bytes") as unknown,
-  });
-  await agent.put("/v1/agent/check/fail/vic", ROOT);
-  expect(await agent.victimStatus()).toBe("critical");
-  expect(await agent.namesInCatalog()).toEqual(["consul", "my", "victim"]);
-});
+])(
+  "refuses a %s that the servers would refuse for its size",
+  { tags: "slow" },
+  async (kind, body) => {
+    await using agent = await startAttackedAgent();
+    await agent.put("/v1/agent/service/register", LOW, { Name: "my" });
+    expect(await agent.send("PUT", `/v1/agent/${kind}/register`, LOW, body)).toMatchObject({
+      status: 413,
+      body: expect.stringContaining("max size: 8388608 bytes") as unknown,
+    });
+    await agent.put("/v1/agent/check/fail/vic", ROOT);
+    expect(await agent.victimStatus()).toBe("critical");
+    expect(await agent.namesInCatalog()).toEqual(["consul", "my", "victim"]);
+  },
+);
 
 // With quadratic time, each of these requests takes minutes.
-test("registers, changes and deregisters 10,000 checks in linear time", async () => {
-  await using agent = await startAttackedAgent();
-  const Checks = Array.from({ length: 10_000 }, (_, i) => ({ CheckID: `my${i}`, TTL: "1h" }));
-  const Tags = Array.from({ length: 1000 }, (_, i) => `tag${i}`);
-  const countInCatalog = async (): Promise<number> => {
-    const { body } = await agent.send("GET", "/v1/health/checks/my?filter=Status!=passing", ROOT);
-    return (JSON.parse(body) as object[]).length;
-  };
-  for (const body of [
-    { Name: "my", Checks },
-    { Name: "my", Checks },
-  ]) {
-    await agent.put("/v1/agent/service/register?replace-existing-checks", LOW, body);
+test(
+  "registers, changes and deregisters 10,000 checks in linear time",
+  { tags: "slow", timeout: 60_000 },
+  async () => {
+    await using agent = await startAttackedAgent();
+    const Checks = Array.from({ length: 10_000 }, (_, i) => ({ CheckID: `my${i}`, TTL: "1h" }));
+    const Tags = Array.from({ length: 1000 }, (_, i) => `tag${i}`);
+    const countInCatalog = async (): Promise<number> => {
+      const { body } = await agent.send("GET", "/v1/health/checks/my?filter=Status!=passing", ROOT);
+      return (JSON.parse(body) as object[]).length;
+    };
+    for (const body of [
+      { Name: "my", Checks },
+      { Name: "my", Checks },
+    ]) {
+      await agent.put("/v1/agent/service/register?replace-existing-checks", LOW, body);
+      await agent.run(1000);
+      expect(await countInCatalog()).toBe(10_000);
+    }
+    await agent.put("/v1/agent/service/register", LOW, { Name: "my", Tags });
+    await agent.put("/v1/agent/service/maintenance/my?enable=true", LOW);
+    await agent.put("/v1/agent/service/deregister/my", LOW);
     await agent.run(1000);
-    expect(await countInCatalog()).toBe(10_000);
-  }
-  await agent.put("/v1/agent/service/register", LOW, { Name: "my", Tags });
-  await agent.put("/v1/agent/service/maintenance/my?enable=true", LOW);
-  await agent.put("/v1/agent/service/deregister/my", LOW);
-  await agent.run(1000);
-  expect(await agent.namesInCatalog()).toEqual(["consul", "victim"]);
-}, 60_000);
+    expect(await agent.namesInCatalog()).toEqual(["consul", "victim"]);
+  },
+);
 
 test("2,000 aliases of a service can belong to it", async () => {
   await using agent = await startAttackedAgent();

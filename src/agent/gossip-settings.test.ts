@@ -265,26 +265,30 @@ test("both agents log a join with a wrong key, even if another address succeeds"
   ]);
 });
 
-test("reconnect_timeout and reconnect_timeout_wan: the time until a failed member is removed", async () => {
-  // Autopilot would remove a failed server at once.
-  const timeouts = `reconnect_timeout = "1h", reconnect_timeout_wan = "2h"
+test(
+  "reconnect_timeout and reconnect_timeout_wan: the time until a failed member is removed",
+  { tags: "slow" },
+  async () => {
+    // Autopilot would remove a failed server at once.
+    const timeouts = `reconnect_timeout = "1h", reconnect_timeout_wan = "2h"
     autopilot { cleanup_dead_servers = false }`;
-  await using both = await startPair(
-    timeouts,
-    `start_join = ["${HOSTS.a}"], start_join_wan = ["${HOSTS.a}"]`,
-  );
-  const { a, b, clock } = both;
-  await b.agent.joinConfigured("lan");
-  await b.agent.joinConfigured("wan");
-  await b[Symbol.asyncDispose]();
-  await clock.run(60_000);
-  expect(await membersOf(a, "a")).toEqual({ a: ALIVE, b: FAILED });
-  await clock.run(3_600_000);
-  expect(await membersOf(a, "a")).toEqual({ a: ALIVE });
-  expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE, "b.dc1": FAILED });
-  await clock.run(3_600_000);
-  expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE });
-});
+    await using both = await startPair(
+      timeouts,
+      `start_join = ["${HOSTS.a}"], start_join_wan = ["${HOSTS.a}"]`,
+    );
+    const { a, b, clock } = both;
+    await b.agent.joinConfigured("lan");
+    await b.agent.joinConfigured("wan");
+    await b[Symbol.asyncDispose]();
+    await clock.run(60_000);
+    expect(await membersOf(a, "a")).toEqual({ a: ALIVE, b: FAILED });
+    await clock.run(3_600_000);
+    expect(await membersOf(a, "a")).toEqual({ a: ALIVE });
+    expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE, "b.dc1": FAILED });
+    await clock.run(3_600_000);
+    expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE });
+  },
+);
 
 test("advertise_reconnect_timeout: a client can be removed sooner, also from the catalog", async () => {
   const platform = createPlatform();

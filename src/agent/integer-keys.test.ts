@@ -44,17 +44,21 @@ const REQUESTS: Readonly<Record<string, (count: number) => [path: string, body: 
   ],
 };
 
-test.each(Object.entries(REQUESTS))("stores integer keys in little memory: %s", async (_, of) => {
-  await using agent = await startTestAgent("");
-  const { clock } = agent.platform;
-  await clock.until(agent.put(...of(1)));
-  await clock.run(5000);
-  const beforeBytes = heapBytes();
-  await clock.until(agent.put(...of(1000)));
-  await clock.run(5000);
-  // One copy with arrays needs 31 MB.
-  expect(heapBytes() - beforeBytes).toBeLessThan(15_000_000);
-});
+test.each(Object.entries(REQUESTS))(
+  "stores integer keys in little memory: %s",
+  { tags: "slow" },
+  async (_, of) => {
+    await using agent = await startTestAgent("");
+    const { clock } = agent.platform;
+    await clock.until(agent.put(...of(1)));
+    await clock.run(5000);
+    const beforeBytes = heapBytes();
+    await clock.until(agent.put(...of(1000)));
+    await clock.run(5000);
+    // One copy with arrays needs 31 MB.
+    expect(heapBytes() - beforeBytes).toBeLessThan(15_000_000);
+  },
+);
 
 test.each(Object.entries(REQUESTS))("refuses thousands of integer keys: %s", async (_, of) => {
   await using agent = await startTestAgent("");

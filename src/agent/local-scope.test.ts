@@ -138,19 +138,24 @@ const OPERATIONS = ROUTES.flatMap(({ prefix, parameter, operations }) =>
   })),
 );
 
-test("every operation refuses another namespace, partition or sameness group, and a peer that it cannot query", async () => {
-  for (const { line, hasPeer } of OPERATIONS) {
-    const responses = [
-      await send(`${line}?partition=x`),
-      await send(line, undefined, { "X-Consul-Partition": "x" }),
-      await send(`${line}?ns=x`),
-      await send(line, undefined, { "X-Consul-Namespace": "x" }),
-      await send(`${line}?sameness-group=x`),
-      ...(hasPeer ? [] : [await send(`${line}?peer=x`)]),
-    ];
-    for (const response of responses) expect(response, line).toMatch(/^400 Invalid (query|header)/);
-  }
-});
+test(
+  "every operation refuses another namespace, partition or sameness group, and a peer that it cannot query",
+  { tags: "slow" },
+  async () => {
+    for (const { line, hasPeer } of OPERATIONS) {
+      const responses = [
+        await send(`${line}?partition=x`),
+        await send(line, undefined, { "X-Consul-Partition": "x" }),
+        await send(`${line}?ns=x`),
+        await send(line, undefined, { "X-Consul-Namespace": "x" }),
+        await send(`${line}?sameness-group=x`),
+        ...(hasPeer ? [] : [await send(`${line}?peer=x`)]),
+      ];
+      for (const response of responses)
+        expect(response, line).toMatch(/^400 Invalid (query|header)/);
+    }
+  },
+);
 
 test("accepts the default namespace and partition only where Consul does", async () => {
   expect(await send("GET /v1/status/leader?ns=default&partition=default")).toMatch(/^200/);

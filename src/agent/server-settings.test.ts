@@ -47,24 +47,28 @@ test("raft_snapshot_threshold and raft_snapshot_interval determine when a snapsh
   }
 });
 
-test("raft_trailing_logs is the number of log entries kept before a snapshot, in whole segments", async () => {
-  const large = "x".repeat(500_000);
-  for (const [trailing, isCut] of [
-    [7, true],
-    [1000, false],
-  ] as const) {
-    const platform = simPlatform({ seed: "trailing", hostname: "n1" });
-    {
-      await using running = await startSingleServer(
-        `raft_snapshot_threshold = 20, raft_snapshot_interval = "5s", raft_trailing_logs = ${trailing}`,
-        platform,
-      );
-      await write(running, SEGMENT_ENTRIES, large);
-      await platform.clock.run(20_000);
+test(
+  "raft_trailing_logs is the number of log entries kept before a snapshot, in whole segments",
+  { tags: "slow" },
+  async () => {
+    const large = "x".repeat(500_000);
+    for (const [trailing, isCut] of [
+      [7, true],
+      [1000, false],
+    ] as const) {
+      const platform = simPlatform({ seed: "trailing", hostname: "n1" });
+      {
+        await using running = await startSingleServer(
+          `raft_snapshot_threshold = 20, raft_snapshot_interval = "5s", raft_trailing_logs = ${trailing}`,
+          platform,
+        );
+        await write(running, SEGMENT_ENTRIES, large);
+        await platform.clock.run(20_000);
+      }
+      expect((await firstIndexOn(platform)) > 1).toBe(isCut);
     }
-    expect((await firstIndexOn(platform)) > 1).toBe(isCut);
-  }
-});
+  },
+);
 
 test("autopilot.cleanup_dead_servers, autopilot.last_contact_threshold, autopilot.max_trailing_logs, autopilot.min_quorum and autopilot.server_stabilization_time are the initial configuration of a new cluster", async () => {
   await using running = await startSingleServer(`autopilot {

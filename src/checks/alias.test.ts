@@ -300,18 +300,22 @@ test.each([
   expect(() => start(simPlatform({ seed: 1 }), fields)).toThrow(message);
 });
 
-test.each(["Name", "Output"])("keeps only the start of a long %s in memory", (field) => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const checks = [{ ...check("a@ critical"), [field]: "x".repeat(500_000) }];
-  const definition = { AliasService: "", AliasNode: "n1" };
-  const target = { checkId: "alias", definition, outputMaxLength: 5000 };
-  collectGarbage();
-  const before = process.memoryUsage().heapUsed;
-  const results = Array.from({ length: 200 }, () =>
-    evaluateAlias({ ...aliased([], []), checks }, target),
-  );
-  collectGarbage();
-  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
-  expect(results[0]?.output).toHaveLength(5000);
-});
+test.each(["Name", "Output"])(
+  "keeps only the start of a long %s in memory",
+  { tags: "slow" },
+  (field) => {
+    setFlagsFromString("--expose-gc");
+    const collectGarbage = runInNewContext("gc") as () => void;
+    const checks = [{ ...check("a@ critical"), [field]: "x".repeat(500_000) }];
+    const definition = { AliasService: "", AliasNode: "n1" };
+    const target = { checkId: "alias", definition, outputMaxLength: 5000 };
+    collectGarbage();
+    const before = process.memoryUsage().heapUsed;
+    const results = Array.from({ length: 200 }, () =>
+      evaluateAlias({ ...aliased([], []), checks }, target),
+    );
+    collectGarbage();
+    expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+    expect(results[0]?.output).toHaveLength(5000);
+  },
+);

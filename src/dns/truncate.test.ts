@@ -65,47 +65,51 @@ const scenario = fc.record({
   disableCompression: fc.boolean(),
 });
 
-test("replies fit the limit, contain a subset of the records, and set TC only if an answer was omitted", async () => {
-  await fc.assert(
-    fc.asyncProperty(scenario, async (s) => {
-      const registrations = s.instances.map(({ address, metaSize, nodeName }, i) => ({
-        Node: `${nodeName}-${i}`,
-        Address: `10.0.${i}.1`,
-        NodeMeta: { meta: "m".repeat(metaSize), more: "n".repeat(metaSize) },
-        Service: { Service: "web", ID: `web-${i}`, Address: address, Port: 1000 + i },
-      }));
-      const first = registrations[0]?.Node ?? "none";
-      const name = s.kind === "service" ? "web.service.consul" : `${first}.node.consul`;
-      const packet = query(name, s.type, s.edns === undefined ? {} : { edns: s.edns });
-      const { udpAnswerLimit, aRecordLimit, enableTruncate, disableCompression } = s;
-      const dns = { udpAnswerLimit, aRecordLimit, enableTruncate, disableCompression };
-      const reply = await sendQuery(registrations, { dns }, packet, s.transport);
-      // TCP has space for all records.
-      const all = showMessage(await sendQuery(registrations, { dns }, packet, "tcp"));
+test(
+  "replies fit the limit, contain a subset of the records, and set TC only if an answer was omitted",
+  { tags: "slow" },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(scenario, async (s) => {
+        const registrations = s.instances.map(({ address, metaSize, nodeName }, i) => ({
+          Node: `${nodeName}-${i}`,
+          Address: `10.0.${i}.1`,
+          NodeMeta: { meta: "m".repeat(metaSize), more: "n".repeat(metaSize) },
+          Service: { Service: "web", ID: `web-${i}`, Address: address, Port: 1000 + i },
+        }));
+        const first = registrations[0]?.Node ?? "none";
+        const name = s.kind === "service" ? "web.service.consul" : `${first}.node.consul`;
+        const packet = query(name, s.type, s.edns === undefined ? {} : { edns: s.edns });
+        const { udpAnswerLimit, aRecordLimit, enableTruncate, disableCompression } = s;
+        const dns = { udpAnswerLimit, aRecordLimit, enableTruncate, disableCompression };
+        const reply = await sendQuery(registrations, { dns }, packet, s.transport);
+        // TCP has space for all records.
+        const all = showMessage(await sendQuery(registrations, { dns }, packet, "tcp"));
 
-      const message = dnsPacket.decode(reply);
-      const shown = showMessage(reply);
-      const limit = s.transport === "tcp" ? 65_535 : Math.max(s.edns ?? 0, 512);
-      if (message.answers.length > 1 || message.additionals.length > 1) {
-        expect(reply.length).toBeLessThanOrEqual(limit);
-      }
-      expect(shown.additional.some((record) => record.startsWith(". OPT"))).toBe(
-        s.edns !== undefined,
-      );
-      if (aRecordLimit === 0 && !all.answer[0]?.includes(" CNAME ")) {
-        for (const record of shown.answer) expect(all.answer).toContain(record);
-        for (const record of shown.additional) expect(all.additional).toContain(record);
-        expect(new Set(shown.answer).size).toBe(shown.answer.length);
-      }
-      const cut = shown.answer.length < all.answer.length;
-      expect(message.flag_tc).toBe(cut && enableTruncate);
-      if (udpAnswerLimit > 0 && all.answer.length > 0) {
-        expect(shown.answer.length).toBeGreaterThan(0);
-      }
-    }),
-    { numRuns: 600, seed: 8600 },
-  );
-});
+        const message = dnsPacket.decode(reply);
+        const shown = showMessage(reply);
+        const limit = s.transport === "tcp" ? 65_535 : Math.max(s.edns ?? 0, 512);
+        if (message.answers.length > 1 || message.additionals.length > 1) {
+          expect(reply.length).toBeLessThanOrEqual(limit);
+        }
+        expect(shown.additional.some((record) => record.startsWith(". OPT"))).toBe(
+          s.edns !== undefined,
+        );
+        if (aRecordLimit === 0 && !all.answer[0]?.includes(" CNAME ")) {
+          for (const record of shown.answer) expect(all.answer).toContain(record);
+          for (const record of shown.additional) expect(all.additional).toContain(record);
+          expect(new Set(shown.answer).size).toBe(shown.answer.length);
+        }
+        const cut = shown.answer.length < all.answer.length;
+        expect(message.flag_tc).toBe(cut && enableTruncate);
+        if (udpAnswerLimit > 0 && all.answer.length > 0) {
+          expect(shown.answer.length).toBeGreaterThan(0);
+        }
+      }),
+      { numRuns: 600, seed: 8600 },
+    );
+  },
+);
 
 const many = (count: number): Registration[] =>
   Array.from({ length: count }, (_, i) => ({

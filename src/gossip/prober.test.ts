@@ -103,29 +103,33 @@ test("piggybacks broadcasts only on the first ping of a probe", async () => {
   expect(peer.received.map(({ kind }) => kind)).toEqual(["ping", "ping"]);
 });
 
-test("at 30 % packet loss, repeated pings avoid most false suspicions", async () => {
-  const countSuspicions = async (profile: typeof SIM_PROFILE): Promise<number> => {
-    let suspicions = 0;
-    const info = (line: string): void => {
-      if (line.includes("no acks received")) suspicions += 1;
+test(
+  "at 30 % packet loss, repeated pings avoid most false suspicions",
+  { tags: "slow" },
+  async () => {
+    const countSuspicions = async (profile: typeof SIM_PROFILE): Promise<number> => {
+      let suspicions = 0;
+      const info = (line: string): void => {
+        if (line.includes("no acks received")) suspicions += 1;
+      };
+      await using cluster = new SimCluster({ profile, logger: { ...noLogger, info } });
+      await cluster.start(20);
+      await cluster.joinAll();
+      using _loss = cluster.world.network.links.everywhere({
+        latency: { kind: "uniform", minMs: 0.2, maxMs: 2 },
+        lossRatio: 0.3,
+      });
+      await cluster.advance(120_000);
+      return suspicions;
     };
-    await using cluster = new SimCluster({ profile, logger: { ...noLogger, info } });
-    await cluster.start(20);
-    await cluster.joinAll();
-    using _loss = cluster.world.network.links.everywhere({
-      latency: { kind: "uniform", minMs: 0.2, maxMs: 2 },
-      lossRatio: 0.3,
-    });
-    await cluster.advance(120_000);
-    return suspicions;
-  };
-  const [once, repeated] = [
-    await countSuspicions({ ...SIM_PROFILE, repeatsPings: false }),
-    await countSuspicions(SIM_PROFILE),
-  ];
-  expect(once).toBeGreaterThan(50);
-  expect(repeated).toBeLessThan(once / 10);
-});
+    const [once, repeated] = [
+      await countSuspicions({ ...SIM_PROFILE, repeatsPings: false }),
+      await countSuspicions(SIM_PROFILE),
+    ];
+    expect(once).toBeGreaterThan(50);
+    expect(repeated).toBeLessThan(once / 10);
+  },
+);
 
 test("a higher health score extends the probe interval", async () => {
   const { cluster, peer } = await startWithPeer({ ...SIM_PROFILE, repeatsPings: false });

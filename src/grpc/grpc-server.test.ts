@@ -243,17 +243,21 @@ test("closes connections without an accepted caller when memory is short", async
   await expect.poll(() => memory.usedBytes("requests") + memory.usedBytes("replies")).toBe(0);
 });
 
-test("the incomplete messages of other callers do not end an accepted call", async () => {
-  const accepted = call();
-  const large = frame("x".repeat(1_000_000));
-  accepted.write(frame("hello"));
-  await once(accepted, "data");
-  await new Promise((resolve) => accepted.write(large.subarray(0, -1), resolve));
-  const others = Array.from({ length: 20 }, () => call());
-  const refusal = Promise.any(others.map(trailersOf));
-  const part = large.subarray(0, 500_000);
-  await Promise.all(others.map((one) => new Promise((resolve) => one.write(part, resolve))));
-  expect(await refusal).toEqual(["8", expect.stringContaining("memory_requests")]);
-  accepted.end(large.subarray(-1));
-  expect(await trailersOf(accepted)).toEqual(["0", ""]);
-});
+test(
+  "the incomplete messages of other callers do not end an accepted call",
+  { tags: "slow" },
+  async () => {
+    const accepted = call();
+    const large = frame("x".repeat(1_000_000));
+    accepted.write(frame("hello"));
+    await once(accepted, "data");
+    await new Promise((resolve) => accepted.write(large.subarray(0, -1), resolve));
+    const others = Array.from({ length: 20 }, () => call());
+    const refusal = Promise.any(others.map(trailersOf));
+    const part = large.subarray(0, 500_000);
+    await Promise.all(others.map((one) => new Promise((resolve) => one.write(part, resolve))));
+    expect(await refusal).toEqual(["8", expect.stringContaining("memory_requests")]);
+    accepted.end(large.subarray(-1));
+    expect(await trailersOf(accepted)).toEqual(["0", ""]);
+  },
+);

@@ -103,7 +103,7 @@ function formatValue(value: Plain): string {
   return `{ ${items.join("\n")} }`;
 }
 
-test("parses the object that it printed", () => {
+test("parses the object that it printed", { tags: "slow" }, () => {
   fc.assert(
     fc.property(object, (map) => {
       const document = Object.entries(map)
@@ -130,7 +130,7 @@ test("parses JSON like JSON.parse", () => {
   );
 });
 
-test("rejects JSON that JSON.parse rejects", () => {
+test("rejects JSON that JSON.parse rejects", { tags: "slow" }, () => {
   fc.assert(
     fc.property(mutated('{"a": [1, -2.5e3, true, null], "b": {"c\\u00e9": "\\n"}}'), (document) => {
       let expected: unknown;

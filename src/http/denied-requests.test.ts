@@ -49,24 +49,28 @@ test("does not log the secret in the path of a legacy token", async () => {
 });
 
 // V8 keeps the whole string in memory for each part of it.
-test("keeps a small part of long requests in memory: their permissions, names and tokens", () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const denied = new RepeatLimit(simPlatform({ seed: 1 }).clock);
-  const stored = new Set<string>();
-  const rules = { isRedirected: () => false, allowUnprintable: false };
-  collectGarbage();
-  const before = process.memoryUsage().heapUsed;
-  for (let i = 0; i < 100; i += 1) {
-    const long = "x".repeat(500_000);
-    const url = `/v1/agent/service/service-number-${i}?token=the-secret-of-token-${i}&x=${long}`;
-    const target = parseTarget(url, rules);
-    if (target.kind !== "target") throw new Error(target.kind);
-    stored.add(target.path).add(parseQuery(target.rawQuery)?.get("token") ?? "");
-    denied.admit("GET", `${target.path}${long}`, long);
-  }
-  collectGarbage();
-  expect(stored.size).toBe(200);
-  expect(denied.admit()).toEqual({});
-  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
-});
+test(
+  "keeps a small part of long requests in memory: their permissions, names and tokens",
+  { tags: "slow" },
+  () => {
+    setFlagsFromString("--expose-gc");
+    const collectGarbage = runInNewContext("gc") as () => void;
+    const denied = new RepeatLimit(simPlatform({ seed: 1 }).clock);
+    const stored = new Set<string>();
+    const rules = { isRedirected: () => false, allowUnprintable: false };
+    collectGarbage();
+    const before = process.memoryUsage().heapUsed;
+    for (let i = 0; i < 100; i += 1) {
+      const long = "x".repeat(500_000);
+      const url = `/v1/agent/service/service-number-${i}?token=the-secret-of-token-${i}&x=${long}`;
+      const target = parseTarget(url, rules);
+      if (target.kind !== "target") throw new Error(target.kind);
+      stored.add(target.path).add(parseQuery(target.rawQuery)?.get("token") ?? "");
+      denied.admit("GET", `${target.path}${long}`, long);
+    }
+    collectGarbage();
+    expect(stored.size).toBe(200);
+    expect(denied.admit()).toEqual({});
+    expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+  },
+);

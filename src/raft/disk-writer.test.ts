@@ -25,23 +25,27 @@ async function setUp() {
   return { platform, wal, durable, failures, persist };
 }
 
-test("entries that the log rejects because of a slow disk are never reported as durable", async () => {
-  const { platform, wal, durable, failures, persist } = await setUp();
-  let resume: () => void = () => {};
-  const paused = new Promise<void>((resolve) => (resume = resolve));
-  platform.disk.pace = () => paused;
-  const large = 20 * 1024 * 1024;
-  for (const index of [1, 2, 3, 4]) persist(index, [entry(index, 1, large)]);
-  expect(wal.isBehind).toBe(true);
-  persist(5, [entry(5, 1)]);
-  await platform.clock.settle();
-  expect(wal.lastIndex).toBe(4);
-  resume();
-  await platform.clock.run(10_000);
-  expect(durable).toEqual([1, 2, 3, 4]);
-  expect(failures).toEqual([expect.stringContaining("disk is too slow")]);
-  expect(wal.isBehind).toBe(false);
-});
+test(
+  "entries that the log rejects because of a slow disk are never reported as durable",
+  { tags: "slow" },
+  async () => {
+    const { platform, wal, durable, failures, persist } = await setUp();
+    let resume: () => void = () => {};
+    const paused = new Promise<void>((resolve) => (resume = resolve));
+    platform.disk.pace = () => paused;
+    const large = 20 * 1024 * 1024;
+    for (const index of [1, 2, 3, 4]) persist(index, [entry(index, 1, large)]);
+    expect(wal.isBehind).toBe(true);
+    persist(5, [entry(5, 1)]);
+    await platform.clock.settle();
+    expect(wal.lastIndex).toBe(4);
+    resume();
+    await platform.clock.run(10_000);
+    expect(durable).toEqual([1, 2, 3, 4]);
+    expect(failures).toEqual([expect.stringContaining("disk is too slow")]);
+    expect(wal.isBehind).toBe(false);
+  },
+);
 
 test("entries that are truncated before they are durable are not a failure", async () => {
   const { platform, durable, failures, persist } = await setUp();

@@ -230,31 +230,35 @@ describe("recovering a cluster", () => {
     expect(again.wal.lastIndex).toBe(9);
   });
 
-  test("keeps all commands after a power failure at any call, and can be repeated", async () => {
-    let calls = 1;
-    for (let seed = 0; seed < 5; seed += 1) {
-      for (let callsLeft = 0; callsLeft <= calls; callsLeft += 1) {
-        platform = simPlatform({ seed });
-        const first = await openStorage();
-        await writeLog(first);
-        await first.wal[Symbol.asyncDispose]();
+  test(
+    "keeps all commands after a power failure at any call, and can be repeated",
+    { tags: "slow" },
+    async () => {
+      let calls = 1;
+      for (let seed = 0; seed < 5; seed += 1) {
+        for (let callsLeft = 0; callsLeft <= calls; callsLeft += 1) {
+          platform = simPlatform({ seed });
+          const first = await openStorage();
+          await writeLog(first);
+          await first.wal[Symbol.asyncDispose]();
 
-        const disk = new StoppingDisk(platform.disk, callsLeft);
-        const recovering = openStorage(disk).then((storage) => recover(storage));
-        await Promise.race([recovering, disk.stopped]);
-        calls = Math.max(calls, disk.calls.length);
-        platform.disk.crash();
+          const disk = new StoppingDisk(platform.disk, callsLeft);
+          const recovering = openStorage(disk).then((storage) => recover(storage));
+          await Promise.race([recovering, disk.stopped]);
+          calls = Math.max(calls, disk.calls.length);
+          platform.disk.crash();
 
-        const second = await openStorage();
-        expect(second.wal.lastIndex).toBe(9);
-        const hasHappened = second.snapshots.newest?.index === 9;
-        await recover(second);
-        expect(await readState(second), `${seed}/${callsLeft} ${hasHappened}`).toEqual(RECOVERED);
-        await disk.closeFiles();
+          const second = await openStorage();
+          expect(second.wal.lastIndex).toBe(9);
+          const hasHappened = second.snapshots.newest?.index === 9;
+          await recover(second);
+          expect(await readState(second), `${seed}/${callsLeft} ${hasHappened}`).toEqual(RECOVERED);
+          await disk.closeFiles();
+        }
       }
-    }
-    expect(calls).toBeGreaterThan(12);
-  });
+      expect(calls).toBeGreaterThan(12);
+    },
+  );
 
   test("lets a single remaining server lead with all its data", async () => {
     const storage = await openStorage();

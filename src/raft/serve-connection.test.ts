@@ -132,29 +132,37 @@ test("an unidentified host can only send small messages", async () => {
   expect(seen.errors).toMatchObject([{ message: "message too large" }]);
 });
 
-test("the memory of incomplete and unanswered messages is reported and limited", async () => {
-  const { clock, stream, seen } = await startBuffered();
-  stream.write(append(8 * MEBIBYTE).subarray(0, 4 * MEBIBYTE));
-  await clock.run(1000);
-  expect(seen.bufferedBytes).toBeGreaterThanOrEqual(4 * MEBIBYTE);
-  stream.write(append(8 * MEBIBYTE).subarray(4 * MEBIBYTE));
-  for (let count = 0; count < 10; count += 1) stream.write(append(8 * MEBIBYTE));
-  await clock.run(10_000);
-  expect(seen.requests).toBe(4);
-  expect(seen.bufferedBytes).toBeLessThan(64 * MEBIBYTE);
-});
+test(
+  "the memory of incomplete and unanswered messages is reported and limited",
+  { tags: "slow" },
+  async () => {
+    const { clock, stream, seen } = await startBuffered();
+    stream.write(append(8 * MEBIBYTE).subarray(0, 4 * MEBIBYTE));
+    await clock.run(1000);
+    expect(seen.bufferedBytes).toBeGreaterThanOrEqual(4 * MEBIBYTE);
+    stream.write(append(8 * MEBIBYTE).subarray(4 * MEBIBYTE));
+    for (let count = 0; count < 10; count += 1) stream.write(append(8 * MEBIBYTE));
+    await clock.run(10_000);
+    expect(seen.requests).toBe(4);
+    expect(seen.bufferedBytes).toBeLessThan(64 * MEBIBYTE);
+  },
+);
 
-test("a host that does not read its responses cannot send more requests", async () => {
-  const response = { kind: "requestVote", term: 1, granted: false } as const;
-  const { clock, stream, seen } = await startBuffered({
-    answer: Promise.resolve(response) as never,
-  });
-  const vote = { term: 1, candidate: "a", lastIndex: 0, lastTerm: 0, reason: "timeout" } as const;
-  const request = encodeRaftRequest(toWireRequest({ kind: "requestVote", ...vote }, SENDER));
-  for (let count = 0; count < 50_000; count += 1) stream.write(request);
-  await clock.run(10_000);
-  expect(seen.requests).toBeLessThan(20_000);
-  stream.resume();
-  await clock.run(10_000);
-  expect(seen.requests).toBe(50_000);
-});
+test(
+  "a host that does not read its responses cannot send more requests",
+  { tags: "slow" },
+  async () => {
+    const response = { kind: "requestVote", term: 1, granted: false } as const;
+    const { clock, stream, seen } = await startBuffered({
+      answer: Promise.resolve(response) as never,
+    });
+    const vote = { term: 1, candidate: "a", lastIndex: 0, lastTerm: 0, reason: "timeout" } as const;
+    const request = encodeRaftRequest(toWireRequest({ kind: "requestVote", ...vote }, SENDER));
+    for (let count = 0; count < 50_000; count += 1) stream.write(request);
+    await clock.run(10_000);
+    expect(seen.requests).toBeLessThan(20_000);
+    stream.resume();
+    await clock.run(10_000);
+    expect(seen.requests).toBe(50_000);
+  },
+);

@@ -80,17 +80,21 @@ test("encodes few replies for a client that does not read, and the rest when it 
   expect(memory.usedBytes("replies")).toBeLessThan(MEBIBYTE);
 });
 
-test("limits the unsent replies of all clients, and still serves one that reads", async () => {
-  const { clock, memory, openClient } = await startReplies();
-  for (let i = 0; i < 10; i += 1) await openClient();
-  await clock.run(1000);
-  expect(memory.usedBytes("replies")).toBeGreaterThan(16 * MEBIBYTE);
-  expect(memory.usedBytes("replies")).toBeLessThan((16 + 10 + 1) * MEBIBYTE);
-  const reading = await openClient();
-  for (const client of reading) client.read();
-  await clock.run(10_000);
-  expect(reading.filter(({ receivedBytes }) => receivedBytes > MEBIBYTE)).toHaveLength(STREAMS);
-});
+test(
+  "limits the unsent replies of all clients, and still serves one that reads",
+  { tags: "slow" },
+  async () => {
+    const { clock, memory, openClient } = await startReplies();
+    for (let i = 0; i < 10; i += 1) await openClient();
+    await clock.run(1000);
+    expect(memory.usedBytes("replies")).toBeGreaterThan(16 * MEBIBYTE);
+    expect(memory.usedBytes("replies")).toBeLessThan((16 + 10 + 1) * MEBIBYTE);
+    const reading = await openClient();
+    for (const client of reading) client.read();
+    await clock.run(10_000);
+    expect(reading.filter(({ receivedBytes }) => receivedBytes > MEBIBYTE)).toHaveLength(STREAMS);
+  },
+);
 
 test("continues with a delayed reply when other clients read", async () => {
   const { clock } = simPlatform({ seed: 1 });

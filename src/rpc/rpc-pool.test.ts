@@ -575,22 +575,26 @@ test("a short reply with thousands of values waits during a pause, like a long o
 test.each([
   ["different results", true, 5],
   ["one result", false, 0],
-])("a server limits the memory of unread replies with %s", async (_, isCopied, refusedCount) => {
-  const value = { Entries: [{ ...ZERO_KV_ENTRY, Key: "k", Value: new Uint8Array(5 * 2 ** 20) }] };
-  const { clock, pause, call } = await startPool(async () => ({
-    value: isCopied ? { ...value } : value,
-    meta: META,
-  }));
-  const paused = pause();
-  const codes: string[] = [];
-  const calls = Array.from({ length: 17 }, () =>
-    call().then(
-      () => {},
-      (error: RollcallError) => codes.push(error.code),
-    ),
-  );
-  await clock.run(100);
-  paused[Symbol.dispose]();
-  await clock.until(Promise.all(calls));
-  expect(codes).toEqual(Array<string>(refusedCount).fill("request/overloaded"));
-});
+])(
+  "a server limits the memory of unread replies with %s",
+  { tags: "slow" },
+  async (_, isCopied, refusedCount) => {
+    const value = { Entries: [{ ...ZERO_KV_ENTRY, Key: "k", Value: new Uint8Array(5 * 2 ** 20) }] };
+    const { clock, pause, call } = await startPool(async () => ({
+      value: isCopied ? { ...value } : value,
+      meta: META,
+    }));
+    const paused = pause();
+    const codes: string[] = [];
+    const calls = Array.from({ length: 17 }, () =>
+      call().then(
+        () => {},
+        (error: RollcallError) => codes.push(error.code),
+      ),
+    );
+    await clock.run(100);
+    paused[Symbol.dispose]();
+    await clock.until(Promise.all(calls));
+    expect(codes).toEqual(Array<string>(refusedCount).fill("request/overloaded"));
+  },
+);

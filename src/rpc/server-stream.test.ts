@@ -388,15 +388,19 @@ test("a client that pipelines may send only as much as the server has handled", 
   expect(release.mock.calls).toEqual([[request("a").length]]);
 });
 
-test("refuses a reply that repeats a long text, and serves the next call", async () => {
-  const entry = { ...ZERO_KV_ENTRY, Key: "x".repeat(1_000_000) };
-  const repeated = { ...nothing, value: { Entries: Array.from({ length: 5000 }, () => entry) } };
-  const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
-  stream.data(requests("a", "b"));
-  await yieldToEventLoop();
-  const error = "the response is too large: request a part of the data (limit: reply_size)";
-  expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
-});
+test(
+  "refuses a reply that repeats a long text, and serves the next call",
+  { tags: "slow" },
+  async () => {
+    const entry = { ...ZERO_KV_ENTRY, Key: "x".repeat(1_000_000) };
+    const repeated = { ...nothing, value: { Entries: Array.from({ length: 5000 }, () => entry) } };
+    const { peer, stream } = startStream(async ({ Key }) => (Key === "a" ? repeated : nothing));
+    stream.data(requests("a", "b"));
+    await yieldToEventLoop();
+    const error = "the response is too large: request a part of the data (limit: reply_size)";
+    expect(peer.replies()).toEqual([`1 ${error}`, "2"]);
+  },
+);
 
 test.each([
   ["a small reply does not wait for large ones", 0, 30_000, ["1"]],
@@ -446,22 +450,26 @@ test("aborts the calls of thousands of closed streams in portions", async () => 
   expect(abortedAtLastStart).toBe(1000);
 });
 
-test("a stream that its client keeps open does not keep a refused request in memory", () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const usedBytes = (): number => {
-    collectGarbage();
-    // V8 frees buffers in the background, and finishes this before the next collection.
-    collectGarbage();
-    return process.memoryUsage().arrayBuffers;
-  };
-  const bytes = request("k".repeat(10_000_000), "KVS.Unknown");
-  const streams = Array.from({ length: 10 }, () => startStream());
-  const before = usedBytes();
-  for (const { stream } of streams) stream.data(bytes);
-  expect(usedBytes() - before).toBeLessThan(30_000_000);
-  expect(streams.every(({ peer }) => peer.hasEnded)).toBe(true);
-});
+test(
+  "a stream that its client keeps open does not keep a refused request in memory",
+  { tags: "slow" },
+  () => {
+    setFlagsFromString("--expose-gc");
+    const collectGarbage = runInNewContext("gc") as () => void;
+    const usedBytes = (): number => {
+      collectGarbage();
+      // V8 frees buffers in the background, and finishes this before the next collection.
+      collectGarbage();
+      return process.memoryUsage().arrayBuffers;
+    };
+    const bytes = request("k".repeat(10_000_000), "KVS.Unknown");
+    const streams = Array.from({ length: 10 }, () => startStream());
+    const before = usedBytes();
+    for (const { stream } of streams) stream.data(bytes);
+    expect(usedBytes() - before).toBeLessThan(30_000_000);
+    expect(streams.every(({ peer }) => peer.hasEnded)).toBe(true);
+  },
+);
 
 test("a refused stream and its unread reply count until the client closes it", () => {
   const { peer, stream, memory } = startStream();

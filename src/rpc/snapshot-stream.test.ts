@@ -156,21 +156,25 @@ test("replies to Consul's request with the bytes of Consul's response", async ()
   expect(bytes.toString("hex")).toBe(RESPONSE + Buffer.from("archive").toString("hex"));
 });
 
-test("closes the connection after an invalid request, without restoring anything", async () => {
-  await assert(
-    asyncProperty(uint8Array({ maxLength: 200 }), async (bytes) => {
-      const { platform, connect, restored } = await startTransfer(Buffer.from("x"));
-      const stream = await platform.clock.until(connect());
-      const closed = new Promise((resolve) => stream.once("close", resolve));
-      stream.on("error", () => {});
-      stream.resume();
-      stream.end(Buffer.concat([Buffer.of(5), bytes]));
-      await platform.clock.until(closed);
-      expect(restored.every((state) => state.length < bytes.length)).toBe(true);
-    }),
-    { numRuns: FUZZ_RUNS },
-  );
-});
+test(
+  "closes the connection after an invalid request, without restoring anything",
+  { tags: "slow" },
+  async () => {
+    await assert(
+      asyncProperty(uint8Array({ maxLength: 200 }), async (bytes) => {
+        const { platform, connect, restored } = await startTransfer(Buffer.from("x"));
+        const stream = await platform.clock.until(connect());
+        const closed = new Promise((resolve) => stream.once("close", resolve));
+        stream.on("error", () => {});
+        stream.resume();
+        stream.end(Buffer.concat([Buffer.of(5), bytes]));
+        await platform.clock.until(closed);
+        expect(restored.every((state) => state.length < bytes.length)).toBe(true);
+      }),
+      { numRuns: FUZZ_RUNS },
+    );
+  },
+);
 
 test("disconnects a client that does not complete its request", async () => {
   const { platform, connect } = await startTransfer(Buffer.alloc(0));

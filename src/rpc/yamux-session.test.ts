@@ -92,30 +92,34 @@ function open(session: YamuxSession, listener = new Listener()): Listener {
   return listener;
 }
 
-test.each([1, 2, 3, 4, 5])("transfers all data, however it is split (seed %i)", async (seed) => {
-  const echo = (stream: ByteStream): Listener =>
-    new Listener("at once", (bytes) => void stream.write(Uint8Array.from(bytes)));
-  const { clock, random, dialer } = pair(seed, echo);
-  const sent = Array.from({ length: 60 }, () => {
-    const opened = open(dialer);
-    const parts = Array.from({ length: random.between(1, 6) }, () =>
-      random.bytes(random.chance(0.1) ? 400_000 : random.between(0, 3000)),
+test.each([1, 2, 3, 4, 5])(
+  "transfers all data, however it is split (seed %i)",
+  { tags: "slow" },
+  async (seed) => {
+    const echo = (stream: ByteStream): Listener =>
+      new Listener("at once", (bytes) => void stream.write(Uint8Array.from(bytes)));
+    const { clock, random, dialer } = pair(seed, echo);
+    const sent = Array.from({ length: 60 }, () => {
+      const opened = open(dialer);
+      const parts = Array.from({ length: random.between(1, 6) }, () =>
+        random.bytes(random.chance(0.1) ? 400_000 : random.between(0, 3000)),
+      );
+      return { opened, parts };
+    });
+    for (const { opened, parts } of sent) for (const part of parts) opened.stream?.write(part);
+    const whole = sent.map(({ parts }) => Buffer.concat(parts));
+    await clock.until(
+      runUntil(clock, () =>
+        sent.every(({ opened }, i) => opened.received.length === whole[i]?.length),
+      ),
     );
-    return { opened, parts };
-  });
-  for (const { opened, parts } of sent) for (const part of parts) opened.stream?.write(part);
-  const whole = sent.map(({ parts }) => Buffer.concat(parts));
-  await clock.until(
-    runUntil(clock, () =>
-      sent.every(({ opened }, i) => opened.received.length === whole[i]?.length),
-    ),
-  );
-  for (const [i, { opened }] of sent.entries()) {
-    expect(opened.received.equals(whole[i] ?? Buffer.alloc(0))).toBe(true);
-  }
-  dialer[Symbol.dispose]();
-  await clock.run(10);
-});
+    for (const [i, { opened }] of sent.entries()) {
+      expect(opened.received.equals(whole[i] ?? Buffer.alloc(0))).toBe(true);
+    }
+    dialer[Symbol.dispose]();
+    await clock.run(10);
+  },
+);
 
 test("blocks only the stream whose data is not released", async () => {
   const { clock, dialer, accepted, closed } = pair(7, () => new Listener("never"));

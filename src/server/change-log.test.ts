@@ -164,7 +164,7 @@ test("keeps the failure of a node while keys change all the time", () => {
   expect(changes()).toContain("snapshot restored ");
 });
 
-test("does not keep the long outputs of checks in memory", () => {
+test("does not keep the long outputs of checks in memory", { tags: "slow" }, () => {
   const { clock } = simPlatform({ seed: 1 });
   const store = new Store();
   const log = new ChangeLog({ clock, server: "s1" });

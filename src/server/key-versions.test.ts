@@ -59,20 +59,24 @@ test("an expiring key whose versions were removed does not get new ones", () => 
   expect(versions.of("recent")?.map(line)).toEqual(["3 deleted", "2 a"]);
 });
 
-test("limits the memory of all keys: those that changed longest ago lose their versions", () => {
-  const { set, versions } = recorded(20);
-  const large = "x".repeat(500_000);
-  for (let i = 0; i < 100; i += 1) {
-    set(`k${i}`, large);
-    set("often", `${i}${large}`);
-  }
-  const kept = Array.from({ length: 100 }, (_, i) => versions.of(`k${i}`)?.length ?? 0);
-  const count = kept.filter((length) => length > 0).length;
-  expect(count).toBeGreaterThan(20);
-  expect(count).toBeLessThan(68);
-  expect(kept.at(-1)).toBe(1);
-  expect(versions.of("often")).toHaveLength(20);
-});
+test(
+  "limits the memory of all keys: those that changed longest ago lose their versions",
+  { tags: "slow" },
+  () => {
+    const { set, versions } = recorded(20);
+    const large = "x".repeat(500_000);
+    for (let i = 0; i < 100; i += 1) {
+      set(`k${i}`, large);
+      set("often", `${i}${large}`);
+    }
+    const kept = Array.from({ length: 100 }, (_, i) => versions.of(`k${i}`)?.length ?? 0);
+    const count = kept.filter((length) => length > 0).length;
+    expect(count).toBeGreaterThan(20);
+    expect(count).toBeLessThan(68);
+    expect(kept.at(-1)).toBe(1);
+    expect(versions.of("often")).toHaveLength(20);
+  },
+);
 
 test("counts the names of keys", () => {
   const { set, versions } = recorded(20);
@@ -82,7 +86,7 @@ test("counts the names of keys", () => {
   expect(versions.of(nameOf(4999))).toHaveLength(1);
 });
 
-test("writing the same keys again and again uses no more memory", () => {
+test("writing the same keys again and again uses no more memory", { tags: "slow" }, () => {
   const { set, versions } = recorded(20);
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;

@@ -337,7 +337,7 @@ describe("in a cluster", { shuffle: false }, () => {
     expect(await probeAll(COMMON.isolated)).toEqual([]);
   });
 
-  test("without a leader, only stale and cached reads succeed", async () => {
+  test("without a leader, only stale and cached reads succeed", { tags: "slow" }, async () => {
     // The queries that refresh the cache have ended by then.
     await fixture.cluster.world.clock.run(11 * 60_000);
     expect(await probeAll(COMMON.leaderless)).toEqual([]);

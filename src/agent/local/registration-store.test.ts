@@ -175,17 +175,21 @@ test("restores options that Consul 1.8.7 does not have, written so that Consul i
   });
 });
 
-test("a restart restores thousands of checks of a service in linear time", async () => {
-  const machine = simPlatform({ seed: 1 });
-  const count = 4000;
-  const Checks = Array.from({ length: count }, () => check({ TTL: HOUR }));
-  const before = await startRegistrations(machine);
-  await machine.clock.until(before.services.registerService(service({ Name: "a", Checks }), API));
-  await before.stop();
-  const after = await machine.clock.until(startRegistrations(machine));
-  expect(after.state.checks.size).toBe(count);
-  await after.stop();
-});
+test(
+  "a restart restores thousands of checks of a service in linear time",
+  { tags: "slow" },
+  async () => {
+    const machine = simPlatform({ seed: 1 });
+    const count = 4000;
+    const Checks = Array.from({ length: count }, () => check({ TTL: HOUR }));
+    const before = await startRegistrations(machine);
+    await machine.clock.until(before.services.registerService(service({ Name: "a", Checks }), API));
+    await before.stop();
+    const after = await machine.clock.until(startRegistrations(machine));
+    expect(after.state.checks.size).toBe(count);
+    await after.stop();
+  },
+);
 
 test("an expired TTL state is deleted, and the check is critical", async () => {
   const machine = simPlatform({ seed: 1 });

@@ -89,13 +89,17 @@ test("keeps the services of a proxy while other proxies fill the pool", async ()
   });
 });
 
-test("keeps the services of a proxy whose clusters Envoy could not list in a request", async () => {
-  using agent = await agentWithSubsets("connect-proxy", [""]);
-  const Routes = listOf(300, (at) => ({ Destination: { Service: `${at}`.padEnd(7500, "x") } }));
-  await expectKept(agent, "xds_request_size", () =>
-    agent.writeUnchecked({ Kind: "service-router", Name: "api", Routes }),
-  );
-});
+test(
+  "keeps the services of a proxy whose clusters Envoy could not list in a request",
+  { tags: "slow" },
+  async () => {
+    using agent = await agentWithSubsets("connect-proxy", [""]);
+    const Routes = listOf(300, (at) => ({ Destination: { Service: `${at}`.padEnd(7500, "x") } }));
+    await expectKept(agent, "xds_request_size", () =>
+      agent.writeUnchecked({ Kind: "service-router", Name: "api", Routes }),
+    );
+  },
+);
 
 test("keeps the services of a transparent proxy that may reach too many, until intentions deny some", async () => {
   const proxy = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });

@@ -71,7 +71,7 @@ test.each<[LimitName, number, Request]>([
   ["repeated_mesh_records", 413, readWildcards],
   ["merged_settings_size", 413, readMergedSettings],
   ["pending_certificates", 429, requestCertificates],
-])("refuses and counts a request beyond %s", async (limit, status, request) => {
+])("refuses and counts a request beyond %s", { tags: "slow" }, async (limit, status, request) => {
   await using agent = await startTestAgent(CONFIG);
   const { clock } = agent.platform;
   const response = await clock.until(request(agent));

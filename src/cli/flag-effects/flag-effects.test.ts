@@ -80,17 +80,21 @@ async function runExample({ preparations, line, command }: Example, given = ""):
   );
 }
 
-test.each(EXAMPLES.filter(({ effects }) => effects.length > 0))("$line", async (example) => {
-  const without = await runExample(example);
-  for (const { given, effect } of example.effects) {
-    const changed = await runExample(example, given);
-    const [matching, other] = effect.startsWith("+") ? [changed, without] : [without, changed];
-    const pattern = new RegExp(effect.slice(1), "s");
-    expect.soft(matching, given).toMatch(pattern);
-    expect.soft(other, given).not.toMatch(pattern);
-    expect.soft(changed, given).not.toContain("flag provided but not defined");
-  }
-});
+test.each(EXAMPLES.filter(({ effects }) => effects.length > 0))(
+  "$line",
+  { tags: "slow" },
+  async (example) => {
+    const without = await runExample(example);
+    for (const { given, effect } of example.effects) {
+      const changed = await runExample(example, given);
+      const [matching, other] = effect.startsWith("+") ? [changed, without] : [without, changed];
+      const pattern = new RegExp(effect.slice(1), "s");
+      expect.soft(matching, given).toMatch(pattern);
+      expect.soft(other, given).not.toMatch(pattern);
+      expect.soft(changed, given).not.toContain("flag provided but not defined");
+    }
+  },
+);
 
 test("each variable has an example", () => {
   const shown = EXAMPLES.flatMap(({ effects }) => effects.map(({ name }) => name));

@@ -4,29 +4,33 @@ import { startCluster } from "./index.ts";
 /** A new leader can answer other reads before it has applied its log. */
 const CONSISTENT = { consistency: "consistent" } as const;
 
-test("a cluster survives the loss of its leader, and the same seed produces the same run", async () => {
-  const recordRun = async (seed: number): Promise<readonly string[]> => {
-    const record: string[] = [];
-    await using cluster = await startCluster({ seed, servers: 3, clients: 1 });
-    const client = cluster.client("node-4");
-    await client.kv.put("app/color", "green");
-    const first = await cluster.leader();
-    record.push(first, String(cluster.wallMs));
-    cluster.kill(first);
-    expect((await client.kv.get("app/color", CONSISTENT))?.text()).toBe("green");
-    const second = await cluster.leader();
-    expect(second).not.toBe(first);
-    record.push(second, String(cluster.wallMs));
-    await cluster.start(first);
-    await cluster.advance("20s");
-    const members = await cluster.client(first).agent.members();
-    expect(members.map(({ Status }) => Status)).toEqual([1, 1, 1, 1]);
-    return record;
-  };
-  const one = await recordRun(7);
-  expect(await recordRun(7)).toEqual(one);
-  expect(await recordRun(8)).not.toEqual(one);
-});
+test(
+  "a cluster survives the loss of its leader, and the same seed produces the same run",
+  { tags: "slow" },
+  async () => {
+    const recordRun = async (seed: number): Promise<readonly string[]> => {
+      const record: string[] = [];
+      await using cluster = await startCluster({ seed, servers: 3, clients: 1 });
+      const client = cluster.client("node-4");
+      await client.kv.put("app/color", "green");
+      const first = await cluster.leader();
+      record.push(first, String(cluster.wallMs));
+      cluster.kill(first);
+      expect((await client.kv.get("app/color", CONSISTENT))?.text()).toBe("green");
+      const second = await cluster.leader();
+      expect(second).not.toBe(first);
+      record.push(second, String(cluster.wallMs));
+      await cluster.start(first);
+      await cluster.advance("20s");
+      const members = await cluster.client(first).agent.members();
+      expect(members.map(({ Status }) => Status)).toEqual([1, 1, 1, 1]);
+      return record;
+    };
+    const one = await recordRun(7);
+    expect(await recordRun(7)).toEqual(one);
+    expect(await recordRun(8)).not.toEqual(one);
+  },
+);
 
 test("an isolated leader cannot write, and its watches receive the change after the partition heals", async () => {
   await using cluster = await startCluster({ servers: 3 });

@@ -202,7 +202,7 @@ test.each([
   expect(() => new StreamDecoder(PLAIN).read(unhex(bytes))).toThrow(text);
 });
 
-test("rejects a decompression bomb", () => {
+test("rejects a decompression bomb", { tags: "slow" }, () => {
   const packed = compress(new Uint8Array(45 * 1024 * 1024));
   expect(packed.length).toBeLessThan(200_000);
   const length = Buffer.alloc(4);

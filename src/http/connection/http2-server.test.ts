@@ -127,7 +127,7 @@ test("a blocking query ends when the client resets its stream, or closes the con
   await once(blocked[1] as AbortSignal, "abort");
 });
 
-test("sends many large responses at the same time", async () => {
+test("sends many large responses at the same time", { tags: "slow" }, async () => {
   const request = { path: "/v1/kv/large?raw" };
   await once(client, "remoteSettings");
   const responses = await Promise.all(Array.from({ length: 400 }, () => responseTo(request)));

@@ -47,24 +47,28 @@ test("incomplete heads share a limit", async () => {
   expect(sent.openCount).toBe(10);
 });
 
-test("an idle connection keeps neither the head nor the body of its last request", async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const usedBytes = (): number => {
-    // The second collection waits until the buffers of the first one are freed.
-    collectGarbage();
-    collectGarbage();
-    const { heapUsed, external } = process.memoryUsage();
-    return heapUsed + external;
-  };
-  const before = usedBytes();
-  const long = " ".repeat(999_999);
-  const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
-  const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 40);
-  await using _server = sent.server;
-  expect(sent.openCount).toBe(40);
-  expect(usedBytes() - before).toBeLessThan(15 * MIB);
-});
+test(
+  "an idle connection keeps neither the head nor the body of its last request",
+  { tags: "slow" },
+  async () => {
+    setFlagsFromString("--expose-gc");
+    const collectGarbage = runInNewContext("gc") as () => void;
+    const usedBytes = (): number => {
+      // The second collection waits until the buffers of the first one are freed.
+      collectGarbage();
+      collectGarbage();
+      const { heapUsed, external } = process.memoryUsage();
+      return heapUsed + external;
+    };
+    const before = usedBytes();
+    const long = " ".repeat(999_999);
+    const head = `PUT /v1/config HTTP/1.1\r\nHost: localhost\r\nA: a${long}a\r\nContent-Length: 999999`;
+    const sent = await sendFromMany(`${head}\r\n\r\n${long}`, 40);
+    await using _server = sent.server;
+    expect(sent.openCount).toBe(40);
+    expect(usedBytes() - before).toBeLessThan(15 * MIB);
+  },
+);
 
 const GET = "GET /v1/unknown HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\n";
 

@@ -460,7 +460,7 @@ test.each(["x in Notes", "Notes matches x"])(
   },
 );
 
-test("counts selectors that lead to no value", () => {
+test("counts selectors that lead to no value", { tags: "slow" }, () => {
   const matches = compileFilter(Array(3000).fill("Meta.x == a").join(" or "), NodeService);
   expect(() => Array(5000).fill(DEFAULT_SERVICE).filter(matches)).toThrow("too many operators");
 });

@@ -251,15 +251,19 @@ const shortText = fc.string({
   maxLength: 7,
 });
 
-test.each(["", "i", "m", "s", "ims"])("matches like JavaScript, flags %j", (flags) => {
-  fc.assert(
-    fc.property(safePattern, shortText, (pattern, text) => {
-      const ours = compileRegex(flags === "" ? pattern : `(?${flags})${pattern}`);
-      expect(ours(text)).toBe(new RegExp(pattern, `u${flags}`).test(text));
-    }),
-    { numRuns: 300 },
-  );
-});
+test.each(["", "i", "m", "s", "ims"])(
+  "matches like JavaScript, flags %j",
+  { tags: "slow" },
+  (flags) => {
+    fc.assert(
+      fc.property(safePattern, shortText, (pattern, text) => {
+        const ours = compileRegex(flags === "" ? pattern : `(?${flags})${pattern}`);
+        expect(ours(text)).toBe(new RegExp(pattern, `u${flags}`).test(text));
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
 
 test("compiles or rejects any pattern", () => {
   const parts = fc.constantFrom(
@@ -364,7 +368,7 @@ test("a long pattern has the same groups and errors as a short one", () => {
   }
 });
 
-test("an unused pattern keeps no compiled program in memory", async () => {
+test("an unused pattern keeps no compiled program in memory", { tags: "slow" }, async () => {
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;
   const usedBytes = async (): Promise<number> => {

@@ -26,25 +26,29 @@ const RUNS = Number(process.env["RUNS"] ?? 300);
 const CRASHES = 4;
 const SEGMENT_BYTES = 12_000;
 
-test("acknowledged entries survive every crash, and torn writes are not reported as corruption", async () => {
-  const seen = { survived: 0, lost: 0 };
-  for (let run = 0; run < RUNS; run += 1) {
-    const log = new CrashingLog(`${SEED}/${run}`);
-    let before = EMPTY_LOG;
-    for (let run = 0; run < CRASHES; run += 1) {
-      const crashed = await log.runUntilCrash(before);
-      const { found, lost } = await log.inspect();
-      const isExpected = lost.length === 0 && isPossible(crashed, found);
-      if (!isExpected) throw new Error(describeRun(log.name, crashed, found, lost));
-      const appended = [...crashed.acknowledged, ...crashed.unacknowledged].some(isAppend);
-      if (appended)
-        seen[isPossible({ ...crashed, unacknowledged: [] }, found) ? "lost" : "survived"] += 1;
-      before = found;
+test(
+  "acknowledged entries survive every crash, and torn writes are not reported as corruption",
+  { tags: "slow" },
+  async () => {
+    const seen = { survived: 0, lost: 0 };
+    for (let run = 0; run < RUNS; run += 1) {
+      const log = new CrashingLog(`${SEED}/${run}`);
+      let before = EMPTY_LOG;
+      for (let run = 0; run < CRASHES; run += 1) {
+        const crashed = await log.runUntilCrash(before);
+        const { found, lost } = await log.inspect();
+        const isExpected = lost.length === 0 && isPossible(crashed, found);
+        if (!isExpected) throw new Error(describeRun(log.name, crashed, found, lost));
+        const appended = [...crashed.acknowledged, ...crashed.unacknowledged].some(isAppend);
+        if (appended)
+          seen[isPossible({ ...crashed, unacknowledged: [] }, found) ? "lost" : "survived"] += 1;
+        before = found;
+      }
     }
-  }
-  // Some unacknowledged entries must have survived and some not; otherwise the crashes came too late.
-  expect(Math.min(seen.survived, seen.lost)).toBeGreaterThan(RUNS / 4);
-});
+    // Some unacknowledged entries must have survived and some not; otherwise the crashes came too late.
+    expect(Math.min(seen.survived, seen.lost)).toBeGreaterThan(RUNS / 4);
+  },
+);
 
 test("a bit flip next to a torn write does not hide acknowledged entries", async () => {
   let reported = 0;

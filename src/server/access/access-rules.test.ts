@@ -378,7 +378,7 @@ async function recordCall(method: MethodName): Promise<string> {
   return (await record()).Rules;
 }
 
-test("a recording contains the smallest policy for each method", async () => {
+test("a recording contains the smallest policy for each method", { tags: "slow" }, async () => {
   const lines: string[] = [];
   for (const method of PROTECTED.filter((name) => !name.startsWith("ACL."))) {
     const rules = (await recordCall(method)).trim().replaceAll("\n", "; ");

@@ -33,35 +33,39 @@ const rule = fc
 test.each([
   ["without surrogates", CHARACTERS.slice(0, -1)],
   ["with any bytes", [...CHARACTERS, "\0", "\udcc3", "\udcff"]],
-])("lists and pages contain exactly the readable keys %s", async (_, characters) => {
-  const keys = fc.uniqueArray(
-    textOf(characters, 3).filter((key) => key !== ""),
-    { minLength: 40 },
-  );
-  const inputs = [fc.array(rule), keys, textOf(CHARACTERS, 1), textOf(CHARACTERS, 2)] as const;
-  await fc.assert(
-    fc.asyncProperty(...inputs, async (lines, stored, Prefix, After) => {
-      const rules = parsePolicy(lines.join("\n"));
-      const authorizer = createAuthorizer([{ id: "", name: "", rules }], "deny");
-      const { apply, delegate, Token } = await setUp(lines.join("\n"), stored);
-      const args = query({ Prefix, After, Seperator: "", Token });
-      const expected = stored
-        .filter((key) => key.startsWith(Prefix) && compareKeys(key, After) > 0)
-        .filter((key) => authorizer.allows("key", key, "read"));
-      const { value } = await delegate.call("KVS.ListKeys", args);
-      expect(value.Keys).toEqual(expected.toSorted(compareKeys));
-      const list = () => delegate.call("KVS.ListKeys", { ...args, After: "" });
-      for (const key of stored.slice(0, 20)) {
-        const before = await list();
-        apply(kvs("delete-tree", key));
-        const after = await list();
-        const hasChanged = after.value.Keys.length < before.value.Keys.length;
-        expect(after.meta.Index).toBeGreaterThanOrEqual(before.meta.Index + Number(hasChanged));
-      }
-    }),
-    { numRuns: 300 },
-  );
-});
+])(
+  "lists and pages contain exactly the readable keys %s",
+  { tags: "slow" },
+  async (_, characters) => {
+    const keys = fc.uniqueArray(
+      textOf(characters, 3).filter((key) => key !== ""),
+      { minLength: 40 },
+    );
+    const inputs = [fc.array(rule), keys, textOf(CHARACTERS, 1), textOf(CHARACTERS, 2)] as const;
+    await fc.assert(
+      fc.asyncProperty(...inputs, async (lines, stored, Prefix, After) => {
+        const rules = parsePolicy(lines.join("\n"));
+        const authorizer = createAuthorizer([{ id: "", name: "", rules }], "deny");
+        const { apply, delegate, Token } = await setUp(lines.join("\n"), stored);
+        const args = query({ Prefix, After, Seperator: "", Token });
+        const expected = stored
+          .filter((key) => key.startsWith(Prefix) && compareKeys(key, After) > 0)
+          .filter((key) => authorizer.allows("key", key, "read"));
+        const { value } = await delegate.call("KVS.ListKeys", args);
+        expect(value.Keys).toEqual(expected.toSorted(compareKeys));
+        const list = () => delegate.call("KVS.ListKeys", { ...args, After: "" });
+        for (const key of stored.slice(0, 20)) {
+          const before = await list();
+          apply(kvs("delete-tree", key));
+          const after = await list();
+          const hasChanged = after.value.Keys.length < before.value.Keys.length;
+          expect(after.meta.Index).toBeGreaterThanOrEqual(before.meta.Index + Number(hasChanged));
+        }
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
 
 const txnOp = (Verb: string, Key: string) => ({
   KV: { Verb, DirEnt: { ...ZERO_KV_ENTRY, Key }, HasEmptyResult: false },

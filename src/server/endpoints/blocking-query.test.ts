@@ -249,7 +249,7 @@ test("returns when a lock is released because its session was invalidated", asyn
   expect((await reply).value.Entries[0]).toMatchObject({ Session: "", LockIndex: 1 });
 });
 
-test("limits the cached results", () => {
+test("limits the cached results", { tags: "slow" }, () => {
   const { delegate, store } = endpointsUnderTest();
   const get = (Key: string) => delegate.call("KVS.Get", query({ Key }));
   for (let i = 0; i < 150_000; i++) void get(`key-${i}`);
@@ -257,7 +257,7 @@ test("limits the cached results", () => {
 });
 const dependencyCount = (store: Store): number => store.watchedDependencyCount;
 
-test("the cache counts the long arguments that its results contain", async () => {
+test("the cache counts the long arguments that its results contain", { tags: "slow" }, async () => {
   const { delegate, store } = endpointsUnderTest();
   const list = (length: number) =>
     delegate.call("KVS.ListKeys", query({ Prefix: "x".repeat(length), Seperator: "" }));

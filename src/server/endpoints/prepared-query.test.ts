@@ -85,27 +85,31 @@ describe("selects instances by", () => {
 });
 
 // Comparing each with each instance took minutes.
-test("executes a query of another datacenter with 250,000 tags, checks and metadata", async () => {
-  const server = endpointsUnderTest(1);
-  for (let i = 0; i < 1000; i++) {
-    const service = { ID: "web", Service: "web", Tags: ["a"], Meta: {} };
-    const checks = [{ CheckID: "c", Status: "passing", ServiceID: "web" }];
-    const body = registration(`node-${i}`, { address: "10.0.0.1", service, checks });
-    server.apply({ type: "Register", body });
-  }
-  const texts = Array.from({ length: 250_000 }, (_, i) => `!${i}`);
-  const selected = async (service: Partial<ServiceQuery>) => {
-    const Service = { ...ZERO_QUERY.Service, Service: "web", IgnoreCheckIDs: texts, ...service };
-    const Query = { ...ZERO_QUERY, Service };
-    const args = query({ Query, Limit: 0, Connect: false });
-    const { value } = await server.delegate.call("PreparedQuery.ExecuteRemote", args);
-    return value.Nodes.length;
-  };
-  expect(await selected({ Tags: texts })).toBe(1000);
-  expect(await selected({ Tags: texts.map(() => "a") })).toBe(1000);
-  const meta = Object.fromEntries(texts.map((text) => [text, ""]));
-  expect(await selected({ NodeMeta: meta, ServiceMeta: meta })).toBe(0);
-});
+test(
+  "executes a query of another datacenter with 250,000 tags, checks and metadata",
+  { tags: "slow" },
+  async () => {
+    const server = endpointsUnderTest(1);
+    for (let i = 0; i < 1000; i++) {
+      const service = { ID: "web", Service: "web", Tags: ["a"], Meta: {} };
+      const checks = [{ CheckID: "c", Status: "passing", ServiceID: "web" }];
+      const body = registration(`node-${i}`, { address: "10.0.0.1", service, checks });
+      server.apply({ type: "Register", body });
+    }
+    const texts = Array.from({ length: 250_000 }, (_, i) => `!${i}`);
+    const selected = async (service: Partial<ServiceQuery>) => {
+      const Service = { ...ZERO_QUERY.Service, Service: "web", IgnoreCheckIDs: texts, ...service };
+      const Query = { ...ZERO_QUERY, Service };
+      const args = query({ Query, Limit: 0, Connect: false });
+      const { value } = await server.delegate.call("PreparedQuery.ExecuteRemote", args);
+      return value.Nodes.length;
+    };
+    expect(await selected({ Tags: texts })).toBe(1000);
+    expect(await selected({ Tags: texts.map(() => "a") })).toBe(1000);
+    const meta = Object.fromEntries(texts.map((text) => [text, ""]));
+    expect(await selected({ NodeMeta: meta, ServiceMeta: meta })).toBe(0);
+  },
+);
 
 test("shuffles the instances, and limits their number", async () => {
   const server = cluster();

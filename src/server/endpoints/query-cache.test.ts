@@ -141,7 +141,7 @@ async function answerOf(delegate: Delegate, read: Read) {
 /** Kilobytes per generation of the cache: from one result to all of them. */
 const cacheMax = fc.constantFrom(1, 8, 65_536);
 
-test("returns the same results as without a cache", async () => {
+test("returns the same results as without a cache", { tags: "slow" }, async () => {
   let unchanged = 0;
   let changed = 0;
   const history = fc.array(randomCommand, { minLength: 1, maxLength: 25 });
@@ -240,7 +240,7 @@ async function bytesOf(server: TestServer, { target, format }: TestRequest, with
   return withIndex ? answer : answer.replace(/\r\nX-Consul-Index: \d+/, "");
 }
 
-test("returns the same response bodies as without a cache", async () => {
+test("returns the same response bodies as without a cache", { tags: "slow" }, async () => {
   let bodies = 0;
   const step = fc.record({
     command: randomCommand,

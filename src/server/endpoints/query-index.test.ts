@@ -136,43 +136,47 @@ function isMissingNode(method: string | undefined, text: string): boolean {
   );
 }
 
-test("the index increases with every change of a result, and never decreases", async () => {
-  let changesSeen = 0;
-  await fc.assert(
-    fc.asyncProperty(history, async (commands) => {
-      const { delegate, apply, store } = endpointsUnderTest();
-      const call = async ({ method, args }: Read) => {
-        const { value, meta } = (await delegate.call(method, args as never)) as Answer<object>;
-        return { value, text: toJson(value), index: meta.Index };
-      };
-      let before = await Promise.all(READS.map(call));
-      for (const command of commands) {
-        const result = apply(command);
-        const after = await Promise.all(READS.map(call));
-        for (const [i, now] of after.entries()) {
-          const previous = before[i];
-          const name = `${JSON.stringify(READS[i])} after ${command.type} at ${store.lastIndex}`;
-          expect(now.index, `${name}: index is never 0`).toBeGreaterThan(0);
-          // Like in Consul, the services of a deleted node have index 1.
-          if (isMissingNode(READS[i]?.method, now.text)) {
-            expect(now.index).toBe(1);
-            continue;
+test(
+  "the index increases with every change of a result, and never decreases",
+  { tags: "slow" },
+  async () => {
+    let changesSeen = 0;
+    await fc.assert(
+      fc.asyncProperty(history, async (commands) => {
+        const { delegate, apply, store } = endpointsUnderTest();
+        const call = async ({ method, args }: Read) => {
+          const { value, meta } = (await delegate.call(method, args as never)) as Answer<object>;
+          return { value, text: toJson(value), index: meta.Index };
+        };
+        let before = await Promise.all(READS.map(call));
+        for (const command of commands) {
+          const result = apply(command);
+          const after = await Promise.all(READS.map(call));
+          for (const [i, now] of after.entries()) {
+            const previous = before[i];
+            const name = `${JSON.stringify(READS[i])} after ${command.type} at ${store.lastIndex}`;
+            expect(now.index, `${name}: index is never 0`).toBeGreaterThan(0);
+            // Like in Consul, the services of a deleted node have index 1.
+            if (isMissingNode(READS[i]?.method, now.text)) {
+              expect(now.index).toBe(1);
+              continue;
+            }
+            expect(now.index, `${name}: index never decreases`).toBeGreaterThanOrEqual(
+              previous?.index ?? 0,
+            );
+            if (now.text === previous?.text) continue;
+            changesSeen += 1;
+            expect(now.index, `${name}: a change sets the index`).toBe(store.lastIndex);
+            expect(result.kind, `${name}: a refused command changes nothing`).toBe("done");
           }
-          expect(now.index, `${name}: index never decreases`).toBeGreaterThanOrEqual(
-            previous?.index ?? 0,
-          );
-          if (now.text === previous?.text) continue;
-          changesSeen += 1;
-          expect(now.index, `${name}: a change sets the index`).toBe(store.lastIndex);
-          expect(result.kind, `${name}: a refused command changes nothing`).toBe("done");
+          before = after;
         }
-        before = after;
-      }
-    }),
-    { numRuns: 150 },
-  );
-  expect(changesSeen).toBeGreaterThan(1000);
-});
+      }),
+      { numRuns: 150 },
+    );
+    expect(changesSeen).toBeGreaterThan(1000);
+  },
+);
 
 test("a write does not invalidate results that it does not change", async () => {
   await fc.assert(

@@ -187,7 +187,7 @@ describe("rejects an archive that", () => {
 
 const FUZZ_RUNS = Number(process.env["FUZZ_RUNS"] ?? 300);
 
-test("damaged archives cause no other error than a rejection", async () => {
+test("damaged archives cause no other error than a rejection", { tags: "slow" }, async () => {
   const changes = fc.array(fc.tuple(fc.nat(tar.length - 1), fc.nat(255)), { maxLength: 4 });
   const mutate = (bytes: Buffer, edits: readonly (readonly [number, number])[]): Buffer => {
     const copy = Buffer.from(bytes);

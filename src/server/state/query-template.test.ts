@@ -186,7 +186,7 @@ test("stops rendering texts that contain each other and a long name", { tags: "s
   expect(cpuSeconds()).toBeLessThan(1);
 });
 
-test("parses a text with many parts", () => {
+test("parses a text with many parts", { tags: "slow" }, () => {
   expect(() => parseTemplate(`\${"" "${"${1}".repeat(300_000)}"}`)).not.toThrow(RangeError);
 });
 

@@ -44,7 +44,7 @@ const nodeOp = (Verb: string, name: string, address = "10.0.0.1"): TxnOp => ({
   Node: { Verb, Node: nodeOf(registration(name, { address })) },
 });
 
-test("deletes 100,032 keys before an operation that can fail", () => {
+test("deletes 100,032 keys before an operation that can fail", { tags: "slow" }, () => {
   const store = new Store();
   transact(
     store,
@@ -58,14 +58,18 @@ test("deletes 100,032 keys before an operation that can fail", () => {
   expect(store.view().keysUnder("")).toMatchObject([{ Key: "done" }]);
 });
 
-test("changes the case of a node with 60,000 checks, and deletes it before an operation that can fail", () => {
-  const store = new Store();
-  register(store, "n", { checks: listOf(60_000, (at) => ({ CheckID: `c${at}` })) });
-  expect(register(store, "N", { address: "10.0.0.2" })).toBe("");
-  expect(store.view().check("n", "c59999")?.Node).toBe("N");
-  expect(transact(store, [nodeOp("delete", "n"), keyOp("cas", "done")])).toBe("");
-  expect(store.view().nodes()).toEqual([]);
-});
+test(
+  "changes the case of a node with 60,000 checks, and deletes it before an operation that can fail",
+  { tags: "slow" },
+  () => {
+    const store = new Store();
+    register(store, "n", { checks: listOf(60_000, (at) => ({ CheckID: `c${at}` })) });
+    expect(register(store, "N", { address: "10.0.0.2" })).toBe("");
+    expect(store.view().check("n", "c59999")?.Node).toBe("N");
+    expect(transact(store, [nodeOp("delete", "n"), keyOp("cas", "done")])).toBe("");
+    expect(store.view().nodes()).toEqual([]);
+  },
+);
 
 test("rewrites the same records with each operation of a transaction", () => {
   const store = new Store();

@@ -3,12 +3,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { decodeConfigEntry, normalizeConfigEntry } from "../src/connect/config-entries/index.ts";
-import {
-  DEFAULT_SERVICE,
-  ZERO_TOKEN,
-  type Command,
-  type NodeService,
-} from "../src/model/index.ts";
+import { DEFAULT_SERVICE, ZERO_TOKEN, type Command, type NodeService } from "../src/model/index.ts";
 import { kvs, registration, session } from "../src/server/endpoints/testkit.ts";
 import {
   aclCommand,
@@ -63,8 +58,7 @@ const WRITES: Readonly<Record<string, (i: number) => Command | readonly Command[
   "service defaults": (i) => entry({ Kind: "service-defaults", Name: `s${i}`, Protocol: "http" }),
   "intentions with one source": (i) => intentions(i, 1),
   "intentions with 100 sources": (i) => intentions(i, 100),
-  tokens: (i) =>
-    aclCommand.setToken({ ...ZERO_TOKEN, AccessorID: uuidOf(i), SecretID: uuidOf(i) }),
+  tokens: (i) => aclCommand.setToken({ ...ZERO_TOKEN, AccessorID: uuidOf(i), SecretID: uuidOf(i) }),
 };
 
 async function usedBytes(): Promise<number> {

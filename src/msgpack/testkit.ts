@@ -121,7 +121,7 @@ const SPECIAL_BYTES = [
   0xc1, 0xc4, 0xc7, 0xca, 0xcb, 0xcf, 0xd3, 0xd9, 0xda, 0xdb, 0xdc, 0xdd, 0xde, 0xdf, 0xf4, 0xff,
 ];
 
-/** Calls `act` repeatedly and counts results and `wire/malformed` errors. Any other error fails the test. */
+/** Calls `act` repeatedly and counts results and errors for malformed or too large input. Any other error fails the test. */
 export function tally(runs: number, act: () => unknown): { read: number; refused: number } {
   const seen = { read: 0, refused: 0 };
   for (let run = 0; run < runs; run += 1) {
@@ -129,7 +129,8 @@ export function tally(runs: number, act: () => unknown): { read: number; refused
       act();
       seen.read += 1;
     } catch (error) {
-      if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;
+      const code = error instanceof RollcallError ? error.code : undefined;
+      if (code !== "wire/malformed" && code !== "request/too-large") throw error;
       seen.refused += 1;
     }
   }

@@ -1,6 +1,8 @@
 /** A complete agent refuses requests beyond the limits of the mesh, and counts them. */
 import { expect, test } from "vitest";
 import type { LimitName } from "../../limits/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
+import { loadServer } from "../index.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";
 
 const CONFIG = `
@@ -53,11 +55,6 @@ const readMergedSettings: Request = async (agent) => {
 };
 
 const requestCertificates: Request = async (agent) => {
-  // Signing waits for this rate, so the requests stay pending.
-  await agent.put("/v1/connect/ca/configuration", {
-    Provider: "consul",
-    Config: { CSRMaxPerSecond: 0.01 },
-  });
   const requests = listOf(2060, async (at) => {
     const response = await agent.send({ path: `/v1/agent/connect/ca/leaf/s${at}` });
     if (!response.body.includes("limit: ")) throw new Error(response.body);
@@ -66,14 +63,22 @@ const requestCertificates: Request = async (agent) => {
   return Promise.any(requests);
 };
 
+/** Requests stay pending on a server without a leader. */
+const NO_LEADER = {
+  argv: ["-server", "-bootstrap-expect=3", "-data-dir=/data", "-bind=127.0.0.1"],
+};
+
 test.each<[LimitName, number, Request]>([
   ["discovery_chain_size", 413, writeLargeChain],
   ["repeated_mesh_records", 413, readWildcards],
   ["merged_settings_size", 413, readMergedSettings],
   ["pending_certificates", 429, requestCertificates],
 ])("refuses and counts a request beyond %s", { tags: "slow" }, async (limit, status, request) => {
-  await using agent = await startTestAgent(CONFIG);
-  const { clock } = agent.platform;
+  await loadServer();
+  const platform = simPlatform({ seed: 1, hostname: "n1" });
+  const { clock } = platform;
+  const role = request === requestCertificates ? NO_LEADER : {};
+  const agent = await clock.until(startTestAgent(CONFIG, { platform, ...role }));
   const response = await clock.until(request(agent));
   expect([response.status, response.body.slice(-100)]).toEqual([
     status,
@@ -81,4 +86,5 @@ test.each<[LimitName, number, Request]>([
   ]);
   const metrics = await clock.until(agent.send({ path: "/v1/agent/metrics?format=prometheus" }));
   expect(metrics.body).toContain(`consul_limits_exceeded{limit="${limit}"} `);
+  await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
 });

@@ -16,7 +16,6 @@ import { requireLocalScope } from "../../model/index.ts";
 import { pause, type DisposableScope, type Logger, type Meter } from "../../platform/index.ts";
 import { TOKEN_METADATA, TRANSFER_LEADER } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
-import type { RequestLimits } from "../routing/request-limits.ts";
 import { PEERING_LIST, PEERING_READ, TRUST_BUNDLE_LIST_BY_SERVICE } from "./peering-proto.ts";
 import { SUBSCRIBE } from "./subscribe-proto.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
@@ -31,7 +30,9 @@ export interface GrpcServicesOptions extends SubscriptionsOptions {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
-  readonly requestLimits: RequestLimits;
+  readonly requestLimits: {
+    run<T>(name: string, call: () => Promise<T>, from: string): Promise<T>;
+  };
   readonly config: Pick<RuntimeConfig, "enableStreaming" | "maxQueryTimeMs">;
   /** Undefined if access control is disabled. */
   readonly tokens: Pick<TokenResolver, "resolve"> | undefined;
@@ -58,7 +59,7 @@ export function createGrpcServer(options: GrpcServicesOptions): GrpcServer {
   });
 }
 
-const withRateLimit = (route: Route, limits: RequestLimits): Route => ({
+const withRateLimit = (route: Route, limits: GrpcServicesOptions["requestLimits"]): Route => ({
   ...route,
   handle: (request, call, signal) =>
     limits.run(route.path, () => route.handle(request, call, signal), call.from),

@@ -152,7 +152,7 @@ test("a snapshot contains the TTL", async () => {
 test("deletes expired keys whose names do not fit into one log entry", async () => {
   const { clock, put, keys, apply, expiry } = setUp();
   for (let i = 1000; i < 1600; i += 1) {
-    await put(`${i}a${"€".repeat(8180)}`, 1000);
+    await put(`${i}a${"€".repeat(7990)}`, 1000);
     apply(kvs("set", `${i}b`));
   }
   await clock.run(2000);

@@ -28,6 +28,12 @@ groups:
         annotations:
           summary: The data uses more than 80 % of the storage quota; at 100 %, writes fail
           description: Delete data, or give the servers more memory (docs/operating.md).
+      - alert: RollcallLimitExceeded
+        expr: sum by (instance, limit) (increase(consul_limits_exceeded[15m])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} refuses requests because of the limit {{ $labels.limit }}"
+          description: The warning `Limit exceeded` in its log names the client (docs/limits.md).
       - alert: RollcallFrequentLeaderChanges
         expr: sum(increase(consul_raft_state_leader[15m])) > 3
         labels: { severity: ticket }

@@ -37,11 +37,12 @@ let prometheus: Program | undefined;
 let load: Promise<void> | undefined;
 const loadState = { isStopped: false };
 
-/** Sends writes, reads and DNS queries until the tests end, so that every metric has a value. */
+/** Sends writes, refused writes, reads and DNS queries until the tests end, so that every metric has a value. */
 async function generateLoad(): Promise<void> {
   for (let i = 0; !loadState.isStopped; i += 1) {
     const address = ADDRESSES[i % ADDRESSES.length] as string;
     await http(address, "/v1/kv/a", { method: "PUT", body: String(i) });
+    await http(address, `/v1/kv/${"a".repeat(9000)}`, { method: "PUT" });
     await http(address, "/v1/health/service/consul");
     await run([process.execPath, "-e", DNS_QUERY, `${address}:8600`]);
   }

@@ -231,6 +231,16 @@ test("closes a connection ten seconds after its last accepted call", async () =>
   await closed(client);
 });
 
+test("counts idle connections if they may stay open, as on the port of servers", async () => {
+  grpc[Symbol.dispose]();
+  const start = () => expect.fail("a call");
+  grpc = new GrpcServer({ clock, scheduler, memory, start, messageMaxBytes: 1024, callsMax: 4 });
+  const client = newClient();
+  await expect.poll(() => memory.usedBytes("requests")).toBeGreaterThan(0);
+  client.destroy();
+  await expect.poll(() => memory.usedBytes("requests")).toBe(0);
+});
+
 test("closes connections without an accepted caller when memory is short", async () => {
   const accepted = call();
   accepted.write(frame("hello"));

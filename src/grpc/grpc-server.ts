@@ -3,15 +3,15 @@
  * time and the memory that callers use before their permissions are known.
  */
 import type { Duplex } from "node:stream";
-import type { MemoryBudget } from "../limits/index.ts";
+import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
 import { readFairly, type Clock, type Scheduler } from "../platform/index.ts";
 import { Http2Connection } from "./http2-connection.ts";
 import { ServerCall, type Call, type CallHandler, type CallOwner } from "./server-call.ts";
 
 /** Time until the caller of a connection must be accepted. */
 const ACCEPT_WITHIN_MS = 10_000;
-/** The memory of a connection without calls, with the buffers of TLS and HPACK. */
-const CONNECTION_BYTES = 128 * 1024;
+/** The most memory of a connection without calls, with the buffers of TLS and HPACK. */
+const UNACCEPTED_BYTES = 128 * 1024;
 
 export interface GrpcServerOptions {
   readonly clock: Clock;
@@ -39,6 +39,9 @@ export class GrpcServer implements Disposable {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
     const { clock, scheduler, memory, callsMax } = this.#options;
+    // Otherwise `#awaitCaller` counts the connection.
+    const isCounted = this.#options.closesUnaccepted === true;
+    if (!isCounted && !new StreamMemory(memory, socket, from).add(CONNECTION_BYTES)) return;
     const unsent = memory.open("replies", from, () => void socket.destroy());
     let pending = this.#awaitCaller(socket, from);
     socket.once("close", () => {
@@ -87,7 +90,7 @@ export class GrpcServer implements Disposable {
     if (!closesUnaccepted || socket.destroyed) return undefined;
     const close = (): void => void socket.destroy();
     const account = memory.open("requests", from, close);
-    if (!account.grow(CONNECTION_BYTES)) socket.destroy(account.exceeded());
+    if (!account.grow(UNACCEPTED_BYTES)) socket.destroy(account.exceeded());
     const deadline = clock.after(ACCEPT_WITHIN_MS, close);
     return {
       [Symbol.dispose]: () => {

@@ -182,7 +182,7 @@ export class Dispatcher {
   ): Promise<void> {
     const code = error instanceof RollcallError ? error.code : undefined;
     // The body is too large, or too many others are. Nothing is written yet.
-    if (error instanceof LimitError || code === "request/overloaded") {
+    if (error instanceof LimitError) {
       return writeResponse(logged.exchange, this.#errorResponse(error, logged, []), options);
     }
     // A bug: the handler returned a value that cannot be encoded, or an invalid header.

@@ -36,8 +36,8 @@ test("encodes one large response at a time, and none for disconnected clients", 
 });
 
 test.each([
-  ["different results", true, [200, 200, 200, 503, 503]],
-  ["one result", false, [200, 200, 200, 200, 200]],
+  ["different results", true, [...Array<number>(8).fill(200), 503, 503]],
+  ["one result", false, Array<number>(10).fill(200)],
 ])("limits the memory of responses that wait to be encoded: %s", async (_, isCopied, statuses) => {
   const platform = simPlatform({ seed: 1 });
   const value = { Entries: [anEntry("a", "x".repeat(2_000_000))] };

@@ -21,6 +21,8 @@ import type { SharedWatches } from "./routes/watch-stream.ts";
 
 /** Smaller parts of a request need no account, and are never refused. */
 const COUNTED_MIN_BYTES = 8192;
+/** So many results always wait for their encoding. On a server, most of their estimated memory belongs to the state. */
+const FEW_RESULTS = 8;
 
 export class HttpRequest {
   readonly context: HttpContext;
@@ -119,7 +121,8 @@ export class HttpRequest {
     const { scheduler } = this.context.platform;
     const queue = this.largeEncodings;
     using account = this.context.memory.open("replies", this.peerHost);
-    if (queue.count > 0 && !account.hold(value)) throw account.exceeded();
+    if (queue.count > 0 && !account.hold(value) && queue.count >= FEW_RESULTS)
+      throw account.exceeded();
     const pause: Pause = () => scheduler.yield("bulk", "large responses", signal);
     const encoded = queue.last
       .then(() => scheduler.wait("bulk", "large responses", signal))

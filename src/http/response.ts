@@ -24,7 +24,7 @@ export interface Encoded {
   readonly sizeBytes: number;
 }
 
-/** Resolves after other requests were handled, if they have waited long. Rejects if the client has disconnected. */
+/** Resolves after other requests were handled, if they have waited long. Rejects if the client disconnects meanwhile. */
 export type Pause = () => Promise<void> | undefined;
 /** Encodes a body that takes too long for one iteration of the event loop. `HttpRequest.encodeLarge` calls it. */
 export type LargeEncoding = (pause: Pause) => Promise<Encoded>;

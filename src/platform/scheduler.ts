@@ -1,6 +1,6 @@
 /**
  * Shares the event loop of a process among all work that can arrive in masses. Without it, a leader would miss its heartbeats.
- * Raft messages of known servers and gossip probes do not use it, so they never wait.
+ * Raft messages on the connections of known servers and gossip packets do not use it, so they never wait.
  *
  * Each iteration of the event loop has one time slice. Work starts at once while the slice lasts; afterward it waits as a job.
  * Priorities share the time by weight. The kinds of jobs in a priority share it equally, and so do the clients of a kind. A job is

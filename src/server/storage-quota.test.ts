@@ -85,6 +85,14 @@ test.each<[string, Command]>([
   ["a lock of a known key", kvs("lock", "key", { Session: SESSION })],
   ["the end of a session", session("destroy", { ID: SESSION })],
   ["a transaction that reads and deletes", txn(keyOp("get", "key"), keyOp("delete", "key"))],
+  [
+    "the maintenance of a node",
+    withCheck({ CheckID: "_node_maintenance", ServiceID: "", Status: "critical" }),
+  ],
+  [
+    "the maintenance of a service",
+    withCheck({ CheckID: "_service_maintenance:web", Status: "critical" }),
+  ],
   ["a delete of a token", aclCommand.deleteTokens(SESSION)],
   ["a delete of a config entry", entry("delete")],
   ["a certificate", caCommand.incrementLeafIndex("dc1")],
@@ -104,6 +112,10 @@ test.each<[string, Command]>([
   ["a changed node", register("n1", { meta: { a: "b" } })],
   ["a changed service", withCheck({}, { ...WEB, Tags: ["v1", "v2"] })],
   ["a new check", withCheck({ CheckID: "new" })],
+  [
+    "the maintenance of an unknown service",
+    withCheck({ CheckID: "_service_maintenance:x", ServiceID: "x", Status: "critical" }),
+  ],
   ["a changed check", withCheck({ Notes: "more" })],
   ["a check of an imported catalog", txn(checkOp({ PeerName: "peer" }))],
   [

@@ -21,7 +21,6 @@ export interface TokenRecordingOptions {
   ) => Promise<Methods["ACL.Record"]["reply"]>;
 }
 
-/** @throws {RollcallError} `request/refused` if too many tokens are recorded */
 export async function recordToken(
   { recorder, nodeName, servers, call }: TokenRecordingOptions,
   query: AclRecordQuery,

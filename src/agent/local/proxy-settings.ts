@@ -3,7 +3,7 @@
  * Proxies, the API and the catalog see only the result.
  */
 import { mergeServiceConfig, serviceConfigRequest } from "../../connect/proxy-config/index.ts";
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { memoryUpTo, type Account, type MemoryBudget } from "../../limits/index.ts";
 import { type ServiceConfig } from "../../model/index.ts";
 import { clientOfToken, pause, runInBatches } from "../../platform/index.ts";
@@ -64,7 +64,8 @@ export class ProxySettings implements Disposable {
       try {
         firstIndex = (await this.#refresh(id, request, this.#stopped.signal)).index;
       } catch (error) {
-        if (isOutage(error)) throw error;
+        const isLimited = error instanceof RollcallError && error.code === "request/rate-limited";
+        if (isLimited || isOutage(error)) throw error;
         this.#logRefusal(id, error);
       }
       void this.#watch(id, request, firstIndex);
@@ -131,7 +132,7 @@ export class ProxySettings implements Disposable {
     using _subscription = state.onChange(id, () => {
       const entry = state.services.get(id);
       if (entry !== undefined && JSON.stringify(this.#requestOf(entry)) === key) return;
-      if (entry === undefined) this.#release(id);
+      if ((entry?.service.Kind ?? "") === "") this.#release(id);
       replaced.abort();
       if (this.#watched.get(id) === key) this.#watched.delete(id);
     });

@@ -150,3 +150,33 @@ test("counts a proxy that denies sources because their rules do not fit", async 
   await agent.upstreams();
   expect([...agent.exceeded]).toEqual(["intention_rules_size"]);
 });
+
+test("a terminating gateway that keeps its listener denies a source with new permissions", async () => {
+  using agent = await agentWithSubsets("terminating-gateway", [""], SMALL_BUDGET_BYTES);
+  await agent.write({ Kind: "service-defaults", Name: "api", Protocol: "http" });
+  await expectKept(agent, "memory_mesh", () => agent.register(largeInstance(1_000_000)));
+  const rulesAfter = async (source: object) => {
+    const Sources = [{ Name: "b", ...source }];
+    await agent.write({ Kind: "service-intentions", Name: "api", Sources });
+    await agent.upstreams();
+    return [...(agent.received.at(-1)?.extension.values() ?? [])].map(({ version }) => version);
+  };
+  const denying = await rulesAfter({ Action: "deny" });
+  expect(await rulesAfter({ Action: "allow" })).not.toEqual(denying);
+  const Permissions = [{ Action: "deny", HTTP: { PathPrefix: "/admin" } }];
+  expect(await rulesAfter({ Permissions })).toEqual(denying);
+});
+
+test("a terminating gateway for all services keeps their certificates while instances do not fit", async () => {
+  using agent = await agentWithSubsets("terminating-gateway", [""], SMALL_BUDGET_BYTES);
+  await agent.write({ Kind: "terminating-gateway", Name: "gateway", Services: [{ Name: "*" }] });
+  const large = { ...largeInstance(1_000_000), Kind: "", Service: "api" } as const;
+  agent.connect();
+  await agent.upstreams();
+  const secrets = () => [...(agent.received.at(-1)?.secret.keys() ?? [])];
+  const before = secrets();
+  await agent.register(large);
+  await agent.upstreams();
+  expect([[...agent.exceeded], before.length > 0]).toEqual([["memory_mesh"], true]);
+  expect(secrets()).toEqual(expect.arrayContaining(before));
+});

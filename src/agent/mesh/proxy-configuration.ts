@@ -16,6 +16,8 @@ import {
   terminatingResources,
   withoutCustomMessages,
   encodeOwnResources,
+  denyingPermissions,
+  hasPermissions,
   hasTooManyRules,
   measureRequest,
   type Generation,
@@ -115,6 +117,8 @@ export class ProxyConfiguration implements Disposable {
   /** For the encoded resources. */
   readonly #account: Account;
   /** By the service that a terminating gateway represents; "" for other proxies. */
+  /** The services of a terminating gateway whose intentions had permissions when its listener was encoded. */
+  #withPermissions: ReadonlySet<string | undefined> = new Set();
   #generations = new Map<string, Generation>();
   /** Undefined before the first configuration, and while the services exceed a limit. */
   #previous: Services | undefined;
@@ -210,11 +214,19 @@ export class ProxyConfiguration implements Disposable {
       if (!(error instanceof LimitError)) throw error;
       this.#refuseServices(error);
     }
-    encoded ??= yield* this.#withValidSettings(snapshot, function* (valid) {
+    encoded ??= yield* this.#withValidSettings(this.#forKeptListener(snapshot), function* (valid) {
       return { resources: yield* encodeOwnResources(valid, resourcesOf, last) };
     });
     this.#encoded = encoded;
     for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
+  }
+
+  /** The listener of a terminating gateway merges slashes only for services that had permissions. For others, `//admin` would pass new ones. */
+  #forKeptListener(snapshot: ProxySnapshot): ProxySnapshot {
+    const identities = snapshot.identities?.map((one) =>
+      this.#withPermissions.has(one.identity) ? one : denyingPermissions(one),
+    );
+    return identities === undefined ? snapshot : { ...snapshot, identities };
   }
 
   /** With a refusal, the snapshot lacks services. */
@@ -288,6 +300,9 @@ export class ProxyConfiguration implements Disposable {
     }
     if (!this.#account.resize(measureResources(encoded.resources))) throw this.#account.exceeded();
     this.#previous = snapshot;
+    this.#withPermissions = new Set(
+      snapshot.identities?.filter(hasPermissions).map((one) => one.identity),
+    );
     return encoded;
   }
 

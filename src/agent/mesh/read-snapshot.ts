@@ -10,7 +10,6 @@ import {
   leafSource,
   meshSource,
   needsExtensionSource,
-  readQuery,
   readRequiredQuery,
   rootsSource,
 } from "./proxy-sources.ts";
@@ -48,8 +47,7 @@ export function readSnapshot(
     );
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
     const request = { service: name, token: Token, dnsNames };
-    const readIntentions = identity === undefined ? readRequiredQuery : readQuery;
-    const known = readIdentity(context, request, readIntentions, read);
+    const known = readIdentity(context, request, read);
     const isDenied = needsExtension(name);
     if (known === undefined || isDenied === undefined) return undefined;
     const own = isDenied ? { ...known, ...NO_ACCESS } : known;
@@ -101,7 +99,6 @@ export function readSnapshot(
 function readIdentity(
   context: SnapshotContext,
   request: Required<Pick<LeafRequest, "service" | "token" | "dnsNames">>,
-  readIntentions: typeof readQuery,
   read: Read,
 ): Omit<ProxySnapshot, "generation" | "service" | "upstreams"> | undefined {
   const { datacenter } = context.config();
@@ -109,7 +106,7 @@ function readIdentity(
   const roots = read("roots", rootsSource(context));
   const leaf = read(JSON.stringify(["leaf", request]), leafSource(context, request));
   const match = { ...DEFAULT_QUERY, Token, By: "destination", Names: [service] } as const;
-  const intentions = readIntentions(context, "Intention.Match", match, read);
+  const intentions = readRequiredQuery(context, "Intention.Match", match, read);
   const mesh = read("mesh", meshSource(context));
   if (roots === undefined || leaf === undefined) return undefined;
   if (intentions === undefined || mesh === undefined) return undefined;

@@ -47,7 +47,6 @@ export function readTerminating(
   const others = wildcard === undefined ? [] : readOthers(context, wildcard, named, Token, read);
   if (others === undefined) return undefined;
   // A service without a certificate, or that the token may not read, does not affect the others.
-  // The intentions of all services are read first, so that they are known even if the instances do not fit into memory.
   const identified = [...named, ...others].map((entry) => ({ entry, proxy: identify(entry.Name) }));
   const linked = identified.flatMap(({ entry, proxy }): readonly LinkedService[] => {
     const chain = readChain(context, { Name: entry.Name, Token }, read);
@@ -136,7 +135,8 @@ function readOthers(
   const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
   const isTypical = (Name: string): boolean =>
     readServices(context, { Name, Token }, read)?.every(({ Service }) => Service.Kind === "") ??
-    false;
+    // The gateway then keeps its services, which need their certificates and intentions.
+    context.isTooLarge();
   return readServiceNames(context, Token, read)
     ?.filter((name) => !excluded.has(name) && isTypical(name))
     .map((Name) => ({ ...wildcard, Name }));

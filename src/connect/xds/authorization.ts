@@ -76,6 +76,14 @@ export const hasPermissions = oncePer(({ intentions }: Pick<ProxySnapshot, "inte
   intentions.some(({ Permissions }) => (Permissions ?? []).length > 0),
 );
 
+/** Returns the access with `deny` for each source that has permissions. */
+export const denyingPermissions = <T extends Pick<Access, "intentions">>(access: T): T => ({
+  ...access,
+  intentions: access.intentions.map((one) =>
+    (one.Permissions ?? []).length > 0 ? { ...one, Action: "deny", Permissions: null } : one,
+  ),
+});
+
 /** Returns one intention for each named source, and at last one for all others. Denies those that do not fit. */
 function decidingIntentions(access: Access): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();

@@ -2,7 +2,14 @@
 export { measureRequest, type ResourceSet } from "./delta-stream.ts";
 export { createAdsServer, type ProxySource, type ProxySubscriber } from "./ads-server.ts";
 export { loadMessageTypes } from "./messages.ts";
-export { hasTooManyRules, nextGeneration, type Access, type Generation } from "./authorization.ts";
+export {
+  denyingPermissions,
+  hasPermissions,
+  hasTooManyRules,
+  nextGeneration,
+  type Access,
+  type Generation,
+} from "./authorization.ts";
 export { ingressResources } from "./ingress-gateway.ts";
 export {
   differsOnlyInInstances,

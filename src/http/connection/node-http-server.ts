@@ -3,7 +3,7 @@
  * itself, but takes over open connections.
  *
  * Node starts all pipelined requests at once, whether or not the client reads the responses. Here they run one after
- * the other, each in its own iteration of the event loop, and Node's parser receives only a few request heads at a
+ * the other, each in a job of the scheduler, and Node's parser receives only a few request heads at a
  * time.
  */
 import {

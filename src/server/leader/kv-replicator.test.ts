@@ -23,7 +23,7 @@ function setup(source = endpointsUnderTest(1), token = "") {
   const target = endpointsUnderTest(2);
   const { clock, random } = source.platform;
   const wan = { isCut: false, callCount: 0 };
-  const writes = { isFailing: false };
+  const writes = { isFailing: false, keysMax: Infinity };
   const batches: (readonly TxnOp[])[] = [];
   /** Keys that were written without a change. */
   const redundant: string[] = [];
@@ -55,6 +55,9 @@ function setup(source = endpointsUnderTest(1), token = "") {
       token: () => token,
       write: async (ops) => {
         if (writes.isFailing) throw new RollcallError("raft/no-leader");
+        const isFull = target.store.view().keysUnder("").length >= writes.keysMax;
+        if (isFull && ops.some(({ KV }) => KV?.Verb !== "delete"))
+          throw new RollcallError("storage/full");
         for (const { KV } of ops) {
           const { Key = "", Value = null } = KV?.DirEnt ?? {};
           const known = keyOf(Key);
@@ -262,4 +265,18 @@ test("copies a value that is too large for a transaction", async () => {
   using _replicator = start();
   await clock.run(5000);
   expect(contentOf(target) === contentOf(source)).toBe(true);
+});
+
+test("a full copy receives deletions, and then the keys that it has refused", async () => {
+  const { source, target, clock, writes, start, contentOf, set } = setup();
+  for (const key of ["a", "b"]) set(`config/${key}`, "1");
+  using _replicator = start();
+  await clock.run(5000);
+  writes.keysMax = 2;
+  set("config/c", "1");
+  await clock.run(5000);
+  expect(contentOf(target)).toBe("config/a=1\nconfig/b=1");
+  source.apply(kvs("delete", "config/a"));
+  await clock.run(120_000);
+  expect(contentOf(target)).toBe("config/b=1\nconfig/c=1");
 });

@@ -148,7 +148,14 @@ export class KvReplicator implements Disposable {
     const { Entries, Count = 0 } = value;
     if (!this.#isFollowing && Entries.length === 0 && Count === 0) this.#refuseEmptySource();
     if (since > 0) this.#sendsChangesOnly = Count > 0 || Entries.length === 0;
-    await this.#write(this.#changesOf(Entries), signal);
+    try {
+      await this.#write(this.#changesOf(Entries), signal);
+    } catch (error) {
+      // Only deletions at the source can make room in a copy.
+      const isFull = error instanceof RollcallError && error.code === "storage/full";
+      if (isFull) await this.#write(await this.#deletionsByKeys(signal), signal);
+      throw error;
+    }
     if (Count > 0) await this.#write(await this.#deletionsByCount(Count, signal), signal);
     else {
       const sourceKeys = new Set(Entries.map(({ Key }) => Key));
@@ -206,6 +213,11 @@ export class KvReplicator implements Disposable {
   async #deletionsByCount(sourceCount: number, signal: AbortSignal): Promise<Iterable<TxnOp>> {
     const { store, rule } = this.#options;
     if (store.view().keysUnder(rule.prefix).length === sourceCount) return [];
+    return this.#deletionsByKeys(signal);
+  }
+
+  async #deletionsByKeys(signal: AbortSignal): Promise<Iterable<TxnOp>> {
+    const { rule } = this.#options;
     const { value } = await this.#callSource(
       "KVS.ListKeys",
       { ...CONSISTENT_QUERY, Datacenter: rule.from, Prefix: rule.prefix, Seperator: "" },

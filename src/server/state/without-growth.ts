@@ -5,7 +5,10 @@ import {
   isSameCheck,
   isSameNode,
   isSameService,
+  NODE_MAINTENANCE,
+  SERVICE_MAINTENANCE_PREFIX,
   VIRTUAL_IP_TAG,
+  ZERO_CHECK,
   type Command,
   type DirEntry,
   type HealthCheck,
@@ -78,7 +81,7 @@ const RULES: { readonly [T in Command["type"]]: Rule<BodyOf<T>> } = {
   Resource: refuse,
 };
 
-/** Returns the command in a form that adds no data; undefined if it has none. Only the outputs of checks can differ in its effect. */
+/** Returns the command in a form that adds no data; undefined if it has none. Only the texts of checks can differ in its effect. */
 export function withoutGrowth({ type, body }: Command, view: ReadView): Command | undefined {
   const accepted = (RULES[type] as Rule<Command["body"]>)(body, view);
   return accepted === undefined ? undefined : ({ type, body: accepted } as Command);
@@ -147,19 +150,37 @@ const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical",
 /** Returns the stored check with the given status and output; undefined if more differs. Cuts an output that is longer than before. */
 function withNewStatus(check: HealthCheck, view: ReadView): HealthCheck | undefined {
   const known = check.PeerName ? undefined : view.check(check.Node, check.CheckID);
-  if (known === undefined || !STATUSES.has(check.Status)) return undefined;
+  if (known === undefined) return check.PeerName ? undefined : asMaintenance(check, view);
+  if (!STATUSES.has(check.Status)) return undefined;
   const { Status, Output, ServiceName, ServiceTags } = known;
   if (!isSameCheck(known, { ...check, Status, Output, ServiceName, ServiceTags })) return undefined;
-  const kept = check.Output.slice(0, Math.max(Output.length, SHORT_LENGTH));
   return {
     ...known,
     Status: check.Status,
-    Output: kept.replace(/[\ud800-\udbff]$/, ""),
+    Output: shorten(check.Output, Math.max(Output.length, SHORT_LENGTH)),
     // The state machine takes them from the service.
     ServiceTags: known.ServiceID === "" ? ServiceTags : null,
     ModifyIndex: check.ModifyIndex,
   };
 }
+
+/** Returns the check with short texts, if it starts the maintenance mode of a stored node or service. Each has only one. */
+function asMaintenance(check: HealthCheck, view: ReadView): HealthCheck | undefined {
+  const { Node, CheckID, ServiceID, Status, ModifyIndex } = check;
+  const isOfNode = ServiceID === "";
+  const owner = isOfNode ? view.node(Node) : view.service(Node, ServiceID);
+  const id = isOfNode ? NODE_MAINTENANCE : SERVICE_MAINTENANCE_PREFIX + ServiceID;
+  if (owner === undefined || CheckID !== id || Status !== "critical") return undefined;
+  const texts = {
+    Name: shorten(check.Name),
+    Notes: shorten(check.Notes),
+    Type: shorten(check.Type),
+  };
+  return { ...ZERO_CHECK, ...texts, Node, CheckID, ServiceID, Status, ModifyIndex };
+}
+
+const shorten = (text: string, length = SHORT_LENGTH): string =>
+  text.slice(0, length).replace(/[\ud800-\udbff]$/, "");
 
 /** Returns undefined if `map` does so for any item. */
 function mapAll<T>(items: readonly T[] | null, map: (item: T) => T | undefined): T[] | undefined {

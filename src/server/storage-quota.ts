@@ -13,6 +13,8 @@ import { sizeOfCommand, withoutGrowth, type Store } from "./state/index.ts";
 
 /** A restore holds two states, and requests and garbage need memory too. */
 const MEMORY_SHARE = 1 / 4;
+/** A full cluster grows a little beyond its quota, and its own snapshot must still be restorable. */
+const RESTORE_FACTOR = 1.1;
 
 interface StorageQuotaOptions {
   readonly clock: Clock;
@@ -67,7 +69,7 @@ export class StorageQuota {
 
   /** @throws {LimitError} `storage` if a state of this size is too large to restore */
   requireRoomForState(sizeBytes: number): void {
-    if (sizeBytes <= this.quotaBytes) return;
+    if (sizeBytes <= RESTORE_FACTOR * this.quotaBytes) return;
     throw new LimitError(
       "storage",
       `The snapshot needs more than the storage quota of ${this.quotaBytes} bytes. Give the servers more memory, or raise limits.storage_max_bytes`,

@@ -170,12 +170,14 @@ test("a terminating gateway that keeps its listener denies a source with new per
 test("a terminating gateway for all services keeps their certificates while instances do not fit", async () => {
   using agent = await agentWithSubsets("terminating-gateway", [""], SMALL_BUDGET_BYTES);
   await agent.write({ Kind: "terminating-gateway", Name: "gateway", Services: [{ Name: "*" }] });
-  const large = { ...largeInstance(1_000_000), Kind: "", Service: "api" } as const;
+  const typical = (chars: number) =>
+    ({ ...largeInstance(chars), Kind: "", Service: "old" }) as const;
+  await agent.register(typical(1));
   agent.connect();
   await agent.upstreams();
   const secrets = () => [...(agent.received.at(-1)?.secret.keys() ?? [])];
   const before = secrets();
-  await agent.register(large);
+  await agent.register(typical(1_000_000));
   await agent.upstreams();
   expect([[...agent.exceeded], before.length > 0]).toEqual([["memory_mesh"], true]);
   expect(secrets()).toEqual(expect.arrayContaining(before));

@@ -1,4 +1,5 @@
 /** Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and the verification of replicas. */
+import { LimitLog } from "../../limits/index.ts";
 import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
@@ -25,10 +26,11 @@ interface SnapshotsOptions {
 }
 
 export function createSnapshots(
-  { platform: { clock, scheduler, disk }, logger, config, tls }: ServerSetup,
+  { platform: { clock, scheduler, disk }, logger, meter, config, tls }: ServerSetup,
   { raft, wan, leaderLoop, tokens, quota }: SnapshotsOptions,
 ): ServerSnapshots {
   const { datacenter } = config;
+  const limitLog = new LimitLog({ clock, logger, meter });
   return new ServerSnapshots({
     clock,
     scheduler,
@@ -41,7 +43,15 @@ export function createSnapshots(
     consensus: raft.consensus,
     content: raft.fsm.content,
     requireRestorable: ({ tables }) => raft.gates.requireRestorable(new ReadView(tables)),
-    requireRoom: (sizeBytes) => quota.requireRoomForState(sizeBytes),
+    requireRoom: (sizeBytes) => {
+      try {
+        quota.requireRoomForState(sizeBytes);
+      } catch (error) {
+        // A restore that another agent has forwarded leaves this one through no dispatcher.
+        limitLog.report(error, "snapshot restore");
+        throw error;
+      }
+    },
     install: raft.fsm.install,
     openSpool: async () =>
       config.devMode

@@ -33,6 +33,7 @@ const EVENTS = [
   "expired server certificate",
   "another authority",
   "clock jump",
+  "late clock",
   "isolated clients",
   "new root",
   "restarts",
@@ -207,6 +208,18 @@ class CertificatesRun {
         await this.#runFor(60_000);
         this.#log(`the clock of ${agent.name} is right again`);
         network.links.jumpWall(agent.host, -byMs);
+        return;
+      }
+      case "late clock": {
+        // The certificate of the client expires, but only for the servers.
+        const client = pick(random, this.#issued);
+        const lateMs = ISSUED_MS + HOUR_MS;
+        this.#log(`the clock of ${client.name} stands still`);
+        this.#pass(lateMs);
+        network.links.jumpWall(client.host, -lateMs);
+        await this.#restart(this.#servers);
+        await this.#waitUntilWorking(kind);
+        network.links.jumpWall(client.host, lateMs);
         return;
       }
       case "isolated clients": {

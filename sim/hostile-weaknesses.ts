@@ -100,7 +100,6 @@ export const WEAKNESSES: readonly Weakness[] = [
     file: "src/agent/auto-config/auto-encrypt.ts",
     line: "isRefused: () => tls.isIssuedRefused,",
     replacement: "isRefused: () => false,",
-    // About one seed in a hundred finds it. A change of the product can require a new search.
-    seed: 81,
+    seed: 1,
   },
 ];

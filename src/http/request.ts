@@ -121,8 +121,8 @@ export class HttpRequest {
     const { scheduler } = this.context.platform;
     const queue = this.largeEncodings;
     using account = this.context.memory.open("replies", this.peerHost);
-    if (queue.count > 0 && !account.hold(value) && queue.count >= FEW_RESULTS)
-      throw account.exceeded();
+    const fits = queue.count === 0 || account.hold(value);
+    if (!fits && queue.count >= FEW_RESULTS) throw account.exceeded();
     const pause: Pause = () => scheduler.yield("bulk", "large responses", signal);
     const encoded = queue.last
       .then(() => scheduler.wait("bulk", "large responses", signal))

@@ -116,9 +116,9 @@ export class ProxyConfiguration implements Disposable {
   readonly #registration: Disposable;
   /** For the encoded resources. */
   readonly #account: Account;
-  /** By the service that a terminating gateway represents; "" for other proxies. */
   /** The services of a terminating gateway whose intentions had permissions when its listener was encoded. */
   #withPermissions: ReadonlySet<string | undefined> = new Set();
+  /** By the service that a terminating gateway represents; "" for other proxies. */
   #generations = new Map<string, Generation>();
   /** Undefined before the first configuration, and while the services exceed a limit. */
   #previous: Services | undefined;

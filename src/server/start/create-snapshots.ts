@@ -1,7 +1,7 @@
 /** Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and the verification of replicas. */
-import { LimitLog } from "../../limits/index.ts";
 import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
+import { LimitLog } from "../../limits/index.ts";
 import { dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { BackupSchedule } from "../backup/index.ts";

@@ -69,8 +69,8 @@ describe("a certificate", () => {
     const issued = await sign(tested, "fx-web");
     const [leaf, ...others] = certificatesIn(issued.CertPEM);
     expect(others).toEqual([]);
-    const { ca, subject = "", subjectAltName, keyUsage } = leaf ?? expect.fail("no certificate");
-    expect({ ca, subject, subjectAltName, keyUsage }).toEqual({
+    const { ca, subject, subjectAltName, keyUsage } = leaf ?? expect.fail("no certificate");
+    expect({ ca, subject: subject || "", subjectAltName, keyUsage }).toEqual({
       ca: false,
       subject: "",
       subjectAltName: `URI:${serviceUri("fx-web")}`,

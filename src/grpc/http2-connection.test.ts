@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
-import { LimitLog } from "../limits/index.ts";
+import { CONNECTION_BYTES, LimitLog } from "../limits/index.ts";
 import { testMemory } from "../limits/testkit.ts";
 import { RandomBytes } from "../msgpack/testkit.ts";
 import { noLogger, noMeter } from "../platform/index.ts";
@@ -149,7 +149,10 @@ test("ends a call at its deadline, and releases it although the client does not 
   expect(running.size).toBe(2);
   await clock.run(2200);
   expect([client.statuses(), running.size]).toEqual([["timed out"], 0]);
-  expect([memory.usedBytes("requests"), memory.usedBytes("replies")]).toEqual([0, 0]);
+  expect([memory.usedBytes("requests"), memory.usedBytes("replies")]).toEqual([
+    CONNECTION_BYTES,
+    0,
+  ]);
 });
 
 test("keeps a connection while the client responds to pings", async () => {
@@ -171,17 +174,26 @@ test("stops reading a client that does not read the replies to its pings", async
 });
 
 test.each([
-  ["calls", calls(1100)],
-  ["headers", Array.from({ length: 100 }, (_, n) => call(2 * n + 1, { a: "x".repeat(15_000) }))],
-])("refuses %s beyond the memory budget, but not those of other clients", async (_, frames) => {
-  const { connect, memory } = serverUnderTest(0, SMALL_BUDGET_BYTES);
-  const [attacker, other] = [connect(), connect({ from: "other" })];
-  await attacker.send(PREFACE, ...frames);
-  await other.send(PREFACE, call(1));
-  expect([...new Set(attacker.statuses())]).toEqual([expect.stringContaining("memory_requests")]);
-  expect(memory.usedBytes("requests")).toBeLessThanOrEqual(memory.poolBytes("requests"));
-  expect([other.statuses(), other.dataBytes()]).toEqual([[], 5]);
-});
+  // The largest account is that of the connection.
+  ["calls", calls(1100), "closed"],
+  [
+    "headers",
+    Array.from({ length: 100 }, (_, n) => call(2 * n + 1, { a: "x".repeat(15_000) })),
+    "memory_requests",
+  ],
+])(
+  "refuses %s beyond the memory budget, but not those of other clients",
+  async (_, frames, outcome) => {
+    const { connect, memory } = serverUnderTest(0, SMALL_BUDGET_BYTES);
+    const [attacker, other] = [connect(), connect({ from: "other" })];
+    await attacker.send(PREFACE, ...frames);
+    await other.send(PREFACE, call(1));
+    const outcomes = attacker.socket.destroyed ? ["closed"] : [...new Set(attacker.statuses())];
+    expect(outcomes).toEqual([expect.stringContaining(outcome)]);
+    expect(memory.usedBytes("requests")).toBeLessThanOrEqual(memory.poolBytes("requests"));
+    expect([other.statuses(), other.dataBytes()]).toEqual([[], 5]);
+  },
+);
 
 test("closes the connection whose unread messages exceed the memory budget", async () => {
   const { connect, running } = serverUnderTest(100_000, SMALL_BUDGET_BYTES);
@@ -204,7 +216,9 @@ test("releases the calls that a client resets at once", async () => {
   ]);
   await client.send(PREFACE, ...resets);
   expect([memory.usedBytes("requests"), memory.usedBytes("replies"), running.size]).toEqual([
-    0, 0, 0,
+    CONNECTION_BYTES,
+    0,
+    0,
   ]);
   expect([client.socket.destroyed, client.dataBytes()]).toEqual([false, 0]);
 });

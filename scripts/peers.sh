@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Extracts the programs for the interoperability tests (Consul, Serf, Prometheus …) from Debian packages into a cache
+# Extracts the programs for the interoperability tests (Consul, Serf, Nomad …) from Debian, PyPI and conda-forge into a cache
 # directory. Neither installs packages nor changes the machine's package sources. Prints the directory of the programs.
 #   peers.sh [PROGRAM...]: only these programs, for example `peers.sh consul` (default: all)
 #   PEERS_CACHE: the cache directory (default: .cache/peers in the checkout)
@@ -154,5 +154,18 @@ WRAPPER
   save python-consul
   save patroni
 fi
+# Programs of conda-forge, as PROGRAM:PACKAGE. Later versions of Nomad and Vault are not under an open license.
+for row in nomad:nomad==1.6.3 vault:vault==v1.1.3 traefik:traefik==3.7.1 tofu:opentofu==1.11.5 \
+  helm:kubernetes-helm==4.2.0 kube-apiserver:kubernetes-server==1.34.3 etcd:etcd==3.4.16; do
+  program=${row%%:*}
+  is_missing "$program" || continue
+  rm -rf "$home/root"
+  if command -v micromamba >/dev/null && micromamba create --quiet --yes --no-deps --override-channels --channel conda-forge \
+    --root-prefix "$home/conda" --prefix "$home/root" "${row#*:}" >&2; then
+    save "bin/$program"
+  else
+    echo "micromamba is missing or has failed: the tests with $program are skipped" >&2
+  fi
+done
 rm -rf "$home"
 echo "$cache/bin"

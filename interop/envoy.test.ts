@@ -15,12 +15,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Agent } from "../src/agent/index.ts";
 import { FORMAT_VARIABLES } from "../src/connect/config-entries/validate-format.ts";
 import {
-  createAdsServer,
+  adsService,
   encodeResources,
   sidecarResources,
   terminatingResources,
 } from "../src/connect/xds/index.ts";
 import { Mesh, randomSnapshot, randomTerminating, runSteps } from "../src/connect/xds/testkit.ts";
+import { createPublicServer } from "../src/grpc/index.ts";
 import { testMemory } from "../src/limits/testkit.ts";
 import type { HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
@@ -598,7 +599,7 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         ? terminatingResources(randomTerminating(mesh, random))
         : sidecarResources(randomSnapshot(mesh, random));
     let update = (): void => {};
-    const source: Parameters<typeof createAdsServer>[0]["source"] = {
+    const source: Parameters<typeof adsService>[0]["source"] = {
       subscribe: (_, subscriber) => {
         subscriber.accept();
         update = () => subscriber.update(runSteps(encodeResources(randomResources())));
@@ -606,7 +607,13 @@ describe.skipIf(!hasEnvoy)("Envoy", () => {
         return { [Symbol.dispose]: () => {} };
       },
     };
-    using server = createAdsServer({ ...platform, memory: testMemory(), logger, source });
+    const services = [adsService({ ...platform, logger, source })];
+    using server = createPublicServer({
+      ...platform,
+      memory: testMemory(),
+      services,
+      refusalOf: String,
+    });
     await using _listener = await platform.network.listen(
       { host: "127.0.26.9", port: 8502 },
       (stream) => server.accept(stream),

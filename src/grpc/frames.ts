@@ -26,13 +26,13 @@ const NO_BYTES = Buffer.alloc(0);
 
 /** Splits received bytes into messages. Its buffer grows by doubling, so that small chunks cost little. */
 export class FrameReader {
-  readonly #messageMaxBytes: number;
+  messageMaxBytes: number;
   #buffer = NO_BYTES;
   #start = 0;
   #end = 0;
 
   constructor(messageMaxBytes: number) {
-    this.#messageMaxBytes = messageMaxBytes;
+    this.messageMaxBytes = messageMaxBytes;
   }
 
   get capacity(): number {
@@ -59,8 +59,8 @@ export class FrameReader {
     if (bytes.length < HEADER_BYTES) return undefined;
     if (bytes[0] !== 0) return new GrpcError("unimplemented", "compression is not supported");
     const length = bytes.readUInt32BE(1);
-    if (length > this.#messageMaxBytes) {
-      const text = `grpc: received message larger than max (${length} vs. ${this.#messageMaxBytes})`;
+    if (length > this.messageMaxBytes) {
+      const text = `grpc: received message larger than max (${length} vs. ${this.messageMaxBytes})`;
       return new GrpcError("resourceExhausted", text);
     }
     if (bytes.length < HEADER_BYTES + length) return undefined;

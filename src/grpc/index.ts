@@ -3,6 +3,7 @@ export { toFrames, type Frames } from "./frames.ts";
 export { deadlineExceeded, GrpcClient, openSession } from "./grpc-client.ts";
 export { GrpcServer } from "./grpc-server.ts";
 export { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
+export { createPublicServer, type GrpcService } from "./public-server.ts";
 export { routeCalls, streamRoute, unaryRoute, type Route } from "./routes.ts";
-export type { Call, CallHandler } from "./server-call.ts";
+export { refuseCall, type Call, type CallHandler } from "./server-call.ts";
 export { GrpcError, type Status } from "./status.ts";

@@ -3,7 +3,7 @@ import { messageOf, RollcallError, type ErrorCode } from "../errors/index.ts";
 import type { LimitLog } from "../limits/index.ts";
 import type { Logger, Scheduler } from "../platform/index.ts";
 import { toFrames } from "./frames.ts";
-import type { Call, CallHandler } from "./server-call.ts";
+import { refuseCall, type Call, type CallHandler } from "./server-call.ts";
 import { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";
 import { GrpcError, type Status } from "./status.ts";
 
@@ -49,10 +49,7 @@ export function routeCalls(options: RoutingOptions): (call: Call) => CallHandler
   const routes = new Map(options.routes.map((route) => [route.path, route]));
   return (call) => {
     const route = routes.get(call.method);
-    if (route === undefined) {
-      call.end("unimplemented", refusalOf(call.method));
-      return { receive: () => {}, ended: () => {}, closed: () => {} };
-    }
+    if (route === undefined) return refuseCall(call, "unimplemented", refusalOf(call.method));
     let running: AbortController | undefined;
     const fail = (error: unknown): void => {
       limitLog.report(error, call.from);

@@ -22,8 +22,11 @@ export interface Call {
   readonly from: string;
   /** Returns a header of the request; "" if it has none. */
   header(name: string): string;
-  /** Accepts the caller: its connection has no time limit until the call ends, and other callers cannot take its memory. */
-  accept(): void;
+  /**
+   * Accepts the caller: its connection has no time limit until the call ends, and other callers cannot take its memory.
+   * @param messageMaxBytes replaces the server's limit for the further messages of this call
+   */
+  accept(messageMaxBytes?: number): void;
   /** Counts a change of the memory that the handler holds. Ends the call if there is no room. */
   retain(moreBytes: number): void;
   /** Sends the headers of the response. Call it before `send`, if at all. */
@@ -38,6 +41,12 @@ export interface CallHandler {
   ended(): void;
   /** Called once, after the call has ended for any reason. Never called from a method of the call. */
   closed(): void;
+}
+
+/** Ends a call at its start, and returns a handler that ignores it. */
+export function refuseCall(call: Call, status: Status, description: string): CallHandler {
+  call.end(status, description);
+  return { receive: () => {}, ended: () => {}, closed: () => {} };
 }
 
 /** The connection of a call. */
@@ -105,7 +114,8 @@ export class ServerCall implements Call, StreamHandler {
     return this.#headers.get(name) ?? "";
   }
 
-  accept(): void {
+  accept(messageMaxBytes = this.#reader.messageMaxBytes): void {
+    this.#reader.messageMaxBytes = messageMaxBytes;
     if (this.#isAccepted || !this.#stream.isOpen) return;
     this.#isAccepted = true;
     this.#owner.countAccepted(1);

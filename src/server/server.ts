@@ -3,6 +3,7 @@
  * `start` first creates all parts, with the functions in start/. Then it binds the port, and starts Raft.
  */
 import type { PermissionSource } from "../acl/index.ts";
+import type { GrpcService } from "../grpc/index.ts";
 import type { ServerState } from "../model/index.ts";
 import { DisposableScope, type Gauge } from "../platform/index.ts";
 import type {
@@ -35,6 +36,7 @@ import {
 } from "./start/create-raft.ts";
 import { createBackups, createSnapshots, createVerifier } from "./start/create-snapshots.ts";
 import { createEndpointContext } from "./start/endpoint-context.ts";
+import { loadGrpcServices } from "./start/grpc-services.ts";
 import { openRpcPort } from "./start/open-rpc-port.ts";
 import {
   createSetup,
@@ -63,6 +65,8 @@ export interface Server extends AsyncDisposable {
   readonly leaderEstablished: Promise<void>;
   /** Creates the missing entries of `config_entries.bootstrap`, if this server is the leader. Call it after a reload. */
   bootstrapConfigEntries(): Promise<void>;
+  /** Creates the services that only servers have on `ports.grpc` and `ports.grpc_tls`. */
+  loadGrpcServices(): Promise<readonly GrpcService[]>;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
@@ -184,6 +188,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     bootstrapConfigEntries: async () => {
       if (leaderLoop.isReady) await leader.bootstrapConfigEntries();
     },
+    loadGrpcServices: () => loadGrpcServices(setup, { ...parts, requestLimits }),
     memberChanged: (member) => {
       lookup.update(member);
       bootstrap?.check();

@@ -1,6 +1,6 @@
 /**
- * The gRPC ports, from which Envoys get their configuration. Everything behind them is loaded when the first Envoy connects:
- * most agents serve none.
+ * The gRPC ports, from which Envoys get their configuration, and on which servers have further services. Everything behind them is
+ * loaded at the first connection: most agents get none.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
@@ -15,7 +15,8 @@ import type {
 } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import type { GrpcServer } from "../../grpc/index.ts";
+import { createPublicServer, type GrpcServer } from "../../grpc/index.ts";
+import type { Role } from "../role.ts";
 import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 
 const UNIX_PREFIX = "unix://";
@@ -24,6 +25,7 @@ export interface GrpcListenersOptions extends Omit<
   ProxyConfigurationsOptions,
   "config" | "scheduler" | "limitLog"
 > {
+  readonly role: Role;
   readonly meter: Meter;
   readonly platform: Platform;
   readonly tls: Pick<TlsConfigurator, "acceptGrpc">;
@@ -73,7 +75,7 @@ async function loadServer(
   options: GrpcListenersOptions,
   scope: DisposableScope,
 ): Promise<GrpcServer> {
-  const [{ createAdsServer, loadMessageTypes }, { ProxyConfigurations }] = await Promise.all([
+  const [{ adsService, loadMessageTypes }, { ProxyConfigurations }] = await Promise.all([
     import("../../connect/xds/index.ts"),
     import("./proxy-configurations.ts"),
   ]);
@@ -81,7 +83,14 @@ async function loadServer(
   await loadMessageTypes(() => scheduler.yield("bulk", "proxies"));
   const limitLog = new LimitLog(options);
   const source = scope.use(new ProxyConfigurations({ ...options, scheduler, limitLog }));
-  return scope.use(createAdsServer({ ...options, scheduler, source }));
+  const { role } = options;
+  const services = [
+    adsService({ ...options, scheduler, source }),
+    ...(role.kind === "server" ? await role.loadGrpcServices() : []),
+  ];
+  const refusalOf = (name: string): string =>
+    `unknown service ${name}${role.kind === "server" ? "" : " on a client agent"}`;
+  return scope.use(createPublicServer({ ...options, scheduler, services, refusalOf }));
 }
 
 const toLocal = (

@@ -4,28 +4,22 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import {
-  GrpcServer,
+  refuseCall,
   toFrames,
   type Call,
   type CallHandler,
+  type GrpcService,
   type Status,
 } from "../../grpc/index.ts";
-import { LIMITS, type MemoryBudget } from "../../limits/index.ts";
 import { HASHED_MAX_CHARS } from "../../model/index.ts";
-import {
-  clientOfToken,
-  type Clock,
-  type Job,
-  type Logger,
-  type Scheduler,
-} from "../../platform/index.ts";
+import { clientOfToken, type Job, type Logger, type Scheduler } from "../../platform/index.ts";
 import { DeltaStream, type DeltaRequest, type ResourceSet } from "./delta-stream.ts";
 import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
 
 const SERVICE = "envoy.service.discovery.v3";
-const METHOD = `/${SERVICE}.AggregatedDiscoveryService/DeltaAggregatedResources`;
+const ADS = `${SERVICE}.AggregatedDiscoveryService`;
+const METHOD = `/${ADS}/DeltaAggregatedResources`;
 const TOKEN_HEADER = "x-consul-token";
-const CALLS_PER_CONNECTION = 4;
 /** The memory of a waiting request, besides its bytes. */
 const REQUEST_BYTES = 256;
 
@@ -46,27 +40,19 @@ export interface ProxySource {
 }
 
 export interface AdsServerOptions {
-  readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly memory: MemoryBudget;
   readonly logger: Logger;
   readonly source: ProxySource;
 }
 
-export const createAdsServer = (options: AdsServerOptions): GrpcServer =>
-  new GrpcServer({
-    ...options,
-    start: (call) => startCall(options, call),
-    messageMaxBytes: LIMITS.xds_request_size.value,
-    callsMax: CALLS_PER_CONNECTION,
-    closesUnaccepted: true,
-  });
-
-export function startCall(context: AdsServerOptions, call: Call): CallHandler {
-  if (call.method === METHOD) return new AdsCall(context, call);
-  call.end("unimplemented", `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`);
-  return { receive: () => {}, ended: () => {}, closed: () => {} };
-}
+export const adsService = (options: AdsServerOptions): GrpcService => ({
+  name: ADS,
+  start: (call) => {
+    if (call.method === METHOD) return new AdsCall(options, call);
+    const text = `unknown method ${call.method}; use incremental ADS (DELTA_GRPC)`;
+    return refuseCall(call, "unimplemented", text);
+  },
+});
 
 /** The call of one Envoy. Until its token is accepted, only the ID of the proxy is decoded. */
 class AdsCall implements CallHandler, ProxySubscriber {

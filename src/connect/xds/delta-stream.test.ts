@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
-import { testMemory } from "../../limits/testkit.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startCall, type ProxySubscriber } from "./ads-server.ts";
+import { adsService, type ProxySubscriber } from "./ads-server.ts";
 import {
   DeltaStream,
   type DeltaResponse,
@@ -181,9 +180,7 @@ function callsUnderTest() {
     return { [Symbol.dispose]: () => {} };
   };
   const context = {
-    clock,
     scheduler,
-    memory: testMemory(),
     logger: noLogger,
     source: { subscribe },
   };
@@ -191,19 +188,21 @@ function callsUnderTest() {
   const retained: number[] = [];
   const start = (id: string, fields: object = {}): void => {
     const request = { node: { id }, type_url: `type.googleapis.com/${TYPES.cluster}`, ...fields };
-    startCall(context, {
-      method: "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources",
-      from: "",
-      header: () => "",
-      accept: () => {},
-      retain: (moreBytes) => void retained.push(moreBytes),
-      sendMetadata: () => {},
-      send: () => {
-        scheduler.spend(1);
-        sent.push(id);
-      },
-      end: () => {},
-    }).receive(encodeDecoded(DELTA_REQUEST, request));
+    adsService(context)
+      .start({
+        method: "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources",
+        from: "",
+        header: () => "",
+        accept: () => {},
+        retain: (moreBytes) => void retained.push(moreBytes),
+        sendMetadata: () => {},
+        send: () => {
+          scheduler.spend(1);
+          sent.push(id);
+        },
+        end: () => {},
+      })
+      .receive(encodeDecoded(DELTA_REQUEST, request));
   };
   return { clock, subscribers, sent, retained, start };
 }

@@ -61,7 +61,8 @@ test.each(RUNS)(
         for (let i = 0; i < count; i++) await compare(group, caller);
       }
     }
-    expect(differences.slice(0, 20), `${differences.length} differences`).toEqual([]);
+    const summary = `${differences.length} differences, first ${JSON.stringify(differences[0])}`;
+    expect(differences.slice(0, 20), summary).toEqual([]);
     for (const status of [200, 403]) expect(counts.get(status)).toBeGreaterThan(50);
 
     for (const { operation, request, token } of INTENDED) {

@@ -60,12 +60,26 @@ test("the transcripts have every command with every flag", () => {
   expect(missing).toEqual([]);
 });
 
+test("the comparison does not depend on how a random ID is sorted", () => {
+  const steps = readTranscript("acl-token.txt").flatMap((step) =>
+    "outcome" in step && step.outcome.stdout.includes("ExpandedPolicies") ? [step] : [],
+  );
+  expect(steps).not.toEqual([]);
+  for (const { command, outcome } of steps) {
+    for (const start of ["01234567", "fedcba98"]) {
+      const stdout = outcome.stdout.replace(/(?<="ID": ")\w{8}(?=-)/g, start);
+      expect(describeDifference(command, [outcome, { ...outcome, stdout }])).toBe("");
+    }
+  }
+});
+
 test("Rollcall's commands with its agent differ only as listed", { timeout: 300_000 }, async () => {
+  let differences = "";
   for (const name of NAMES) {
     const programs = { commands: "rollcall", agent: "rollcall" };
-    const results = await replayTranscript(readTranscript(name), programs);
-    expect.soft(findDifferences(results), name).toBe("");
+    differences += findDifferences(await replayTranscript(readTranscript(name), programs));
   }
+  expect(differences, differences).toBe("");
   expect(CLI_DIFFERENCES.filter((entry) => !needed.has(entry))).toEqual([]);
 });
 

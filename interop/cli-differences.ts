@@ -20,6 +20,9 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/(?<=Completed in |health_score = )[\d.]+|(?<=Agent CA )\d+/g, "<number>"],
 ];
 
+const withoutVarying = (text: string): string =>
+  VARYING.reduce((rest, [pattern, name]) => rest.replace(pattern, name), text);
+
 /** Returns a line for each value of a config entry or of Envoy's configuration, whose readers ignore the order and the spelling of names. */
 function listSettings(value: unknown, path: string): string[] {
   if (value === null || value === "" || /\._(create|modify)_index$/.test(path)) return [];
@@ -41,7 +44,9 @@ function withFixedOrder(stdout: string): string {
     return `${listSettings(JSON.parse(stdout), "").toSorted().join("\n")}\n`;
   }
   // Consul orders the policies of an expanded token, service identities, and the services in maintenance, at random.
-  if (/"ServiceIdentities"/.test(stdout)) return stdout.split(/,?\n/).toSorted().join("\n");
+  if (/"ServiceIdentities"/.test(stdout)) {
+    return withoutVarying(stdout).split(/,?\n/).toSorted().join("\n");
+  }
   const sorted = stdout.replace(/(^ +\w+ \(Datacenters: .*\n)+/gm, (identities) =>
     identities
       .split(/(?<=\n)/)
@@ -60,8 +65,9 @@ export function printComparable(outcome: Outcome): string {
     .split(/(?<=\n)/)
     .toSorted()
     .join("");
-  const text = printOutcome({ ...outcome, stdout: withFixedOrder(outcome.stdout), files });
-  return VARYING.reduce((rest, [pattern, name]) => rest.replace(pattern, name), text);
+  return withoutVarying(
+    printOutcome({ ...outcome, stdout: withFixedOrder(outcome.stdout), files }),
+  );
 }
 
 /**

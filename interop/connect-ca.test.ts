@@ -64,7 +64,12 @@ async function waitForRoots(addresses: readonly string[], other = ""): Promise<R
 
 /** Gets the certificate of a service from an agent, and verifies it with OpenSSL against a single root. */
 async function verifyLeaf(address: string, service: string, root: string): Promise<Leaf> {
-  const response = await http(address, `/v1/agent/connect/ca/leaf/${service}`);
+  // Consul 1.8 serves its roots before a new leader can sign.
+  const response = await eventually(
+    `the leader of ${address} has loaded its CA`,
+    () => http(address, `/v1/agent/connect/ca/leaf/${service}`),
+    ({ body }) => !/CA (root|provider) is nil/.test(body),
+  );
   expect(response, response.body).toMatchObject({ status: 200 });
   const leaf = response.json() as Leaf;
   const [rootFile, chainFile] = ["root.pem", "chain.pem"].map((name) => join(directory, name));

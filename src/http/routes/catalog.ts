@@ -75,7 +75,7 @@ const nodeServiceListBody = cachedJsonBody(
   NodeServiceList,
   ({ NodeServices: found }: Value<"Catalog.NodeServiceList">) => ({
     Node: found.Node,
-    Services: found.Services?.length ? found.Services.map(withNonNullTags) : null,
+    Services: found.Services?.map(withNonNullTags) ?? null,
   }),
 );
 const datacentersBody = jsonBody(DATACENTERS);

@@ -163,7 +163,7 @@ export const catalogAccess: AccessRules<"Catalog"> = {
           return {
             NodeServices: {
               Node,
-              Services: (Services ?? []).filter(({ Service }) => canReadService(caller, Service)),
+              Services: Services?.filter(({ Service }) => canReadService(caller, Service)) ?? null,
             },
           };
         }),

@@ -221,8 +221,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         const found = servicesOfNode(view, Node, nodes, matches, (records) =>
           withCentralConfig(view, args, caller, records),
         );
+        // As in Consul, a node without services has no list, but what a filter leaves is always one.
+        const hasList = found !== undefined && (Filter !== "" || found.services.length > 0);
         return {
-          NodeServices: { Node: found?.node ?? null, Services: found?.services ?? null },
+          NodeServices: { Node: found?.node ?? null, Services: hasList ? found.services : null },
         };
       },
       index: (indexes, { NodeServices }) =>

@@ -99,6 +99,11 @@ export class Machines implements AsyncDisposable {
     return ["ip", "netns", "exec", netns(name)];
   }
 
+  /** Returns the path of a machine's network namespace, which a container can join. */
+  namespacePath(name: string): string {
+    return `/run/netns/${netns(name)}`;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const names = [...this.#addresses.keys()].map(netns);
     await ip(...[...names, SWITCH].map((name) => `netns delete ${name}`));

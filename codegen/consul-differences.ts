@@ -64,7 +64,6 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /\/v1\/config with (the zero values of )?(sameness-group|file-system-certificate)/,
       /DestinationPeer="x" .*Upstreams\.\*\.Config: missing/,
       /^\w+ (GET|POST|DELETE) \/v1\/(peering|internal\/ui\/exported-services)/,
-      /→ (400 )?".*cluster peering is not supported"$/,
       /PeerName="x" .* status: .* → 400 /,
     ],
     commands: [
@@ -88,6 +87,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     http: [
       /with TxnOp\..* body\.Results\.\S+: (missing|""|0) →/,
       /health\/(connect|ingress)\/web with (tag|peer)=/,
+      /→ (400 )?".*cannot specify a peer here"$/,
       /with TxnOp\S+\.Proxy\.\S+ .* status: 200 .* → 409 .*(upstream|expose\.paths)/,
       /(exact\S* with Intention.\w+NS="x"|discovery-chain.* '{"None":1}'|PeerName="") .* status: 200 .* → 400 /,
       /(Namespace|Partition|SamenessGroup)="x" .* → (400 )?".*(unknown field|Consul Enterprise feature)/,

@@ -39,7 +39,6 @@ const REASONS: readonly (readonly [start: string, reason: string])[] = [
   ["login -aws-", "there is no auth method for AWS identities"],
   ["", "not implemented"],
 ];
-const PEERING = /Peer(Name)?$/;
 
 export async function compatibilityReference(): Promise<string> {
   return [
@@ -91,7 +90,6 @@ function section(
 }
 
 function reasonFor(name: string): string {
-  if (PEERING.test(name)) return "cluster peering";
   return REASONS.find(([start]) => name.startsWith(start))?.[1] ?? "";
 }
 

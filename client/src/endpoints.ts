@@ -269,6 +269,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Node metadata that must match, as key:value; can be repeated */
       readonly "node-meta"?: string | readonly string[];
       /** Sort by estimated round-trip time from this node; _agent for the agent's own node */
@@ -295,6 +297,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
       /** Tag of the instances; can be repeated */
@@ -314,6 +318,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
       /** Tag of the instances; can be repeated */
@@ -333,6 +339,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: NodeServices | null;
@@ -342,6 +350,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
     };
@@ -359,6 +369,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: readonly HealthCheck[] | null;
@@ -368,6 +380,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Node metadata that must match, as key:value; can be repeated */
       readonly "node-meta"?: string | readonly string[];
       /** Sort by estimated round-trip time from this node; _agent for the agent's own node */
@@ -381,6 +395,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
       /** Tag of the instances; can be repeated */
@@ -393,8 +409,6 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
-      /** List the instances that this peer exports instead */
-      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -406,6 +420,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
       /** Tag of the instances; can be repeated */
@@ -418,8 +434,6 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
-      /** List the instances that this peer exports instead */
-      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -431,6 +445,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Include the settings of config entries in proxies */
       readonly "merge-central-config"?: boolean;
       /** Tag of the instances; can be repeated */
@@ -443,8 +459,6 @@ export interface Endpoints {
       readonly cached?: boolean;
       /** Only healthy instances; true if empty */
       readonly passing?: boolean;
-      /** List the instances that this peer exports instead */
-      readonly peer?: string;
       /** Also list the excluded instances and the reasons; with dns, for a DNS response */
       readonly explain?: string;
     };
@@ -456,6 +470,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
       /** Node metadata that must match, as key:value; can be repeated */
       readonly "node-meta"?: string | readonly string[];
       /** Sort by estimated round-trip time from this node; _agent for the agent's own node */
@@ -841,7 +857,10 @@ export interface Endpoints {
   };
   /** Get a node with its services and checks. */
   "GET /v1/internal/ui/node/:node": {
-    readonly query: ReadQuery;
+    readonly query: ReadQuery & {
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
+    };
     readonly body: undefined;
     readonly answer: NodeInfo;
   };
@@ -850,6 +869,8 @@ export interface Endpoints {
     readonly query: ReadQuery & {
       /** Filter expression that the returned objects must match */
       readonly filter?: string;
+      /** Read the records that were imported from this peer */
+      readonly peer?: string;
     };
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
@@ -3569,9 +3590,9 @@ export interface PreparedQueryExecuteResponse {
   readonly DNS: QueryDNSOptions;
   /** Datacenter of the instances */
   readonly Datacenter: string;
-  /** Number of other datacenters that were queried */
+  /** Number of other datacenters and peers that were queried */
   readonly Failovers: number;
-  /** Always empty */
+  /** Peer of the instances; empty for local ones */
   readonly PeerName: string;
   readonly Index: number;
   /** Nanoseconds */
@@ -3648,7 +3669,7 @@ export interface QueryDatacenterOptions {
   readonly NearestN: number;
   /** Datacenters to try after the nearest ones */
   readonly Datacenters: readonly string[] | null;
-  /** Datacenters to try, instead of the other two fields */
+  /** Datacenters and peers to try, instead of the other two fields */
   readonly Targets: readonly QueryFailoverTarget[] | null;
 }
 
@@ -3657,7 +3678,7 @@ export interface QueryDatacenterOptionsInput {
   readonly NearestN?: number;
   /** Datacenters to try after the nearest ones */
   readonly Datacenters?: readonly string[];
-  /** Datacenters to try, instead of the other two fields */
+  /** Datacenters and peers to try, instead of the other two fields */
   readonly Targets?: readonly QueryFailoverTargetInput[];
 }
 
@@ -3979,7 +4000,7 @@ export interface ServiceQuery {
   readonly NodeMeta: Readonly<Record<string, string>> | null;
   readonly ServiceMeta: Readonly<Record<string, string>> | null;
   readonly Connect: boolean;
-  /** Must be empty */
+  /** Peer to find the instances in; empty for local ones */
   readonly Peer: string;
   /** Must be empty */
   readonly SamenessGroup: string;
@@ -3997,7 +4018,7 @@ export interface ServiceQueryInput {
   readonly NodeMeta?: Readonly<Record<string, string>>;
   readonly ServiceMeta?: Readonly<Record<string, string>>;
   readonly Connect?: boolean;
-  /** Must be empty */
+  /** Peer to find the instances in; empty for local ones */
   readonly Peer?: string;
   /** Must be empty */
   readonly SamenessGroup?: string;

@@ -110,6 +110,12 @@ class RecordingAuthorizer implements Authorizer {
     return this.#authorizer.allowsAny(resource, access);
   }
 
+  allowsImported(resource: "node" | "service"): boolean {
+    // The token of a service needs no further rule.
+    if (!this.#authorizer.allowsAny("service", "write")) this.allowsAll(resource, "read");
+    return this.#authorizer.allowsImported(resource);
+  }
+
   readableKeysUnder(prefix: string): readonly KeyInterval[] {
     return this.#authorizer.readableKeysUnder(prefix);
   }

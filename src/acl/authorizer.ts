@@ -54,6 +54,8 @@ export interface Authorizer {
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean;
   /** Returns whether the access is allowed for at least one possible name. */
   allowsAny(resource: AclResource, access: AclAccess): boolean;
+  /** Returns whether all nodes, or all services, that were imported from peers may be read. The rules for their names do not apply. */
+  allowsImported(resource: "node" | "service"): boolean;
   /** Returns all possible readable keys that begin with the prefix, sorted. */
   readableKeysUnder(prefix: string): readonly KeyInterval[];
   explain(resource: AclResource, name: string, access: AclAccess): Decision;
@@ -72,6 +74,23 @@ export function createAuthorizer(
   defaultPolicy: "allow" | "deny",
 ): Authorizer {
   return new RuleAuthorizer(tablesOf(policies), defaultPolicy);
+}
+
+/** By the resources that they may read. */
+const importReaders = new Map<string, Authorizer>();
+
+/** Returns the permissions of a token for imported records, as rules that apply to all names. */
+export function readerOfImports({ accessor, authorizer }: ResolvedToken): ResolvedToken {
+  const readable = (["node", "service"] as const).filter((one) => authorizer.allowsImported(one));
+  let reader = importReaders.get(readable.join());
+  if (reader === undefined) {
+    const rules = readable.map(
+      (resource) => ({ resource, match: "prefix", name: "", level: "read" }) as const,
+    );
+    reader = createAuthorizer([{ id: "", name: "imported records", rules: { rules } }], "deny");
+    importReaders.set(readable.join(), reader);
+  }
+  return { accessor, authorizer: reader };
 }
 
 type Tables = Readonly<Record<AclResource, RuleTable>>;
@@ -123,8 +142,14 @@ class RuleAuthorizer implements Authorizer {
   readonly #rules: RulesByResource;
   /** The lowest rank of any name. */
   readonly #lowestRanks: Readonly<Record<AclResource, number>>;
+  /** Whether a rule, and not only the default policy, allows to write some service. */
+  readonly #writesService: boolean;
 
   constructor(tables: Tables, defaultPolicy: "allow" | "deny") {
+    const { exact, prefix } = tables.service;
+    this.#writesService = [...exact.values(), ...prefix.values()].some(
+      ({ rank }) => rank === RANKS.write,
+    );
     const defaultRank = defaultPolicy === "allow" ? RANKS.write : RANKS.deny;
     const rules = byResource(
       // The default policy never gives access to ACLs.
@@ -159,6 +184,10 @@ class RuleAuthorizer implements Authorizer {
   allowsAny(resource: AclResource, access: AclAccess): boolean {
     const rules = this.#rules[resource];
     return rules.rankOf(rules.findStrongest()) >= requiredRank(resource, access);
+  }
+
+  allowsImported(resource: "node" | "service"): boolean {
+    return this.#writesService || this.allowsAll(resource, "read");
   }
 
   readableKeysUnder(prefix: string): readonly KeyInterval[] {

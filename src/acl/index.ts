@@ -1,6 +1,7 @@
 export { AccessRecorder } from "./access-recorder.ts";
 export {
   createAuthorizer,
+  readerOfImports,
   type Authorizer,
   type Decision,
   type NamedPolicy,

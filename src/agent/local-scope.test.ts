@@ -72,7 +72,7 @@ test.each([
 test("refuses the source of a peer, except in the read of one intention", async () => {
   const pair = "source=peer:eu/a&destination=b";
   expect(await send(`GET ${INTENTIONS}/exact?${pair}`)).toBe("404 Intention not found");
-  expect(await send(`GET ${INTENTIONS}/check?${pair}`)).toContain("peering is not supported");
+  expect(await send(`GET ${INTENTIONS}/check?${pair}`)).toContain("cannot specify a peer here");
   for (const method of ["PUT", "DELETE"]) {
     expect(await send(`${method} ${INTENTIONS}/exact?${pair}`, {})).toContain(
       "cannot specify a peer here",
@@ -180,8 +180,6 @@ test.each<[string, unknown]>([
   ["PUT /v1/txn", [{ Node: { Verb: "delete", Node: { Node: "n", PeerName: "eu" } } }]],
   ["PUT /v1/txn", [{ KV: { Verb: "get", Key: "a", Partition: "eu" } }]],
   ["PUT /v1/agent/service/register", { Name: "db", Partition: "eu" }],
-  ["POST /v1/query", { Name: "q", Service: { Service: "db", Peer: "eu" } }],
-  ["POST /v1/query", failover({ Peer: "eu" })],
   ["POST /v1/query", failover({ Partition: "eu" })],
 ])("%s refuses %j", async (line, body) => {
   expect(await send(line, body)).toMatch(/^[45]00 .*(Peer|Partition)/);

@@ -3,6 +3,7 @@ import type { DnsConfig, RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
   DEFAULT_QUERY,
+  toPeer,
   type AgentCache,
   type CacheControl,
   type Delegate,
@@ -25,9 +26,11 @@ export function serviceQuery(
   service: string,
   tag: string | undefined,
   datacenter: string,
+  peer = "",
 ): HealthServiceQuery {
   return Object.freeze({
     ...queryOptions(dns, datacenter),
+    ...toPeer(peer),
     ServiceName: service,
     ServiceTags: tag === undefined ? [] : [tag],
     NodeMetaFilters: {},
@@ -51,8 +54,8 @@ export function preparedQuery(
   };
 }
 
-export function nodeQuery(dns: DnsConfig, node: string, datacenter: string): NodeQuery {
-  return Object.freeze({ ...queryOptions(dns, datacenter), Node: node });
+export function nodeQuery(dns: DnsConfig, node: string, datacenter: string, peer = ""): NodeQuery {
+  return Object.freeze({ ...queryOptions(dns, datacenter), ...toPeer(peer), Node: node });
 }
 
 export function allNodesQuery(dns: DnsConfig): NodeMetaQuery {
@@ -67,8 +70,8 @@ export function instancesAtQuery(dns: DnsConfig, address: string): ServiceQuery 
 export type VirtualIpQuery = Methods["Catalog.VirtualIPForService"]["args"];
 
 /** Each datacenter assigns its own virtual IPs, so only those of the agent's datacenter are valid here. */
-export const virtualIpQuery = (dns: DnsConfig, ServiceName: string): VirtualIpQuery =>
-  Object.freeze({ ...queryOptions(dns, ""), ServiceName });
+export const virtualIpQuery = (dns: DnsConfig, ServiceName: string, peer = ""): VirtualIpQuery =>
+  Object.freeze({ ...queryOptions(dns, ""), ...toPeer(peer), ServiceName });
 
 /** Returns "" for a service that has none, or that the token may not read. */
 export async function readVirtualIp(delegate: Delegate, query: VirtualIpQuery): Promise<string> {

@@ -22,19 +22,22 @@ export interface AddressContext {
   readonly datacenter: string;
 }
 
-function preferenceOf(context: AddressContext, type: number): AddressPreference {
+type Located = { readonly PeerName?: string };
+
+function preferenceOf(record: Located, context: AddressContext, type: number): AddressPreference {
   return {
-    network: isTranslated(context) ? "wan" : "lan",
+    network: isTranslated(record, context) ? "wan" : "lan",
     ipv4: type !== RECORD_TYPES.AAAA.code,
     ipv6: type !== RECORD_TYPES.A.code,
   };
 }
 
-const isTranslated = ({ config, datacenter }: AddressContext): boolean =>
-  config.translateWanAddrs && datacenter !== "" && datacenter !== config.datacenter;
+const isTranslated = ({ PeerName }: Located, { config, datacenter }: AddressContext): boolean =>
+  config.translateWanAddrs &&
+  (Boolean(PeerName) || (datacenter !== "" && datacenter !== config.datacenter));
 
 export function nodeAddress(node: Node, context: AddressContext, type: number): string {
-  return taggedNodeAddress(node, preferenceOf(context, type));
+  return taggedNodeAddress(node, preferenceOf(node, context, type));
 }
 
 /** Returns an empty string if the instance has no address of its own. */
@@ -43,7 +46,7 @@ export function serviceAddress(
   context: AddressContext,
   type: number,
 ): string {
-  return taggedServiceAddress(Service, preferenceOf(context, type));
+  return taggedServiceAddress(Service, preferenceOf(Service, context, type));
 }
 
 /** @param name of a port; undefined for the default port. Only that has a number for other networks */
@@ -53,7 +56,7 @@ export function servicePort(
   name: string | undefined,
 ): number {
   const port = name === undefined ? Service.Port : (portNamed(Service, name) ?? 0);
-  return isTranslated(context) && port === Service.Port ? wanPort(Service) : port;
+  return isTranslated(Service, context) && port === Service.Port ? wanPort(Service) : port;
 }
 
 export function addressRecord(name: Name, ip: IpBytes, ttlS: number): RecordOf<"A" | "AAAA"> {

@@ -272,11 +272,17 @@ function srvTargets(
   for (const node of nodes) {
     const instance = instanceOf(node, question);
     const { host, source, isUntranslated } = instance;
-    const nodeName = subdomainOf(zone.domain, node.Node.Node, "node", datacenter);
+    const { Node: nodeLabel, PeerName } = node.Node;
+    const nodeName = subdomainOf(
+      zone.domain,
+      nodeLabel,
+      "node",
+      ...(PeerName ? [PeerName, "peer"] : [datacenter]),
+    );
     const ownName =
       host.kind === "name"
         ? encodeName(host.text)
-        : subdomainOf(zone.domain, hexOf(host.ip), "addr", datacenter);
+        : subdomainOf(zone.domain, hexOf(host.ip), "addr", ...(PeerName ? [] : [datacenter]));
     const isNode = host.kind === "ip" && source === "node" && isUntranslated;
     const name = isNode ? (nodeName ?? ownName) : ownName;
     if (name === undefined) continue;

@@ -19,14 +19,14 @@ function show(lookup: Lookup): string {
     case "service": {
       const tag = lookup.tag === undefined ? "" : ` tag ${lookup.tag}`;
       const port = lookup.port === undefined ? "" : ` port ${lookup.port}`;
-      return `service ${lookup.service}${tag}${port}${inDc(lookup.datacenter)}`;
+      return `service ${lookup.service}${tag}${port}${inDc(lookup.datacenter)}${ofPeer(lookup)}`;
     }
     case "connect":
     case "ingress":
     case "virtual":
-      return `${lookup.kind} ${lookup.service}${inDc(lookup.datacenter)}`;
+      return `${lookup.kind} ${lookup.service}${inDc(lookup.datacenter)}${ofPeer(lookup)}`;
     case "node":
-      return `node ${lookup.node}${inDc(lookup.datacenter)}`;
+      return `node ${lookup.node}${inDc(lookup.datacenter)}${ofPeer(lookup)}`;
     case "query":
       return `query ${lookup.query}${inDc(lookup.datacenter)}`;
     case "address":
@@ -45,6 +45,7 @@ function show(lookup: Lookup): string {
       return unreachable(lookup);
   }
 }
+const ofPeer = ({ peer }: { readonly peer?: string }): string => (peer ? ` of ${peer}` : "");
 const inDc = (datacenter: string): string => (datacenter === "" ? "" : ` in ${datacenter}`);
 
 const rows = `
@@ -58,7 +59,10 @@ v1.web.service.dc2.dc.http.port.consul  SRV   service web tag v1 port http in dc
 _web._tcp.service.http.port.consul  SRV   service web port http
 _web._tcp.http.port.dc2.dc.consul  SRV   service web port http in dc2
 web.service.dc2.dc.dc3.dc.consul   A     nxdomain
-web.service.x.peer.consul          A     nxdomain
+web.service.x.peer.consul          A     service web of x
+web.service.x.peer.dc1.dc.consul   A     nxdomain
+service.x.peer.consul              A     empty-non-terminal
+web.query.x.peer.consul            A     nxdomain
 web.service.http.port.dc2.consul   A     nxdomain
 v1.web.service.consul              A     service web tag v1
 prod.x.web.service.consul          A     service web tag prod.x
@@ -110,10 +114,10 @@ web.query.a.b.consul               A     nxdomain
 query.consul                       A     empty-non-terminal
 web.connect.consul                 A     connect web
 x.web.virtual.dc2.dc.consul        A     virtual web in dc2
-web.virtual.eu.consul              A     nxdomain
-web.virtual.eu.peer.consul         A     nxdomain
+web.virtual.eu.consul              A     virtual web of eu
+web.virtual.eu.peer.consul         A     virtual web of eu
 web.connect.eu.peer.consul         A     nxdomain
-n1.node.eu.peer.consul             A     nxdomain
+n1.node.eu.peer.consul             A     node n1 of eu
 web.service.eu.ap.dc1.dc.consul    A     nxdomain
 web.service.team.ns.consul         A     nxdomain
 web.service.group.sg.consul        A     nxdomain

@@ -6,6 +6,7 @@
  *
  *     prod.web.service.dc2.consul       service "web" with tag "prod" in dc2
  *     web.service.http.port.dc2.dc.consul   port "http" of service "web" in dc2
+ *     web.service.eu.peer.consul        service "web" of the peer "eu"; also for nodes and virtual IPs
  *     _web._tcp.service.consul          service "web" (RFC 2782; a second label other than _tcp is a tag)
  *     web.connect.consul                the proxies of service "web"
  *     web.ingress.consul                its ingress gateways
@@ -24,6 +25,8 @@ interface Scope {
   readonly datacenter: string;
   /** Name of a port of a service; undefined for its default port. */
   readonly port: string | undefined;
+  /** The peer that the records were imported from. */
+  readonly peer?: string;
 }
 
 type MeshKeyword = "connect" | "ingress" | "virtual";
@@ -55,7 +58,7 @@ const NXDOMAIN: Lookup = { kind: "nxdomain" };
 type LookupParser = (name: readonly string[], suffix: readonly string[]) => Lookup;
 
 /**
- * Parses `<datacenter>`, or any of `<datacenter>.dc` and `<port>.port`. Consul has other pairs for peers, namespaces and
+ * Parses `<datacenter>`, or `<port>.port` and one of `<datacenter>.dc` and `<peer>.peer`. Consul has other pairs for namespaces and
  * partitions, which do not exist here.
  */
 function parseScope(labels: readonly string[]): Scope | undefined {
@@ -66,9 +69,12 @@ function parseScope(labels: readonly string[]): Scope | undefined {
     if (!SCOPE_KEYS.has(key) || values.has(key)) return undefined;
     values.set(key, labels[i] ?? "");
   }
-  return { datacenter: values.get("dc") ?? "", port: values.get("port") };
+  const scope = { datacenter: values.get("dc") ?? "", port: values.get("port") };
+  const peer = values.get("peer");
+  if (peer === undefined) return scope;
+  return values.has("dc") ? undefined : { ...scope, peer };
 }
-const SCOPE_KEYS: ReadonlySet<string> = new Set(["dc", "port"]);
+const SCOPE_KEYS: ReadonlySet<string> = new Set(["dc", "peer", "port"]);
 
 /** A keyword without a name is an empty non-terminal. */
 const inScope =
@@ -110,18 +116,24 @@ const parseMeshLookup = (kind: MeshKeyword): LookupParser =>
 
 const parseVirtualLookup = parseMeshLookup("virtual");
 
+/** Consul ignores the peer in these names, and returns local records. */
+const withoutPeer =
+  (parse: LookupParser): LookupParser =>
+  (name, suffix) =>
+    parseScope(suffix)?.peer === undefined ? parse(name, suffix) : NXDOMAIN;
+
 const PARSERS: ReadonlyMap<string, LookupParser> = new Map<string, LookupParser>([
   ["service", parseServiceLookup],
   ["node", inScope((name, scope) => ({ kind: "node", node: name.join("."), ...scope }))],
-  ["query", parseQueryLookup],
+  ["query", withoutPeer(parseQueryLookup)],
   ["addr", parseAddressLookup],
-  ["connect", parseMeshLookup("connect")],
+  ["connect", withoutPeer(parseMeshLookup("connect"))],
   // A single label after this keyword is a peer, not a datacenter.
   [
     "virtual",
-    (name, suffix) => (suffix.length === 1 ? NXDOMAIN : parseVirtualLookup(name, suffix)),
+    (name, suffix) => parseVirtualLookup(name, suffix.length === 1 ? [...suffix, "peer"] : suffix),
   ],
-  ["ingress", parseMeshLookup("ingress")],
+  ["ingress", withoutPeer(parseMeshLookup("ingress"))],
 ]);
 
 /** @param labels the lower-case labels of the question's name, without the empty last one */

@@ -149,15 +149,16 @@ function readOf(lookup: Lookup, config: RuntimeConfig): CatalogRead {
   const { kind } = lookup;
   const { dns } = config;
   if (kind === "service") {
-    const { service, tag, datacenter } = lookup;
-    return { kind, query: serviceQuery(dns, service, tag, datacenter) };
+    const { service, tag, datacenter, peer } = lookup;
+    return { kind, query: serviceQuery(dns, service, tag, datacenter, peer) };
   }
   if (kind === "ingress")
     return { kind, query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
   if (kind === "connect")
     return { kind: "mesh", query: serviceQuery(dns, lookup.service, undefined, lookup.datacenter) };
-  if (kind === "virtual") return { kind, query: virtualIpQuery(dns, lookup.service) };
-  if (kind === "node") return { kind, query: nodeQuery(dns, lookup.node, lookup.datacenter) };
+  if (kind === "virtual") return { kind, query: virtualIpQuery(dns, lookup.service, lookup.peer) };
+  if (kind === "node")
+    return { kind, query: nodeQuery(dns, lookup.node, lookup.datacenter, lookup.peer) };
   if (kind === "query") {
     return { kind, query: preparedQuery(config, lookup.query, lookup.datacenter) };
   }

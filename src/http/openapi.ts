@@ -4,6 +4,7 @@
 import {
   CONSUL_VERSION,
   fieldKind,
+  outputFieldsOf,
   valuesOf,
   VERSION,
   type FieldSchema,
@@ -248,7 +249,7 @@ function structSchema(
   addComponent: AddComponent,
 ): JsonSchema {
   const properties: Record<string, JsonSchema> = {};
-  for (const [key, property] of Object.entries(field.properties ?? {})) {
+  for (const [key, property] of Object.entries(outputFieldsOf(field))) {
     properties[key] = plainSchema(property, addComponent);
   }
   const { required } = field as { readonly required?: readonly string[] };

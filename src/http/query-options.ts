@@ -4,7 +4,7 @@
  */
 import { goQuote, MILLISECOND, MINUTE, parseDuration, parseUint } from "../go/index.ts";
 import type { Random } from "../platform/index.ts";
-import type { QueryOptions } from "../rpc/index.ts";
+import type { PeerQuery, QueryOptions } from "../rpc/index.ts";
 import { badRequest, type HttpRequest } from "./request.ts";
 import { parseCacheControl } from "./cache-control.ts";
 import type { Parameters } from "./route.ts";
@@ -60,6 +60,10 @@ export const TAG_PARAMETERS: Parameters = {
   tag: { description: "Tag of the instances; can be repeated", type: "text", repeatable: true },
 };
 export const LIST_PARAMETERS: Parameters = { ...READ_PARAMETERS, ...FILTER_PARAMETERS };
+export const PEER_PARAMETERS: Parameters = {
+  peer: { description: "Read the records that were imported from this peer", type: "text" },
+};
+export const CATALOG_PARAMETERS: Parameters = { ...LIST_PARAMETERS, ...PEER_PARAMETERS };
 export const MERGE_PARAMETERS: Parameters = {
   "merge-central-config": {
     description: "Include the settings of config entries in proxies",
@@ -67,7 +71,7 @@ export const MERGE_PARAMETERS: Parameters = {
   },
 };
 export const INSTANCES_PARAMETERS: Parameters = {
-  ...LIST_PARAMETERS,
+  ...CATALOG_PARAMETERS,
   ...MERGE_PARAMETERS,
   ...TAG_PARAMETERS,
   ...NODE_META_PARAMETERS,
@@ -93,6 +97,13 @@ export function queryOptions(request: HttpRequest): QueryOptions {
     ...consistency,
     Filter: query.get("filter"),
   };
+}
+
+/** Like `queryOptions`, for an operation with `PEER_PARAMETERS`. */
+export function catalogOptions(request: HttpRequest): PeerQuery {
+  const options = queryOptions(request);
+  const PeerName = request.query.get("peer");
+  return PeerName === "" ? options : { ...options, PeerName };
 }
 
 function plainOptions(request: HttpRequest): QueryOptions {

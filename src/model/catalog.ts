@@ -31,7 +31,9 @@ export const Locality = struct("Locality", { Region: omitEmpty(text()), Zone: om
 export const ServiceAi = map(any(), { description: "Role among AI workloads, and its settings" });
 
 /** Marks a record that was imported from another cluster. */
-const imported = { PeerName: extension(text()) };
+const imported = {
+  PeerName: extension(omitEmpty(text({ description: "Peer that the record comes from" }))),
+};
 
 export const Node = stored(
   struct(
@@ -179,30 +181,34 @@ export const DEFAULT_SERVICE: NodeService = {
 };
 
 /** A service instance with its node: an item of `/v1/catalog/service/:name`. */
-export const ServiceNode = struct("ServiceNode", {
-  ID: text(),
-  Node: text(),
-  Address: text(),
-  Datacenter: text(),
-  TaggedAddresses: map(text()),
-  NodeMeta: map(text()),
-  ServiceKind: text(),
-  ServiceID: text(),
-  ServiceName: text(),
-  ServiceTags: list(text()),
-  ServiceAddress: text(),
-  ServiceTaggedAddresses: omitEmpty(map(ServiceAddress)),
-  ServiceWeights: Weights,
-  ServiceMeta: map(text()),
-  ServicePort: int(),
-  ServicePorts: extension(omitEmpty(list(ServicePort))),
-  ServiceSocketPath: extension(text()),
-  ServiceEnableTagOverride: bool(),
-  ServiceProxy: ConnectProxyConfig,
-  ServiceConnect,
-  ServiceLocality: extension(pointer(Locality)),
-  ...raftIndex,
-});
+export const ServiceNode = struct(
+  "ServiceNode",
+  {
+    ID: text(),
+    Node: text(),
+    Address: text(),
+    Datacenter: text(),
+    TaggedAddresses: map(text()),
+    NodeMeta: map(text()),
+    ServiceKind: text(),
+    ServiceID: text(),
+    ServiceName: text(),
+    ServiceTags: list(text()),
+    ServiceAddress: text(),
+    ServiceTaggedAddresses: omitEmpty(map(ServiceAddress)),
+    ServiceWeights: Weights,
+    ServiceMeta: map(text()),
+    ServicePort: int(),
+    ServicePorts: extension(omitEmpty(list(ServicePort))),
+    ServiceSocketPath: extension(text()),
+    ServiceEnableTagOverride: bool(),
+    ServiceProxy: ConnectProxyConfig,
+    ServiceConnect,
+    ServiceLocality: extension(pointer(Locality)),
+    ...raftIndex,
+  },
+  imported,
+);
 export type ServiceNode = Static<typeof ServiceNode>;
 
 /** How to run a check that is registered in the catalog. Servers run it only for external nodes. */
@@ -305,15 +311,19 @@ export const NodeServiceList = struct("NodeServiceList", {
 export type NodeServiceList = Static<typeof NodeServiceList>;
 
 /** A node with its services and checks, for the web UI. */
-export const NodeInfo = struct("NodeInfo", {
-  ID: text(),
-  Node: text(),
-  Address: text(),
-  TaggedAddresses: map(text()),
-  Meta: map(text()),
-  Services: list(NodeService),
-  Checks: list(HealthCheck),
-});
+export const NodeInfo = struct(
+  "NodeInfo",
+  {
+    ID: text(),
+    Node: text(),
+    Address: text(),
+    TaggedAddresses: map(text()),
+    Meta: map(text()),
+    Services: list(NodeService),
+    Checks: list(HealthCheck),
+  },
+  imported,
+);
 export type NodeInfo = Static<typeof NodeInfo>;
 
 /** Body of `/v1/catalog/register` and of log command 0. */
@@ -333,7 +343,7 @@ export const RegisterRequest = stored(
       Locality: extension(omitEmpty(pointer(Locality))),
       SkipNodeUpdate: bool(),
     },
-    { Token: text(), ...raftIndex, ...imported },
+    { Token: text(), ...raftIndex, PeerName: extension(text()) },
   ),
 );
 export type RegisterRequest = Static<typeof RegisterRequest>;
@@ -342,7 +352,7 @@ export type RegisterRequest = Static<typeof RegisterRequest>;
 export const DeregisterRequest = struct(
   "DeregisterRequest",
   { Datacenter: text(), Node: text(), ServiceID: text(), CheckID: text() },
-  { Token: text(), ...imported },
+  { Token: text(), PeerName: extension(text()) },
 );
 export type DeregisterRequest = Static<typeof DeregisterRequest>;
 

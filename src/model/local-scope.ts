@@ -1,6 +1,6 @@
 /**
- * The fields that place a record in a namespace, a partition, a peer or a sameness group. Rollcall has only local records, so
- * a request with such a field would read or change another record than the one that it names.
+ * The fields that place a record in a namespace, a partition, a peer or a sameness group. A request that ignored
+ * such a field would read or change another record than the one that it names.
  */
 import { RollcallError } from "../errors/index.ts";
 import { goQuote } from "../go/index.ts";
@@ -10,7 +10,7 @@ export const SCOPE_REASONS = {
   namespace: "Namespaces are a Consul Enterprise feature",
   partition: "Partitions are a Consul Enterprise feature",
   samenessGroup: "Sameness groups are a Consul Enterprise feature",
-  peer: "cluster peering is not supported",
+  peer: "cannot specify a peer here",
 } as const;
 export type Scope = keyof typeof SCOPE_REASONS;
 

@@ -31,7 +31,9 @@ const QueryDatacenterOptions = struct("QueryDatacenterOptions", {
   NearestN: int({ description: "Number of other datacenters to try, nearest first" }),
   Datacenters: list(text(), { description: "Datacenters to try after the nearest ones" }),
   Targets: extension(
-    list(FailoverTarget, { description: "Datacenters to try, instead of the other two fields" }),
+    list(FailoverTarget, {
+      description: "Datacenters and peers to try, instead of the other two fields",
+    }),
   ),
 });
 
@@ -45,7 +47,7 @@ const ServiceQuery = struct("ServiceQuery", {
   NodeMeta: map(text()),
   ServiceMeta: map(text()),
   Connect: bool(),
-  Peer: extension(text({ description: "Must be empty" })),
+  Peer: extension(text({ description: "Peer to find the instances in; empty for local ones" })),
   SamenessGroup: extension(text({ description: "Must be empty" })),
 });
 

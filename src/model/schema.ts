@@ -181,6 +181,14 @@ export function struct<F extends Fields, U extends Fields = {}>(
 const isOptional = (field: FieldSchema): boolean =>
   field["x-omitempty"] === true || field["x-omitzero"] === true;
 
+/** Returns the fields of a struct in JSON output. These include the wire-only fields with `omitEmpty`, which are not accepted as input. */
+export const outputFieldsOf = (struct: FieldSchema): Readonly<Record<string, FieldSchema>> => ({
+  ...struct.properties,
+  ...Object.fromEntries(
+    Object.entries(struct["x-wire-only"] ?? {}).filter(([, field]) => isOptional(field)),
+  ),
+});
+
 /** A record or null. */
 export const pointer = <T extends TSchema>(to: T): TUnsafe<Static<T> | null> =>
   schemaOf<Static<T> | null>({

@@ -1,7 +1,7 @@
 /** RPC between servers and agents: the method table, connections, and snapshots. */
 export { UNKNOWN_HEALTH } from "./methods/operator.ts";
-export { DEFAULT_QUERY } from "./methods/query.ts";
-export type { Answer, NodeQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
+export { DEFAULT_QUERY, toPeer } from "./methods/query.ts";
+export type { Answer, NodeQuery, PeerQuery, QueryMeta, QueryOptions } from "./methods/query.ts";
 export type {
   AclRecordQuery,
   PolicyQuery,
@@ -12,7 +12,7 @@ export type {
 export type { NodeMetaQuery, ServiceQuery } from "./methods/catalog.ts";
 export type { ExcludedInstance, HealthServiceQuery, Instances, Reason } from "./methods/health.ts";
 export { RecentChanges } from "./methods/internal.ts";
-export type { NodeDump } from "./methods/internal.ts";
+export type { NodeDump, ServiceDump } from "./methods/internal.ts";
 export type { LockReply } from "./methods/kv.ts";
 export type {
   PreparedQueryExecution,

@@ -34,8 +34,9 @@ const SKIPPED_FIELDS = [
   /\.(AllowNotModifiedResponse|NotModified)$/,
   // Only agents set it.
   /reply\.Backend$/,
-  // Requests for peers and partitions are refused (`checkUnknownField`), and results contain only local records.
-  /\.(PeerName|Partition|NodePartition|ImportedDump|ImportedNodes)$/,
+  // Requests for partitions are refused (`checkUnknownField`), and so are those for peers outside of the catalog.
+  /\.(Partition|NodePartition)$/,
+  /^(?!Health|Catalog\.(List|Node|Service|Virtual)|Internal\.(NodeInfo|ServiceDump)).* args\.PeerName$/,
   // Methods share the struct of their arguments, and Consul ignores these fields too.
   /^(?!Internal\.Service).* args\.ServiceKind$/,
   /^(?!Catalog\.NodeServiceList|\w+\.ServiceNodes).* args\.MergeCentralConfig$/,
@@ -116,6 +117,16 @@ test("Operator.AutopilotState has the roles, the health and the metadata of the 
       b: { State: "non-voter", Health: { Healthy: false }, Stats: { LastContact: 2_000_000 } },
     },
   });
+});
+
+test("Catalog.ServiceList has the names that were imported from a peer", async () => {
+  const ImportedNodes = ["db", "db"].map((Service) => ({ Service: { Service } }));
+  const call = (_: string, { PeerName }: { readonly PeerName?: string }) => ({
+    value: PeerName === "eu" ? { ImportedNodes } : {},
+    meta,
+  });
+  const reply = await replyTo("Catalog.ServiceList", { PeerName: "eu" }, call);
+  expect(reply).toMatchObject({ Services: [{ Name: "db" }] });
 });
 
 test("a query that allows a reply without a result gets the result", async () => {

@@ -51,7 +51,6 @@ const REFUSED: readonly RegExp[] = [
   rule("peering", ".*"),
   rule(UNSUPPORTED, ".*"),
   rule("", SCOPE),
-  rule("/ui/", "peer"),
   rule("agent/connect/ca", DC),
   rule("agent/members", "segment"),
   rule("(PUT|POST|DELETE) /v1/operator/keyring", "local-only"),

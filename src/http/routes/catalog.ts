@@ -20,6 +20,8 @@ import {
 import type { Methods } from "../../rpc/index.ts";
 import {
   CACHED_PARAMETERS,
+  CATALOG_PARAMETERS,
+  catalogOptions,
   consistencyOf,
   DATACENTERS_PARAMETERS,
   INSTANCES_PARAMETERS,
@@ -120,7 +122,7 @@ async function listDatacenters(request: HttpRequest): Promise<HttpResponse> {
 
 async function listNodes(request: HttpRequest): Promise<HttpResponse> {
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     ...nearOf(request),
     NodeMetaFilters: nodeMetaFilters(request),
   };
@@ -143,7 +145,7 @@ async function listInstances(
   method: "Catalog.ServiceNodes" | "Catalog.ConnectNodes",
 ): Promise<HttpResponse> {
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
     ServiceTags: request.query.all("tag"),
@@ -159,7 +161,7 @@ async function listInstances(
 }
 
 async function getNode(request: HttpRequest): Promise<HttpResponse> {
-  const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
+  const args = { ...catalogOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Catalog.NodeServices", args);
   const translated = translateAddresses(
     request,
@@ -174,7 +176,7 @@ async function getNode(request: HttpRequest): Promise<HttpResponse> {
 
 async function listNodeServices(request: HttpRequest): Promise<HttpResponse> {
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     Node: requireParameter(request, "Missing node name"),
     MergeCentralConfig: request.query.has("merge-central-config"),
   };
@@ -245,7 +247,7 @@ export const catalogRoutes = [
     GET: {
       summary: "List all nodes",
       permission: "by-server",
-      query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
+      query: { ...CATALOG_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Sorted by name", schema: NODES } },
       counter: "catalog_nodes",
@@ -289,7 +291,7 @@ export const catalogRoutes = [
     GET: {
       summary: "Get a node, by name or ID, and its services",
       permission: "by-server",
-      query: LIST_PARAMETERS,
+      query: CATALOG_PARAMETERS,
       responseHeaders: "index and consistency",
       responses: { 200: { description: "null for an unknown node", schema: NODE_SERVICES } },
       counter: "catalog_node_services",
@@ -300,7 +302,7 @@ export const catalogRoutes = [
     GET: {
       summary: "Get a node, by name or ID, and the list of its services",
       permission: "by-server",
-      query: { ...LIST_PARAMETERS, ...MERGE_PARAMETERS },
+      query: { ...CATALOG_PARAMETERS, ...MERGE_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Both null for an unknown node", schema: NodeServiceList } },
       counter: "catalog_node_service_list",

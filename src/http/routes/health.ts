@@ -18,12 +18,12 @@ import { filterByStatus, type ExcludedInstance, type HealthServiceQuery } from "
 import { callerOf } from "../permission.ts";
 import {
   INSTANCES_PARAMETERS,
-  LIST_PARAMETERS,
+  CATALOG_PARAMETERS,
   NEAR_PARAMETERS,
   nearOf,
   NODE_META_PARAMETERS,
   nodeMetaFilters,
-  queryOptions,
+  catalogOptions,
   requireParameter,
 } from "../query-options.ts";
 import { discoveryHeaders, read, readCacheable } from "../read.ts";
@@ -78,14 +78,14 @@ const explainedBody = cachedJsonBody(EXPLAINED, ({ Nodes, Excluded }: Instances)
 const explainedForDnsBody = jsonBody(EXPLAINED_FOR_DNS);
 
 async function listNodeChecks(request: HttpRequest): Promise<HttpResponse> {
-  const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
+  const args = { ...catalogOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Health.NodeChecks", args);
   return respond(checksBody(value), discoveryHeaders(meta, args));
 }
 
 async function listServiceChecks(request: HttpRequest): Promise<HttpResponse> {
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
     // Consul 1.8 does not filter checks by tag.
@@ -98,7 +98,7 @@ async function listServiceChecks(request: HttpRequest): Promise<HttpResponse> {
 
 async function listChecksInState(request: HttpRequest): Promise<HttpResponse> {
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     ...nearOf(request),
     State: requireParameter(request, "Missing check state"),
     NodeMetaFilters: nodeMetaFilters(request),
@@ -113,7 +113,7 @@ async function listInstances(
 ): Promise<HttpResponse> {
   const { query } = request;
   const args = {
-    ...queryOptions(request),
+    ...catalogOptions(request),
     ...nearOf(request),
     ServiceName: requireParameter(request, "Missing service name"),
     // With a tag, a server would list the service instead of its gateways.
@@ -121,7 +121,6 @@ async function listInstances(
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
-    ...(query.get("peer") === "" ? {} : { PeerName: query.get("peer") }),
   };
   // As in Consul, requests with and without `?passing` share a cached result.
   const isFilteredHere = request.wantsCached && args.Status === "passing" && !query.has("explain");
@@ -145,13 +144,15 @@ async function listInstances(
 /** Servers return an empty list instead, which proxies and subscriptions rely on. Another datacenter resolves the token itself. */
 async function requireServiceRead(
   request: HttpRequest,
-  { ServiceName, Datacenter }: HealthServiceQuery,
+  { ServiceName, Datacenter, PeerName }: HealthServiceQuery,
 ): Promise<void> {
   const { datacenter } = request.config;
   if (!request.follows("denied proxies") || (Datacenter || datacenter) !== datacenter) return;
   const { authorizer } = await callerOf(request);
-  if (!authorizer.allows("service", ServiceName, "read"))
-    throw new RollcallError("request/forbidden");
+  const isAllowed = PeerName
+    ? authorizer.allowsImported("service")
+    : authorizer.allows("service", ServiceName, "read");
+  if (!isAllowed) throw new RollcallError("request/forbidden");
 }
 
 /** Adds the instances of this agent that the servers refused to register, if the caller may see them. */
@@ -222,7 +223,6 @@ const TAG = "Health";
 const SERVICE_PARAMETERS: Parameters = {
   ...INSTANCES_PARAMETERS,
   passing: { description: "Only healthy instances; true if empty", type: "boolean" },
-  peer: { description: "List the instances that this peer exports instead", type: "text" },
   explain: {
     description: "Also list the excluded instances and the reasons; with dns, for a DNS response",
     type: "text",
@@ -241,7 +241,7 @@ export const healthRoutes = [
     GET: {
       summary: "List the checks of a node and its services",
       permission: "by-server",
-      query: LIST_PARAMETERS,
+      query: CATALOG_PARAMETERS,
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Sorted by check ID", schema: CHECKS } },
       handle: listNodeChecks,
@@ -251,7 +251,7 @@ export const healthRoutes = [
     GET: {
       summary: "List the checks of a service's instances",
       permission: "by-server",
-      query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
+      query: { ...CATALOG_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "Sorted by node and check ID", schema: CHECKS } },
       handle: listServiceChecks,
@@ -291,7 +291,7 @@ export const healthRoutes = [
     GET: {
       summary: "List the checks in a state: any, passing, warning or critical",
       permission: "by-server",
-      query: { ...LIST_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
+      query: { ...CATALOG_PARAMETERS, ...NODE_META_PARAMETERS, ...NEAR_PARAMETERS },
       responseHeaders: "index and consistency",
       responses: { 200: { description: "The checks; empty for an unknown state", schema: CHECKS } },
       handle: listChecksInState,

@@ -48,8 +48,8 @@ const EXECUTED = struct("PreparedQueryExecuteResponse", {
   Nodes: list(CheckServiceNode),
   DNS: QueryDnsOptions,
   Datacenter: text({ description: "Datacenter of the instances" }),
-  Failovers: int({ description: "Number of other datacenters that were queried" }),
-  PeerName: text({ description: "Always empty" }),
+  Failovers: int({ description: "Number of other datacenters and peers that were queried" }),
+  PeerName: text({ description: "Peer of the instances; empty for local ones" }),
   ...META_FIELDS,
 });
 const EXPLAINED = struct("PreparedQueryExplainResponse", { Query: PreparedQuery, ...META_FIELDS });
@@ -121,7 +121,7 @@ async function execute(request: HttpRequest): Promise<HttpResponse> {
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
   }));
-  const body = executedBody({ ...translated, PeerName: "", ...metaFields(request, meta, options) });
+  const body = executedBody({ PeerName: "", ...translated, ...metaFields(request, meta, options) });
   return respond(body, [...discoveryHeaders(meta, options), ...cache]);
 }
 

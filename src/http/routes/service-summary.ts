@@ -10,44 +10,53 @@ import {
   type GatewayService,
   type Static,
 } from "../../model/index.ts";
-import type { QueryOptions } from "../../rpc/index.ts";
-import { LIST_PARAMETERS, queryOptions } from "../query-options.ts";
+import type { QueryOptions, ServiceDump } from "../../rpc/index.ts";
+import { CATALOG_PARAMETERS, catalogOptions } from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
-const ServiceSummary = struct("ServiceSummary", {
-  Kind: omitEmpty(text()),
-  Name: text(),
-  Tags: list(text()),
-  Nodes: list(text(), { description: "The nodes of its instances" }),
-  InstanceCount: int(),
-  ProxyFor: omitEmpty(list(text(), { description: "Only like Consul 1.8" })),
-  ChecksPassing: int({ description: "Includes the checks of its nodes and proxies" }),
-  ChecksWarning: int(),
-  ChecksCritical: int(),
-  ExternalSources: list(text()),
-  GatewayConfig: struct("GatewayConfig", { AssociatedServiceCount: omitEmpty(int()) }),
-  Datacenter: text(),
-  TransparentProxy: bool({ description: "Whether all its proxies are transparent" }),
-  ConnectNative: bool(),
-  ConnectedWithProxy: bool({ description: "Whether it has a proxy of the service mesh" }),
-  ConnectedWithGateway: bool(),
-});
+const ServiceSummary = struct(
+  "ServiceSummary",
+  {
+    Kind: omitEmpty(text()),
+    Name: text(),
+    Tags: list(text()),
+    Nodes: list(text(), { description: "The nodes of its instances" }),
+    InstanceCount: int(),
+    ProxyFor: omitEmpty(list(text(), { description: "Only like Consul 1.8" })),
+    ChecksPassing: int({ description: "Includes the checks of its nodes and proxies" }),
+    ChecksWarning: int(),
+    ChecksCritical: int(),
+    ExternalSources: list(text()),
+    GatewayConfig: struct("GatewayConfig", { AssociatedServiceCount: omitEmpty(int()) }),
+    Datacenter: text(),
+    TransparentProxy: bool({ description: "Whether all its proxies are transparent" }),
+    ConnectNative: bool(),
+    ConnectedWithProxy: bool({ description: "Whether it has a proxy of the service mesh" }),
+    ConnectedWithGateway: bool(),
+  },
+  { PeerName: omitEmpty(text({ description: "Peer that the service comes from" })) },
+);
 type ServiceSummary = Static<typeof ServiceSummary>;
 const SUMMARIES = list(ServiceSummary);
 const EXTERNAL_SOURCE = "external-source";
 
 type Instances = readonly CheckServiceNode[];
-type Dump = { readonly Nodes: Instances };
 
-const legacyBody = cachedJsonBody(SUMMARIES, ({ Nodes }: Dump) => summarizeLike18(Nodes));
-const withoutGatewaysBody = cachedJsonBody(SUMMARIES, ({ Nodes }: Dump) => summarize(Nodes, []));
+const legacyBody = cachedJsonBody(SUMMARIES, (dump: ServiceDump) => [
+  ...summarizeLike18(dump.Nodes),
+  ...summarizeImported(dump),
+]);
+const withoutGatewaysBody = cachedJsonBody(SUMMARIES, (dump: ServiceDump) => [
+  ...summarize(dump.Nodes, []),
+  ...summarizeImported(dump),
+]);
 const withGatewaysBody = jsonBody(SUMMARIES);
 
 async function listServices(request: HttpRequest): Promise<HttpResponse> {
-  const options = queryOptions(request);
+  const options = catalogOptions(request);
   const { value, meta } = await read(request, "Internal.ServiceDump", options);
   const headers = indexHeaders(meta);
   if (!request.follows("mesh of a service")) return respond(legacyBody(value), headers);
@@ -55,7 +64,7 @@ async function listServices(request: HttpRequest): Promise<HttpResponse> {
   const body =
     links.length === 0
       ? withoutGatewaysBody(value)
-      : withGatewaysBody(summarize(value.Nodes, links));
+      : withGatewaysBody([...summarize(value.Nodes, links), ...summarizeImported(value)]);
   return respond(body, headers);
 }
 
@@ -101,6 +110,11 @@ function summarize(instances: Instances, links: readonly GatewayService[]): Serv
     };
   });
 }
+
+const summarizeImported = ({ ImportedNodes = [] }: ServiceDump): ServiceSummary[] =>
+  [...groupBy(ImportedNodes, ({ Service }) => Service.PeerName)].flatMap(([PeerName, instances]) =>
+    summarize(instances, []).map((summary) => ({ ...summary, PeerName })),
+  );
 
 /** A node and its checks count once for each instance on it. */
 function summarizeLike18(instances: Instances): ServiceSummary[] {
@@ -165,9 +179,9 @@ export const serviceSummaryRoute = defineRoute("/v1/internal/ui/services", "Web 
   GET: {
     summary: "List all services with the numbers of their instances and checks",
     permission: "by-server",
-    query: LIST_PARAMETERS,
+    query: CATALOG_PARAMETERS,
     responseHeaders: "index",
-    responses: { 200: { description: "Sorted by name", schema: SUMMARIES } },
+    responses: { 200: { description: "Sorted by peer and name", schema: SUMMARIES } },
     handle: listServices,
   },
 });

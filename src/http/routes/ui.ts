@@ -8,8 +8,10 @@ import {
   ManualVirtualIpsResult,
   NodeInfo,
 } from "../../model/index.ts";
-import { RecentChanges } from "../../rpc/index.ts";
+import { RecentChanges, type NodeDump } from "../../rpc/index.ts";
 import {
+  catalogOptions,
+  PEER_PARAMETERS,
   DC_PARAMETERS,
   FILTER_PARAMETERS,
   queryOptions,
@@ -34,8 +36,9 @@ import { serviceSummaryRoute } from "./service-summary.ts";
 
 const NODES = list(NodeInfo);
 
-type Dump = { readonly Dump: readonly NodeInfo[] };
-const nodesBody = cachedJsonBody(NODES, ({ Dump }: Dump) => Dump.map(nodeInfoWithNonNullLists));
+const nodesBody = cachedJsonBody(NODES, ({ Dump, ImportedDump = [] }: NodeDump) =>
+  [...Dump, ...ImportedDump].map(nodeInfoWithNonNullLists),
+);
 const nodeBody = jsonBody(NodeInfo);
 const catalogBody = cachedJsonBody(CatalogSummary, (value: CatalogSummary) => value);
 const changesBody = cachedJsonBody(RecentChanges, (value: RecentChanges) => value);
@@ -46,7 +49,7 @@ async function listNodes(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function getNode(request: HttpRequest): Promise<HttpResponse> {
-  const args = { ...queryOptions(request), Node: requireParameter(request, "Missing node name") };
+  const args = { ...catalogOptions(request), Node: requireParameter(request, "Missing node name") };
   const { value, meta } = await read(request, "Internal.NodeInfo", args);
   const [found] = value.Dump;
   return found === undefined
@@ -145,7 +148,7 @@ export const uiRoutes = [
       permission: "by-server",
       query: { ...READ_PARAMETERS, ...FILTER_PARAMETERS },
       responseHeaders: "index",
-      responses: { 200: { description: "Sorted by name", schema: NODES } },
+      responses: { 200: { description: "Sorted by peer and name", schema: NODES } },
       handle: listNodes,
     },
   }),
@@ -153,7 +156,7 @@ export const uiRoutes = [
     GET: {
       summary: "Get a node with its services and checks",
       permission: "by-server",
-      query: READ_PARAMETERS,
+      query: { ...READ_PARAMETERS, ...PEER_PARAMETERS },
       responseHeaders: "index",
       responses: {
         200: { description: "The node", schema: NodeInfo },

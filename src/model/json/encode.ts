@@ -15,7 +15,14 @@ import { formatDuration, compareKeys, formatTime } from "../../go/index.ts";
 import { newLine } from "./pretty.ts";
 import { encodeString } from "./string.ts";
 import { JsonWriter, literal, type Literal } from "./writer.ts";
-import { fieldKind, valuesOf, type FieldSchema, type Static, type TSchema } from "../schema.ts";
+import {
+  fieldKind,
+  outputFieldsOf,
+  valuesOf,
+  type FieldSchema,
+  type Static,
+  type TSchema,
+} from "../schema.ts";
 import { zeroTest } from "../zero-value.ts";
 
 type Encode = (into: JsonWriter, value: unknown) => void;
@@ -117,7 +124,7 @@ function compile(schema: FieldSchema, layout: Layout): Encode {
 function compileValue(schema: FieldSchema, layout: Layout): Encode {
   switch (fieldKind(schema)) {
     case "struct":
-      return structEncoder(schema.properties ?? {}, layout);
+      return structEncoder(outputFieldsOf(schema), layout);
     case "list":
       return listEncoder(compile(schema.items ?? {}, layout.inner()), layout);
     case "map":
@@ -228,7 +235,8 @@ function encodeFloat32(into: JsonWriter, value: unknown): void {
 function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefined {
   switch (fieldKind(schema)) {
     case "text":
-      return (value) => value === "";
+      // Records lack a wire-only field while it is empty.
+      return (value) => value === "" || value === undefined;
     case "bool":
       return schema["x-nullable"] === true ? (value) => value === null : (value) => value === false;
     case "int":
@@ -357,7 +365,7 @@ function* itemsOf(
   const kind = fieldKind(schema);
   const record = value as Readonly<Record<string, unknown>>;
   if (kind === "struct") {
-    for (const [name, field] of Object.entries(schema.properties ?? {})) {
+    for (const [name, field] of Object.entries(outputFieldsOf(schema))) {
       const isOmitted = field["x-omitempty"] === true && emptyTest(field)?.(record[name]) === true;
       if (!isOmitted) yield [name, field, record[name]];
     }

@@ -1,4 +1,5 @@
 /** Catalog: nodes, services and datacenters. */
+import type { TUnsafe } from "typebox";
 import {
   entriesOf,
   bool,
@@ -21,7 +22,6 @@ import {
 import {
   answer,
   convertedQueryArgs,
-  listAnswer,
   listReply,
   method,
   NO_REPLY,
@@ -29,11 +29,20 @@ import {
   queryArgs,
   requestArgs,
   TEXT_REPLY,
+  type ArgsCodec,
+  type ReplyCodec,
 } from "./method.ts";
 import {
   DEFAULT_QUERY,
   fromNear,
+  fromPeer,
   fromQuery,
+  PEER_QUERY,
+  selectedBy,
+  toPeer,
+  type Answer,
+  type Fields,
+  type PeerQuery,
   NODE_QUERY,
   QUERY_OPTIONS,
   toNear,
@@ -44,7 +53,7 @@ import {
   type WireQuery,
 } from "./query.ts";
 
-export interface NodeMetaQuery extends QueryOptions {
+export interface NodeMetaQuery extends PeerQuery {
   readonly NodeMetaFilters: Readonly<Record<string, string>>;
 }
 export interface ServiceQuery extends NodeMetaQuery {
@@ -60,26 +69,58 @@ export interface ServiceNodes {
   readonly ServiceNodes: readonly ServiceNode[];
 }
 
+export const NODE_META_QUERY = { ...NODE_QUERY, ...PEER_QUERY };
 export const fromNodeQuery = (
   args: NodeMetaQuery,
   datacenter: string,
-): Values<typeof NODE_QUERY> => ({
+): Values<typeof NODE_META_QUERY> => ({
+  ...fromPeer(args),
   NodeMetaFilters: args.NodeMetaFilters,
   Source: fromNear(args, datacenter),
 });
-export const toNodeQuery = (wire: WireQuery & Values<typeof NODE_QUERY>): NodeMetaQuery => ({
+export const toNodeQuery = (wire: WireQuery & Values<typeof NODE_META_QUERY>): NodeMetaQuery => ({
+  ...toPeer(wire.PeerName),
   ...toQuery(wire),
   ...toNear(wire),
   NodeMetaFilters: wire.NodeMetaFilters ?? {},
 });
-const NODE_META_ARGS = convertedQueryArgs(NODE_QUERY, {
+const NODE_META_ARGS = convertedQueryArgs(NODE_META_QUERY, {
   toWire: fromNodeQuery,
   fromWire: toNodeQuery,
 });
 
+/** Arguments of a query of the catalog, with fields that have the same names in Consul's struct. */
+export function peerQueryArgs<F extends Fields>(fields: F): ArgsCodec<PeerQuery & Values<F>> {
+  const args = queryArgs({ ...fields, ...PEER_QUERY }) as ArgsCodec<PeerQuery>;
+  return {
+    codec: args.codec,
+    toWire: (own, datacenter) => args.toWire({ ...own, ...fromPeer(own) }, datacenter),
+    fromWire: (wire) => {
+      const { PeerName = "", ...own } = args.fromWire(wire);
+      return { ...own, ...toPeer(PeerName) } as PeerQuery & Values<F>;
+    },
+  };
+}
+
+/** The reply to a query of the catalog whose result is one list. */
+export function recordsAnswer<N extends string, R extends { readonly PeerName?: string }>(
+  name: N,
+  items: TUnsafe<R>,
+): ReplyCodec<Answer<{ readonly [K in N]: readonly R[] }>, PeerQuery> {
+  type Value = { readonly [K in N]: readonly R[] };
+  return answer(
+    { [name]: list(items) },
+    {
+      toWire: (value: Value) => ({ [name]: value[name] }),
+      fromWire: (wire, args: PeerQuery) =>
+        ({ [name]: selectedBy(args, wire[name] ?? null) }) as Value,
+    },
+  );
+}
+
 /** `ServiceSpecificRequest`. */
 export const SERVICE_QUERY = {
-  ...NODE_QUERY,
+  ...NODE_META_QUERY,
   Connect: bool(),
   Ingress: bool(),
   ServiceAddress: text(),
@@ -124,7 +165,7 @@ function tagsOf({ TagFilter, ServiceTag, ServiceTags }: WireServiceQuery): reado
 }
 
 const { Datacenter: _, ...DATACENTERS_REQUEST } = QUERY_OPTIONS;
-const SERVICE_NODES = listAnswer("ServiceNodes", ServiceNode);
+const SERVICE_NODES = recordsAnswer("ServiceNodes", ServiceNode);
 
 export const CATALOG = {
   "Catalog.Register": method<RegisterRequest, void>({
@@ -160,9 +201,9 @@ export const CATALOG = {
   }),
   "Catalog.ListNodes": query<NodeMetaQuery, { readonly Nodes: readonly Node[] }>({
     args: NODE_META_ARGS,
-    reply: listAnswer("Nodes", Node),
+    reply: recordsAnswer("Nodes", Node),
   }),
-  /** The tags of each service are the union over its instances. */
+  /** The tags of each service are the union over its instances. Refuses a peer. */
   "Catalog.ListServices": query<
     NodeMetaQuery,
     { readonly Services: Readonly<Record<string, readonly string[]>> }
@@ -202,18 +243,23 @@ export const CATALOG = {
     ),
   }),
   /** Returns "" for a service without one. */
-  "Catalog.VirtualIPForService": method<QueryOptions & { readonly ServiceName: string }, string>({
+  "Catalog.VirtualIPForService": method<PeerQuery & { readonly ServiceName: string }, string>({
     routing: "by-consistency",
-    args: queryArgs({ ServiceName: text() }),
+    args: peerQueryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
     // Servers of Consul 1.8 assign none.
     fallback: () => Promise.resolve(""),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
-    args: queryArgs({ Node: text() }),
+    args: peerQueryArgs({ Node: text() }),
     reply: answer(
       { NodeServices: pointer(NodeServices) },
-      { toWire: (value) => value, fromWire: (wire) => ({ NodeServices: wire.NodeServices }) },
+      {
+        toWire: (value) => value,
+        fromWire: ({ NodeServices }, args: PeerQuery) => ({
+          NodeServices: isSelected(args, NodeServices?.Node) ? NodeServices : null,
+        }),
+      },
     ),
   }),
   "Catalog.NodeServiceList": query<
@@ -221,10 +267,15 @@ export const CATALOG = {
     { readonly NodeServices: NodeServiceList }
   >({
     args: convertedQueryArgs(
-      { Node: text(), MergeCentralConfig: SERVICE_QUERY.MergeCentralConfig },
+      { ...PEER_QUERY, Node: text(), MergeCentralConfig: SERVICE_QUERY.MergeCentralConfig },
       {
-        toWire: ({ Node, MergeCentralConfig = false }) => ({ Node, MergeCentralConfig }),
+        toWire: ({ Node, MergeCentralConfig = false, PeerName = "" }) => ({
+          Node,
+          MergeCentralConfig,
+          PeerName,
+        }),
         fromWire: (wire) => ({
+          ...toPeer(wire.PeerName),
           ...toQuery(wire),
           Node: wire.Node,
           MergeCentralConfig: wire.MergeCentralConfig,
@@ -233,10 +284,20 @@ export const CATALOG = {
     ),
     reply: answer(
       { NodeServices: NodeServiceList },
-      { toWire: (value) => value, fromWire: (wire) => ({ NodeServices: wire.NodeServices }) },
+      {
+        toWire: (value) => value,
+        fromWire: ({ NodeServices }, args: PeerQuery) => ({
+          NodeServices: isSelected(args, NodeServices.Node)
+            ? NodeServices
+            : { Node: null, Services: null },
+        }),
+      },
     ),
   }),
 };
+
+const isSelected = (args: PeerQuery, node: Node | null | undefined): boolean =>
+  selectedBy(args, [node ?? {}]).length > 0;
 
 /** In Go, a service without tags has a nil list. */
 function withoutNulls(

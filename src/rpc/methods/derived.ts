@@ -2,17 +2,23 @@
 import { bool, list, msgpackCodec, struct, text } from "../../model/index.ts";
 import { answerCodec } from "./method.ts";
 import { USAGE_REPLY } from "./operator.ts";
-import { fromMeta, QUERY_OPTIONS, toQuery } from "./query.ts";
+import { fromMeta, PEER_QUERY, QUERY_OPTIONS, toQuery } from "./query.ts";
 import type { ServerCodec } from "./table.ts";
 import { serverCodec } from "./unsupported.ts";
 
 export const DERIVED_METHODS: Readonly<Record<string, ServerCodec>> = {
   // Only gateways call it.
   "Catalog.ServiceList": serverCodec({
-    args: msgpackCodec(struct("DCSpecificRequest", QUERY_OPTIONS)),
+    args: msgpackCodec(struct("DCSpecificRequest", { ...QUERY_OPTIONS, ...PEER_QUERY })),
     reply: answerCodec({ Services: list(struct("ServiceName", { Name: text() })) }),
     respond: async (server, wire, signal) => {
+      const { PeerName } = wire;
       const query = { ...toQuery(wire), NodeMetaFilters: {} };
+      if (PeerName !== "") {
+        const dump = await server.call("Internal.ServiceDump", { ...query, PeerName }, { signal });
+        const names = new Set(dump.value.ImportedNodes?.map(({ Service }) => Service.Service));
+        return { ...fromMeta(dump.meta), Services: [...names].map((Name) => ({ Name })) };
+      }
       const { value, meta } = await server.call("Catalog.ListServices", query, { signal });
       const Services = Object.keys(value.Services).map((Name) => ({ Name }));
       return { ...fromMeta(meta), Services };

@@ -17,6 +17,9 @@ import {
 import {
   fromNodeQuery,
   fromServiceQuery,
+  NODE_META_QUERY,
+  peerQueryArgs,
+  recordsAnswer,
   SERVICE_ARGS,
   SERVICE_QUERY,
   toNodeQuery,
@@ -24,14 +27,12 @@ import {
   type NodeMetaQuery,
   type ServiceQuery,
 } from "./catalog.ts";
-import { answer, convertedQueryArgs, listAnswer, query, queryArgs } from "./method.ts";
-import { NODE_QUERY, type NodeQuery, type Values, type WireQuery } from "./query.ts";
+import { answer, convertedQueryArgs, query } from "./method.ts";
+import { type NodeQuery, type Values, type WireQuery } from "./query.ts";
 
 export interface HealthServiceQuery extends ServiceQuery {
   /** "any" returns all instances; "not-critical" is the rule of DNS; "passing" is `?passing`. */
   readonly Status: "any" | "not-critical" | "passing";
-  /** Selects the instances that are imported from this peer. Only Consul's servers can have some. */
-  readonly PeerName?: string;
 }
 /** A reason why an instance is not in the result. An instance may have several. */
 export type Reason =
@@ -61,7 +62,6 @@ export interface Checks {
 const INSTANCE_QUERY = {
   ...SERVICE_QUERY,
   Status: extension(text<HealthServiceQuery["Status"] | "">()),
-  PeerName: extension(text()),
 };
 type WireInstanceQuery = WireQuery & Values<typeof INSTANCE_QUERY>;
 
@@ -72,12 +72,10 @@ const instanceArgs = (kind: "service" | "connect" | "ingress") =>
       Connect: kind === "connect",
       Ingress: kind === "ingress",
       Status: args.Status === "any" ? "" : args.Status,
-      PeerName: args.PeerName ?? "",
     }),
     fromWire: (wire) => ({
       ...toServiceQuery(wire),
       Status: wire.Status === "" ? "any" : wire.Status,
-      ...(wire.PeerName === "" ? {} : { PeerName: wire.PeerName }),
     }),
   });
 
@@ -117,7 +115,7 @@ const INSTANCES = answer(
     },
     fromWire: (wire, { Status, PeerName }: HealthServiceQuery) => {
       const Nodes = wire.Nodes ?? [];
-      if (PeerName !== undefined) {
+      if (PeerName && wire.StatusKept !== 1) {
         // Servers without peering ignore the name, and return local instances.
         const imported = Nodes.filter(({ Service }) => Service.PeerName !== "");
         return filterByStatus(imported, Status);
@@ -168,7 +166,7 @@ export function filterByStatus(
   return { Nodes, Excluded };
 }
 
-const CHECKS = listAnswer("HealthChecks", HealthCheck);
+const CHECKS = recordsAnswer("HealthChecks", HealthCheck);
 
 export const HEALTH = {
   "Health.ServiceNodes": query<HealthServiceQuery, Instances>({
@@ -189,13 +187,13 @@ export const HEALTH = {
     reply: INSTANCES,
   }),
   "Health.NodeChecks": query<NodeQuery, Checks>({
-    args: queryArgs({ Node: text() }),
+    args: peerQueryArgs({ Node: text() }),
     reply: CHECKS,
   }),
   "Health.ServiceChecks": query<ServiceQuery, Checks>({ args: SERVICE_ARGS, reply: CHECKS }),
   "Health.ChecksInState": query<NodeMetaQuery & { readonly State: string }, Checks>({
     args: convertedQueryArgs(
-      { ...NODE_QUERY, State: text() },
+      { ...NODE_META_QUERY, State: text() },
       {
         toWire: (args, own) => ({ ...fromNodeQuery(args, own), State: args.State }),
         fromWire: (wire) => ({ ...toNodeQuery(wire), State: wire.State }),

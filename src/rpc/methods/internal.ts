@@ -7,6 +7,7 @@ import {
   CATALOG_OVERVIEW,
   CATALOG_SUMMARY,
   CheckServiceNode,
+  extension,
   int,
   list,
   map,
@@ -24,11 +25,11 @@ import {
   type CatalogSummary,
   type Static,
 } from "../../model/index.ts";
+import { peerQueryArgs } from "./catalog.ts";
 import {
   answer,
   answerCodec,
   convertedQueryArgs,
-  listAnswer,
   method,
   requestArgs,
   unconvertedReply,
@@ -42,6 +43,11 @@ import {
 import {
   fromMeta,
   fromNear,
+  fromPeer,
+  PEER_QUERY,
+  selectedBy,
+  toPeer,
+  type PeerQuery,
   QUERY_SOURCE,
   toNear,
   toQuery,
@@ -53,8 +59,26 @@ import type { EventFire, KeyringRequest, KeyringResponse } from "./server-hooks.
 
 export interface NodeDump {
   readonly Dump: readonly NodeInfo[];
+  /** The nodes of all peers; absent if there are none. */
+  readonly ImportedDump?: readonly NodeInfo[];
 }
-const NODE_DUMP = listAnswer("Dump", NodeInfo);
+const NODE_DUMP = answer(
+  { Dump: list(NodeInfo), ImportedDump: extension(list(NodeInfo)) },
+  {
+    toWire: ({ Dump, ImportedDump }: NodeDump) => ({ Dump, ImportedDump: ImportedDump ?? null }),
+    fromWire: ({ Dump, ImportedDump }, args: PeerQuery) => ({
+      Dump: selectedBy(args, Dump),
+      ...(ImportedDump?.length ? { ImportedDump } : {}),
+    }),
+  },
+);
+
+export interface ServiceDump {
+  /** Empty if the query selects a peer. */
+  readonly Nodes: readonly CheckServiceNode[];
+  /** The instances of the selected peer, or else of all peers; absent if there are none. */
+  readonly ImportedNodes?: readonly CheckServiceNode[];
+}
 
 const RECENT_CHANGES = {
   Server: text({ description: "Server that recorded the changes; empty if it records none" }),
@@ -64,7 +88,12 @@ const RECENT_CHANGES = {
 export const RecentChanges = struct("RecentChanges", RECENT_CHANGES);
 export type RecentChanges = Static<typeof RecentChanges>;
 
-const SERVICE_DUMP_QUERY = { ServiceKind: text(), Source: QUERY_SOURCE, UseServiceKind: bool() };
+const SERVICE_DUMP_QUERY = {
+  ...PEER_QUERY,
+  ServiceKind: text(),
+  Source: QUERY_SOURCE,
+  UseServiceKind: bool(),
+};
 
 /** Metadata of replies that do not come from a query. */
 const NO_META = fromMeta({ Index: 0, KnownLeader: true, LastContactMs: 0 });
@@ -123,31 +152,38 @@ export const INTERNAL = {
   }),
   /** `Dump` has 0 or 1 element. */
   "Internal.NodeInfo": query<NodeQuery, NodeDump>({
-    args: queryArgs({ Node: text() }),
+    args: peerQueryArgs({ Node: text() }),
     reply: NODE_DUMP,
   }),
   /** Every instance of every service. */
-  "Internal.ServiceDump": query<QueryOptions, { readonly Nodes: readonly CheckServiceNode[] }>({
+  "Internal.ServiceDump": query<PeerQuery, ServiceDump>({
     args: convertedQueryArgs(SERVICE_DUMP_QUERY, {
       toWire: (args, own) => ({
+        ...fromPeer(args),
         ServiceKind: "",
         Source: fromNear(args, own),
         UseServiceKind: false,
       }),
-      fromWire: (wire) => ({ ...toQuery(wire), ...toNear(wire) }),
+      fromWire: (wire) => ({ ...toQuery(wire), ...toNear(wire), ...toPeer(wire.PeerName) }),
     }),
     reply: answer(
-      { Nodes: list(CheckServiceNode) },
+      { Nodes: list(CheckServiceNode), ImportedNodes: extension(list(CheckServiceNode)) },
       {
         toWire: (
-          { Nodes },
+          { Nodes, ImportedNodes },
           { UseServiceKind, ServiceKind }: Values<typeof SERVICE_DUMP_QUERY>,
-        ) => ({
-          Nodes: UseServiceKind
-            ? Nodes.filter(({ Service }) => Service.Kind === ServiceKind)
-            : Nodes,
+        ) => {
+          const ofKind = (all: readonly CheckServiceNode[]) =>
+            UseServiceKind ? all.filter(({ Service }) => Service.Kind === ServiceKind) : all;
+          return {
+            Nodes: ofKind(Nodes),
+            ImportedNodes: ImportedNodes ? ofKind(ImportedNodes) : null,
+          };
+        },
+        fromWire: ({ Nodes, ImportedNodes }, { PeerName }: PeerQuery) => ({
+          Nodes: PeerName ? [] : (Nodes ?? []),
+          ...(ImportedNodes?.length ? { ImportedNodes } : {}),
         }),
-        fromWire: ({ Nodes }) => ({ Nodes: Nodes ?? [] }),
       },
     ),
   }),

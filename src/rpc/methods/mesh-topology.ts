@@ -6,6 +6,7 @@ import {
   list,
   Node,
   NodeService,
+  PeeredServiceName,
   pointer,
   ServiceName,
   struct,
@@ -13,23 +14,25 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { CATALOG } from "./catalog.ts";
-import { listAnswer, query, queryArgs } from "./method.ts";
+import { listAnswer, query, queryArgs, type CallSameServer } from "./method.ts";
 import type { QueryOptions } from "./query.ts";
 
 type NameQuery = QueryOptions & { readonly ServiceName: string };
 const NAME_ARGS = queryArgs({ ServiceName: text() });
 
+/** Servers of Consul 1.8 have no names beyond those of the catalog. */
+async function noServices(call: CallSameServer, args: QueryOptions) {
+  const { meta } = await call("Catalog.ListServices", CATALOG["Catalog.ListServices"], {
+    ...args,
+    NodeMetaFilters: {},
+  });
+  return { value: { Services: [] }, meta };
+}
+
 const upstreams = query<NameQuery, { readonly Services: readonly Static<typeof ServiceName>[] }>({
   args: NAME_ARGS,
   reply: listAnswer("Services", ServiceName),
-  // Servers of Consul 1.8 have no names beyond those of the catalog.
-  fallback: async (call, args) => {
-    const { meta } = await call("Catalog.ListServices", CATALOG["Catalog.ListServices"], {
-      ...args,
-      NodeMetaFilters: {},
-    });
-    return { value: { Services: [] }, meta };
-  },
+  fallback: noServices,
 });
 
 /** An instance behind a gateway; only `GatewayService` if the service has none. */
@@ -45,6 +48,15 @@ export const MESH_TOPOLOGY = {
   "Internal.IntentionUpstreams": upstreams,
   /** The same for destinations outside of the catalog. */
   "Internal.IntentionUpstreamsDestination": upstreams,
+  /** The imported services of the mesh. Intentions stay in their cluster, so a transparent proxy may try all of them. */
+  "Internal.PeeredUpstreams": query<
+    QueryOptions,
+    { readonly Services: readonly PeeredServiceName[] }
+  >({
+    args: queryArgs({}),
+    reply: listAnswer("Services", PeeredServiceName),
+    fallback: noServices,
+  }),
   /** The instances of the gateways of one kind that lead to a service. */
   "Internal.ServiceGateways": query<
     NameQuery & { readonly ServiceKind: string },

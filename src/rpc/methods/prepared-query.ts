@@ -1,4 +1,4 @@
-/** PreparedQuery: stored service queries, with failover to other datacenters. */
+/** PreparedQuery: stored service queries, with failover to other datacenters and peers. */
 import { RollcallError } from "../../errors/index.ts";
 import {
   bool,
@@ -21,7 +21,14 @@ import {
   requestArgs,
   TEXT_REPLY,
 } from "./method.ts";
-import { NO_SOURCE, QUERY_SOURCE, toQuery, type QueryOptions } from "./query.ts";
+import {
+  NO_SOURCE,
+  PEER_QUERY,
+  QUERY_SOURCE,
+  toPeer,
+  toQuery,
+  type QueryOptions,
+} from "./query.ts";
 
 export interface PreparedQueryExecution extends QueryOptions {
   readonly QueryIDOrName: string;
@@ -46,9 +53,11 @@ export interface PreparedQueryResult {
   /** In random order, or nearest first. */
   readonly Nodes: readonly CheckServiceNode[];
   readonly DNS: PreparedQuery["DNS"];
-  /** The datacenter of the instances. */
+  /** The datacenter of the instances; empty for those of a peer. */
   readonly Datacenter: string;
-  /** Number of other datacenters that were tried. */
+  /** The peer of the instances; absent for local ones. */
+  readonly PeerName?: string;
+  /** Number of other datacenters and peers that were tried. */
   readonly Failovers: number;
 }
 export interface PreparedQueries {
@@ -71,12 +80,13 @@ const RESULT = answer(
     DNS: QueryDnsOptions,
     Datacenter: text(),
     Failovers: int(),
+    ...PEER_QUERY,
   },
   {
     index: 0,
-    toWire: (value: PreparedQueryResult) => value,
-    fromWire: ({ Service, Nodes, DNS, Datacenter, Failovers }) => {
-      return { Service, Nodes: Nodes ?? [], DNS, Datacenter, Failovers };
+    toWire: (value: PreparedQueryResult) => ({ PeerName: "", ...value }),
+    fromWire: ({ Service, Nodes, DNS, Datacenter, Failovers, PeerName }) => {
+      return { Service, Nodes: Nodes ?? [], DNS, Datacenter, Failovers, ...toPeer(PeerName) };
     },
   },
 );

@@ -39,7 +39,24 @@ export const DEFAULT_QUERY: QueryOptions = {
   Filter: "",
 };
 
-export interface NodeQuery extends QueryOptions {
+/** Arguments of a query of the catalog. */
+export interface PeerQuery extends QueryOptions {
+  /** Selects the records that were imported from this peer, instead of the local ones. Never empty. */
+  readonly PeerName?: string;
+}
+export const PEER_QUERY = { PeerName: extension(text()) };
+export const fromPeer = ({ PeerName = "" }: PeerQuery): Values<typeof PEER_QUERY> => ({ PeerName });
+export const toPeer = (PeerName: string): Pick<PeerQuery, "PeerName"> =>
+  PeerName === "" ? LOCAL : { PeerName };
+const LOCAL = {};
+
+/** Returns the records that a query has selected. Servers without peering ignore its peer, and return local ones. */
+export const selectedBy = <R extends { readonly PeerName?: string }>(
+  { PeerName }: Pick<PeerQuery, "PeerName">,
+  records: readonly R[] | null,
+): readonly R[] => (PeerName ? records?.filter((one) => one.PeerName) : records) ?? [];
+
+export interface NodeQuery extends PeerQuery {
   readonly Node: string;
 }
 

@@ -81,9 +81,7 @@ test.each<[string, AnyValue, string]>([
   ["Catalog.Register", { ...NODE, Service: { PeerName: "eu" } }, "PeerName"],
   ["Catalog.Register", { ...NODE, Checks: [{ PeerName: "eu" }] }, "PeerName"],
   ["Catalog.Deregister", { Node: "n", PeerName: "eu" }, "PeerName"],
-  ["Catalog.NodeServices", { Node: "n", PeerName: "eu" }, "PeerName"],
-  ["Catalog.ServiceNodes", { ServiceName: "db", PeerName: "eu" }, "PeerName"],
-  ["Internal.ServiceDump", { PeerName: "eu" }, "PeerName"],
+  ["Internal.NodeDump", { PeerName: "eu" }, "PeerName"],
   ["KVS.Get", { Key: "a", Partition: "eu" }, "Partition"],
   ["KVS.Get", { Key: "a", Namespace: "team" }, "Namespace"],
   ["Txn.Apply", { Ops: [{ Node: { Node: { PeerName: "eu" } } }] }, "PeerName"],
@@ -107,6 +105,25 @@ test("accepts empty and default scopes, and metadata with the names of such fiel
   const args = { ...NODE, PeerName: "", Partition: "default", JWT: null, NodeMeta: { Peer: "eu" } };
   await expect(call("Catalog.Register", args)).rejects.toThrow("server.call is not a function");
 });
+
+test.each<[keyof typeof METHODS, AnyValue]>([
+  ["Catalog.ListNodes", { Nodes: [NODE] }],
+  ["Catalog.ServiceNodes", { ServiceNodes: [NODE] }],
+  ["Catalog.NodeServices", { NodeServices: { Node: NODE } }],
+  ["Catalog.NodeServiceList", { NodeServices: { Node: NODE } }],
+  ["Health.NodeChecks", { HealthChecks: [{ Output: NODE.Address }] }],
+  ["Internal.NodeInfo", { Dump: [NODE] }],
+  ["Internal.ServiceDump", { Nodes: [{ Node: NODE }] }],
+])(
+  "%s drops the local records with which a server of Consul 1.8 replies for a peer",
+  (method, local) => {
+    const { reply } = METHODS[method];
+    const replyTo = (args: object): string =>
+      JSON.stringify(reply.fromWire?.(reply.codec.decode(encode(local)), args as never));
+    expect(replyTo({})).toContain(NODE.Address);
+    expect(replyTo({ PeerName: "eu" })).not.toContain(NODE.Address);
+  },
+);
 
 test("a server that does not know peers returns no instances for one", () => {
   const { reply } = METHODS["Health.ServiceNodes"];

@@ -70,7 +70,6 @@ export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
   ]),
 
   // Transparent proxies and mesh gateways wait for these. Servers exchange no services with peers.
-  "Internal.PeeredUpstreams": emptyQuery({ Services: ANYTHING }, { Services: [] }),
   "Internal.ExportedPeeredServices": emptyQuery({ Services: map(ANYTHING) }, { Services: {} }),
   "FederationState.Get": emptyQuery({ State: ANYTHING }, { State: null }),
   "FederationState.List": emptyQuery({ States: ANYTHING }, { States: [] }),

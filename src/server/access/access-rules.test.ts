@@ -193,6 +193,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Internal.NodeDump": {},
   "Internal.NodeInfo": NODE,
   "Internal.ServiceDump": {},
+  "Internal.PeeredUpstreams": {},
   "Internal.IntentionUpstreams": { ServiceName: "other" },
   "Internal.IntentionUpstreamsDestination": { ServiceName: "other" },
   "Internal.ServiceGateways": { ServiceName: "web", ServiceKind: "terminating-gateway" },
@@ -432,6 +433,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Internal.NodeDump: node_prefix "" read; service_prefix "" read
     Internal.NodeInfo: node "n1" read; service_prefix "" read
     Internal.ServiceDump: node_prefix "" read; service_prefix "" read
+    Internal.PeeredUpstreams: 
     Internal.IntentionUpstreams: service "needs-permission" read
     Internal.IntentionUpstreamsDestination: service "needs-permission" read
     Internal.ServiceGateways: service "web" read
@@ -470,18 +472,19 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
 
 /** Returns only the policies of the caller's own token, which has another one then. */
 const OF_OWN_POLICIES = "ACL.PolicyResolve";
+/** They need the permission to write any service, which a proxy's other calls record. */
+const OF_ANY_SERVICE: readonly MethodName[] = ["Internal.PeeredUpstreams"];
 
-test.each(PROTECTED.filter((method) => method !== OF_OWN_POLICIES))(
-  "%s has the same outcome with the recorded policy",
-  async (method) => {
-    const Rules = await recordCall(method);
-    const acl = await setUp();
-    const policy = await acl.call("ACL.PolicySet", {
-      Policy: { ...ZERO_POLICY, Name: "x", Rules },
-    });
-    const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: policy.ID, Name: "" }] };
-    const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
-    const expected = await outcomeOf(await setUp(), method, MANAGEMENT_SECRET);
-    expect(await outcomeOf(acl, method, SecretID)).toBe(expected);
-  },
-);
+test.each(
+  PROTECTED.filter((method) => method !== OF_OWN_POLICIES && !OF_ANY_SERVICE.includes(method)),
+)("%s has the same outcome with the recorded policy", async (method) => {
+  const Rules = await recordCall(method);
+  const acl = await setUp();
+  const policy = await acl.call("ACL.PolicySet", {
+    Policy: { ...ZERO_POLICY, Name: "x", Rules },
+  });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [{ ID: policy.ID, Name: "" }] };
+  const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+  const expected = await outcomeOf(await setUp(), method, MANAGEMENT_SECRET);
+  expect(await outcomeOf(acl, method, SecretID)).toBe(expected);
+});

@@ -1,5 +1,6 @@
 /** Access to the catalog: nodes, services and checks, also as the health endpoints and the web UI show them. */
 import {
+  readerOfImports,
   requireAccess,
   requireAccessToStored,
   type Authorizer,
@@ -191,8 +192,13 @@ function filterNodeDump(
   readsAll: boolean,
 ): ReplyFilter<Answer<NodeDump>> | undefined {
   if (readsAll) return undefined;
-  return filterValue(caller, ({ Dump }) => ({
+  return filterValue(caller, ({ Dump, ImportedDump }) => ({
     Dump: Dump.flatMap((node) => readablePart(caller, node) ?? []),
+    ...(ImportedDump && {
+      ImportedDump: ImportedDump.flatMap(
+        (node) => readablePart(readerOfImports(caller), node) ?? [],
+      ),
+    }),
   }));
 }
 
@@ -244,6 +250,10 @@ const readableNames = (caller: ResolvedToken) =>
 export const internalAccess: AccessRules<"Internal"> = {
   "Internal.IntentionUpstreams": readableNames,
   "Internal.IntentionUpstreamsDestination": readableNames,
+  "Internal.PeeredUpstreams": (caller): undefined => {
+    if (!caller.authorizer.allowsAny("service", "write"))
+      requireAccess(caller, "service", "any service", "write");
+  },
   "Internal.ServiceGateways": (caller, { ServiceName }) => {
     requireAccess(caller, "service", ServiceName, "read");
     return filterValue(caller, ({ Nodes }) => ({ Nodes: filterNodes(caller, Nodes) }));
@@ -288,7 +298,12 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.ServiceDump": (caller) =>
     canReadCatalog(caller.authorizer)
       ? undefined
-      : filterValue(caller, ({ Nodes }) => ({ Nodes: filterNodes(caller, Nodes) })),
+      : filterValue(caller, ({ Nodes, ImportedNodes }) => ({
+          Nodes: filterNodes(caller, Nodes),
+          ...(ImportedNodes && {
+            ImportedNodes: filterNodes(readerOfImports(caller), ImportedNodes),
+          }),
+        })),
 };
 
 export const coordinateAccess: AccessRules<"Coordinate"> = {

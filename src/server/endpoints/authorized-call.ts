@@ -2,7 +2,7 @@
  * Runs the handler of a method if the caller's token allows the call, and filters the reply. A call is handled at once,
  * unless another datacenter has to resolve the token.
  */
-import type { ResolvedToken } from "../../acl/index.ts";
+import { readerOfImports, type ResolvedToken } from "../../acl/index.ts";
 import {
   ACCESS_RULES,
   withFilterNote,
@@ -10,7 +10,7 @@ import {
   type AccessRule,
   type ReplyFilter,
 } from "../access/index.ts";
-import type { HealthServiceQuery, MethodName, Methods } from "../../rpc/index.ts";
+import type { HealthServiceQuery, MethodName, Methods, PeerQuery } from "../../rpc/index.ts";
 import type { AclContext, EndpointContext } from "./handler.ts";
 
 interface AuthorizedCall<M extends MethodName> {
@@ -88,10 +88,17 @@ type RuleFunction<M extends MethodName> = Exclude<AccessRule<M>, string>;
 function resolveCaller<M extends MethodName>({
   acl,
   args,
+  method,
 }: AuthorizedCall<M>): ResolvedToken | Promise<ResolvedToken> {
-  const { Token = "" } = args as { readonly Token?: string };
-  return acl.tokens.resolve(Token);
+  const { Token = "", PeerName } = args as Partial<PeerQuery>;
+  const caller = acl.tokens.resolve(Token);
+  if (!PeerName || !READS_IMPORTS.test(method)) return caller;
+  return caller instanceof Promise ? caller.then(readerOfImports) : readerOfImports(caller);
 }
+
+/** The methods in which `PeerName` selects an imported catalog. Their rules and handlers get the permissions for imported records. */
+const READS_IMPORTS =
+  /^(Health\.|Catalog\.(?!Register|Deregister)|Internal\.(NodeInfo|ServiceDump)$)/;
 
 /** Returns the context of all calls. Most rules for reads do not need the state store. */
 export const accessContextOf = (

@@ -4,7 +4,7 @@
  */
 import { clientOfToken, type Job } from "../../platform/index.ts";
 import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
-import type { Answer, QueryOptions } from "../../rpc/index.ts";
+import type { Answer, PeerQuery, QueryOptions } from "../../rpc/index.ts";
 import {
   escapeKeyPart,
   type CachedResult,
@@ -56,6 +56,26 @@ export function queryHandler<A extends QueryOptions, T extends object>(
     caller?: ResolvedToken,
   ): Answer<T> | Promise<Answer<T>> => run(context, compile(args, caller), args, signal);
 }
+
+/** Like `queryHandler`, for a query of nodes, services or checks. With `PeerName`, it can read nothing but the catalog of that peer. */
+export const catalogQueryHandler = <A extends PeerQuery, T extends object>(
+  queryOf: (args: A, caller: ResolvedToken | undefined) => Query<T>,
+) =>
+  queryHandler((args: A, caller): Query<T> => {
+    const query = queryOf(args, caller);
+    const { PeerName } = args;
+    if (!PeerName) return query;
+    return {
+      cacheKey: `${cacheKeyOf("peer", PeerName)}\0${query.cacheKey}`,
+      evaluate: (view) => {
+        const catalog = view.ofPeer(PeerName);
+        const value = query.evaluate(catalog);
+        view.copiedBytes += catalog.copiedBytes;
+        return value;
+      },
+      index: (indexes, value) => query.index(indexes.ofPeer(PeerName), value),
+    };
+  });
 
 const permissionKeys = new WeakMap<Authorizer, string>();
 let permissionCount = 0;

@@ -40,7 +40,13 @@ import {
   withNonNullTags,
   type NodeSet,
 } from "./list-options.ts";
-import { cacheKeyOf, permissionKeyOf, queryHandler, type Query } from "./blocking-query.ts";
+import {
+  cacheKeyOf,
+  catalogQueryHandler,
+  permissionKeyOf,
+  queryHandler,
+  type Query,
+} from "./blocking-query.ts";
 
 const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
@@ -88,9 +94,9 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     valueOf(await context.apply({ type: "Deregister", body }));
   },
   "Catalog.ListDatacenters": ({ datacenters }) => datacenters.names(),
-  "Catalog.VirtualIPForService": ({ store }, { ServiceName }) =>
-    store.view().virtualIp(ServiceName)?.address ?? "",
-  "Catalog.ListNodes": queryHandler((args, caller) => {
+  "Catalog.VirtualIPForService": ({ store }, { ServiceName, PeerName }) =>
+    store.view().virtualIp(ServiceName, PeerName)?.address ?? "",
+  "Catalog.ListNodes": catalogQueryHandler((args, caller) => {
     const { matches, filterKey } = readableFilter<Node>(
       nodeFilters,
       args.Filter,
@@ -117,7 +123,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       index: (indexes) => indexes.index(indexRow.nodes),
     };
   }),
-  "Catalog.ListServices": queryHandler(({ NodeMetaFilters, Filter }, caller) => {
+  "Catalog.ListServices": queryHandler(({ NodeMetaFilters, Filter, PeerName }, caller) => {
+    if (PeerName) throw refused("listing service names imported from a peer is not supported");
     const hasMetaFilter = Object.keys(NodeMetaFilters).length > 0;
     const matches = instanceFilters.get(Filter, caller);
     const reader = hasMetaFilter || Filter !== "" ? partialReader(caller) : undefined;
@@ -152,7 +159,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
         ),
     };
   }),
-  "Catalog.ServiceNodes": queryHandler((args, caller) => {
+  "Catalog.ServiceNodes": catalogQueryHandler((args, caller) => {
     const { ServiceName, ServiceAddress = "" } = args;
     if (ServiceAddress !== "") {
       // For reverse DNS lookups.
@@ -173,7 +180,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     };
   }),
   /** Ignores tags, like Consul. The index covers all services, since any of them can be a proxy for this one. */
-  "Catalog.ConnectNodes": queryHandler((args, caller) => ({
+  "Catalog.ConnectNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
       connectInstances(view, args.ServiceName),
     ),
@@ -190,7 +197,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     },
     index: (indexes) => gatewayIndex(indexes, indexRow.services),
   })),
-  "Catalog.NodeServices": queryHandler(({ Node, Filter }, caller) => {
+  "Catalog.NodeServices": catalogQueryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = serviceFilter(Filter, caller);
     const nodes = selectReadableNodes(caller, Node);
     return {
@@ -205,7 +212,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       index: (indexes, { NodeServices }) => nodeIndex(indexes, NodeServices !== null),
     };
   }),
-  "Catalog.NodeServiceList": queryHandler((args, caller) => {
+  "Catalog.NodeServiceList": catalogQueryHandler((args, caller) => {
     const { Node, Filter } = args;
     const { matches, filterKey } = serviceFilter(Filter, caller);
     const nodes = selectReadableNodes(caller, Node);
@@ -329,7 +336,7 @@ function instancesQuery(
 }
 
 function serviceNode(node: Node, service: NodeService): ServiceNode {
-  return {
+  const instance = {
     ID: node.ID,
     Node: node.Node,
     Address: node.Address,
@@ -354,6 +361,7 @@ function serviceNode(node: Node, service: NodeService): ServiceNode {
     CreateIndex: service.CreateIndex,
     ModifyIndex: service.ModifyIndex,
   };
+  return node.PeerName ? { ...instance, PeerName: node.PeerName } : instance;
 }
 
 function servicesOfNode(

@@ -32,13 +32,13 @@ import {
   withNonNullServiceTags,
   withNonNullTags,
 } from "./list-options.ts";
-import { cacheKeyOf, queryHandler, type Query } from "./blocking-query.ts";
+import { cacheKeyOf, catalogQueryHandler, type Query } from "./blocking-query.ts";
 
 const instanceFilters = new FilterCache(CheckServiceNodeSchema);
 const checkFilters = new FilterCache(HealthCheckSchema);
 
 export const healthHandlers: Handlers<"Health"> = {
-  "Health.ServiceNodes": queryHandler((args, caller) => ({
+  "Health.ServiceNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Health.ServiceNodes", args, caller, (view) =>
       view.instances(args.ServiceName),
     ),
@@ -47,7 +47,7 @@ export const healthHandlers: Handlers<"Health"> = {
     ),
   })),
   /** Applies tags, as Consul does for blocking and cached queries. The index covers all services, since any of them can be a proxy for this one. */
-  "Health.ConnectNodes": queryHandler((args, caller) => ({
+  "Health.ConnectNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Health.ConnectNodes", args, caller, (view) =>
       connectInstances(view, args.ServiceName),
     ),
@@ -55,13 +55,13 @@ export const healthHandlers: Handlers<"Health"> = {
       indexes.index(indexRow.nodes, indexRow.services, indexRow.checks, indexRow.gatewayServices),
     ),
   })),
-  "Health.IngressNodes": queryHandler((args, caller) => ({
+  "Health.IngressNodes": catalogQueryHandler((args, caller) => ({
     ...instancesQuery("Health.IngressNodes", { ...args, ServiceTags: [] }, caller, (view) =>
       gatewaysOf(view, "ingress-gateway", args.ServiceName),
     ),
     index: (indexes) => gatewayIndex(indexes, indexRow.nodes, indexRow.services, indexRow.checks),
   })),
-  "Health.NodeChecks": queryHandler(({ Node, Filter }, caller) => {
+  "Health.NodeChecks": catalogQueryHandler(({ Node, Filter }, caller) => {
     const { matches, filterKey } = readableFilter(checkFilters, Filter, caller, canReadCheck);
     return {
       cacheKey: cacheKeyOf("Health.NodeChecks", Node, filterKey),
@@ -71,12 +71,12 @@ export const healthHandlers: Handlers<"Health"> = {
       index: (indexes) => indexes.index(indexRow.checks),
     };
   }),
-  "Health.ServiceChecks": queryHandler((args, caller) =>
+  "Health.ServiceChecks": catalogQueryHandler((args, caller) =>
     checksQuery(["Health.ServiceChecks", args.ServiceName], args, caller, (view) =>
       view.checksOfService(args.ServiceName),
     ),
   ),
-  "Health.ChecksInState": queryHandler((args, caller) =>
+  "Health.ChecksInState": catalogQueryHandler((args, caller) =>
     checksQuery(["Health.ChecksInState", args.State], args, caller, (view) =>
       view.checksInState(args.State),
     ),
@@ -108,7 +108,6 @@ function instancesQuery(
       method,
       nodes.cacheKey,
       args.ServiceName,
-      args.PeerName ?? "",
       args.Status,
       JSON.stringify(args.ServiceTags),
       metaCacheKey(args.NodeMetaFilters),
@@ -120,8 +119,7 @@ function instancesQuery(
       const Nodes: CheckServiceNode[] = [];
       const Excluded: ExcludedInstance[] = [];
       const join = new InstanceJoin(view, withNonNullServiceTags);
-      const records = args.PeerName === undefined ? instances(view) : [];
-      for (const record of withCentralConfig(view, args, caller, records)) {
+      for (const record of withCentralConfig(view, args, caller, instances(view))) {
         if (!nodes.has(record.Node)) continue;
         const found = join.get(record);
         if (found === undefined) continue;

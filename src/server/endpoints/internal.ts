@@ -1,4 +1,5 @@
 /** Internal and AgentTask: dumps of the catalog for the web UI, and its changes on other agents. */
+import { readerOfImports, type ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote, parseIp } from "../../go/index.ts";
 import {
@@ -12,14 +13,19 @@ import {
   type ManualVirtualIpsResult,
 } from "../../model/index.ts";
 import { KeyedQueue } from "../../platform/index.ts";
-import type { Answer, Methods, QueryOptions } from "../../rpc/index.ts";
+import type { Answer, Methods, NodeDump, QueryOptions, ServiceDump } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { topologyHandlers } from "./mesh-topology.ts";
-import { cacheKeyOf, permissionKeyOf, queryHandler } from "./blocking-query.ts";
+import {
+  cacheKeyOf,
+  catalogQueryHandler,
+  permissionKeyOf,
+  queryHandler,
+} from "./blocking-query.ts";
 
 /** As in Consul. */
 const MANUAL_IPS_PER_SERVICE = 8;
@@ -27,8 +33,30 @@ const MANUAL_IPS_PER_SERVICE = 8;
 const nodeFilters = new FilterCache(NodeInfo);
 const instanceFilters = new FilterCache(CheckServiceNode);
 
-const index = (indexes: IndexView): number =>
-  indexes.index(indexRow.nodes, indexRow.services, indexRow.checks);
+const ROWS = [indexRow.nodes, indexRow.services, indexRow.checks];
+const index = (indexes: IndexView): number => indexes.index(...ROWS);
+const indexWithImports = (indexes: IndexView): number =>
+  Math.max(index(indexes), indexes.importedIndex(...ROWS));
+
+/** A filter tests only the parts of nodes that the caller may read. */
+function nodeSelection(Filter: string, caller: ResolvedToken | undefined) {
+  const matches = nodeFilters.get(Filter, caller);
+  const reader = Filter === "" ? undefined : partialReader(caller);
+  const readableOf = (node: NodeInfo): NodeInfo | undefined =>
+    reader === undefined ? node : readablePart(reader, node);
+  return {
+    cacheKey: reader ? permissionKeyOf(reader) : "",
+    select: (view: ReadView) =>
+      nodeInfos(view)
+        .flatMap((node) => readableOf(node) ?? [])
+        .filter(matches),
+  };
+}
+
+const instanceFilter = (Filter: string, caller: ResolvedToken | undefined) =>
+  readableFilter<CheckServiceNode>(instanceFilters, Filter, caller, (reader, { Node, Service }) =>
+    canReadInstance(reader, Node.Node, Service.Service),
+  );
 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.AssignManualServiceVIPs": async ({ store, apply }, { Service: Name, ManualVIPs }) => {
@@ -47,21 +75,18 @@ export const internalHandlers: Handlers<"Internal"> = {
   },
   ...topologyHandlers,
   "Internal.NodeDump": queryHandler(({ Filter }, caller) => {
-    const matches = nodeFilters.get(Filter, caller);
-    const reader = Filter === "" ? undefined : partialReader(caller);
-    const readableOf = (node: NodeInfo): NodeInfo | undefined =>
-      reader === undefined ? node : readablePart(reader, node);
+    const local = nodeSelection(Filter, caller);
+    const imported = nodeSelection(Filter, caller && readerOfImports(caller));
     return {
-      cacheKey: cacheKeyOf("Internal.NodeDump", Filter, reader ? permissionKeyOf(reader) : ""),
-      evaluate: (view) => ({
-        Dump: nodeInfos(view)
-          .flatMap((node) => readableOf(node) ?? [])
-          .filter(matches),
-      }),
-      index,
+      cacheKey: cacheKeyOf("Internal.NodeDump", Filter, local.cacheKey),
+      evaluate: (view): NodeDump => {
+        const ImportedDump = view.importedCatalogs().flatMap(imported.select);
+        return { Dump: local.select(view), ...(ImportedDump.length > 0 ? { ImportedDump } : {}) };
+      },
+      index: indexWithImports,
     };
   }),
-  "Internal.NodeInfo": queryHandler(({ Node }) => ({
+  "Internal.NodeInfo": catalogQueryHandler(({ Node }) => ({
     cacheKey: cacheKeyOf("Internal.NodeInfo", Node),
     evaluate: (view) => {
       const info = nodeInfo(view, Node);
@@ -69,17 +94,19 @@ export const internalHandlers: Handlers<"Internal"> = {
     },
     index,
   })),
-  "Internal.ServiceDump": queryHandler(({ Filter }, caller) => {
-    const { matches, filterKey } = readableFilter<CheckServiceNode>(
-      instanceFilters,
-      Filter,
-      caller,
-      (reader, { Node, Service }) => canReadInstance(reader, Node.Node, Service.Service),
-    );
+  "Internal.ServiceDump": queryHandler(({ Filter, PeerName = "" }, caller) => {
+    const local = instanceFilter(Filter, caller);
+    const imported = instanceFilter(Filter, caller && readerOfImports(caller));
     return {
-      cacheKey: cacheKeyOf("Internal.ServiceDump", filterKey),
-      evaluate: (view) => ({ Nodes: allInstances(view).filter(matches) }),
-      index,
+      cacheKey: cacheKeyOf("Internal.ServiceDump", local.filterKey, PeerName),
+      evaluate: (view): ServiceDump => {
+        const catalogs = PeerName === "" ? view.importedCatalogs() : [view.ofPeer(PeerName)];
+        const ImportedNodes = catalogs.flatMap(allInstances).filter(imported.matches);
+        const Nodes = PeerName === "" ? allInstances(view).filter(local.matches) : [];
+        return { Nodes, ...(ImportedNodes.length > 0 ? { ImportedNodes } : {}) };
+      },
+      index: (indexes) =>
+        PeerName === "" ? indexWithImports(indexes) : index(indexes.ofPeer(PeerName)),
     };
   }),
   "Internal.CatalogOverview": queryHandler(() => ({

@@ -58,15 +58,29 @@ const upstreamsHandler =
 const index = (indexes: IndexView): number =>
   gatewayIndex(indexes, indexRow.nodes, indexRow.services, indexRow.checks);
 
+const peeredUpstreams = queryHandler(() => ({
+  cacheKey: cacheKeyOf("Internal.PeeredUpstreams"),
+  evaluate: (view) => ({
+    Services: view.servicesWithVirtualIp().filter(({ Peer }) => Peer !== ""),
+  }),
+  index: (indexes) => indexes.index(indexRow.virtualIps),
+}));
+
 export const topologyHandlers = {
   "Internal.IntentionUpstreams": upstreamsHandler("Internal.IntentionUpstreams", (view) => [
     ...view.serviceNames(""),
-    ...view.namesWithVirtualIp(),
+    ...view
+      .servicesWithVirtualIp()
+      .flatMap(({ Peer, ServiceName }) => (Peer === "" ? [ServiceName.Name] : [])),
   ]),
   "Internal.IntentionUpstreamsDestination": upstreamsHandler(
     "Internal.IntentionUpstreamsDestination",
     destinationNames,
   ),
+  "Internal.PeeredUpstreams": (context, args, signal) => {
+    caOf(context);
+    return peeredUpstreams(context, args, signal);
+  },
   "Internal.ServiceGateways": queryHandler(
     ({ ServiceName, ServiceKind: kind }: Methods["Internal.ServiceGateways"]["args"]) => ({
       cacheKey: cacheKeyOf("Internal.ServiceGateways", ServiceName, kind),

@@ -164,7 +164,6 @@ describe("refuses", () => {
   });
   test.each<readonly [Partial<ServiceQuery>, string]>([
     [{ Service: "" }, "Invalid prepared query: Must provide a Service name to query"],
-    [{ Peer: "eu" }, 'Invalid Peer "eu"'],
     [{ SamenessGroup: "g" }, 'Invalid SamenessGroup "g"'],
     [
       { Failover: { NearestN: -1, Datacenters: null, Targets: null } },

@@ -2,7 +2,7 @@
  * PreparedQuery: stores and runs service queries. The result is in random order, or nearest first (Consul HTTP API,
  * "Execute Prepared Query").
  */
-import { requireAccessToStored } from "../../acl/index.ts";
+import { readerOfImports, requireAccessToStored } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../go/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";
@@ -88,7 +88,8 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
   "PreparedQuery.Execute": async (context, args) => {
     const query = resolve(context, args.QueryIDOrName);
     const view = context.store.view();
-    const near = nearNode(view, query.Service, args);
+    // The nodes of a peer have no coordinates, and can have the names of local ones.
+    const near = query.Service.Peer === "" ? nearNode(view, query.Service, args) : "";
     // Other datacenters use this token, too.
     const Token = query.Token === "" ? args.Token : query.Token;
     const local = await execute(context, query, { ...args, Token }, (shuffled) =>
@@ -119,7 +120,9 @@ async function write(
     const fault = faultOf(given);
     if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
     const { Service } = given;
-    for (const target of [Service, ...(Service.Failover.Targets ?? [])]) requireLocalScope(target);
+    for (const target of [Service, ...(Service.Failover.Targets ?? [])]) {
+      requireLocalScope({ ...target, Peer: "" });
+    }
     // A query without a name needs no permission, so it must not fill the log before it is refused.
     requireQuerySession(given, (id) => context.store.view().session(id) !== undefined);
   }
@@ -185,26 +188,26 @@ function resolve({ store }: EndpointContext, idOrName: string): PreparedQuery {
   throw new RollcallError("request/not-found", "Query not found");
 }
 
-/** Returns the result of the first other datacenter that has an instance, in the order that the query defines. */
+/** Returns the result of the first other datacenter or peer that has an instance, in the order that the query defines. */
 async function failOver(
-  { datacenters, datacenter, memory }: EndpointContext,
+  context: EndpointContext,
   query: PreparedQuery,
   args: PreparedQueryExecution,
   local: Answer<PreparedQueryResult>,
 ): Promise<Answer<PreparedQueryResult>> {
-  const { NearestN, Datacenters, Targets } = query.Service.Failover;
-  const others = datacenters.names().filter((name) => name !== datacenter);
-  const targets = (Targets ?? []).filter(({ Peer }) => Peer === "").map((one) => one.Datacenter);
-  const named = [...(Datacenters ?? []), ...targets].filter((name) => others.includes(name));
+  const { datacenters, memory } = context;
   let answer = local;
   let Failovers = 0;
-  for (const Datacenter of new Set([...others.slice(0, Math.max(0, NearestN)), ...named])) {
+  for (const { Datacenter, Peer } of failoverTargets(context, query.Service)) {
     Failovers += 1;
+    const Query = { ...query, Service: { ...query.Service, Peer } };
     // Each call contains the whole query, and can wait for long.
     using account = memory.open("requests", `prepared query ${query.ID}`);
     if (!account.grow(memoryUpTo(query, Infinity))) throw account.exceeded();
     try {
-      answer = await datacenters.execute({ ...args, Datacenter, Query: query });
+      answer = await (Peer === ""
+        ? datacenters.execute({ ...args, Datacenter, Query })
+        : execute(context, Query, args, (shuffled) => shuffled));
     } catch {
       // `execute` has logged the error.
       continue;
@@ -214,14 +217,30 @@ async function failOver(
   return { ...answer, value: { ...answer.value, Failovers } };
 }
 
+/** Returns each known datacenter and each peer once, in order. */
+function failoverTargets(
+  { datacenters, datacenter }: EndpointContext,
+  { Failover: { NearestN, Datacenters, Targets } }: ServiceQuery,
+): Iterable<Readonly<{ Datacenter: string; Peer: string }>> {
+  const others = datacenters.names().filter((name) => name !== datacenter);
+  const names = [...others.slice(0, Math.max(0, NearestN)), ...(Datacenters ?? [])];
+  const all = [...names.map((Datacenter) => ({ Datacenter, Peer: "" })), ...(Targets ?? [])];
+  const known = all.filter(({ Datacenter, Peer }) => Peer !== "" || others.includes(Datacenter));
+  return new Map(
+    known.map((one) => [one.Peer ? `peer ${one.Peer}` : one.Datacenter, one]),
+  ).values();
+}
+
 async function execute(
   context: EndpointContext,
   { Service, DNS }: PreparedQuery,
   { Connect, Limit, Token }: Pick<PreparedQueryRemoteExecution, "Connect" | "Limit" | "Token">,
   sort: (shuffled: readonly CheckServiceNode[]) => readonly CheckServiceNode[],
 ): Promise<Answer<PreparedQueryResult>> {
-  const caller = await context.acl?.tokens.resolve(Token);
-  const all = instances(context.store.view(), Service, Connect);
+  const { Peer } = Service;
+  const token = await context.acl?.tokens.resolve(Token);
+  const caller = token && Peer !== "" ? readerOfImports(token) : token;
+  const all = instances(context.store.view().ofPeer(Peer), Service, Connect);
   const readable = caller === undefined ? all : readableInstances(caller, Service.Service, all);
   const found = readable.filter(instanceRule(Service));
   const sorted = sort(shuffle(found, context.platform.random));
@@ -229,7 +248,7 @@ async function execute(
     Service: Service.Service,
     Nodes: Limit > 0 ? sorted.slice(0, Limit) : sorted,
     DNS,
-    Datacenter: context.datacenter,
+    ...(Peer === "" ? { Datacenter: context.datacenter } : { Datacenter: "", PeerName: Peer }),
     Failovers: 0,
   };
   const meta = metaOf(context, 1);
@@ -238,8 +257,8 @@ async function execute(
 }
 
 function instances(view: ReadView, wanted: ServiceQuery, connect: boolean): CheckServiceNode[] {
-  // A query that a Consul server has stored must not return local instances in place of those of a peer.
-  requireLocalScope(wanted);
+  // A query that a Consul server has stored must not return local instances in place of those of a sameness group.
+  requireLocalScope({ SamenessGroup: wanted.SamenessGroup });
   const isMesh = wanted.Connect || connect;
   const records = isMesh ? view.meshInstances(wanted.Service) : view.instances(wanted.Service);
   const join = new InstanceJoin(view);

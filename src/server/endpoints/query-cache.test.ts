@@ -40,6 +40,7 @@ type CachedQuery = Exclude<
   | "DiscoveryChain.Get"
   | `Intention.${string}`
   | `Internal.IntentionUpstreams${string}`
+  | `Internal.${string}Peered${string}`
 >;
 type Rows = { readonly [M in CachedQuery]: readonly Partial<Methods[M]["args"]>[] };
 

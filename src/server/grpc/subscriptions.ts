@@ -5,7 +5,7 @@
 import { GrpcError, type Call } from "../../grpc/index.ts";
 import { ANONYMOUS_SECRET, foldCase, requireLocalScope } from "../../model/index.ts";
 import { clientOfToken, type Clock, type Scheduler } from "../../platform/index.ts";
-import { DEFAULT_QUERY, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, toPeer, type Delegate, type HealthServiceQuery } from "../../rpc/index.ts";
 import type { RecordChange, Store, StoreObserver, Tables } from "../state/index.ts";
 import { newSnapshotToFollow, type ServiceState } from "./health-events.ts";
 import { HealthFeed, RESET } from "./health-feed.ts";
@@ -103,6 +103,6 @@ function queryOf(request: Subscription): HealthServiceQuery {
     ServiceTags: [],
     NodeMetaFilters: {},
     Status: "any",
-    ...(PeerName === "" ? {} : { PeerName }),
+    ...toPeer(PeerName),
   };
 }

@@ -5,9 +5,18 @@ import type { ReadView } from "./read-view.ts";
 export function nodeInfo(view: ReadView, name: string): NodeInfo | undefined {
   const found = view.node(name);
   if (found === undefined) return undefined;
-  const { ID, Node, Address, TaggedAddresses, Meta } = found;
+  const { ID, Node, Address, TaggedAddresses, Meta, PeerName } = found;
   const Services = view.servicesOfNode(Node).map(({ Service }) => Service);
-  return { ID, Node, Address, TaggedAddresses, Meta, Services, Checks: view.checksOfNode(Node) };
+  const info = {
+    ID,
+    Node,
+    Address,
+    TaggedAddresses,
+    Meta,
+    Services,
+    Checks: view.checksOfNode(Node),
+  };
+  return PeerName ? { ...info, PeerName } : info;
 }
 
 /** Sorted by name. */

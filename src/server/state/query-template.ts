@@ -136,12 +136,14 @@ function mapTexts(service: ServiceQuery, map: MapText): ServiceQuery {
   return {
     ...service,
     Service: map(service.Service, "Service.Service"),
+    Peer: map(service.Peer, "Service.Peer"),
     Failover: {
       ...Failover,
       Datacenters: list(Failover.Datacenters, "Service.Failover.Datacenters"),
       Targets:
         Failover.Targets?.map((target, i) => ({
           ...target,
+          Peer: map(target.Peer, `Service.Failover.Targets[${i}].Peer`),
           Datacenter: map(target.Datacenter, `Service.Failover.Targets[${i}].Datacenter`),
         })) ?? null,
     },

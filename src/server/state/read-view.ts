@@ -18,6 +18,7 @@ import {
   type KeyRange,
   type Node,
   type NodeCoordinate,
+  type PeeredServiceName,
   type PreparedQuery,
   type Session,
 } from "../../model/index.ts";
@@ -31,6 +32,7 @@ import { compileQuery, isTemplate } from "./query-template.ts";
 import {
   AUTOPILOT_KEY,
   counted,
+  emptyTables,
   indexRow,
   virtualIpKeyOf,
   type ServiceRecord,
@@ -45,12 +47,25 @@ const ID_PREFIX = /^[0-9a-f]{2}[0-9a-f-]*$/i;
 
 const allKeysFrom = (first: string): readonly KeyInterval[] => [{ first, end: undefined }];
 
+let noTables: Tables | undefined;
+const catalogOf = ({ imported }: Tables, peer: string): Tables =>
+  imported.get(foldCase(peer)) ?? (noTables ??= emptyTables());
+
 /** Reads of the index table. They are not recorded as dependencies: an index is the version of a result, not part of it. */
 export class IndexView {
   readonly #tables: Tables;
 
   constructor(tables: Tables) {
     this.#tables = tables;
+  }
+  /** Returns the indexes of the catalog that was imported from a peer. @param peer "" for the local catalog */
+  ofPeer(peer = ""): IndexView {
+    return peer === "" ? this : new IndexView(catalogOf(this.#tables, peer));
+  }
+  /** Returns the highest of these rows in all imported catalogs. */
+  importedIndex(...rows: readonly string[]): number {
+    const peers = [...this.#tables.imported.keys()];
+    return Math.max(0, ...peers.map((peer) => this.ofPeer(peer).index(...rows)));
   }
   /** Returns the highest of these rows of the index table; 0 if none is set. */
   index(...rows: readonly string[]): number {
@@ -75,6 +90,8 @@ const SEPARATE_DEPENDENCIES_MAX = 64;
 export class ReadView extends IndexView {
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
+  /** The views that `ofPeer` has returned, by the folded name of the peer. */
+  #peers: Map<string, ReadView> | undefined;
   /** Size of the copies that a read has made of stored records. It adds to the size of the cached result. */
   copiedBytes = 0;
 
@@ -83,9 +100,33 @@ export class ReadView extends IndexView {
     this.#tables = tables;
   }
   get dependencies(): readonly string[] {
+    if (this.#peers === undefined) return this.#ownDependencies();
+    const imported = [...this.#peers].flatMap(([peer, view]) =>
+      view.dependencies.map((name) => dependency.ofPeer(peer, name)),
+    );
+    return [...this.#ownDependencies(), ...imported];
+  }
+  #ownDependencies(): readonly string[] {
     if (this.#dependencies.size <= SEPARATE_DEPENDENCIES_MAX) return [...this.#dependencies];
     if ([...this.#dependencies].some(isOfNode)) this.dependOnCatalog();
     return [...this.#dependencies].filter((name) => !isOfNode(name));
+  }
+
+  /**
+   * Returns a view of the nodes, services and checks that were imported from a peer. Its other tables are empty. Its dependencies count
+   * as those of this view.
+   * @param peer "" for the local catalog
+   */
+  override ofPeer(peer = ""): ReadView {
+    if (peer === "") return this;
+    const view = this.#peers?.get(foldCase(peer)) ?? new ReadView(catalogOf(this.#tables, peer));
+    (this.#peers ??= new Map()).set(foldCase(peer), view);
+    return view;
+  }
+  /** Returns the views of all imported catalogs, sorted by peer. */
+  importedCatalogs(): readonly ReadView[] {
+    this.#dependencies.add(dependency.imported());
+    return [...this.#tables.imported.keys()].toSorted().map((peer) => this.ofPeer(peer));
   }
 
   /** For results that contain what a `StoreObserver` has recorded. */
@@ -387,18 +428,22 @@ export class ReadView extends IndexView {
     this.#dependencies.add(dependency.row(indexRow.systemMetadata));
     return this.#tables.systemMetadata.get(key)?.Value || undefined;
   }
-  /** Returns the virtual IP of a local service, and those that an operator has assigned; undefined if it has none. */
-  virtualIp(service: string): Readonly<{ address: string; manual: readonly string[] }> | undefined {
+  /**
+   * Returns the virtual IP of a service, and those that an operator has assigned; undefined if it has none.
+   * @param peer "" for a local service
+   */
+  virtualIp(
+    service: string,
+    peer = "",
+  ): Readonly<{ address: string; manual: readonly string[] }> | undefined {
     this.#dependencies.add(dependency.row(indexRow.virtualIps));
-    const record = this.#tables.virtualIps.get(virtualIpKeyOf("", service));
+    const record = this.#tables.virtualIps.get(virtualIpKeyOf(peer, service));
     return record && { address: addressOfVirtualIp(record), manual: record.ManualIPs ?? [] };
   }
-  /** Returns the names of the local services that have a virtual IP. */
-  namesWithVirtualIp(): string[] {
+  /** Returns the local and imported services that have a virtual IP. */
+  servicesWithVirtualIp(): PeeredServiceName[] {
     this.#dependencies.add(dependency.row(indexRow.virtualIps));
-    return this.#tables.virtualIps.rows
-      .values()
-      .flatMap(({ Service }) => (Service.Peer === "" ? [Service.ServiceName.Name] : []));
+    return this.#tables.virtualIps.rows.values().map(({ Service }) => Service);
   }
   hasSystemMetadata(): boolean {
     this.#dependencies.add(dependency.row(indexRow.systemMetadata));

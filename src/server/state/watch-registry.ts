@@ -22,6 +22,10 @@ export const dependency = {
   session: (id: string): string => `session\0${id}`,
   preparedQuery: (id: string): string => `query\0${id}`,
   changes: (): string => "recorded changes",
+  /** Any change of an imported catalog. */
+  imported: (): string => "imported catalogs",
+  /** The same dependency in the catalog that was imported from a peer. @param peer folded */
+  ofPeer: (peer: string, name: string): string => `peer\0${peer}\0${name}`,
   nodeSessions: (node: string): string => `sessions of node\0${node}`,
 };
 const KEY_PREFIX_HEAD = dependency.keyPrefix("");

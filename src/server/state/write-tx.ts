@@ -3,6 +3,7 @@
  * recorded, so that a failed command can be rolled back. Only a commit invalidates cached results.
  */
 import type { KeyRange, OpaqueRecord } from "../../model/index.ts";
+import { foldCase } from "./keys.ts";
 import { OPAQUE_INDEX_ROWS, type OpaqueTableName } from "./opaque-tables.ts";
 import type { Table } from "./table.ts";
 import { tablesOfPeer, type Tables } from "./tables.ts";
@@ -48,7 +49,7 @@ export class WriteTx {
   hasTombstone = false;
 
   readonly #watches: WatchRegistry;
-  readonly #changed = new Set<string>();
+  readonly #changed: Set<string>;
   readonly #changedKeys: string[] = [];
   /** Nodes whose services have this command's index already. */
   readonly nodesWithBumpedServices = new Set<string>();
@@ -69,6 +70,7 @@ export class WriteTx {
     this.peer = imported?.peer ?? "";
     this.local = imported?.local ?? this;
     this.#undo = imported === undefined ? [] : imported.local.#undo;
+    this.#changed = imported === undefined ? new Set() : imported.local.#changed;
   }
 
   /** Returns the same transaction on the catalog of a peer. Its changes wake no local query. @param peer "" for the local catalog */
@@ -141,7 +143,7 @@ export class WriteTx {
   /** Sets a row of the index table to any number, and invalidates it. */
   setRow(row: string, value: number): void {
     this.#setIndex(row, value);
-    this.#changed.add(dependency.row(row));
+    this.#invalidate(dependency.row(row));
   }
   /** Like `bump`, but invalidates nothing: Consul updates the row although no result changes. */
   bumpSilently(row: string): void {
@@ -153,11 +155,15 @@ export class WriteTx {
     if (previous === undefined) return;
     indexes.delete(row);
     this.#undo.push({ table: indexes, key: row, previous, next: undefined });
-    this.#changed.add(dependency.row(row));
+    this.#invalidate(dependency.row(row));
   }
 
   invalidate(...dependencies: readonly string[]): void {
-    for (const name of dependencies) this.#changed.add(name);
+    for (const name of dependencies) this.#invalidate(name);
+  }
+  #invalidate(name: string): void {
+    if (this.peer === "") this.#changed.add(name);
+    else this.#changed.add(dependency.ofPeer(foldCase(this.peer), name)).add(dependency.imported());
   }
   invalidateKey(key: string): void {
     this.#changedKeys.push(key);

@@ -207,11 +207,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
   },
   {
     difference:
-      "The flags `-aws-*` of `login`, `-node-name` and `-expose-servers` of `connect envoy`, `-pprof-addr` of `connect proxy`, and `-primary-gateway` of `agent` are refused",
-    reason:
-      "AWS logins, proxies without an agent, Go's profiler and federation through mesh gateways are not implemented",
+      "The flags `-aws-*` of `login`, `-expose-servers` of `connect envoy`, `-pprof-addr` of `connect proxy`, and `-primary-gateway` of `agent` are refused",
+    reason: "AWS logins, Go's profiler and federation through mesh gateways are not implemented",
     commands: [
-      /^(login .* -aws-|connect envoy .* -(node-name|expose-servers)|connect proxy -pprof-addr|agent .* -primary-gateway).* => (out|err)\|/,
+      /^(login .* -aws-|connect envoy .* -expose-servers|connect proxy -pprof-addr|agent .* -primary-gateway).* => (out|err)\|/,
       /^acl auth-method create .* => err\|.*Type should be one of/,
     ],
   },

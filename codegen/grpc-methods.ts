@@ -40,7 +40,11 @@ function typeText({ name, fieldsArray }: protobuf.Type): string {
   return `export interface ${name} {\n${fields.join("")}}`;
 }
 
-const SCALARS: Readonly<Record<string, string>> = { string: "string", bool: "boolean" };
+const SCALARS: Readonly<Record<string, string>> = {
+  string: "string",
+  bool: "boolean",
+  bytes: "Uint8Array",
+};
 
 function fieldText({ type, resolvedType, map, repeated, partOf }: protobuf.Field): string {
   const item = resolvedType === null ? (SCALARS[type] ?? "number") : type;
@@ -51,8 +55,11 @@ function fieldText({ type, resolvedType, map, repeated, partOf }: protobuf.Field
 
 function methodText({ name, parent, requestType, responseType }: protobuf.Method): string {
   const constant = name.replaceAll(/(?<=.)[A-Z]/g, "_$&").toUpperCase();
+  // The option `(package)` puts a service into a package below that of the file.
+  const inner = parent?.options?.["(package)"] as string | undefined;
+  const service = [parent?.parent?.fullName.slice(1), inner ?? [], parent?.name].flat().join(".");
   return `export const ${constant}: GrpcMethod<${requestType}, ${responseType}> = {
-  path: "/${parent?.fullName.slice(1)}/${name}",
+  path: "/${service}/${name}",
   request: { name: "${requestType}", file },
   response: { name: "${responseType}", file },
 };`;

@@ -214,7 +214,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   followMeshRoots(core, mesh.roots, certificates);
   const actions = { ...mesh, reload, setToken, leave };
   const agent = createLocalAgent(core, registrations, userEvents, actions);
-  scope.use(await startDnsServer({ ...serverOptions, delegate: core.dnsDelegate }));
+  const dns = scope.use(await startDnsServer({ ...serverOptions, delegate: core.dnsDelegate }));
   if (config.dnsAddrs.length > 0) watchDnsAccess(core);
   const http = scope.use(
     await startHttpServer({
@@ -233,7 +233,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const { roots, leaves } = mesh;
   const { clock } = platform;
   await startGrpcListeners(
-    { ...core, meter: core.metrics, clock, roots, leaves, state, delegate },
+    { ...core, meter: core.metrics, clock, roots, leaves, state, answerDns: dns.handle },
     scope,
   );
   scope.use(watches).update(core.config());

@@ -42,6 +42,8 @@ export interface DnsServerOptions {
 export interface DnsServer extends AsyncDisposable {
   /** Empty if DNS is disabled. */
   readonly addresses: readonly IpAddress[];
+  /** Answers queries that arrive by other means; missing if DNS is disabled. */
+  readonly handle?: Handle;
 }
 
 /** @throws {RollcallError} `net/bind`, which lists all addresses that cannot be bound; closes the others */
@@ -101,7 +103,8 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     await open("tcp", local, serveStreams(local, platform, streams, connections));
     addresses.push(local);
   }
-  if (faults.length === 0) return { addresses, [Symbol.asyncDispose]: close };
+  if (faults.length === 0)
+    return { addresses, handle: streams.handle, [Symbol.asyncDispose]: close };
   await close();
   throw new RollcallError("net/bind", formatErrorList(faults));
 }

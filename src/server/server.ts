@@ -15,7 +15,9 @@ import type {
   PoolMember,
   Snapshots,
 } from "../rpc/index.ts";
+import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
 import type { Consensus } from "./consensus.ts";
+import type { AnswerDns } from "./dataplane/index.ts";
 import { serverGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
@@ -66,7 +68,8 @@ export interface Server extends AsyncDisposable {
   /** Creates the missing entries of `config_entries.bootstrap`, if this server is the leader. Call it after a reload. */
   bootstrapConfigEntries(): Promise<void>;
   /** Creates the services that only servers have on `ports.grpc` and `ports.grpc_tls`. */
-  loadGrpcServices(): Promise<readonly GrpcService[]>;
+  loadGrpcServices(answerDns: AnswerDns | undefined): Promise<readonly GrpcService[]>;
+  readonly instances: CatalogInstances;
   /** Reports a change of a LAN member. */
   memberChanged(member: PoolMember): void;
   /** Transfers leadership to another server, if possible. Call it before leaving the LAN pool. */
@@ -163,6 +166,7 @@ async function start(setup: ServerSetup): Promise<Server> {
   const established = leaderLoop.start();
   // A development agent is the leader at once.
   if (!hasRaft) await established;
+  const instances = catalogInstances(parts.store, platform.scheduler);
 
   return {
     kind: "server",
@@ -188,7 +192,9 @@ async function start(setup: ServerSetup): Promise<Server> {
     bootstrapConfigEntries: async () => {
       if (leaderLoop.isReady) await leader.bootstrapConfigEntries();
     },
-    loadGrpcServices: () => loadGrpcServices(setup, { ...parts, requestLimits }),
+    loadGrpcServices: (answerDns) =>
+      loadGrpcServices(setup, { ...parts, requestLimits, instances, answerDns }),
+    instances,
     memberChanged: (member) => {
       lookup.update(member);
       bootstrap?.check();

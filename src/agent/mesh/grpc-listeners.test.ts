@@ -7,7 +7,8 @@ import { simPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";
 // Loading takes real time.
-import "./proxy-configurations.ts";
+import "../../server/dataplane/index.ts";
+import "./catalog-proxies.ts";
 
 const DISCOVERY = "envoy.service.discovery.v3";
 const CLUSTER = "type.googleapis.com/envoy.config.cluster.v3.Cluster";
@@ -167,6 +168,39 @@ test("an ingress gateway gets a certificate for its wildcard names", async () =>
   const entry = { Kind: "ingress-gateway", Name: "edge", TLS: { Enabled: true }, Listeners };
   await agent.platform.clock.until(agent.put("/v1/config", entry));
   expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 })).toBe("db");
+});
+
+/** The node of an Envoy that has no agent. */
+const onNode = (stringValue: string): object => ({
+  id: "web-sidecar-proxy",
+  metadata: { fields: { node_name: { stringValue } } },
+});
+
+test("a server reads a proxy of the catalog with the token of its stream, never with its default token", async () => {
+  await using agent = await startTestAgent(
+    `acl { enabled = true, default_policy = "deny", tokens { master = "root", default = "root" } }`,
+  );
+  const { clock } = agent.platform;
+  const Rules = 'service "web" { policy = "write" }';
+  await clock.until(agent.put("/v1/acl/policy", { Name: "web", Rules }));
+  const anonymous = "/v1/acl/token/00000000-0000-0000-0000-000000000002";
+  await clock.until(agent.put(anonymous, { Policies: [{ Name: "web" }] }));
+  const Proxy = { ...WEB.Connect.SidecarService.Proxy, DestinationServiceName: "web" };
+  const Service = { Kind: "connect-proxy", Service: "web-sidecar-proxy", Port: 2, Proxy };
+  const address = { host: "127.0.0.1", port: 8502 };
+  // The stream waits for the registration.
+  const registration = { Node: "pods", Address: "10.0.0.1", Service };
+  clock.after(100, () => void agent.put("/v1/catalog/register", registration));
+  expect(await requestClusters(agent, address, "root", onNode("pods"))).toBe("local_app db");
+  expect(await requestClusters(agent, address, "", onNode("pods"))).toBe("local_app");
+});
+
+test("refuses a long node name", async () => {
+  await using agent = await startTestAgent("");
+  const node = onNode("x".repeat(8001));
+  expect(await requestClusters(agent, { host: "127.0.0.1", port: 8502 }, "", node)).toBe(
+    "node_name has a text with more than 8000 characters (limit: name_length)",
+  );
 });
 
 test("refuses a long node ID, which the stream would keep", async () => {

@@ -3,6 +3,7 @@
  * loaded at the first connection: most agents get none.
  */
 import type { Duplex } from "node:stream";
+import type { ProxySource } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { removeStaleSocket } from "../../http/index.ts";
 import { LimitLog } from "../../limits/index.ts";
@@ -16,6 +17,7 @@ import type {
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { createPublicServer, type GrpcServer } from "../../grpc/index.ts";
+import type { AnswerDns } from "../../server/index.ts";
 import type { Role } from "../role.ts";
 import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
 
@@ -26,6 +28,7 @@ export interface GrpcListenersOptions extends Omit<
   "config" | "scheduler" | "limitLog"
 > {
   readonly role: Role;
+  readonly answerDns: AnswerDns | undefined;
   readonly meter: Meter;
   readonly platform: Platform;
   readonly tls: Pick<TlsConfigurator, "acceptGrpc">;
@@ -82,11 +85,16 @@ async function loadServer(
   const { scheduler } = options.platform;
   await loadMessageTypes(() => scheduler.yield("bulk", "proxies"));
   const limitLog = new LimitLog(options);
-  const source = scope.use(new ProxyConfigurations({ ...options, scheduler, limitLog }));
-  const { role } = options;
+  const { role, answerDns } = options;
+  const mesh = { ...options, scheduler, limitLog };
+  let source: ProxySource = scope.use(new ProxyConfigurations(mesh));
+  if (role.kind === "server") {
+    const { withCatalogProxies } = await import("./catalog-proxies.ts");
+    source = scope.use(withCatalogProxies(source, role.instances, mesh));
+  }
   const services = [
     adsService({ ...options, scheduler, source }),
-    ...(role.kind === "server" ? await role.loadGrpcServices() : []),
+    ...(role.kind === "server" ? await role.loadGrpcServices(answerDns) : []),
   ];
   const refusalOf = (name: string): string =>
     `unknown service ${name}${role.kind === "server" ? "" : " on a client agent"}`;

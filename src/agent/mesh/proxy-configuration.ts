@@ -68,11 +68,12 @@ function findFault(service: NodeService): Fault | undefined {
   return ["unimplemented", `${field} is not supported: remove it from the registration`];
 }
 
+export type ProxyRegistration = Pick<ServiceEntry, "service" | "token" | "origin">;
+
 export interface MeshOptions extends Omit<SnapshotContext, "isTooLarge" | "refuse" | "previous"> {
-  readonly state: Pick<
-    LocalState,
-    "services" | "onChange" | "checkPathsOf" | "unconfiguredProxies"
-  >;
+  readonly state: Pick<LocalState, "onChange" | "checkPathsOf" | "unconfiguredProxies"> & {
+    readonly services: ReadonlyMap<string, ProxyRegistration>;
+  };
 }
 
 export interface ProxyConfigurationOptions extends MeshOptions {
@@ -230,7 +231,7 @@ export class ProxyConfiguration implements Disposable {
   }
 
   /** With a refusal, the snapshot lacks services. */
-  #readSnapshot(entry: ServiceEntry): {
+  #readSnapshot(entry: ProxyRegistration): {
     readonly snapshot?: ProxySnapshot;
     readonly refusal?: LimitError | undefined;
   } {

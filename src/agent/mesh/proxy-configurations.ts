@@ -74,7 +74,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       else if (subscription === undefined) {
         accepted = entry.service;
         subscriber.accept();
-        subscription = this.#configurationOf(entry.service).subscribe(subscriber);
+        subscription = this.#configurationOf(proxy.id, entry.service).subscribe(subscriber);
       } else this.#proxies.get(proxy.id)?.followToken();
     };
     const registration = state.onChange(proxy.id, () => {
@@ -118,16 +118,15 @@ export class ProxyConfigurations implements ProxySource, Disposable {
   }
 
   /** While no server responds, an Envoy that restarts can only get the last configuration. */
-  #removeAfterOutage(service: NodeService): void {
+  #removeAfterOutage(id: string, service: NodeService): void {
     const { clock, state, roots } = this.#options;
-    const { ID } = service;
-    if (!this.#proxies.has(ID) || this.#unused.has(ID)) return;
+    if (!this.#proxies.has(id) || this.#unused.has(id)) return;
     const check = (): void => {
-      const isSame = hasSameIdentity(service, state.services.get(ID)?.service);
-      if (!isSame || !roots.isQueryFailing) this.#remove(ID);
+      const isSame = hasSameIdentity(service, state.services.get(id)?.service);
+      if (!isSame || !roots.isQueryFailing) this.#remove(id);
     };
-    const checks = [every(clock, OUTAGE_CHECK_MS, check), state.onChange(ID, check)];
-    this.#unused.set(ID, () => checks.forEach((one) => one[Symbol.dispose]()));
+    const checks = [every(clock, OUTAGE_CHECK_MS, check), state.onChange(id, check)];
+    this.#unused.set(id, () => checks.forEach((one) => one[Symbol.dispose]()));
     check();
   }
 
@@ -142,8 +141,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
     this.#proxies.delete(id);
   }
 
-  #configurationOf(service: NodeService): ProxyConfiguration {
-    const { ID: id } = service;
+  #configurationOf(id: string, service: NodeService): ProxyConfiguration {
     this.#endChecks(id);
     const known = this.#proxies.get(id);
     if (known !== undefined) return known;
@@ -152,7 +150,7 @@ export class ProxyConfigurations implements ProxySource, Disposable {
       id,
       sources: this.#sources,
       recent: this.#recent,
-      onUnused: () => this.#removeAfterOutage(service),
+      onUnused: () => this.#removeAfterOutage(id, service),
     });
     this.#proxies.set(id, created);
     return created;

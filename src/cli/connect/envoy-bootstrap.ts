@@ -20,6 +20,8 @@ export type MetricsTls = Readonly<Record<"cert" | "key" | "caFile" | "caPath", s
 
 export interface BootstrapOptions {
   readonly proxyId: string;
+  /** Node of a proxy that is only in the catalog. */
+  readonly nodeName?: string;
   /** Name of the proxied service. */
   readonly service: string;
   readonly datacenter: string;
@@ -62,7 +64,7 @@ export function bootstrap(options: BootstrapOptions): string {
 }
 
 function defaultBootstrap(options: BootstrapOptions): Json {
-  const { config, admin, ready, service, prometheus } = options;
+  const { config, admin, nodeName, ready, service, prometheus } = options;
   const backend = { host: "127.0.0.1", port: prometheus.backendPort };
   const metrics = scrapeListener("prometheus_metrics", config, "envoy_prometheus_bind_addr", {
     match: { path: prometheus.path },
@@ -98,7 +100,11 @@ function defaultBootstrap(options: BootstrapOptions): Json {
     node: {
       id: options.proxyId,
       cluster: service,
-      metadata: { namespace: "default", partition: "default" },
+      metadata: {
+        ...(nodeName && { node_name: nodeName }),
+        namespace: "default",
+        partition: "default",
+      },
     },
     // The default refuses the regular expressions of many routes and intentions.
     layered_runtime: {
@@ -361,6 +367,7 @@ function fillTemplate(template: string, options: BootstrapOptions): string {
   const agent = "path" in grpc.address ? { host: "", port: "" } : grpc.address;
   const fields: Readonly<Record<string, string>> = {
     ProxyID: proxyId,
+    NodeName: options.nodeName ?? "",
     ProxyCluster: service,
     ProxySourceService: service,
     AgentAddress: agent.host,

@@ -1,5 +1,6 @@
 /** `rollcall connect envoy`: runs Envoy as the proxy or gateway of the service mesh that is registered with the agent. */
-import { any, jsonDecoder, map, struct, text, type Static } from "../../model/index.ts";
+import { goQuote } from "../../go/index.ts";
+import { any, jsonDecoder, list, map, struct, text, type Static } from "../../model/index.ts";
 import { hostPort, pause, type Platform } from "../../platform/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api-client.ts";
 import { readApiConfig } from "../api-config.ts";
@@ -40,6 +41,10 @@ const Service = struct("AgentService", {
 });
 const decodeService = jsonDecoder(Service, { unknown: "ignore" });
 const decodeServices = jsonDecoder(map(Service), { unknown: "ignore" });
+const decodeNode = jsonDecoder(
+  struct("NodeServices", { Node: struct("Node", { Datacenter: text() }), Services: list(Service) }),
+  { unknown: "ignore" },
+);
 const decodeSelf = jsonDecoder(
   struct("Self", { Config: struct("Config", { Datacenter: text() }) }),
   { unknown: "ignore" },
@@ -115,6 +120,11 @@ Usage: rollcall connect envoy [options] [-- envoy options]
     flag("bool", "mesh-gateway", "Deprecated: use -gateway=mesh."),
     flag("bool", "no-central-config", "Ignore the envoy_ settings of the proxy's registration."),
     flag(
+      "text",
+      "node-name",
+      "Node of a proxy that is only in the catalog. Needs -proxy-id, and the gRPC port of a server.",
+    ),
+    flag(
       "bool",
       "omit-deprecated-tags",
       "Tag metrics only with consul.destination.*, not also with the older consul.*.",
@@ -181,6 +191,11 @@ type ServiceRecord = Static<typeof Service>;
 async function findService(context: CommandContext, api: ApiClient): Promise<ServiceRecord> {
   const { flags } = context;
   const { proxyId, sidecarFor } = readProxySelection(context);
+  const node = flags.text("node-name");
+  if (node !== "" && proxyId === "") throw new Failure("'-node-name' requires '-proxy-id'");
+  if (node !== "" && flags.bool("register")) {
+    throw new Failure("'-register' cannot be used with '-node-name'");
+  }
   if (flags.bool("mesh-gateway") && flags.has("gateway")) {
     throw new Failure(
       "The mesh-gateway flag is deprecated and cannot be used alongside the gateway flag",
@@ -219,12 +234,29 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
       "No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required",
     );
   }
-  const path = `/v1/agent/service/${id}`;
-  const found = prefixErrors("failed fetch proxy config from local agent", api.fetch("GET", path));
-  const service = decodeService(await found);
+  const service = await (node === "" ? readLocalService(api, id) : readInstance(api, node, id));
   const isProxy = service.Kind === "connect-proxy" || service.Kind.endsWith("-gateway");
   if (!isProxy) throw new Failure("service is not a Connect proxy or gateway");
   return service;
+}
+
+async function readLocalService(api: ApiClient, id: string): Promise<ServiceRecord> {
+  const reading = api.fetch("GET", `/v1/agent/service/${id}`);
+  return decodeService(await prefixErrors("failed fetch proxy config from local agent", reading));
+}
+
+/** Reads an instance of the catalog, with the settings of config entries. */
+async function readInstance(api: ApiClient, node: string, id: string): Promise<ServiceRecord> {
+  const query = [
+    ["filter", `ID == ${goQuote(id)}`],
+    ["merge-central-config", ""],
+  ] as const;
+  const reading = api.fetch("GET", `/v1/catalog/node-services/${node}`, { query });
+  const errorPrefix = `failed to fetch proxy config from catalog for node ${goQuote(node)}`;
+  const { Node, Services } = decodeNode(await prefixErrors(errorPrefix, reading));
+  const [service] = Services ?? [];
+  if (service === undefined) throw new Failure(`Proxy service with ID ${goQuote(id)} not found`);
+  return { ...service, Datacenter: Node.Datacenter };
 }
 
 /** Returns the ID of the only service that matches. @throws {Failure} with Consul's text */
@@ -254,6 +286,7 @@ async function bootstrapOptions(
   const ready = readyAddress(context);
   return {
     proxyId: ID,
+    nodeName: flags.text("node-name"),
     service: Proxy.DestinationServiceName || name,
     // Agents of Consul 1.8 omit the field.
     datacenter: Datacenter || (await readDatacenter(api)),

@@ -266,11 +266,6 @@ describe("a snapshot file", () => {
             service-defaults billing EnvoyExtensions (Envoy extensions)
             service-defaults outside Destination (destinations outside of the catalog)
             service-intentions web Peer (cluster peering)
-        * Consul Dataplane is not supported, and these proxies are on nodes without an
-          agent.
-            web-sidecar-proxy on m0
-            api-sidecar-proxy on m1
-            billing-sidecar-proxy on m2
 
       The move is blocked.
       "

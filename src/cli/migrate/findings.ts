@@ -131,11 +131,6 @@ const BLOCKERS: readonly Row[] = [
     ],
   ],
   [
-    "dataplanes",
-    "Consul Dataplane is not supported, and these proxies are on nodes without an agent.",
-    (facts) => proxies(facts, ({ node }) => !facts.snapshot.agents.has(node)),
-  ],
-  [
     "wan-federation",
     "WAN federation through mesh gateways is not implemented. Servers must reach each other directly.",
     (facts) => [

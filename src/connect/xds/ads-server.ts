@@ -11,10 +11,17 @@ import {
   type GrpcService,
   type Status,
 } from "../../grpc/index.ts";
+import { checkRequest } from "../../limits/index.ts";
 import { HASHED_MAX_CHARS } from "../../model/index.ts";
 import { clientOfToken, type Job, type Logger, type Scheduler } from "../../platform/index.ts";
 import { DeltaStream, type DeltaRequest, type ResourceSet } from "./delta-stream.ts";
-import { decodeMessage, DELTA_CALLER, DELTA_REQUEST, encodeDecoded } from "./messages.ts";
+import {
+  decodeMessage,
+  DELTA_CALLER,
+  DELTA_REQUEST,
+  encodeDecoded,
+  NODE_METADATA,
+} from "./messages.ts";
 
 const SERVICE = "envoy.service.discovery.v3";
 const ADS = `${SERVICE}.AggregatedDiscoveryService`;
@@ -32,9 +39,9 @@ export interface ProxySubscriber {
 }
 
 export interface ProxySource {
-  /** Passes the resources of a proxy to the subscriber, and again after each change. */
+  /** Passes the resources of a proxy to the subscriber, and again after each change. An Envoy without an agent names its `node`. */
   subscribe(
-    proxy: { readonly id: string; readonly token: string },
+    proxy: { readonly id: string; readonly token: string; readonly node?: string },
     subscriber: ProxySubscriber,
   ): Disposable;
 }
@@ -53,6 +60,18 @@ export const adsService = (options: AdsServerOptions): GrpcService => ({
     return refuseCall(call, "unimplemented", text);
   },
 });
+
+/** @throws {RollcallError} if the metadata or the name exceed a limit */
+function nodeNameIn(metadata: Uint8Array | undefined): string {
+  if (metadata === undefined || metadata.length === 0) return "";
+  checkRequest(undefined, metadata.length, "query");
+  const { fields } = decodeMessage(NODE_METADATA, metadata) as unknown as {
+    readonly fields: readonly { key: string; value: { text: string } | null }[];
+  };
+  const name = fields.find(({ key }) => key === "node_name")?.value?.text ?? "";
+  checkRequest({ node_name: name }, metadata.length, "query");
+  return name;
+}
 
 /** The call of one Envoy. Until its token is accepted, only the ID of the proxy is decoded. */
 class AdsCall implements CallHandler, ProxySubscriber {
@@ -136,7 +155,7 @@ class AdsCall implements CallHandler, ProxySubscriber {
 
   #subscribe(firstRequest: Uint8Array): void {
     const { node } = decodeMessage(DELTA_CALLER, firstRequest) as {
-      readonly node?: { readonly id: string } | null;
+      readonly node?: { readonly id: string; readonly metadata: Uint8Array } | null;
     };
     const id = node?.id ?? "";
     if (id === "") throw refused("the first request has no node ID");
@@ -145,7 +164,8 @@ class AdsCall implements CallHandler, ProxySubscriber {
     }
     this.#proxyId = id;
     const token = this.#call.header(TOKEN_HEADER);
-    this.#subscription = this.#context.source.subscribe({ id, token }, this);
+    const proxy = { id, token, node: nodeNameIn(node?.metadata) };
+    this.#subscription = this.#context.source.subscribe(proxy, this);
   }
 
   #respondSoon(): void {

@@ -7,6 +7,7 @@
 import protobuf, { type Message as Decoded, type Type } from "protobufjs/light.js";
 import protojson from "protobufjs/ext/protojson.js";
 import { messageOf, refused } from "../../errors/index.ts";
+import { stringifyFreeForm } from "../../limits/index.ts";
 import { hasTooManyIntegerKeys } from "../../model/index.ts";
 import { ENVOY_API } from "./envoy-api.ts";
 
@@ -35,12 +36,18 @@ export const DELTA_REQUEST = "rollcall.DeltaRequest";
 
 /** Only the node of such a request. */
 export const DELTA_CALLER = "rollcall.DeltaCaller";
+/** The texts in the metadata of a node. */
+export const NODE_METADATA = "rollcall.Metadata";
 
 /** In the format of envoy-api.ts. */
 const OWN_DEFINITIONS = [
   ORIGINAL_DESTINATION_FILTER,
   `${DELTA_REQUEST} node=1:rollcall.Node type_url=2:string resource_names_subscribe=3:*string resource_names_unsubscribe=4:*string initial_resource_versions=5:string>string response_nonce=6:string error_detail=7:rollcall.Status`,
-  `${DELTA_CALLER} node=1:rollcall.Node`,
+  `${DELTA_CALLER} node=1:rollcall.Caller`,
+  "rollcall.Caller id=1:string metadata=3:bytes",
+  `${NODE_METADATA} fields=1:*rollcall.TextField`,
+  "rollcall.TextField key=1:string value=2:rollcall.Text",
+  "rollcall.Text text=3:string",
   "rollcall.Node id=1:string",
   "rollcall.Status message=2:string",
 ];
@@ -137,6 +144,12 @@ export function encodeMessage(type: string, message: Message): Uint8Array {
   } catch (error) {
     throw refused(`invalid Envoy message: ${messageOf(error)}`);
   }
+}
+
+/** Encodes free-form settings as a `google.protobuf.Struct`. */
+export function encodeStruct(settings: Message): Uint8Array {
+  const type = typeOf("google.protobuf.Struct");
+  return type.encode(protojson.fromJson(type, JSON.parse(stringifyFreeForm(settings)))).finish();
 }
 
 /**

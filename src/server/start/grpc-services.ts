@@ -2,12 +2,18 @@
 import type { GrpcService } from "../../grpc/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
+import type { CatalogInstances } from "../catalog-instances.ts";
+import type { AnswerDns } from "../dataplane/index.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
 import type { Store } from "../state/index.ts";
+import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
 interface GrpcServicesOptions {
   readonly store: Store;
+  readonly instances: CatalogInstances;
+  readonly raft: RaftParts;
+  readonly answerDns: AnswerDns | undefined;
   readonly delegate: Delegate;
   readonly requestLimits: RequestLimits;
   /** Undefined if access control is disabled. */
@@ -15,8 +21,29 @@ interface GrpcServicesOptions {
 }
 
 export async function loadGrpcServices(
-  _setup: ServerSetup,
-  _parts: GrpcServicesOptions,
+  setup: ServerSetup,
+  parts: GrpcServicesOptions,
 ): Promise<readonly GrpcService[]> {
-  return [];
+  return [...(await loadDataplaneServices(setup, parts))];
+}
+
+async function loadDataplaneServices(
+  { platform: { clock, scheduler }, logger, meter, memory, config, lookup }: ServerSetup,
+  { raft, instances, ...parts }: GrpcServicesOptions,
+): Promise<readonly GrpcService[]> {
+  const { dataplaneServices } = await import("../dataplane/index.ts");
+  return dataplaneServices({
+    ...parts,
+    clock,
+    scheduler,
+    meter,
+    memory,
+    config,
+    logger: logger.named("grpc"),
+    findInstance: instances.find,
+    readyServers: () =>
+      raft.consensus.members
+        .flatMap(({ id, isVoter }) => (isVoter && lookup.byId(id)) || [])
+        .filter(({ status }) => status === "alive"),
+  });
 }

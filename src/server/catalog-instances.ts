@@ -1,0 +1,54 @@
+/** Single instances of the catalog in this server's state store, for the proxies that no agent serves. */
+import {
+  mergeServiceConfig,
+  resolveServiceConfig,
+  serviceConfigRequest,
+} from "../connect/proxy-config/index.ts";
+import { isProxyKind, type NodeService } from "../model/index.ts";
+import type { Job, Scheduler } from "../platform/index.ts";
+import type { CachedResult, Store } from "./state/index.ts";
+
+type Found = CachedResult<{ readonly service: NodeService | undefined }>;
+
+/** Checks no permissions. */
+export interface CatalogInstances {
+  /** Returns an instance; a proxy with the settings of config entries. */
+  readonly find: (node: string, id: string) => NodeService | undefined;
+  /** Calls the listener with the instance at once, and whenever it may have changed. */
+  readonly watch: (
+    node: string,
+    id: string,
+    listener: (service: NodeService | undefined) => void,
+  ) => Disposable;
+}
+
+export function catalogInstances(store: Store, scheduler: Scheduler): CatalogInstances {
+  const read = (node: string, id: string): Found =>
+    store.read(JSON.stringify(["instance", node, id]), (view) => {
+      const service = view.service(node, id)?.Service;
+      if (service === undefined || !isProxyKind(service.Kind)) return { service };
+      const settings = resolveServiceConfig(view.configEntries.find, serviceConfigRequest(service));
+      return { service: mergeServiceConfig(service, settings) };
+    });
+  return {
+    find: (node, id) => read(node, id).value.service,
+    watch: (node, id, listener) => {
+      let found: Found;
+      const run = (): void => {
+        found = read(node, id);
+        found.addWaiter(waiter);
+        listener(found.value.service);
+      };
+      // One config entry can change thousands of proxies.
+      const job: Job = { priority: "bulk", client: "proxies", run };
+      const waiter = { wake: () => scheduler.add(job) };
+      run();
+      return {
+        [Symbol.dispose]: () => {
+          found.removeWaiter(waiter);
+          scheduler.delete(job);
+        },
+      };
+    },
+  };
+}

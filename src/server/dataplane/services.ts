@@ -1,0 +1,34 @@
+/** Groups the methods for dataplanes into services, behind the limits of the server. */
+import { routeCalls, type GrpcService, type Route } from "../../grpc/index.ts";
+import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limits/index.ts";
+import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
+import type { DataplaneContext } from "./dataplane-context.ts";
+import { dataplaneRoutes } from "./routes.ts";
+
+interface DataplaneOptions extends DataplaneContext {
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly meter: Meter;
+  readonly memory: MemoryBudget;
+  readonly requestLimits: {
+    run<T>(name: string, call: () => Promise<T>, from: string): Promise<T>;
+  };
+}
+
+export function dataplaneServices(options: DataplaneOptions): readonly GrpcService[] {
+  const routes = dataplaneRoutes(options).map((route) => withLimits(route, options));
+  const refusalOf = (path: string): string => `unknown method ${path}`;
+  const start = routeCalls({ ...options, limitLog: new LimitLog(options), routes, refusalOf });
+  const names = new Set(routes.map(({ path }) => path.split("/")[1] ?? ""));
+  return [...names].map((name) => ({ name, start }));
+}
+
+const withLimits = (route: Route, { memory, requestLimits }: DataplaneOptions): Route => ({
+  ...route,
+  handle: async (request, call, signal) => {
+    if (memory.isHeapFull) throw heapFull();
+    // Before the request is decoded: the port accepts the much larger ones of Envoy.
+    checkRequest(undefined, request.length, "query");
+    return requestLimits.run(route.path, () => route.handle(request, call, signal), call.from);
+  },
+});

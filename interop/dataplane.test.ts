@@ -30,7 +30,8 @@ const CONFIG = `
   bootstrap_expect = 2
   tls { grpc { cert_file = "${testFile("server.pem")}", key_file = "${testFile("server.key")}" } }`;
 
-const bearerOf = (sub: string): string => signJwt({ sub, iat: Math.floor(Date.now() / 1000), exp: 2 ** 32 });
+const bearerOf = (sub: string): string =>
+  signJwt({ sub, iat: Math.floor(Date.now() / 1000), exp: 2 ** 32 });
 
 describe.each([
   { name: "Rollcall", program: ROLLCALL, network: "127.0.61" },
@@ -93,7 +94,8 @@ describe.each([
       const Config = { JWTValidationPubKeys: [pemOf("rsa")], ClaimMappings: { sub: "name" } };
       const method = { Name: "pods", Type: "jwt", Config };
       await eventually("a leader", () => send("PUT", "acl/auth-method", method), Boolean, 60_000);
-      if ((await send("GET", "status/leader")) !== `${leader}:8300`) [leader, follower] = [follower, leader];
+      if ((await send("GET", "status/leader")) !== `${leader}:8300`)
+        [leader, follower] = [follower, leader];
       const rule = { AuthMethod: "pods", Selector: "value.name != nobody", BindType: "service" };
       await send("PUT", "acl/binding-rule", { ...rule, BindName: "${value.name}" });
       await register("db", 5000, { Config: { own: { port: 1.5 } } });

@@ -85,6 +85,7 @@ const MODULES = {
     "connect/discovery-chain",
     "connect/intentions",
     "connect/proxy-config",
+    "connect/xds",
     "server/state",
     "acl",
     "rpc",

@@ -57,7 +57,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
   },
   {
     difference:
-      "Rollcall refuses cluster peering, API gateways, JWT providers, and the [fields of config entries](#config-entries) that its proxies do not apply",
+      "Rollcall refuses cluster peering, API gateways, and the [fields of config entries](#config-entries) that its proxies do not apply",
     reason: "Not implemented",
     http: [
       /→ (500 )?"Rollcall does not support .*: remove it from the config entry"$/,

@@ -53,7 +53,7 @@ const ENTRIES = [
     Splits: [{ Weight: 99.99, ServiceSubset: "v1" }, { Weight: 0.01 }],
   },
 ];
-/** Only Consul writes these. */
+/** Only a primary datacenter of Consul writes these here. */
 const ENTRIES_OF_CONSUL = [
   { Kind: "service-defaults", Name: "lua", Protocol: "http", EnvoyExtensions: [EXTENSION] },
   {

@@ -3,8 +3,10 @@
  * `iptables` and `envoy`.
  */
 import { createServer } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Agent } from "../src/agent/index.ts";
+import { Mesh } from "../src/connect/xds/testkit.ts";
 import { findNamespaceError, Machines } from "./machines.ts";
 import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "./testkit.ts";
 
@@ -45,6 +47,7 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
   let agent: Agent;
   const programs: Program[] = [];
   const outside = createServer((_, response) => response.end("outside"));
+  const servers: { close(): unknown }[] = [outside];
   let apiUrl = "";
 
   async function startSidecar(Name: string, Proxy: object): Promise<void> {
@@ -76,10 +79,10 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
 
   const runInWeb = async (...argv: readonly string[]): Promise<string> =>
     (await run([...machines.commandPrefix("web"), ...CLIENT, ...argv])).stdout.trim();
-  const expectResponse = (url: string, expected: string): Promise<string> =>
+  const expectResponse = (url: string, expected: string, ...flags: string[]): Promise<string> =>
     eventually(
       `${url} responds with "${expected}"`,
-      () => runInWeb("curl", "-qs", "--noproxy", "*", "-m", "5", url),
+      () => runInWeb("curl", "-qs", "--noproxy", "*", "-m", "5", ...flags, url),
       (text) => text === expected,
       60_000,
     );
@@ -104,7 +107,7 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
   }, 120_000);
   afterAll(async () => {
     await Promise.all(programs.map((program) => program.kill("SIGTERM")));
-    outside.close();
+    for (const server of servers) server.close();
     await agent?.[Symbol.asyncDispose]();
     await machines?.[Symbol.asyncDispose]();
   });
@@ -179,5 +182,55 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     await put("/v1/config", { Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } });
     await expectResponse(`http://${AGENT}:8081/`, "");
     await expectResponse(apiUrl, "api");
+  });
+
+  test("reach destinations by address, by host and by the name in TLS", { timeout }, async () => {
+    const { CertPEM: cert, PrivateKeyPEM: key } = (await Mesh.create(Date.now())).leaf("vault");
+    const plain = createServer((_, response) => response.end("plain"));
+    const secure = createSecureServer({ cert, key }, (_, response) => response.end("secure"));
+    servers.push(plain.listen(25_632, "127.0.0.1"), secure.listen(25_633, "127.0.0.1"));
+    for (const [Name, Protocol, address, Port] of [
+      ["bank", "tcp", AGENT, 8081],
+      ["shop", "http", "localhost", 25_632],
+      ["vault", "tcp", "localhost", 25_633],
+    ]) {
+      const Destination = { Addresses: [address], Port };
+      await put("/v1/config", { Kind: "service-defaults", Name, Protocol, Destination });
+    }
+    await put("/v1/config", {
+      Kind: "terminating-gateway",
+      Name: "exit",
+      Services: [{ Name: "*" }],
+    });
+    // Only the gateway can resolve the name.
+    const elsewhere = ["--connect-to", "::203.0.113.1:"];
+    await expectResponse(`http://${AGENT}:8081/`, "outside");
+    await expectResponse("http://localhost:25632/", "plain", ...elsewhere);
+    await expectResponse("https://localhost:25633/", "secure", "--insecure", ...elsewhere);
+    // A service keeps all ports of its virtual IP.
+    await expectResponse(apiUrl.replace(/\/$/, ":25632/"), "api");
+    const Sources = [{ Name: "web", Action: "deny" }];
+    await put("/v1/config", { Kind: "service-intentions", Name: "bank", Sources });
+    await expectResponse(`http://${AGENT}:8081/`, "");
+  });
+
+  test("accept plain text only while mutual TLS is permissive", { timeout }, async () => {
+    const url = `http://${machines.address("api")}:8080/`;
+    const request = async () =>
+      (await run(["curl", "-qs", "--noproxy", "*", "-m", "5", url])).stdout;
+    await put("/v1/config", { Kind: "mesh", AllowEnablingPermissiveMutualTLS: true });
+    for (const [MutualTLSMode, body] of [
+      ["permissive", "api"],
+      ["strict", ""],
+    ]) {
+      await put("/v1/config", {
+        Kind: "service-defaults",
+        Name: "api",
+        Protocol: "http",
+        MutualTLSMode,
+      });
+      await eventually(`plain text gets "${body}"`, request, (text) => text === body, 60_000);
+      await expectResponse(`${apiUrl}admin`, "RBAC: access denied");
+    }
   });
 });

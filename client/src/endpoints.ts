@@ -3129,12 +3129,12 @@ export interface IntentionJWTProviderInput {
 }
 
 export interface IntentionJWTRequirement {
-  /** Stored, but not verified: the source is denied */
+  /** A request needs a valid token of one of them. Only Envoy verifies tokens */
   readonly Providers?: readonly IntentionJWTProvider[] | null;
 }
 
 export interface IntentionJWTRequirementInput {
-  /** Stored, but not verified: the source is denied */
+  /** A request needs a valid token of one of them. Only Envoy verifies tokens */
   readonly Providers?: readonly IntentionJWTProviderInput[];
 }
 
@@ -3553,6 +3553,10 @@ export interface PassiveHealthCheck {
   readonly Interval?: number;
   readonly MaxFailures?: number;
   readonly EnforcingConsecutive5xx?: number | null;
+  readonly EnforcingConsecutiveGatewayFailure?: number | null;
+  /** Replaces MaxFailures */
+  readonly Consecutive5xx?: number | null;
+  readonly ConsecutiveGatewayFailure?: number | null;
   readonly MaxEjectionPercent?: number | null;
   readonly BaseEjectionTime?: number;
 }
@@ -3636,7 +3640,7 @@ export interface ProxyConfigEntry {
   /** transparent, or direct: through the ports of its upstreams */
   readonly Mode?: string;
   readonly TransparentProxy?: TransparentProxyConfig;
-  /** strict (default) */
+  /** strict (default), or permissive */
   readonly MutualTLSMode?: string;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {
@@ -3869,7 +3873,7 @@ export interface ServiceConfigEntry {
   /** transparent, or direct: through the ports of its upstreams */
   readonly Mode?: string;
   readonly TransparentProxy?: TransparentProxyConfig;
-  /** strict (default) */
+  /** strict (default), or permissive */
   readonly MutualTLSMode?: string;
   readonly MeshGateway: MeshGatewayConfig;
   readonly Expose: {

@@ -27,6 +27,8 @@ func configEntries() []api.ConfigEntry {
 	expose := api.ExposeConfig{Checks: true, Paths: []api.ExposePath{
 		{ListenerPort: 21500, Path: "/metrics", LocalPathPort: 9102, Protocol: "http"}}}
 	return []api.ConfigEntry{
+		&api.JWTProviderConfigEntry{Kind: api.JWTProvider, Name: "idp", Meta: meta, Issuer: "me", ClockSkewSeconds: 5,
+			JSONWebKeySet: &api.JSONWebKeySet{Remote: &api.RemoteJWKS{URI: "https://example.com/keys", CacheDuration: time.Minute, UseSNI: true}}},
 		&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: "global", Meta: meta, MeshGateway: gateway, Expose: expose,
 			Config: map[string]any{"protocol": "http"}},
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "web", Meta: meta, Protocol: "http", MaxInboundConnections: 7,
@@ -104,7 +106,7 @@ func meshSteps(client *api.Client) {
 	})
 	// Proxies would not apply them.
 	for _, kind := range []string{
-		api.JWTProvider, api.ExportedServices, api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.APIGateway, api.TCPRoute,
+		api.ExportedServices, api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.APIGateway, api.TCPRoute,
 		api.HTTPRoute, api.FileSystemCertificate, api.InlineCertificate, api.InferenceGateway,
 	} {
 		entry := must(api.MakeConfigEntry(kind, "a"))

@@ -6,9 +6,9 @@
  * the agent.
  */
 import type { RuntimeConfig } from "../config/index.ts";
-import { parseBootstrapEntries } from "../connect/config-entries/index.ts";
+import { extensionsOfEntry, parseBootstrapEntries } from "../connect/config-entries/index.ts";
 import { parseSettings } from "../dns/index.ts";
-import { RollcallError } from "../errors/index.ts";
+import { messageOf, RollcallError } from "../errors/index.ts";
 import { validateMemberName } from "../gossip/index.ts";
 import { encodeTags } from "../gossip/serf/wire/index.ts";
 import { noLogger, type Platform } from "../platform/index.ts";
@@ -57,8 +57,22 @@ export async function validateReload(
 ): Promise<void> {
   parseSettings(config);
   parseWatches(config);
-  parseBootstrapEntries(config.bootstrapEntries);
+  await validateBootstrapEntries(config);
   await validateRegistrations(platform, config, readApiServices);
+}
+
+async function validateBootstrapEntries({ bootstrapEntries }: RuntimeConfig): Promise<void> {
+  const lists = parseBootstrapEntries(bootstrapEntries).map(extensionsOfEntry);
+  for (const [index, extensions] of lists.entries()) {
+    if (extensions.length === 0) continue;
+    const { requireValidExtensions } = await import("../connect/xds/index.ts");
+    try {
+      requireValidExtensions(extensions);
+    } catch (error) {
+      const text = `config_entries.bootstrap[${index}]: ${messageOf(error)}`;
+      throw new RollcallError("config/invalid", text, { cause: error });
+    }
+  }
 }
 
 /** Stands for the node ID, which the first start creates. It has the same length. */

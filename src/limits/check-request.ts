@@ -83,7 +83,7 @@ const FREE_TEXTS = fieldSet(
   "Args ScriptArgs Body Header",
   "Config AI AccessLogs EnvoyExtensions EnvoyClusterJSON EnvoyListenerJSON JSONFormat TextFormat",
   "Key Prefix After Search Value Filter Selector Rules Rule",
-  "Token BearerToken JWT CSR",
+  "Token BearerToken JWT JSONWebKeySet CSR",
 );
 /** Maps whose keys the client chooses, and so can choose from `FREE_TEXTS`. */
 const MAPS = fieldSet("TaggedAddresses Failover Subsets");

@@ -65,7 +65,7 @@ export type UpstreamConfig = Static<typeof UpstreamConfig>;
 export const PROXY_MODE = {
   Mode: later(text({ description: "transparent, or direct: through the ports of its upstreams" })),
   TransparentProxy: later(TransparentProxyConfig),
-  MutualTLSMode: later(text({ description: "strict (default)" })),
+  MutualTLSMode: later(text({ description: "strict (default), or permissive" })),
 };
 
 /** Addresses outside of the catalog, which transparent proxies reach through a terminating gateway. */
@@ -73,6 +73,9 @@ export const DestinationConfig = struct("DestinationConfig", {
   Addresses: omitEmpty(list(text())),
   Port: omitEmpty(int()),
 });
+export type DestinationConfig = Static<typeof DestinationConfig>;
+/** The addresses of a destination that are no IP addresses. */
+export const DESTINATION_HOST = /^[\w-]{1,63}(\.[\w-]{1,63})*\.?$/;
 
 /** Settings of one service. */
 export const ServiceDefaults = struct("ServiceConfigEntry", {

@@ -13,11 +13,16 @@ export const hasLocalSource = ({ SourceNS, SourcePartition, SourcePeer }: Intent
 export const requiresJwt = ({ JWT }: { readonly JWT: JwtRequirement }): boolean =>
   (JWT?.Providers?.length ?? 0) > 0;
 
-/** Returns the names of the fields that restrict the source in a way that Rollcall cannot enforce. */
-export const unenforceableFieldsOf = (one: Intention): readonly string[] => [
-  ...([one, ...(one.Permissions ?? [])].some(requiresJwt) ? ["JWT"] : []),
+/** Returns the names of the fields that restrict the source in a way that no proxy can enforce. */
+export const unknownRestrictionsOf = (one: Intention): readonly string[] => [
   ...(one.SourceSamenessGroup === "" ? [] : ["SourceSamenessGroup"]),
   ...unknownFieldsOf(one),
+];
+
+/** Returns the names of the fields that a decision about a connection cannot enforce. Only Envoy sees the tokens of requests. */
+export const unenforceableFieldsOf = (one: Intention): readonly string[] => [
+  ...([one, ...(one.Permissions ?? [])].some(requiresJwt) ? ["JWT"] : []),
+  ...unknownRestrictionsOf(one),
 ];
 
 /** The result keeps the requirements of the permissions, so that it shows the reason. */
@@ -35,7 +40,7 @@ export const enforceableIntention = oncePer((one: Intention): Intention =>
 
 /**
  * Returns the intentions for local sources, in the same order. Consul accepts sources whose names differ only in case, which are
- * one source here: it is allowed only if all of them allow it.
+ * one source here: it is allowed only if all of them allow it. The result keeps the requirements for JWTs.
  */
 export const enforceableIntentions = oncePer(
   (intentions: readonly Intention[]): readonly Intention[] => {
@@ -44,7 +49,8 @@ export const enforceableIntentions = oncePer(
       if (!hasLocalSource(given)) continue;
       const { source, destination } = foldedNamesOf(given);
       const key = `${given.Precedence} ${source.length} ${source}${destination}`;
-      const [one, twin] = [enforceableIntention(given), byNames.get(key)];
+      const one = unknownRestrictionsOf(given).length === 0 ? given : denying(given);
+      const twin = byNames.get(key);
       if (twin === undefined) byNames.set(key, one);
       else if (twin.Action !== "allow" || one.Action !== "allow") byNames.set(key, denying(twin));
     }

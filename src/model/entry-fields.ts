@@ -37,6 +37,9 @@ export const PassiveHealthCheck = struct("PassiveHealthCheck", {
   Interval: omitEmpty(duration()),
   MaxFailures: omitEmpty(uint32(int())),
   EnforcingConsecutive5xx: omitEmpty(uint32(nullableInt())),
+  EnforcingConsecutiveGatewayFailure: newest(uint32(nullableInt())),
+  Consecutive5xx: newest(uint32(nullableInt({ description: "Replaces MaxFailures" }))),
+  ConsecutiveGatewayFailure: newest(uint32(nullableInt())),
   MaxEjectionPercent: omitEmpty(uint32(nullableInt())),
   BaseEjectionTime: omitEmpty(nullableDuration()),
 });

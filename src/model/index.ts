@@ -11,6 +11,7 @@ export * from "./catalog.ts";
 export * from "./commands.ts";
 export * from "./chain-entries.ts";
 export * from "./config-entry.ts";
+export * from "./jwt-provider.ts";
 export * from "./proxy-settings.ts";
 export * from "./config-entry-codec.ts";
 export type { HeaderChanges, HeaderModifiers } from "./entry-fields.ts";

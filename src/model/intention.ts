@@ -53,7 +53,9 @@ const JWT = omitEmpty(
               ),
             ),
           }),
-          { description: "Stored, but not verified: the source is denied" },
+          {
+            description: "A request needs a valid token of one of them. Only Envoy verifies tokens",
+          },
         ),
       ),
     }),

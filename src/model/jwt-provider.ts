@@ -1,4 +1,4 @@
-/** The config entry `jwt-provider`. Servers keep those that Consul has written. */
+/** The config entry `jwt-provider`: an issuer of JSON Web Tokens, which intentions can require. */
 import { ENTRY_TAIL, newest } from "./entry-fields.ts";
 import {
   bool,
@@ -10,6 +10,7 @@ import {
   pointer,
   struct,
   text,
+  type Static,
   type TSchema,
 } from "./schema.ts";
 
@@ -78,3 +79,5 @@ export const JwtProvider = struct("JWTProviderConfigEntry", {
   CacheConfig: optional("JWTCacheConfig", { Size: omitEmpty(int()) }),
   ...ENTRY_TAIL,
 });
+export type JwtProvider = Static<typeof JwtProvider>;
+export type RemoteKeySet = NonNullable<NonNullable<JwtProvider["JSONWebKeySet"]>["Remote"]>;

@@ -33,3 +33,11 @@ export const EnvoyExtension = struct("EnvoyExtension", {
   ConsulVersion: alias(text(), "consul_version"),
   EnvoyVersion: alias(text(), "envoy_version"),
 });
+export type EnvoyExtension = Static<typeof EnvoyExtension>;
+
+const BUILT_EXTENSIONS = ["builtin/ext-authz", "builtin/lua", "builtin/property-override"] as const;
+export type BuiltExtension = (typeof BUILT_EXTENSIONS)[number];
+
+/** Whether Rollcall has an Envoy extension. Consul has further ones, such as `builtin/wasm`. */
+export const isBuiltExtension = (name: string): name is BuiltExtension =>
+  (BUILT_EXTENSIONS as readonly string[]).includes(name);

@@ -5,6 +5,7 @@
 import { ZERO_PROXY, type ConnectProxyConfig, type NodeService } from "./catalog.ts";
 import { CheckDefinition, type ServiceDefinition } from "./definitions.ts";
 import { SECOND } from "../go/index.ts";
+import { isBuiltExtension } from "./proxy-settings.ts";
 import { zeroValue } from "./zero-value.ts";
 
 export const sidecarId = (serviceId: string): string => `${serviceId}-sidecar-proxy`;
@@ -80,8 +81,8 @@ export function defaultSidecarChecks(
 
 /** Returns a setting of later Consul versions that registrations keep. A proxy without it would reach another service, or skip a filter. */
 export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefined {
-  if ((proxy.EnvoyExtensions?.length ?? 0) > 0) return "EnvoyExtensions";
-  if (proxy.MutualTLSMode === "permissive") return "MutualTLSMode permissive";
+  const extension = proxy.EnvoyExtensions?.find(({ Name }) => !isBuiltExtension(Name));
+  if (extension !== undefined) return `EnvoyExtensions ${extension.Name}`;
   const isOther = (name: string): boolean => name !== "" && name !== "default";
   for (const upstream of proxy.Upstreams ?? []) {
     if (upstream.DestinationPeer !== "") return "DestinationPeer";

@@ -9,12 +9,14 @@ import {
   encodeEndpoints,
   encodeResources,
   encodeNextResources,
+  faultsOfSettings,
   ingressResources,
   meshGatewayResources,
   nextGeneration,
   sidecarResources,
   terminatingResources,
   withoutCustomMessages,
+  withSharedSettings,
   encodeOwnResources,
   denyingPermissions,
   hasPermissions,
@@ -131,6 +133,7 @@ export class ProxyConfiguration implements Disposable {
   #isDisposed = false;
   /** Of the last snapshot. */
   #token = "";
+  #faults: ReadonlySet<string> = new Set();
 
   constructor(options: ProxyConfigurationOptions) {
     const { id, sources, state, memory } = options;
@@ -195,8 +198,9 @@ export class ProxyConfiguration implements Disposable {
     const { state, id, limitLog } = this.#options;
     this.#delay = undefined;
     const entry = state.services.get(id);
-    const resourcesOf = TRANSLATORS[entry?.service.Kind ?? ""];
-    if (entry === undefined || resourcesOf === undefined || faultOf(entry.service)) return;
+    const translate = TRANSLATORS[entry?.service.Kind ?? ""];
+    if (entry === undefined || translate === undefined || faultOf(entry.service)) return;
+    const resourcesOf = withSharedSettings(translate);
     // An Envoy can have a configuration from before a restart of the agent. It closes the connections of all that the first one omits.
     const last = this.#encoded?.resources;
     if (last === undefined && state.unconfiguredProxies.has(id)) return;
@@ -207,6 +211,7 @@ export class ProxyConfiguration implements Disposable {
     if ((snapshot.identities ?? [snapshot]).some(hasTooManyRules)) {
       limitLog.exceeded("intention_rules_size", id, "the proxy denies all further sources");
     }
+    this.#logFaults(snapshot);
     let encoded: Encoded | undefined;
     try {
       if (refusal !== undefined) throw refusal;
@@ -220,6 +225,17 @@ export class ProxyConfiguration implements Disposable {
     });
     this.#encoded = encoded;
     for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
+  }
+
+  /** Logs each fault once, when it appears. */
+  #logFaults(snapshot: ProxySnapshot): void {
+    const { id: proxy, logger } = this.#options;
+    const faults = new Set(faultsOfSettings(snapshot));
+    for (const error of faults) {
+      if (this.#faults.has(error)) continue;
+      logger.error("A proxy cannot apply a setting: correct or remove it", { proxy, error });
+    }
+    this.#faults = faults;
   }
 
   /** The listener of a terminating gateway merges slashes only for services that had permissions. For others, `//admin` would pass new ones. */

@@ -71,8 +71,7 @@ test.each([
 );
 
 test.each<[string, Partial<NodeService["Proxy"]>]>([
-  ["EnvoyExtensions", { EnvoyExtensions: [{ Name: "builtin/ext-authz" }] }],
-  ["MutualTLSMode permissive", { MutualTLSMode: "permissive" }],
+  ["EnvoyExtensions builtin/wasm", { EnvoyExtensions: [{ Name: "builtin/wasm" }] }],
   ...["DestinationPeer", "DestinationPort", "DestinationPartition", "DestinationNamespace"].map(
     (field): [string, object] => [
       field,

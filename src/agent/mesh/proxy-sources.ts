@@ -21,7 +21,6 @@ import {
 import type { CaRootsCache } from "./ca-roots.ts";
 import type { LeafCertificates, LeafRequest } from "./leaf-certificates.ts";
 import type { Dependencies, Source } from "./shared-sources.ts";
-import { requiredExtensionsOf } from "./unsupported-restrictions.ts";
 
 const WAIT_MS = 600_000;
 
@@ -91,26 +90,6 @@ export function readServiceNames(
   const result = readRequiredQuery(options, "Catalog.ListServices", query, read);
   return result && Object.keys(result.Services ?? {});
 }
-
-/** Whether the proxies of a service need an Envoy extension. It keeps none of the other settings, which can be large. */
-export const needsExtensionSource = (
-  options: SourceOptions,
-  service: { readonly Name: string; readonly Token: string },
-): Source<boolean> => ({
-  follow: (emit, signal) => {
-    let needs: boolean | undefined;
-    const rest = { UpstreamServiceNames: [], Mode: "", MeshGateway: { Mode: "" } };
-    return repeat(options, { name: "extensions", token: service.Token }, signal, async (index) => {
-      const query = { ...DEFAULT_QUERY, ...service, ...rest, MinQueryIndex: index };
-      const method = "ConfigEntry.ResolveServiceConfig";
-      const { value, meta } = await options.delegate.call(method, query, { signal });
-      const previous = needs;
-      needs = requiredExtensionsOf(value).length > 0;
-      if (needs !== previous) emit(needs);
-      return meta.Index < index ? 0 : meta.Index;
-    });
-  },
-});
 
 export const leafSource = (
   options: SourceOptions,

@@ -1,12 +1,11 @@
 /** Reads which services an ingress gateway makes reachable: its config entry has the gateway's name. */
-import { listenerTls } from "../../connect/config-entries/index.ts";
+import { listenerTls, serviceTls } from "../../connect/config-entries/index.ts";
 import { ingressSettings } from "../../connect/proxy-config/index.ts";
 import type { IngressListener } from "../../connect/xds/index.ts";
 import type { IngressGateway, NodeService } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
 import { readUpstream, upstreamNamed, type Read, type SnapshotContext } from "./read-upstream.ts";
-import { usesSds } from "./unsupported-restrictions.ts";
 
 export interface Ingress {
   readonly listeners: readonly IngressListener[];
@@ -27,13 +26,14 @@ export function readIngress(
   const answer = readRequiredQuery(context, "ConfigEntry.Get", query, read);
   if (answer === undefined) return undefined;
   const entry = answer.Entry as IngressGateway | null;
-  if (entry === null || usesSds(entry)) return { listeners: [], dnsNames: [] };
+  if (entry === null) return { listeners: [], dnsNames: [] };
   const declared = entry.Listeners ?? [];
   const hasWildcard = declared.some(({ Services }) => Services?.some((one) => one.Name === ALL));
   const allNames = hasWildcard ? readServiceNames(context, Token, read) : [];
   if (allNames === undefined) return undefined;
   const listeners = declared.map(({ Port: port, Protocol, TLS, Services }): IngressListener => {
     const protocol = Protocol || "tcp";
+    const tls = listenerTls(entry.TLS, TLS);
     const named = new Set(Services?.map((one) => one.Name));
     const services = (Services ?? []).flatMap((service) => {
       const Config = ingressSettings(service, entry.Defaults);
@@ -41,7 +41,8 @@ export function readIngress(
         const settings = { ...upstreamNamed(name), Config };
         const upstream =
           readUpstream(context, settings, Token, read) ?? context.previous.reuse(settings);
-        return upstream ? [{ hosts: service.Hosts ?? [], headers: service, upstream }] : [];
+        const own = { hosts: service.Hosts ?? [], headers: service, tls: serviceTls(tls, service) };
+        return upstream ? [{ ...own, upstream }] : [];
       };
       if (service.Name !== ALL) return reach(service.Name);
       // Thousands of listeners can each have a wildcard for thousands of services.
@@ -50,7 +51,7 @@ export function readIngress(
       const others = allNames.filter((name) => !named.has(name));
       return others.flatMap(reach).filter((one) => isReachableBy(protocol, one));
     });
-    return { port, protocol, tls: listenerTls(entry.TLS, TLS), services };
+    return { port, protocol, tls, services };
   });
   const secure = declared.filter(({ TLS }) => listenerTls(entry.TLS, TLS).Enabled);
   const hasTls = entry.TLS.Enabled || secure.length > 0;

@@ -1,27 +1,29 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
-import type { Access, ProxySnapshot } from "../../connect/xds/index.ts";
+import { isMissingRestriction, type Access, type ProxySnapshot } from "../../connect/xds/index.ts";
 import { enforceableIntentions, type Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "./leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
-import {
-  leafSource,
-  meshSource,
-  needsExtensionSource,
-  readRequiredQuery,
-  rootsSource,
-} from "./proxy-sources.ts";
+import { leafSource, meshSource, readRequiredQuery, rootsSource } from "./proxy-sources.ts";
 import { readDialedServices } from "./read-dialed-services.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
 import { readPreparedQuery } from "./read-prepared-query.ts";
 import { readTerminating } from "./read-terminating.ts";
 import { readUpstream, type Read, type SnapshotContext } from "./read-upstream.ts";
+import {
+  extensionsOf,
+  isPermissive,
+  NO_SETTINGS,
+  readDialedDestinations,
+  readJwtProviders,
+  readServiceSettings,
+} from "./service-settings.ts";
 
 const NO_INGRESS = { listeners: [], dnsNames: [] };
-const NO_ACCESS = { intentions: [], isAllowedByDefault: false };
+const NO_ACCESS = { intentions: [], isAllowedByDefault: false, isPermissive: false };
 
 /** Returns the generation of the connections to a service; see `nextGeneration`. */
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
@@ -39,24 +41,31 @@ export function readSnapshot(
 ): ProxySnapshot | undefined {
   const { service } = entry;
   const Token = tokenOf(context, entry);
-  const needsExtension = (Name: string): boolean | undefined =>
-    context.config().enableCentralServiceConfig &&
-    read(
-      JSON.stringify(["extensions", Name, Token]),
-      needsExtensionSource(context, { Name, Token }),
-    );
+  const isSidecar = service.Kind === "connect-proxy";
+  const readSettings = (Name: string, identity?: string) =>
+    context.config().enableCentralServiceConfig || identity !== undefined
+      ? readServiceSettings(context, { Name, Token, isSidecar }, read)
+      : NO_SETTINGS;
   const identify = (name: string, dnsNames: readonly string[], identity?: string) => {
     const request = { service: name, token: Token, dnsNames };
     const known = readIdentity(context, request, read);
-    const isDenied = needsExtension(name);
-    if (known === undefined || isDenied === undefined) return undefined;
-    const own = isDenied ? { ...known, ...NO_ACCESS } : known;
+    const settings = readSettings(name, identity);
+    if (known === undefined || settings === undefined) return undefined;
+    const extensions = extensionsOf(service, settings);
+    const own = {
+      ...known,
+      extensions,
+      isPermissive: isPermissive(service, settings, known),
+      maxRequestHeadersKb: settings.maxRequestHeadersKb,
+      ...(extensions.some(isMissingRestriction) ? NO_ACCESS : {}),
+    };
     const access = identity === undefined ? own : { ...own, identity };
     return { ...access, service, upstreams: [], generation: generationOf(access) };
   };
   const name = service.Proxy.DestinationServiceName || service.Service;
   // An extension can restrict each listener, so the proxy gets no upstreams either.
-  if (needsExtension(name) === true) return identify(name, []);
+  if (extensionsOf(service, readSettings(name) ?? NO_SETTINGS).some(isMissingRestriction))
+    return identify(name, []);
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";
@@ -74,7 +83,7 @@ export function readSnapshot(
     return current ?? context.previous.reuse(upstream) ?? [];
   });
   if (proxy === undefined || ingress === undefined || terminating === undefined) return undefined;
-  const isTransparent = service.Kind === "connect-proxy" && service.Proxy.Mode === "transparent";
+  const isTransparent = isSidecar && service.Proxy.Mode === "transparent";
   const dialed = isTransparent
     ? readDialedServices(context, { proxy: service, Token }, upstreams, read)
     : [];
@@ -86,7 +95,9 @@ export function readSnapshot(
     ...proxy,
     upstreams: [...upstreams, ...gatewayUpstreams],
     ingress: ingress.listeners,
-    ...(isTransparent ? { dialed } : {}),
+    ...(isTransparent
+      ? { dialed, dialedDestinations: readDialedDestinations(context, service, Token, read) }
+      : {}),
     ...terminating,
     destinations:
       service.Kind === "mesh-gateway"
@@ -110,6 +121,7 @@ function readIdentity(
   const mesh = read("mesh", meshSource(context));
   if (roots === undefined || leaf === undefined) return undefined;
   if (intentions === undefined || mesh === undefined) return undefined;
+  const enforced = enforceableIntentions(intentions.Matches[0] ?? []);
   return {
     datacenter,
     trustDomain: roots.TrustDomain,
@@ -118,7 +130,8 @@ function readIdentity(
       ...(IntermediateCerts ?? []),
     ]),
     leaf,
-    intentions: enforceableIntentions(intentions.Matches[0] ?? []),
+    intentions: enforced,
+    jwtProviders: readJwtProviders(context, enforced, Token, read),
     isAllowedByDefault: allowsConnectionsByDefault(context.config()),
     mesh: mesh.Entry as Mesh | null,
   };

@@ -18,6 +18,7 @@ import {
   type Read,
   type SnapshotContext,
 } from "./read-upstream.ts";
+import { readServiceSettings } from "./service-settings.ts";
 import type { Source } from "./shared-sources.ts";
 
 type Entry = NonNullable<TerminatingGateway["Services"]>[number];
@@ -44,7 +45,8 @@ export function readTerminating(
   const entries = (answer.Entry as TerminatingGateway | null)?.Services ?? [];
   const wildcard = entries.find((entry) => entry.Name === ALL);
   const named = entries.filter((entry) => entry !== wildcard);
-  const others = wildcard === undefined ? [] : readOthers(context, wildcard, named, Token, read);
+  const others =
+    wildcard === undefined ? [] : readOthers(context, wildcard, named, { Name, Token }, read);
   if (others === undefined) return undefined;
   // A service without a certificate, or that the token may not read, does not affect the others.
   const identified = [...named, ...others].map((entry) => ({ entry, proxy: identify(entry.Name) }));
@@ -53,7 +55,8 @@ export function readTerminating(
     const key = JSON.stringify(["subsets", entry.Name, Token]);
     const subsets = read(key, subsetsSource(context, entry.Name, Token));
     if (proxy === undefined || chain === undefined || subsets === undefined) return [];
-    return [{ proxy, chain, ...subsets, settings: entry }];
+    const own = readServiceSettings(context, { Name: entry.Name, Token, isSidecar: false }, read);
+    return [{ proxy, chain, ...subsets, settings: entry, destination: own?.destination }];
   });
   return { linked, identities: identified.flatMap(({ proxy }) => proxy ?? []) };
 }
@@ -124,12 +127,12 @@ function filterInstances(
   }
 }
 
-/** Returns the settings of the wildcard for all services that are neither proxies nor gateways. */
+/** Returns the settings of the wildcard for all destinations, and for all services that are neither proxies nor gateways. */
 function readOthers(
   context: SnapshotContext,
   wildcard: Entry,
   named: readonly Entry[],
-  Token: string,
+  { Name: ServiceName, Token }: { readonly Name: string; readonly Token: string },
   read: Read,
 ): readonly Entry[] | undefined {
   const excluded = new Set(["consul", ...named.map(({ Name }) => Name)]);
@@ -137,7 +140,16 @@ function readOthers(
     readServices(context, { Name, Token }, read)?.every(({ Service }) => Service.Kind === "") ??
     // The gateway then keeps its services, which need their certificates and intentions.
     context.isTooLarge();
-  return readServiceNames(context, Token, read)
-    ?.filter((name) => !excluded.has(name) && isTypical(name))
-    .map((Name) => ({ ...wildcard, Name }));
+  const query = { ...DEFAULT_QUERY, Token, ServiceName };
+  const covered = readRequiredQuery(context, "Catalog.GatewayServices", query, read)?.Services;
+  const destinations = (covered ?? [])
+    .filter(({ ServiceKind }) => ServiceKind === "destination")
+    .map(({ Service }) => Service.Name);
+  const services = readServiceNames(context, Token, read)?.filter(
+    (name) => !excluded.has(name) && isTypical(name),
+  );
+  if (services === undefined) return undefined;
+  return [...new Set([...services, ...destinations.filter((name) => !excluded.has(name))])].map(
+    (Name) => ({ ...wildcard, Name }),
+  );
 }

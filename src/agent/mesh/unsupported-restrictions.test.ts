@@ -54,7 +54,7 @@ async function configure(proxy: NodeService) {
   agent.connect();
   await agent.clock.run(SETTLE_MS);
   expect(agent.received).toHaveLength(1);
-  const textOf = (type: "extension" | "endpoints"): string =>
+  const textOf = (type: "extension" | "endpoints" | "listener"): string =>
     [...(agent.received[0]?.[type].values() ?? [])]
       .map(({ bytes }) => Buffer.from(bytes).toString("latin1"))
       .join();
@@ -69,6 +69,7 @@ async function configure(proxy: NodeService) {
       ),
     ],
     endpoints: textOf("endpoints"),
+    filters: textOf("extension") + textOf("listener"),
     listeners: [...(agent.received[0]?.listener.keys() ?? [])].map((name) => name.split(":")[0]),
   };
 }
@@ -84,19 +85,19 @@ const sidecar = (service: string, ...upstreams: readonly string[]): NodeService 
 
 describe("Envoy", () => {
   test.each([
-    ["an intention that requires a JWT", "jwt", ["*"]],
-    ["a permission that requires a JWT", "permission", ["web", "*"]],
     ["intentions for services of a peer", "peer", ["web"]],
-    ["a required extension", "extension", []],
-    ["external authorization", "authz", []],
-    ["an extension that is not required", "optional", ["*"]],
+    ["a required extension that Rollcall has", "extension", ["pay", "*"]],
   ])("admits only the unrestricted sources of a service with %s", async (_, service, sources) => {
     expect((await configure(sidecar(service))).admitted).toEqual(sources);
   });
 
-  test("gets no upstreams without a required extension", async () => {
-    expect((await configure(sidecar("optional", "api"))).listeners).toContain("api");
-    expect((await configure(sidecar("extension", "api"))).listeners).toEqual(["public_listener"]);
+  test.each([
+    ["jwt", "jwt_payload_"],
+    ["permission", "jwt_payload_"],
+    ["extension", "envoy.filters.http.lua"],
+    ["authz", "envoy.filters.http.ext_authz"],
+  ])("applies the restriction of the service %s", async (service, text) => {
+    expect((await configure(sidecar(service))).filters).toContain(text);
   });
 
   test("does not reach the local service in place of that of a peer", async () => {
@@ -106,7 +107,7 @@ describe("Envoy", () => {
 
   test.each([
     ["plain", 1],
-    ["sds", 0],
+    ["sds", 1],
   ])("of the ingress gateway %s has %i listeners", async (Service, count) => {
     const gateway = { ...DEFAULT_SERVICE, Kind: "ingress-gateway", ID: Service, Service };
     expect((await configure(gateway)).listeners).toHaveLength(count);
@@ -136,7 +137,7 @@ describe("/v1/agent/connect/authorize", () => {
   }
 
   test.each([
-    ["pay", "jwt", false, "because JWT is not supported"],
+    ["pay", "jwt", false, "because JWT needs Envoy"],
     ["pay", "peer", false, "DENY default/* => default/peer"],
     ["web", "peer", true, "ALLOW default/web => default/peer"],
     ["pay", "extension", true, "ALLOW default/pay => default/extension"],
@@ -193,11 +194,6 @@ test("logs each restriction once a minute", async () => {
     });
   }
   expect(lines.map(({ fields }) => Object.values(fields).join(": "))).toEqual([
-    "intention pay => jwt: JWT",
-    "intention pay => permission: JWT",
-    "Envoys of extension: EnvoyExtensions builtin/lua",
-    "Envoys of authz: EnvoyExtensions builtin/ext-authz",
     "upstream db.default.default.external.east: Peer, Partition or Namespace",
-    "ingress gateway sds: TLS.SDS",
   ]);
 });

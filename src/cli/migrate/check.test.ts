@@ -262,9 +262,6 @@ describe("a snapshot file", () => {
             bound-api-gateway edge (API gateways)
             exported-services default (cluster peering)
             http-route r (API gateways)
-            jwt-provider idp (JWT authorization)
-            service-defaults billing EnvoyExtensions (Envoy extensions)
-            service-defaults outside Destination (destinations outside of the catalog)
             service-intentions web Peer (cluster peering)
 
       The move is blocked.

@@ -19,6 +19,8 @@ import {
   type FieldSchema,
   type JsonObject,
   type JsonValue,
+  type Static,
+  type TSchema,
 } from "../../model/index.ts";
 
 /** Less than log entries permit: no server could read a deeper entry. */
@@ -36,10 +38,15 @@ export function decodeConfigEntry(text: string): ConfigEntry {
   }
   if (typeof kind !== "string") throw bad("Kind value in payload is not a string");
   if (!isConfigEntryKind(kind)) throw bad(`invalid config entry kind: ${shorten(kind)}`);
+  return decodeRecord<TSchema>(CONFIG_ENTRIES[kind], body) as ConfigEntry;
+}
+
+/** Decodes parsed JSON by the rules of config entries. @throws {RollcallError} `request/bad` */
+export function decodeRecord<T extends TSchema>(schema: T, json: unknown): Static<T> {
   const decoder = new Decoder();
-  const entry = decoder.decode(CONFIG_ENTRIES[kind] as FieldSchema, body, "") as ConfigEntry;
+  const record = decoder.decode(schema, json as JsonValue, "") as Static<T>;
   decoder.requireNoErrors();
-  return entry;
+  return record;
 }
 
 const bad = (text: string): RollcallError => new RollcallError("request/bad", text);

@@ -1,6 +1,7 @@
 /** Config entries: decoding, normalization, and validation against the other entries. */
-export { decodeConfigEntry } from "./decode-entry.ts";
+export { decodeConfigEntry, decodeRecord } from "./decode-entry.ts";
 export {
+  extensionsOfEntry,
   KINDS_OF_CONSUL_1_8,
   laterFieldOf,
   newestFieldOf,
@@ -10,5 +11,7 @@ export {
 export type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
 export { validateConfigEntryChange, validateLikeConsul } from "./validate-change.ts";
 export { normalizeConfigEntry, parseBootstrapEntries } from "./validate-entry.ts";
+export { REQUEST_HEADERS_MAX_KB } from "./validate-defaults.ts";
+export { HEADER_NAME, validateHeaderChanges } from "./validate-headers.ts";
 export { ENVOY_CIPHER_SUITES } from "./validate-mesh.ts";
-export { listenerTls } from "./validate-gateway.ts";
+export { listenerTls, serviceTls } from "./validate-gateway.ts";

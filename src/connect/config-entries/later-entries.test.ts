@@ -136,6 +136,18 @@ test.each([
     ingress({ Hosts: ["*"] }, { TLS: { Enabled: true } }),
     "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN",
   ],
+  [
+    ingress({ Hosts: ["*"], TLS: { SDS: { ClusterName: "a", CertResource: "b" } } }),
+    "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN",
+  ],
+  [{ ...HTTP, MaxRequestHeadersKB: 8193 }, "MaxRequestHeadersKB must be at most 8192"],
+  [
+    {
+      Kind: "mesh",
+      HTTP: { Incoming: { RequestNormalization: { HeadersWithUnderscoresAction: "x" } } },
+    },
+    "error in incoming HTTP configuration: invalid HeadersWithUnderscoresAction x, please specify one of [ALLOW, REJECT_REQUEST, DROP_HEADER]",
+  ],
   [upstreams({ Defaults: { Limits: { MaxConnections: 0 } } }), "true"],
   [{ ...HTTP, Expose: { Paths: [{ Path: "/", ParsedFromCheck: false }] } }, "true"],
   [
@@ -150,15 +162,9 @@ test.each([
 
 test.each([
   [
-    { ...HTTP, MutualTLSMode: "permissive" },
-    "Rollcall does not support MutualTLSMode (permissive mutual TLS)",
+    { ...HTTP, EnvoyExtensions: [{ Name: "builtin/wasm" }] },
+    'does not support EnvoyExtensions (the extension "builtin/wasm")',
   ],
-  [
-    { ...HTTP, Destination: { Addresses: ["a.example"], Port: 443 } },
-    "does not support Destination",
-  ],
-  [{ ...HTTP, EnvoyExtensions: [{ Name: "builtin/lua" }] }, "does not support EnvoyExtensions"],
-  [ingress({ TLS: { SDS: { ClusterName: "a" } } }), "does not support SDS"],
   [
     resolver({ PrioritizeByLocality: { Mode: "failover" } }),
     "does not support PrioritizeByLocality",
@@ -168,7 +174,6 @@ test.each([
   [routed({ Partition: "a" }), "Partitions are a Consul Enterprise feature"],
   [{ Kind: "mesh", Peering: { PeerThroughMeshGateways: true } }, "does not support Peering"],
   [{ Kind: "http-route", Name: "a" }, "http-route (API gateways)"],
-  [permitted({ ...get, JWT: { Providers: [{ Name: "a" }] } }), "JWT"],
 ])("refuses what proxies would not apply: %j", (entry, text) => {
   expect(new EntryList().put(entry).body).toContain(text);
 });

@@ -2,6 +2,7 @@
 import {
   CONFIG_ENTRIES,
   fieldKind,
+  isBuiltExtension,
   isScopeField,
   isZeroValue,
   requireLocalScope,
@@ -9,6 +10,7 @@ import {
   valuesOf,
   type ConfigEntry,
   type ConfigEntryKind,
+  type EnvoyExtension,
   type FieldSchema,
 } from "../../model/index.ts";
 
@@ -24,7 +26,7 @@ export const KINDS_OF_CONSUL_1_8: readonly string[] = [
 ];
 
 const PEERING = "cluster peering";
-const PERMISSIVE = "permissive mutual TLS";
+const LOCALITY = "routing by locality, a feature of Consul Enterprise";
 const API_GATEWAYS = "API gateways";
 
 /** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
@@ -38,37 +40,29 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["tcp-route", API_GATEWAYS],
   ["inline-certificate", API_GATEWAYS],
   ["file-system-certificate", API_GATEWAYS],
-  ["jwt-provider", "JWT authorization"],
-  ["JWT", "JWT authorization"],
-  ["EnvoyExtensions", "Envoy extensions"],
-  ["service-defaults.Destination", "destinations outside of the catalog"],
-  ["AllowEnablingPermissiveMutualTLS", PERMISSIVE],
-  ["SDS", "certificates by SDS"],
-  ["FailoverPolicy", "routing by locality"],
-  ["Failover.Policy", "routing by locality"],
-  ["PrioritizeByLocality", "routing by locality"],
-  ["MaxRequestHeadersKB", "the limit of headers"],
-  ["ValidateClusters", "the validation of clusters"],
-  ["HTTP.Incoming", "the normalization of requests"],
+  ["FailoverPolicy", LOCALITY],
+  ["Failover.Policy", LOCALITY],
+  ["PrioritizeByLocality", LOCALITY],
 ]);
 
 /** Returns the feature that a kind, or a field, belongs to; undefined if Rollcall has it. */
 export const unsupportedFeatureOf = (name: string, parent = ""): string | undefined =>
   UNSUPPORTED.get(name) ?? UNSUPPORTED.get(`${parent}.${name}`);
 
-/** Returns the first part of an entry that Rollcall keeps but does not apply, and its feature: `SDS (certificates by SDS)`. */
+export const extensionsOfEntry = (entry: ConfigEntry): readonly EnvoyExtension[] =>
+  ("EnvoyExtensions" in entry && entry.EnvoyExtensions) || [];
+
+/** Returns the first part of an entry that Rollcall keeps but does not apply, with its feature in parentheses. */
 export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
   const describe = (name: string, feature: string | undefined): string | undefined =>
     feature && `${name} (${feature})`;
   const [unknown] = unknownFieldsOf(entry);
+  const extension = extensionsOfEntry(entry).find(({ Name }) => !isBuiltExtension(Name));
   return (
     describe(entry.Kind, unsupportedFeatureOf(entry.Kind)) ??
     (unknown && describe(unknown, "a field of a later version of Consul")) ??
-    findInFields(entry, ({ name, parent, value }) =>
-      name === "MutualTLSMode" && value === "permissive"
-        ? describe(name, PERMISSIVE)
-        : describe(name, unsupportedFeatureOf(name, parent)),
-    )
+    (extension && describe("EnvoyExtensions", `the extension "${extension.Name}"`)) ??
+    findInFields(entry, ({ name, parent }) => describe(name, unsupportedFeatureOf(name, parent)))
   );
 }
 

@@ -1,8 +1,11 @@
 /** Normalizes and validates `service-defaults` and `proxy-defaults`: how proxies reach their upstreams, and what they log. */
 import { formatErrorList } from "../../errors/index.ts";
+import { ipVersion, PORT_MAX } from "../../go/index.ts";
 import {
+  DESTINATION_HOST,
   isJsonObject,
   parseJson,
+  type DestinationConfig,
   type ServiceDefaults,
   type UpstreamConfig,
   type ProxyDefaults,
@@ -29,6 +32,14 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
     return "service-defaults name must be the name of a service, and not a wildcard";
   const ofMode = validateProxyMode(entry);
   if (ofMode !== undefined) return ofMode;
+  const { Destination, MaxRequestHeadersKB } = entry;
+  if (Destination !== null && entry.UpstreamConfig !== null) {
+    const text = "UpstreamConfig and Destination are mutually exclusive for service defaults";
+    return formatErrorList([text]);
+  }
+  if ((MaxRequestHeadersKB ?? 0) > REQUEST_HEADERS_MAX_KB) {
+    return `MaxRequestHeadersKB must be at most ${REQUEST_HEADERS_MAX_KB}`;
+  }
   const { Overrides = null, Defaults = null } = entry.UpstreamConfig ?? {};
   const errors = (Overrides ?? []).flatMap((config) =>
     upstreamErrors(config, "override").map(
@@ -43,7 +54,24 @@ export function validateDefaults(entry: ServiceDefaults): string | undefined {
     const ofDefaults = upstreamErrors(Defaults, "defaults");
     errors.push(...ofDefaults.map((error) => `error in upstream defaults: ${error}`));
   }
+  if (Destination !== null) errors.push(...destinationErrors(Destination));
   return errors.length === 0 ? undefined : formatErrorList(errors);
+}
+
+/** Envoy's limit. */
+export const REQUEST_HEADERS_MAX_KB = 8192;
+
+function destinationErrors({ Addresses, Port }: DestinationConfig): readonly string[] {
+  const seen = new Set<string>();
+  const errors = (Addresses ?? []).flatMap((address) => {
+    if (seen.size === seen.add(address).size)
+      return `Duplicate address '${address}' is not allowed`;
+    return ipVersion(address) !== 0 || DESTINATION_HOST.test(address)
+      ? []
+      : `Destination address '${address}' is invalid Could not validate address ${address} as an IP or Hostname`;
+  });
+  if (seen.size === 0) errors.push("Destination must contain at least one valid address");
+  return Port >= 1 && Port <= PORT_MAX ? errors : [...errors, `Invalid Port number ${Port}`];
 }
 
 export function validateProxyMode({
@@ -52,7 +80,7 @@ export function validateProxyMode({
   MutualTLSMode,
 }: Pick<ServiceDefaults, "Mode" | "TransparentProxy" | "MutualTLSMode">): string | undefined {
   if (!["", "direct", "transparent"].includes(Mode)) return `Invalid Proxy Mode: "${Mode}"`;
-  if (!["", "strict"].includes(MutualTLSMode)) {
+  if (!["", "strict", "permissive"].includes(MutualTLSMode)) {
     return `Invalid MutualTLSMode "${MutualTLSMode}". Must be one of "", "strict", or "permissive".`;
   }
   const port = TransparentProxy.OutboundListenerPort;
@@ -83,6 +111,10 @@ export function limitErrors({
     [
       !isPercentage(check?.EnforcingConsecutive5xx),
       "passive health check enforcing_consecutive_5xx must be a percentage between 0 and 100",
+    ],
+    [
+      !isPercentage(check?.EnforcingConsecutiveGatewayFailure),
+      "passive health check enforcing_consecutive_gateway_failure must be a percentage between 0 and 100",
     ],
     [
       !isPercentage(check?.MaxEjectionPercent),

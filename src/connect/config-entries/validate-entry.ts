@@ -17,6 +17,7 @@ import {
 } from "./validate-defaults.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions, metaErrorsOf } from "../intentions/index.ts";
+import { normalizeJwtProvider, validateJwtProvider } from "./validate-jwt-provider.ts";
 import { validateMesh } from "./validate-mesh.ts";
 import { validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
@@ -53,6 +54,7 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
     validate: validateIngress,
   },
   "terminating-gateway": { validate: validateTerminating },
+  "jwt-provider": { normalize: normalizeJwtProvider, validate: validateJwtProvider },
   "service-intentions": { normalize: normalizeIntentions, validate: validateIntentions },
   mesh: { normalize: (entry) => ({ ...entry, Name: MESH }), validate: validateMesh },
 };

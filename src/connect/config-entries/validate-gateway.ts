@@ -18,11 +18,51 @@ export const listenerTls = (
   own: GatewayTlsConfig | null,
 ): GatewayTlsConfig => ({
   Enabled: gateway.Enabled || own?.Enabled === true,
-  SDS: own?.SDS ?? gateway.SDS,
+  SDS: mergeSds(gateway.SDS, own?.SDS),
   TLSMinVersion: own?.TLSMinVersion || gateway.TLSMinVersion,
   TLSMaxVersion: own?.TLSMaxVersion || gateway.TLSMaxVersion,
   CipherSuites: own?.CipherSuites?.length ? own.CipherSuites : gateway.CipherSuites,
 });
+
+type Sds = GatewayTlsConfig["SDS"];
+type Service = NonNullable<Listener["Services"]>[number];
+
+function mergeSds(outer: Sds, own: Sds | undefined): Sds {
+  const ClusterName = own?.ClusterName || (outer?.ClusterName ?? "");
+  const CertResource = own?.CertResource || (outer?.CertResource ?? "");
+  return `${ClusterName}${CertResource}` === "" ? null : { ClusterName, CertResource };
+}
+
+/** Returns the TLS settings of a service that has a certificate of its own; undefined for others. */
+export const serviceTls = (
+  listener: GatewayTlsConfig,
+  { TLS }: Service,
+): GatewayTlsConfig | undefined =>
+  TLS?.SDS?.CertResource ? { ...listener, SDS: mergeSds(listener.SDS, TLS.SDS) } : undefined;
+
+/** A certificate needs a cluster of its own level, or of an outer one. */
+function validateSds(gateway: Sds, { Port, TLS, Services }: Listener): string | undefined {
+  const needsCluster = "TLS.SDS.ClusterName is required if CertResource is set";
+  const needsResource = "TLS.SDS.CertResource is required if ClusterName is set";
+  const at = `listener on port ${Port}`;
+  const sds = mergeSds(gateway, TLS?.SDS);
+  if (gateway?.CertResource && gateway.ClusterName === "") return needsCluster;
+  if (gateway?.ClusterName && !sds?.CertResource) return `${needsResource} for gateway (${at})`;
+  if (TLS?.SDS?.ClusterName && !TLS.SDS.CertResource)
+    return `${needsResource} for listener (${at})`;
+  if (sds?.ClusterName === "") return `${needsCluster} (${at})`;
+  for (const { Name, Hosts, TLS: own } of Services ?? []) {
+    if (!own?.SDS?.CertResource) continue;
+    const of = `(service "${Name}" on ${at})`;
+    if (!Hosts?.length) {
+      return `A service specifying TLS.SDS.CertResource must have at least one item in Hosts ${of}`;
+    }
+    if (!mergeSds(sds, own.SDS)?.ClusterName) return `${needsCluster} ${of}`;
+    // No TLS handshake could select the service.
+    if (Hosts.includes("*")) return validateHost("*", true);
+  }
+  return undefined;
+}
 
 export function validateIngress({ Listeners, TLS, Defaults }: IngressGateway): string | undefined {
   const ofGateway =
@@ -37,7 +77,10 @@ export function validateIngress({ Listeners, TLS, Defaults }: IngressGateway): s
       return `protocol must be 'tcp', 'http', 'http2', or 'grpc'. '${Protocol}' is an unsupported protocol`;
     }
     const tls = listenerTls(TLS, listener.TLS);
-    const error = validateListener(listener, tls.Enabled) ?? validateSettings(listener, tls);
+    const error =
+      validateListener(listener, tls.Enabled) ??
+      validateSds(TLS.SDS, listener) ??
+      validateSettings(listener, tls);
     if (error !== undefined) return error;
   }
   return undefined;

@@ -7,7 +7,7 @@ import { validateFormat } from "./validate-format.ts";
 const LENGTH_MAX_BYTES = 16_384;
 
 /** RFC 9110 §5.1. Excludes pseudo-headers such as `:path`. */
-const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
+export const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /** Returns the first error, which starts with the name of its field. */
 export function validateHeaderChanges(changes: HeaderChanges): string | undefined {

@@ -1,4 +1,4 @@
-/** Validates the `mesh` entry: versions, cipher suites and key exchange groups of TLS. */
+/** Validates the `mesh` entry: versions, cipher suites and key exchange groups of TLS, and the normalization of requests. */
 import type { Mesh } from "../../model/index.ts";
 
 type TlsConfig = NonNullable<NonNullable<Mesh["TLS"]>["Incoming"]>;
@@ -28,7 +28,25 @@ export const ENVOY_CIPHER_SUITES: Readonly<Record<string, string>> = {
 /** Names of key exchange groups that Envoy knows. It refuses listeners with others. */
 const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
 
-export function validateMesh({ TLS }: Mesh): string | undefined {
+/** The values of Envoy. */
+const NORMALIZATION_ACTIONS = {
+  PathWithEscapedSlashesAction: [
+    "IMPLEMENTATION_SPECIFIC_DEFAULT",
+    "KEEP_UNCHANGED",
+    "REJECT_REQUEST",
+    "UNESCAPE_AND_REDIRECT",
+    "UNESCAPE_AND_FORWARD",
+  ],
+  HeadersWithUnderscoresAction: ["ALLOW", "REJECT_REQUEST", "DROP_HEADER"],
+};
+
+export function validateMesh({ TLS, HTTP }: Mesh): string | undefined {
+  for (const [field, actions] of Object.entries(NORMALIZATION_ACTIONS)) {
+    const action =
+      HTTP?.Incoming?.RequestNormalization?.[field as keyof typeof NORMALIZATION_ACTIONS];
+    if (!action || actions.includes(action)) continue;
+    return `error in incoming HTTP configuration: invalid ${field} ${action}, please specify one of [${actions.join(", ")}]`;
+  }
   for (const direction of ["Incoming", "Outgoing"] as const) {
     const config = TLS?.[direction] ?? null;
     const error = config === null ? undefined : validateTls(config);

@@ -1,6 +1,7 @@
 /** Selects the intentions that apply to connections. */
 import { compareKeys } from "../../go/index.ts";
 import {
+  enforceableIntention,
   enforceableIntentions,
   foldCase,
   foldedNamesOf,
@@ -55,5 +56,6 @@ export function decidingIntention(
 ): Intention | undefined {
   const ofDestination = intentionMatcher(intentions, "destination", [destination])(destination);
   const ofBoth = intentionMatcher(ofDestination, "source", [source])(source);
-  return enforceableIntentions(ofBoth)[0];
+  const [deciding] = enforceableIntentions(ofBoth);
+  return deciding && enforceableIntention(deciding);
 }

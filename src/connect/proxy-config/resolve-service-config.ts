@@ -66,6 +66,7 @@ export function resolveServiceConfig(
     max_inbound_connections: own?.MaxInboundConnections,
     local_connect_timeout_ms: own?.LocalConnectTimeoutMs,
     local_request_timeout_ms: own?.LocalRequestTimeoutMs,
+    max_request_headers_kb: own?.MaxRequestHeadersKB,
     balance_inbound_connections: own?.BalanceInboundConnections,
   });
   const ProxyConfig = { ...global?.Config, ...ofService };
@@ -194,6 +195,9 @@ function limitSettings({
         interval: check.Interval === 0 ? null : formatDuration(check.Interval),
         max_failures: check.MaxFailures || null,
         enforcing_consecutive_5xx: check.EnforcingConsecutive5xx,
+        enforcing_consecutive_gateway_failure: check.EnforcingConsecutiveGatewayFailure,
+        consecutive_5xx: check.Consecutive5xx,
+        consecutive_gateway_failure: check.ConsecutiveGatewayFailure,
         max_ejection_percent: check.MaxEjectionPercent,
         base_ejection_time: check.BaseEjectionTime ? formatDuration(check.BaseEjectionTime) : null,
       }),

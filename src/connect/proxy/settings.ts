@@ -62,6 +62,9 @@ export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   const field = unsupportedFieldOf(Proxy);
   if (field !== undefined)
     throw new Error(`${field} is not supported: remove it from the registration`);
+  if (Proxy.EnvoyExtensions?.length || Proxy.MutualTLSMode === "permissive") {
+    throw new Error("EnvoyExtensions and MutualTLSMode permissive need Envoy as the proxy");
+  }
   const config = Proxy.Config ?? {};
   const port = numberOf(config["bind_port"]) ?? Port;
   const localPort = Proxy.LocalServicePort;

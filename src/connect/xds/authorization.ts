@@ -5,10 +5,11 @@
  * close all connections then. Only if a source loses its access, they must close. `nextGeneration` tells when.
  */
 import { createHash } from "node:crypto";
-import { LIMITS } from "../../limits/index.ts";
+import { LIMITS, memoryUpTo } from "../../limits/index.ts";
 import { spiffeUri } from "../csr/index.ts";
-import { foldCase, oncePer } from "../../model/index.ts";
+import { foldCase, oncePer, requiresJwt } from "../../model/index.ts";
 import { measurePermissions } from "../intentions/index.ts";
+import { jwtRules } from "./jwt-filter.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
@@ -60,7 +61,8 @@ export function authorizationConfig(
 /** Returns how many of the first intentions fit into the rules of a service. */
 const countFitting = oncePer((intentions: Access["intentions"]): number => {
   let sizeBytes = 0;
-  const end = intentions.findIndex(({ SourceName, Permissions }) => {
+  const end = intentions.findIndex(({ SourceName, Permissions, JWT }) => {
+    if (JWT) sizeBytes += memoryUpTo(JWT, Infinity);
     sizeBytes += SOURCE_BYTES + 2 * SourceName.length + measurePermissions(Permissions ?? []);
     return sizeBytes > LIMITS.intention_rules_size.value;
   });
@@ -121,8 +123,19 @@ const serviceMatcher = (nameRegex: string, trustDomain: string): Message => ({
   },
 });
 
-/** Returns which requests an intention allows; undefined for none. Connections without HTTP have no permissions. */
+/** Returns which requests an intention allows; undefined for none. Connections without HTTP have no permissions, and no tokens. */
 function permissionOf(
+  intention: SourceIntention,
+  layer: keyof typeof FILTERS,
+  isAllowedByDefault: boolean,
+): Message | undefined {
+  const allowed = allowedRequests(intention, layer, isAllowedByDefault);
+  const tokens = jwtRules(intention.JWT);
+  if (allowed === undefined || tokens.length === 0) return allowed;
+  return layer === "tcp" ? undefined : allOf([allowed, ...tokens], []);
+}
+
+function allowedRequests(
   { Action, Permissions: given }: SourceIntention,
   layer: keyof typeof FILTERS,
   isAllowedByDefault: boolean,
@@ -132,15 +145,17 @@ function permissionOf(
   if (layer === "tcp" || Permissions.some(({ HTTP }) => HTTP === null)) return undefined;
   const matchers = Permissions.map(({ HTTP }) => requestMatcher(HTTP ?? {}));
   const allowed = Permissions.flatMap((permission, index) =>
-    permission.Action === "allow" ? [allOf(matchers[index], matchers.slice(0, index))] : [],
+    permission.Action === "allow"
+      ? [allOf([matchers[index] as Message, ...jwtRules(permission.JWT)], matchers.slice(0, index))]
+      : [],
   );
-  if (isAllowedByDefault) allowed.push(allOf({ any: true }, matchers));
+  if (isAllowedByDefault) allowed.push(allOf([{ any: true }], matchers));
   return allowed.length === 0 ? undefined : { or_rules: { rules: allowed } };
 }
 
-/** Matches requests that the first matcher matches, and none of the others. */
-const allOf = (matcher: Message | undefined, except: readonly Message[]): Message => ({
-  and_rules: { rules: [matcher, ...except.map((not_rule) => ({ not_rule }))] },
+/** Matches requests that all of the first matchers match, and none of the others. */
+const allOf = (matchers: readonly Message[], except: readonly Message[]): Message => ({
+  and_rules: { rules: [...matchers, ...except.map((not_rule) => ({ not_rule }))] },
 });
 
 function requestMatcher(http: HttpPermission): Message {
@@ -188,7 +203,7 @@ function losesAccess(before: Access, after: Access): boolean {
 const accessBySource = (access: Access): ReadonlyMap<string, string> =>
   new Map(decidingIntentions(access).map((one) => [foldCase(one.SourceName), accessOf(one)]));
 
-function accessOf({ Action, Permissions }: SourceIntention): string {
-  if (Permissions?.length) return JSON.stringify(Permissions);
-  return Action === "allow" ? "all" : "none";
+function accessOf({ Action, Permissions, JWT = null }: SourceIntention): string {
+  if (!Permissions?.length && Action !== "allow") return "none";
+  return Permissions?.length || requiresJwt({ JWT }) ? JSON.stringify([Permissions, JWT]) : "all";
 }

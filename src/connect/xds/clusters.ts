@@ -215,7 +215,10 @@ function outlierDetection(config: Config): Message {
   const interval = durationIn(check, "interval");
   const settings = {
     interval: interval === "0s" ? undefined : interval,
-    consecutive_5xx: numberIn(check, "max_failures") || undefined,
+    consecutive_5xx:
+      numberIn(check, "consecutive_5xx") ?? (numberIn(check, "max_failures") || undefined),
+    consecutive_gateway_failure: numberIn(check, "consecutive_gateway_failure"),
+    enforcing_consecutive_gateway_failure: numberIn(check, "enforcing_consecutive_gateway_failure"),
     enforcing_consecutive_5xx: numberIn(check, "enforcing_consecutive_5xx"),
     max_ejection_percent: numberIn(check, "max_ejection_percent"),
     base_ejection_time: durationIn(check, "base_ejection_time"),

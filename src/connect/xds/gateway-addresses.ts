@@ -2,7 +2,7 @@
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
-import { LISTENER } from "./listeners.ts";
+import { LISTENER, TLS_INSPECTOR } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { blockIn, numberIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
@@ -49,12 +49,7 @@ export const gatewayListeners = (
       name: `${name}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "INBOUND",
-      listener_filters: [
-        {
-          name: "envoy.filters.listener.tls_inspector",
-          typed_config: typed("envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector"),
-        },
-      ],
+      listener_filters: [TLS_INSPECTOR],
       ...listenerLog(gateway),
       ...chains,
     }),

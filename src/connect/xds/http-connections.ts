@@ -1,6 +1,10 @@
 /** The filter that speaks HTTP in listeners: routing, authorization of requests, and what gRPC needs. */
+import { REQUEST_HEADERS_MAX_KB } from "../config-entries/index.ts";
 import { authorizationFilter } from "./authorization.ts";
+import { jwtFilters } from "./jwt-filter.ts";
 import { typed, type Message } from "./messages.ts";
+import { numberIn } from "./proxy-settings.ts";
+import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { ADS } from "./tls-sockets.ts";
 
 const FILTER = "envoy.extensions.filters";
@@ -19,13 +23,15 @@ export interface HttpConnections {
   readonly hidesClientCertificate?: boolean;
   /** That of the `ProxySnapshot`. */
   readonly identity?: string;
+  /** Its settings apply: the size of headers, and for clients of the mesh JWT providers and the normalization of requests. */
+  readonly proxy?: ProxySnapshot;
   readonly tracing?: Message | undefined;
   /** Of `accessLog`. */
   readonly log?: Message;
 }
 
 export const httpConnections = (options: HttpConnections): Message => {
-  const { routes, isFromMesh = false, protocol } = options;
+  const { routes, isFromMesh = false, protocol, proxy } = options;
   const showsCertificate = isFromMesh && options.hidesClientCertificate !== true;
   const filter = (name: string, type: string, config: Message = {}): Message => ({
     name: `envoy.filters.http.${name}`,
@@ -39,6 +45,7 @@ export const httpConnections = (options: HttpConnections): Message => {
         ? { rds: { route_config_name: routes, config_source: ADS } }
         : { route_config: routes }),
       http_filters: [
+        ...(isFromMesh && proxy ? jwtFilters(proxy) : []),
         ...(isFromMesh ? [authorizationFilter("http", options.identity)] : []),
         ...(protocol === "grpc"
           ? [
@@ -51,8 +58,8 @@ export const httpConnections = (options: HttpConnections): Message => {
       upgrade_configs: [{ upgrade_type: "websocket" }],
       // Traces only requests that are traced already, as long as no setting says otherwise.
       tracing: options.tracing ?? { random_sampling: {} },
-      // Otherwise, `/a/../admin` would pass a permission for `/a`.
-      ...(isFromMesh ? { normalize_path: true } : {}),
+      ...(isFromMesh ? normalizationOf(proxy) : {}),
+      ...(proxy && headersLimitOf(proxy)),
       // Otherwise, `//admin` would pass a refusal of `/admin`. Some services need such paths, so that this is not the default.
       ...(options.hasPermissions === true ? { merge_slashes: true } : {}),
       ...options.log,
@@ -71,3 +78,23 @@ export const httpConnections = (options: HttpConnections): Message => {
     }),
   };
 };
+
+function normalizationOf(proxy: ProxySnapshot | undefined): Message {
+  const given = proxy?.mesh?.HTTP?.Incoming?.RequestNormalization;
+  const { PathWithEscapedSlashesAction: slashes, HeadersWithUnderscoresAction: underscores } =
+    given ?? {};
+  return {
+    // Otherwise, `/a/../admin` would pass a permission for `/a`.
+    normalize_path: given?.InsecureDisablePathNormalization !== true,
+    ...(given?.MergeSlashes ? { merge_slashes: true } : {}),
+    ...(slashes ? { path_with_escaped_slashes_action: slashes } : {}),
+    ...(underscores
+      ? { common_http_protocol_options: { headers_with_underscores_action: underscores } }
+      : {}),
+  };
+}
+
+function headersLimitOf({ maxRequestHeadersKb, service }: ProxySnapshot): Message {
+  const kb = maxRequestHeadersKb ?? numberIn(service.Proxy.Config, "max_request_headers_kb") ?? 0;
+  return kb < 1 ? {} : { max_request_headers_kb: Math.min(Math.floor(kb), REQUEST_HEADERS_MAX_KB) };
+}

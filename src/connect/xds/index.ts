@@ -11,6 +11,7 @@ export {
   type Access,
   type Generation,
 } from "./authorization.ts";
+export { isMissingRestriction, requireValidExtensions } from "./envoy-extensions.ts";
 export { ingressResources } from "./ingress-gateway.ts";
 export {
   differsOnlyInInstances,
@@ -24,9 +25,11 @@ export {
 } from "./proxy-resources.ts";
 export type { Steps } from "./encode-in-steps.ts";
 export { numberIn } from "./proxy-settings.ts";
+export { faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {
+  DialedDestination,
   DialedService,
   GatewayDestination,
   IngressListener,

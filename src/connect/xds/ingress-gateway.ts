@@ -6,7 +6,7 @@ import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
 import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
-import { LISTENER, tcpProxy } from "./listeners.ts";
+import { LISTENER, tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { IngressListener, IngressService, ProxySnapshot } from "./proxy-snapshot.ts";
 import type { ResourceMessages } from "./proxy-resources.ts";
@@ -21,8 +21,37 @@ export function ingressResources(proxy: ProxySnapshot): ResourceMessages {
     secret: secretsOf(proxy),
     extension: [],
     listener: ingress.flatMap((one) => listenerOf(proxy, one)),
-    routes: ingress.filter(({ protocol }) => isHttpLike(protocol)).map(routesOf),
+    routes: ingress
+      .filter(({ protocol }) => isHttpLike(protocol))
+      .flatMap((one) => groupsOf(one).map((group) => routesOf(one.port, group))),
   };
+}
+
+/** Services that share a certificate and a route configuration. */
+interface ServiceGroup {
+  readonly routeName: string;
+  readonly tls: IngressListener["tls"];
+  readonly services: readonly IngressService[];
+  /** The names in the TLS handshake that select the group; missing for that of all other connections. */
+  readonly serverNames?: readonly string[];
+}
+
+/** A service with a certificate of its own is reached only by clients that name one of its hosts in the TLS handshake. */
+function groupsOf({ port, tls, services }: IngressListener): readonly ServiceGroup[] {
+  // Envoy refuses a name that occurs twice, and `*`.
+  const used = new Set(["*"]);
+  const own = services.flatMap((service): readonly ServiceGroup[] => {
+    if (service.tls === undefined) return [];
+    const serverNames = service.hosts
+      .map((host) => host.replace(/:\d+$/, "").toLowerCase())
+      .filter((name) => used.size < used.add(name).size);
+    const routeName = `${port}_${service.upstream.chain.ServiceName}`;
+    const group = { routeName, tls: service.tls, services: [service], serverNames };
+    return serverNames.length === 0 ? [] : [group];
+  });
+  const others = services.filter((service) => service.tls === undefined);
+  const hasOthers = others.length > 0 || own.length === 0;
+  return hasOthers ? [...own, { routeName: String(port), tls, services: others }] : own;
 }
 
 function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly TypedMessage[] {
@@ -31,25 +60,24 @@ function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly T
   const [first] = services;
   const isHttp = isHttpLike(protocol);
   if (!isHttp && first === undefined) return [];
-  const { name, filter } =
-    isHttp || first === undefined
-      ? {
-          name: protocol,
-          filter: httpConnections({
-            statPrefix: `ingress_upstream_${port}`,
-            protocol,
-            routes: String(port),
-            log: accessLog(proxy),
-          }),
-        }
-      : tcpService(first, accessLog(proxy));
-  const tls = listener.tls.Enabled ? { transport_socket: publicTls(proxy, listener.tls) } : {};
+  const log = accessLog(proxy);
+  const tcp = isHttp || first === undefined ? undefined : tcpService(first, log);
+  const groups = groupsOf(listener);
+  const chainOf = ({ routeName: routes, tls, serverNames }: ServiceGroup): Message => ({
+    ...(serverNames && { filter_chain_match: { server_names: serverNames } }),
+    ...(tls.Enabled || tls.SDS ? { transport_socket: publicTls(proxy, tls) } : {}),
+    filters: [
+      tcp?.filter ??
+        httpConnections({ statPrefix: `ingress_upstream_${routes}`, protocol, routes, log, proxy }),
+    ],
+  });
   return [
     typed(LISTENER, {
-      name: `${name}:${hostPort({ host: address, port })}`,
+      name: `${tcp?.name ?? protocol}:${hostPort({ host: address, port })}`,
       address: socketAddress(address, port),
       traffic_direction: "OUTBOUND",
-      filter_chains: [{ ...tls, filters: [filter] }],
+      ...(groups[0]?.serverNames && { listener_filters: [TLS_INSPECTOR] }),
+      filter_chains: groups.map(chainOf),
     }),
   ];
 }
@@ -62,7 +90,7 @@ function tcpService({ upstream }: IngressService, log: Message): { name: string;
   return { name, filter: tcpProxy(statPrefix, clusterName(upstream, target), log) };
 }
 
-function routesOf({ port, services }: IngressListener): TypedMessage {
+function routesOf(port: number, { routeName, services }: ServiceGroup): TypedMessage {
   const declared = new Set(services.flatMap(({ hosts }) => hosts));
   // Clients name the port if it is not the default one. A wildcard at the end matches it already.
   const withPort = (domain: string): readonly string[] =>
@@ -70,7 +98,7 @@ function routesOf({ port, services }: IngressListener): TypedMessage {
       ? [domain]
       : [domain, `${domain}:${port}`];
   return routeConfiguration(
-    String(port),
+    routeName,
     services.map(({ hosts, headers, upstream }) => {
       const { ServiceName } = upstream.chain;
       const domains = hosts.length > 0 ? hosts : [`${ServiceName}.ingress.*`];

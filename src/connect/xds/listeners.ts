@@ -6,7 +6,13 @@ import { accessLog } from "./access-logs.ts";
 import { authorizationFilter, hasPermissions } from "./authorization.ts";
 import { clusterName, isDefaultChain, LOCAL_APP, socketAddress } from "./clusters.ts";
 import { httpConnections } from "./http-connections.ts";
-import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
+import {
+  ORIGINAL_DESTINATION_FILTER,
+  parseTyped,
+  typed,
+  type Message,
+  type TypedMessage,
+} from "./messages.ts";
 import { milliseconds, numberIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot, Upstream, UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { serverTls } from "./tls-sockets.ts";
@@ -27,6 +33,7 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
         httpConnections({
           statPrefix: "public_listener",
           protocol,
+          proxy,
           isFromMesh: true,
           hasPermissions: hasPermissions(proxy),
           hidesClientCertificate: proxy.mesh?.HTTP?.SanitizeXForwardedClientCert ?? false,
@@ -36,13 +43,40 @@ export function publicListener(proxy: ProxySnapshot): TypedMessage {
         }),
       ]
     : [authorizationFilter("tcp"), tcpProxy("public_listener", LOCAL_APP, accessLog(proxy))];
+  const plain = plainChains(proxy, port);
   return typed(LISTENER, {
     name: `public_listener:${hostPort({ host: address, port })}`,
     address: socketAddress(address, port),
     traffic_direction: "INBOUND",
     ...balancingOf(textIn(Proxy.Config, "balance_inbound_connections")),
-    filter_chains: [{ name: proxy.generation, transport_socket: serverTls(proxy), filters }],
+    filter_chains: [
+      { name: proxy.generation, transport_socket: serverTls(proxy), filters },
+      ...plain,
+    ],
+    ...(plain.length === 0 ? {} : { listener_filters: [ORIGINAL_DESTINATION] }),
   });
+}
+
+/** Restores the address that a client has dialed, before iptables redirected the connection. */
+export const ORIGINAL_DESTINATION: Message = {
+  name: "envoy.filters.listener.original_dst",
+  typed_config: typed(ORIGINAL_DESTINATION_FILTER),
+};
+
+/** Reads the name in a TLS handshake, by which a listener selects a chain. */
+export const TLS_INSPECTOR: Message = {
+  name: "envoy.filters.listener.tls_inspector",
+  typed_config: typed("envoy.extensions.filters.listener.tls_inspector.v3.TlsInspector"),
+};
+
+/** Permissive mutual TLS: connections to the port of the service itself pass without TLS, and without intentions. */
+function plainChains(proxy: ProxySnapshot, listenerPort: number): readonly Message[] {
+  const { Mode, LocalServicePort: destination_port } = proxy.service.Proxy;
+  if (proxy.isPermissive !== true || Mode !== "transparent") return [];
+  // With the port of the listener, the chain would also take the connections of other proxies.
+  if (destination_port <= 0 || destination_port === listenerPort) return [];
+  const filters = [tcpProxy("permissive_public_listener", LOCAL_APP, accessLog(proxy))];
+  return [{ filter_chain_match: { destination_port }, filters }];
 }
 
 /** Returns how a listener distributes its connections over the threads of Envoy. */
@@ -127,6 +161,7 @@ export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot)
       statPrefix,
       protocol: chain.Protocol,
       routes: name,
+      proxy,
       tracing: tracingOf(proxy.service),
       log,
     });

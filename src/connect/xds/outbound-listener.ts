@@ -13,8 +13,14 @@ import {
 import { spiffeUri } from "../csr/index.ts";
 import { accessLog, listenerLog } from "./access-logs.ts";
 import { addressRange, CLUSTER, socketAddress } from "./clusters.ts";
-import { LISTENER, tcpProxy, upstreamFilter } from "./listeners.ts";
-import { ORIGINAL_DESTINATION_FILTER, typed, type Message, type TypedMessage } from "./messages.ts";
+import {
+  destinationChains,
+  destinationClusters,
+  serverNameSettings,
+  type DestinationChain,
+} from "./destinations.ts";
+import { LISTENER, ORIGINAL_DESTINATION, tcpProxy, upstreamFilter } from "./listeners.ts";
+import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { DialedService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { clientTls } from "./tls-sockets.ts";
 
@@ -23,13 +29,14 @@ const OUTSIDE_MESH = "original-destination";
 
 interface OutboundResources {
   readonly clusters: readonly TypedMessage[];
+  readonly endpoints: readonly TypedMessage[];
   readonly listeners: readonly TypedMessage[];
 }
 
 /** Returns no resources for other proxies. */
 export function outboundResources(proxy: ProxySnapshot): OutboundResources {
   const { service, dialed, mesh } = proxy;
-  if (dialed === undefined) return { clusters: [], listeners: [] };
+  if (dialed === undefined) return { clusters: [], endpoints: [], listeners: [] };
   const port =
     portOfSetting(service.Proxy.TransparentProxy.OutboundListenerPort) || DEFAULT_OUTBOUND_PORT;
   const log = accessLog(proxy);
@@ -67,18 +74,16 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
     );
   }
   const isMeshOnly = mesh?.TransparentProxy.MeshDestinationsOnly ?? false;
+  const ofDestinations = destinationChains(proxy, isMeshOnly ? undefined : OUTSIDE_MESH);
+  const serverNames = serverNameSettings(ofDestinations);
   const listener = typed(LISTENER, {
     name: `outbound_listener:${LOOPBACK}:${port}`,
     address: socketAddress(LOOPBACK, port),
     traffic_direction: "OUTBOUND",
-    listener_filters: [
-      {
-        name: "envoy.filters.listener.original_dst",
-        typed_config: typed(ORIGINAL_DESTINATION_FILTER),
-      },
-    ],
+    listener_filters: [ORIGINAL_DESTINATION, ...serverNames.filters],
+    ...serverNames.settings,
     ...listenerLog(proxy),
-    filter_chains: chains.all,
+    filter_chains: chains.with(ofDestinations),
     ...(isMeshOnly
       ? {}
       : {
@@ -87,16 +92,19 @@ export function outboundResources(proxy: ProxySnapshot): OutboundResources {
           },
         }),
   });
+  const { clusters: toGateways, endpoints } = destinationClusters(proxy);
   const clusters = [
     originalDestination(OUTSIDE_MESH),
     ...direct.map((one) => passthroughCluster(proxy, one)),
+    ...toGateways,
   ];
-  return { clusters, listeners: [listener] };
+  return { clusters, endpoints, listeners: [listener] };
 }
 
 /** Envoy refuses a listener in which two chains match the same address, so the first one keeps it. */
 class FilterChains {
-  readonly all: Message[] = [];
+  readonly #all: { readonly filter_chain_match: Message; readonly filters: readonly Message[] }[] =
+    [];
   readonly #used = new Set<string>();
 
   /** Ignores texts that are not IP addresses. */
@@ -110,8 +118,34 @@ class FilterChains {
     // A chain for each address, so that a new instance changes no other chain.
     for (const ip of unused) {
       this.#used.add(ip);
-      this.all.push({ filter_chain_match: { prefix_ranges: [addressRange(ip)] }, filters });
+      this.#all.push({ filter_chain_match: { prefix_ranges: [addressRange(ip)] }, filters });
     }
+  }
+
+  /**
+   * Returns all chains, with those of destinations. Envoy selects by the port first, and then tries no chain without a port. So each
+   * port of a destination repeats the chains of the mesh.
+   */
+  with(destinations: readonly DestinationChain[]): readonly Message[] {
+    const byMatch = new Map<string, Message>();
+    for (const { port, ip, serverName, filters } of destinations) {
+      const address = ip === undefined ? undefined : ipText(parseIp(ip) as Uint8Array);
+      if (address !== undefined && (this.#used.has(address) || isVirtualIp(address))) continue;
+      const filter_chain_match = {
+        destination_port: port,
+        ...(address === undefined ? {} : { prefix_ranges: [addressRange(address)] }),
+        ...(serverName === undefined ? {} : { server_names: [serverName] }),
+      };
+      const key = JSON.stringify(filter_chain_match);
+      if (!byMatch.has(key)) byMatch.set(key, { filter_chain_match, filters });
+    }
+    const repeated = [...new Set(destinations.map(({ port }) => port))].flatMap((port) =>
+      this.#all.map(({ filter_chain_match, filters }) => ({
+        filter_chain_match: { ...filter_chain_match, destination_port: port },
+        filters,
+      })),
+    );
+    return [...this.#all, ...repeated, ...byMatch.values()];
   }
 }
 

@@ -14,7 +14,7 @@ import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
 import type { TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
 import { textIn } from "./proxy-settings.ts";
-import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
+import { allUpstreams, type ProxySnapshot, type UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
 
@@ -22,11 +22,10 @@ import { secretsOf } from "./tls-sockets.ts";
 export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
 export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 
+/** The first cluster and the first listener are those of inbound traffic. */
 export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
   const { dialed } = proxy;
-  const upstreams = [
-    ...new Set([...proxy.upstreams, ...(dialed ?? []).map(({ upstream }) => upstream)]),
-  ];
+  const upstreams = allUpstreams(proxy);
   // The upstreams of a transparent proxy need no address of their own.
   const hasListener = ({ upstream }: UpstreamSnapshot): boolean =>
     dialed === undefined || upstream.LocalBindPort > 0 || upstream.LocalBindSocketPath !== "";
@@ -40,7 +39,10 @@ export function sidecarResources(proxy: ProxySnapshot): ResourceMessages {
       ...outbound.clusters,
       ...upstreams.flatMap((one) => upstreamClusters(proxy, one)),
     ],
-    endpoints: upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
+    endpoints: [
+      ...outbound.endpoints,
+      ...upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
+    ],
     secret: secretsOf(proxy),
     extension: authorizationConfigs(proxy),
     listener: [
@@ -186,6 +188,8 @@ export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot)
     upstreams: proxy.upstreams.map(({ upstream, chain }) => [upstream, chain]),
   });
   const isSidecar = one.service.Kind === "connect-proxy" && one.dialed === undefined;
+  // An extension can change endpoints.
+  if (one.extensions?.length) return false;
   return isSidecar && isDeepStrictEqual(withoutInstances(one), withoutInstances(other));
 }
 

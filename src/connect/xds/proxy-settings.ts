@@ -10,6 +10,8 @@ type Config = Readonly<Record<string, unknown>> | null | undefined;
 /** Envoy's limits have 32 bits. */
 const UINT32_MAX = 0xffff_ffff;
 
+export const toUint32 = (value: number): number => Math.min(Math.max(0, value), UINT32_MAX);
+
 /** Each of thousands of clusters can parse the same number or duration. */
 const NUMBER_MAX_CHARS = 64;
 const isShortText = (value: unknown): value is string =>

@@ -2,11 +2,15 @@
 import type {
   CheckServiceNode,
   ConnectProxyConfig,
+  DestinationConfig,
   DiscoveryChain,
+  EnvoyExtension,
   GatewayTlsConfig,
   HeaderChanges,
   Intention,
   IssuedCertificate,
+  JwtProvider,
+  JwtRequirement,
   Mesh,
   NodeService,
   ServiceResolver,
@@ -30,6 +34,15 @@ export interface ProxySnapshot {
   readonly upstreams: readonly UpstreamSnapshot[];
   /** Only of transparent proxies. Also has the services in `upstreams`, unless they are in other datacenters. */
   readonly dialed?: readonly DialedService[];
+  /** Only of transparent proxies. */
+  readonly dialedDestinations?: readonly DialedDestination[];
+  /** The providers that the intentions name. */
+  readonly jwtProviders?: readonly JwtProvider[];
+  readonly extensions?: readonly EnvoyExtension[];
+  /** Whether a transparent proxy passes connections without TLS to its service. */
+  readonly isPermissive?: boolean;
+  /** That of the service that a terminating gateway represents. Other proxies have it in their `Config`. */
+  readonly maxRequestHeadersKb?: number | undefined;
   /** The checks that the agent runs through the proxy. */
   readonly checks?: { readonly paths: readonly ExposedPath[]; readonly agentAddress: string };
   /** Name of the service that a terminating gateway represents; undefined for other proxies, which represent only one. */
@@ -43,7 +56,21 @@ export interface ProxySnapshot {
   /** Only of ingress gateways. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
   /** The settings of the whole mesh; null if there are none. */
-  readonly mesh: Pick<Mesh, "TLS" | "HTTP" | "TransparentProxy"> | null;
+  readonly mesh: Mesh | null;
+}
+
+/** Returns the upstreams of the registration, and those that a transparent proxy dials. */
+export const allUpstreams = ({ upstreams, dialed = [] }: ProxySnapshot): UpstreamSnapshot[] => [
+  ...new Set([...upstreams, ...dialed.map(({ upstream }) => upstream)]),
+];
+
+/** Addresses outside of the catalog that a transparent proxy reaches. */
+export interface DialedDestination {
+  readonly service: string;
+  readonly config: DestinationConfig;
+  readonly protocol: string;
+  /** The terminating gateways that lead to the addresses. */
+  readonly gateways: readonly CheckServiceNode[];
 }
 
 /** A service that a transparent proxy reaches at one of its addresses. */
@@ -63,6 +90,8 @@ export interface LinkedService {
   readonly resolver: ServiceResolver | null;
   /** The instances that match the filter of each subset, by its name. */
   readonly subsets: ReadonlyMap<string, readonly CheckServiceNode[]>;
+  /** The addresses of the service outside of the catalog. */
+  readonly destination?: DestinationConfig | undefined;
   /** How the gateway connects to the service. */
   readonly settings: Omit<LinkedServiceEntry, "Name">;
 }
@@ -91,6 +120,8 @@ export interface IngressService {
   /** Names of the service in requests. Empty: `NAME.ingress.*`. */
   readonly hosts: readonly string[];
   readonly headers: HeaderChanges;
+  /** Only if the service has a certificate of its own. */
+  readonly tls?: GatewayTlsConfig | undefined;
   readonly upstream: UpstreamSnapshot;
 }
 
@@ -108,10 +139,14 @@ export interface UpstreamSnapshot {
 export type SourceIntention = Pick<Intention, "SourceName" | "Action"> & {
   /** Decide instead of `Action` about HTTP requests. The first one that matches applies. */
   readonly Permissions?: readonly Permission[] | null;
+  /** Each request of the source needs a token. */
+  readonly JWT?: JwtRequirement;
 };
 export interface Permission {
   readonly Action: "allow" | "deny";
   readonly HTTP: HttpPermission | null;
+  /** A request that matches `HTTP` is allowed only with a token. */
+  readonly JWT?: JwtRequirement;
 }
 export interface HttpPermission {
   readonly PathExact?: string;

@@ -4,11 +4,18 @@
  */
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { ipVersion, MILLISECOND } from "../../go/index.ts";
-import type { CheckServiceNode, DiscoveryTarget } from "../../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  Node,
+  zeroValue,
+  type CheckServiceNode,
+  type DiscoveryTarget,
+} from "../../model/index.ts";
 import { hashableKeyOf } from "../../platform/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { authorizationConfig, authorizationFilter, hasPermissions } from "./authorization.ts";
 import { CLUSTER, protocolOptions } from "./clusters.ts";
+import { addressesOf } from "./destinations.ts";
 import { endpointOf } from "./endpoints.ts";
 import { gatewayListeners } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
@@ -50,9 +57,9 @@ type Target = Pick<DiscoveryTarget, "Datacenter" | "Name" | "SNI" | "Subset">;
 /** A service or one of its subsets, with only the instances of that one. */
 type Linked = LinkedService & { readonly target: Target };
 
-/** Returns the service itself and each of its subsets. The chain of a client can name any of them. */
+/** Returns the service itself, each of its subsets, and each address of its destination. A client can name any of them. */
 function targetsOf(linked: LinkedService): readonly Linked[] {
-  const { proxy, chain, resolver, subsets } = linked;
+  const { proxy, chain, resolver, subsets, destination } = linked;
   const { datacenter: Datacenter, trustDomain } = proxy;
   const Name = `${chain.ServiceName}.default.${Datacenter}.internal.${trustDomain}`;
   const external = Object.values(chain.Targets ?? {}).find(
@@ -66,8 +73,19 @@ function targetsOf(linked: LinkedService): readonly Linked[] {
       instances: subsets.get(subset) ?? [],
       target: { Datacenter, Name: `${subset}.${Name}`, SNI: `${subset}.${Name}`, Subset },
     })),
+    ...(destination ? addressesOf(proxy, chain.ServiceName, destination) : []).map((one) => ({
+      ...linked,
+      instances: [instanceAt(one.address, one.port)],
+      target: { Datacenter, Name: one.name, SNI: one.name, Subset: all },
+    })),
   ];
 }
+
+const instanceAt = (Address: string, Port: number): CheckServiceNode => ({
+  Node: zeroValue(Node),
+  Service: { ...DEFAULT_SERVICE, Address, Port },
+  Checks: [],
+});
 
 const layerOf = ({ Protocol }: LinkedService["chain"]): "http" | "tcp" =>
   isHttpLike(Protocol) ? "http" : "tcp";
@@ -96,6 +114,7 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
             httpConnections({
               statPrefix,
               protocol: chain.Protocol,
+              proxy,
               isFromMesh: true,
               hasPermissions: hasPermissions(proxy),
               identity,

@@ -13,7 +13,7 @@ const secretConfig = (name: string): Message => ({ name, sds_config: ADS });
 
 const SECRET = "envoy.extensions.transport_sockets.tls.v3.Secret";
 const TLS = "envoy.extensions.transport_sockets.tls.v3";
-const tlsSocket = (context: TypedMessage): Message => ({
+export const tlsSocket = (context: TypedMessage): Message => ({
   name: "envoy.transport_sockets.tls",
   typed_config: context,
 });
@@ -91,10 +91,17 @@ export function publicTls({ mesh }: Pick<ProxySnapshot, "mesh">, own: GatewayTls
     typed(`${TLS}.DownstreamTlsContext`, {
       common_tls_context: {
         ...tlsParameters(hasOwn ? { ...own, ECDHCurves: ofMesh?.ECDHCurves ?? null } : ofMesh),
-        tls_certificate_sds_secret_configs: [secretConfig("leaf")],
+        tls_certificate_sds_secret_configs: [own.SDS ? otherSecret(own.SDS) : secretConfig("leaf")],
       },
     }),
   );
+}
+
+/** A certificate from another program, whose cluster is in Envoy's bootstrap file. */
+function otherSecret({ ClusterName, CertResource }: NonNullable<GatewayTlsConfig["SDS"]>): Message {
+  const grpc_services = [{ envoy_grpc: { cluster_name: ClusterName }, timeout: "5s" }];
+  const api_config_source = { api_type: "GRPC", transport_api_version: "V3", grpc_services };
+  return { name: CertResource, sds_config: { api_config_source, resource_api_version: "V3" } };
 }
 
 export interface ServerIdentity {

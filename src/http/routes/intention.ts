@@ -222,7 +222,8 @@ function decide(
   const deciding = decidingIntention(known.intentions, caller.service, Target);
   if (deciding !== undefined) {
     const unknown = unenforceableFieldsOf(deciding).join(", ");
-    const note = unknown === "" ? "" : `, because ${unknown} is not supported`;
+    const fault = unknown === "JWT" ? "needs Envoy" : "is not supported";
+    const note = unknown === "" ? "" : `, because ${unknown} ${fault}`;
     const Reason = request.follows("fields of intentions")
       ? `Matched ${deciding.Permissions?.length ? "L7" : "L4"} intention: ${intentionText(deciding)}${note}`
       : `Matched intention: ${legacyIntentionText(deciding)}${note}`;

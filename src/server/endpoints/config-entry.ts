@@ -1,5 +1,6 @@
 /** ConfigEntry and DiscoveryChain: config entries, and the settings of proxies that follow from them. */
 import {
+  extensionsOfEntry,
   KINDS_OF_CONSUL_1_8,
   normalizeConfigEntry,
   parseBootstrapEntries,
@@ -56,9 +57,14 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     if (entry.CreateIndex < 0 || entry.ModifyIndex < 0) {
       throw refused("CreateIndex and ModifyIndex must not be negative");
     }
+    const isDeleted = op === "delete" || op === "delete-cas";
+    const extensions = isDeleted ? [] : extensionsOfEntry(entry);
+    if (extensions.length > 0) {
+      // It needs the definitions of Envoy's messages, which are large.
+      (await import("../../connect/xds/index.ts")).requireValidExtensions(extensions);
+    }
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
-    const isDeleted = op === "delete" || op === "delete-cas";
     if (isDeleted && known === undefined) return true;
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
     if (entry.Kind === INTENTIONS && context.store.view().intentions.origin === "legacy") {

@@ -1,0 +1,167 @@
+/** The parts that Envoy extensions share: the decoding of their arguments, and the insertion of filters into listeners. */
+import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
+import {
+  oncePer,
+  requireLocalScope,
+  struct,
+  text,
+  type EnvoyExtension,
+  type Static,
+  type TSchema,
+} from "../../model/index.ts";
+import { decodeRecord } from "../config-entries/index.ts";
+import type { Message, TypedMessage } from "./messages.ts";
+import type { ResourceMessages } from "./proxy-resources.ts";
+import type { ProxySnapshot } from "./proxy-snapshot.ts";
+
+/** An extension with valid arguments. */
+export interface Extension {
+  /** Changes the resources of a sidecar. Its first cluster and its first listener are those of inbound traffic. */
+  readonly apply: (messages: ResourceMessages, proxy: ProxySnapshot) => ResourceMessages;
+  /** Returns why the extension cannot work in this proxy. */
+  readonly faultOf?: (proxy: ProxySnapshot) => string | undefined;
+}
+
+export const DIRECTIONS = ["inbound", "outbound"];
+
+/** An upstream in the arguments of an extension. */
+export const ServiceArgument = struct("CompoundServiceName", {
+  Name: text(),
+  Namespace: text(),
+  Partition: text(),
+});
+
+/** @throws {RollcallError} `request/bad` for another namespace or partition */
+export function nameOfService({ Name, ...scope }: Static<typeof ServiceArgument>): string {
+  requireLocalScope(scope);
+  return Name;
+}
+
+/** @throws {RollcallError} for an unknown argument, one of another type, or a `ProxyType` that is no sidecar */
+export function decodeArguments<T extends TSchema>(
+  schema: T,
+  { Arguments }: EnvoyExtension,
+): Static<T> {
+  const decoded = decodeRecord(schema, withoutSingleLists(Arguments ?? {}));
+  const { ProxyType } = decoded as { readonly ProxyType: string };
+  requireOneOf("ProxyType", ProxyType || "connect-proxy", ["connect-proxy"]);
+  return decoded;
+}
+
+/** HCL writes a block as a list with one item, and Consul stores such a list as its item. The decoder restores real lists. */
+function withoutSingleLists(value: unknown): unknown {
+  if (typeof value === "bigint") return Number(value);
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) {
+    return value.length === 1 ? withoutSingleLists(value[0]) : value.map(withoutSingleLists);
+  }
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [key, withoutSingleLists(inner)]),
+  );
+}
+
+/** @throws {RollcallError} `request/refused` */
+export function requireOneOf(field: string, value: string, values: readonly string[]): void {
+  if (values.includes(value)) return;
+  throw refused(`unexpected ${field} ${goQuote(value)}: use one of ${values.join(", ")}`);
+}
+
+/** Returns the key of a field. The messages of `envoy_…_json` settings have their keys in camel case. */
+export function keyIn(message: Message, field: string): string {
+  const camel = field.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  return camel in message ? camel : field;
+}
+
+function changeField<M extends Message, T>(message: M, field: string, change: (value: T) => T): M {
+  const key = keyIn(message, field);
+  return message[key] === undefined ? message : { ...message, [key]: change(message[key] as T) };
+}
+
+type Filters = readonly Message[];
+
+function isHttpFilter(filter: Message): boolean {
+  const config = filter[keyIn(filter, "typed_config")] as TypedMessage | undefined;
+  return config?.["@type"].endsWith(".HttpConnectionManager") === true;
+}
+
+/** Changes the settings of the filter that speaks HTTP; returns undefined if there is none. */
+export const changeHttp = (
+  filters: Filters,
+  change: (settings: Message) => Message,
+): Filters | undefined =>
+  filters.some(isHttpFilter)
+    ? filters.map((one) => (isHttpFilter(one) ? changeField(one, "typed_config", change) : one))
+    : undefined;
+
+/** Changes the filters of each chain. Chains that share their filters continue to share them. */
+export function changeFilters(
+  listener: TypedMessage,
+  change: (filters: Filters) => Filters,
+): TypedMessage {
+  const changeOnce = oncePer(change);
+  const changeChain = (chain: Message): Message => changeField(chain, "filters", changeOnce);
+  const changed = changeField(listener, "filter_chains", (all: Filters) => all.map(changeChain));
+  return changeField(changed, "default_filter_chain", changeChain);
+}
+
+/** The listeners of exposed paths have neither direction. */
+export const directionOfListener = (listener: Message, index: number): string | undefined =>
+  index === 0 ? "inbound" : listener["traffic_direction"] === "INBOUND" ? undefined : "outbound";
+
+export const InsertOptions = struct("InsertOptions", { Location: text(), FilterName: text() });
+
+interface Insertion {
+  readonly direction: string;
+  /** For the chains that speak HTTP. */
+  readonly http: Message;
+  /** For the other chains. */
+  readonly network?: Message;
+  readonly options?: Static<typeof InsertOptions>;
+}
+
+/** Returns the listeners of a sidecar with a further filter. */
+export function insertFilter(
+  listeners: readonly TypedMessage[],
+  { direction, http, network, options }: Insertion,
+): readonly TypedMessage[] {
+  const insert = (filter: Message | undefined) => (filters: Filters) =>
+    // A chain without filters closes its connections.
+    filter === undefined || filters.length === 0
+      ? filters
+      : filters.toSpliced(placeIn(filters, options), 0, filter);
+  const change = (filters: Filters): Filters =>
+    changeHttp(filters, (settings) => changeField(settings, "http_filters", insert(http))) ??
+    insert(network)(filters);
+  return listeners.map((one, index) =>
+    directionOfListener(one, index) === direction ? changeFilters(one, change) : one,
+  );
+}
+
+export const INSERT_LOCATIONS = [
+  "First",
+  "Last",
+  "BeforeFirstMatch",
+  "AfterFirstMatch",
+  "BeforeLastMatch",
+  "AfterLastMatch",
+];
+
+/** The last filter forwards the traffic, and stays last. The new filter precedes it if no name matches, so that it is never omitted. */
+function placeIn(filters: Filters, options: Insertion["options"]): number {
+  const { Location = "", FilterName = "" } = options ?? {};
+  if (Location === "First") return 0;
+  const names = filters.map(({ name }) => CONSUL_NAMES.get(String(name)) ?? name);
+  const at = Location.endsWith("FirstMatch")
+    ? names.indexOf(FilterName)
+    : names.lastIndexOf(FilterName);
+  const last = filters.length - 1;
+  if (at < 0 || !Location.endsWith("Match")) return last;
+  return Math.min(Location.startsWith("After") ? at + 1 : at, last);
+}
+
+/** The names that Consul gives the filters of intentions. */
+const CONSUL_NAMES: ReadonlyMap<string, string> = new Map([
+  ["authorization-http", "envoy.filters.http.rbac"],
+  ["authorization-tcp", "envoy.filters.network.rbac"],
+]);

@@ -1,0 +1,44 @@
+/** The settings that apply to the resources of each kind of proxy: JWT providers, the validation of clusters, and extensions. */
+import { requiresJwt } from "../../model/index.ts";
+import { isHttpLike } from "../discovery-chain/index.ts";
+import { faultsOfDestinations } from "./destinations.ts";
+import { applyExtensions, faultsOfExtensions } from "./envoy-extensions.ts";
+import { faultOfProvider, keySetClusters } from "./jwt-filter.ts";
+import type { Translate } from "./proxy-resources.ts";
+import { textIn } from "./proxy-settings.ts";
+import type { ProxySnapshot } from "./proxy-snapshot.ts";
+
+export const withSharedSettings =
+  (translate: Translate): Translate =>
+  (proxy) => {
+    const messages = translate(proxy);
+    const cluster = [...messages.cluster, ...keySetClusters({ jwtProviders: providersOf(proxy) })];
+    const routes =
+      proxy.mesh?.ValidateClusters === true
+        ? messages.routes.map((one) => ({ ...one, validate_clusters: true }))
+        : messages.routes;
+    return applyExtensions({ ...messages, cluster, routes }, proxy);
+  };
+
+/** The services of a terminating gateway can share providers. */
+const providersOf = (proxy: ProxySnapshot) => [
+  ...new Set([proxy, ...(proxy.identities ?? [])].flatMap((one) => one.jwtProviders ?? [])),
+];
+
+/** Returns the settings that the proxy cannot apply, with the reason for each. */
+export function faultsOfSettings(proxy: ProxySnapshot): readonly string[] {
+  const { service, intentions, identities = [] } = proxy;
+  const isTcp =
+    service.Kind === "connect-proxy" && !isHttpLike(textIn(service.Proxy.Config, "protocol"));
+  return [
+    ...new Set([proxy, ...identities].flatMap(faultsOfExtensions)),
+    ...providersOf(proxy).flatMap((one) => {
+      const fault = faultOfProvider(one);
+      return fault === undefined ? [] : `jwt-provider ${one.Name}: ${fault}; no token is valid`;
+    }),
+    ...(isTcp && intentions.some(({ JWT = null }) => requiresJwt({ JWT }))
+      ? ["JWT: the protocol is not HTTP; the proxy denies the sources that need a token"]
+      : []),
+    ...faultsOfDestinations(proxy),
+  ];
+}

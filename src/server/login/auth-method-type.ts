@@ -33,6 +33,8 @@ export interface BrowserLogin {
 }
 
 export interface AuthMethodType {
+  /** The names of all settings. The other members get the settings under these names. */
+  readonly settingNames: ReadonlySet<string>;
   /** Returns an error text for invalid settings. Requests the keys of a remote provider. */
   findFault(settings: Settings, platform: LoginPlatform): Promise<string | undefined>;
   /** The schema of `Identity.selectable`. */

@@ -21,7 +21,6 @@ import {
   mappingsOf,
   textOf,
   textsOf,
-  unknownKeysFault,
   type Settings,
 } from "./settings.ts";
 
@@ -39,6 +38,7 @@ const SETTINGS: ReadonlySet<string> = new Set([
 ]);
 
 export const jwt: AuthMethodType = {
+  settingNames: SETTINGS,
   async findFault(settings, platform) {
     return settingsFault(settings) ?? (await remoteFault(settings, platform));
   },
@@ -60,8 +60,6 @@ export const jwt: AuthMethodType = {
 
 /** Returns an error text for invalid settings. Sends no requests. */
 export function settingsFault(settings: Settings): string | undefined {
-  const unknown = unknownKeysFault(settings, SETTINGS);
-  if (unknown !== undefined) return unknown;
   for (const field of LEEWAYS) {
     const value = settings[field];
     if (typeof value !== "string" || /^-?\d+$/.test(value)) continue;

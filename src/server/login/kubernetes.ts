@@ -5,7 +5,7 @@ import type { AuthMethodType, Identity, LoginPlatform } from "./auth-method-type
 import { isRecord, parseJws } from "./jws.ts";
 import { isCertificate } from "./key-source.ts";
 import { requestProvider } from "./provider.ts";
-import { textOf, unknownKeysFault, type Settings } from "./settings.ts";
+import { textOf, type Settings } from "./settings.ts";
 
 const REQUIRED = ["Host", "CACert", "ServiceAccountJWT"] as const;
 const SERVICE_ACCOUNT = { namespace: text(), name: text(), uid: text() };
@@ -14,6 +14,7 @@ const SERVICE_NAME = "consul.hashicorp.com/service-name";
 const TOKEN_REVIEW = { kind: "TokenReview", apiVersion: "authentication.k8s.io/v1" };
 
 export const kubernetes: AuthMethodType = {
+  settingNames: new Set(REQUIRED),
   findFault: async (settings) => settingsFault(settings),
   selectable: struct("", { serviceaccount: struct("", SERVICE_ACCOUNT) }),
   variablesOf: () => Object.keys(SERVICE_ACCOUNT).map((name) => `serviceaccount.${name}`),
@@ -27,8 +28,6 @@ export const kubernetes: AuthMethodType = {
 };
 
 function settingsFault(settings: Settings): string | undefined {
-  const unknown = unknownKeysFault(settings, new Set<string>(REQUIRED));
-  if (unknown !== undefined) return unknown;
   const missing = REQUIRED.find((key) => textOf(settings[key]) === "");
   if (missing !== undefined) return `Config.${missing} is required`;
   if (!isCertificate(textOf(settings["CACert"]))) {

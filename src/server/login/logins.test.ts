@@ -131,7 +131,9 @@ test("refuses an algorithm that is not a text", async () => {
 test.each([
   [{ OIDCClientID: "", VerboseOIDCLogging: false, OIDCScopes: null }, undefined],
   [{ OIDCClientID: "a" }, "has invalid keys: OIDCClientID"],
-])("settings of another type need a value to be refused: %j", async (others, fault) => {
+  [{ boundissuer: "a", BOUNDISSUER: "b" }, "has invalid keys: BOUNDISSUER"],
+  [{ boundissuer: "a", BoundIssuer: "b" }, "has invalid keys: boundissuer"],
+])("refuses unknown and repeated settings that have a value: %j", async (others, fault) => {
   const { platform, logins, method } = await loginsUnderTest({ ...KEY_SET, ...others });
   const found = await platform.clock.until(logins.findFault(method));
   expect(found).toEqual(fault && expect.stringContaining(fault));
@@ -141,5 +143,12 @@ test.each([
 test("an issuer can be given as a number", async () => {
   const Config = { JWTValidationPubKeys: pemOf("rsa"), BoundIssuer: 5 };
   const { login } = await loginsUnderTest(Config);
+  expect(await login()).toContain("invalid issuer claim");
+});
+
+test("ignores the case of the names of settings", async () => {
+  const Config = { JWTValidationPubkeys: [pemOf("rsa")], boundissuer: "other" };
+  const { platform, logins, method, login } = await loginsUnderTest(Config);
+  expect(await platform.clock.until(logins.findFault(method))).toBeUndefined();
   expect(await login()).toContain("invalid issuer claim");
 });

@@ -18,6 +18,7 @@ import { bindingRuleFault, bindingsOf, type Binding } from "./binding.ts";
 import { jwt } from "./jwt.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { oidc } from "./oidc.ts";
+import { unknownKeysFault, withKnownNames, type Settings } from "./settings.ts";
 
 const TYPES: ReadonlyMap<string, AuthMethodType> = new Map<string, AuthMethodType>([
   ["jwt", jwt],
@@ -48,12 +49,15 @@ export class Logins {
   }
 
   /** Returns an error text for invalid settings. Sends requests to the provider. */
-  findFault({ Type, Config }: AclAuthMethod): Promise<string | undefined> {
-    return typeOf(Type).findFault(Config ?? {}, this.#platform);
+  async findFault(method: AclAuthMethod): Promise<string | undefined> {
+    const [type, settings] = [typeOf(method.Type), settingsOf(method)];
+    return (
+      unknownKeysFault(settings, type.settingNames) ?? type.findFault(settings, this.#platform)
+    );
   }
 
-  bindingRuleFault(rule: AclBindingRule, { Type, Config }: AclAuthMethod): string | undefined {
-    return bindingRuleFault(rule, typeOf(Type), Config ?? {});
+  bindingRuleFault(rule: AclBindingRule, method: AclAuthMethod): string | undefined {
+    return bindingRuleFault(rule, typeOf(method.Type), settingsOf(method));
   }
 
   /** @throws {RollcallError} `request/refused` */
@@ -91,7 +95,7 @@ export class Logins {
   ): Promise<T> {
     let open = this.#open.get(method);
     if (open === undefined) {
-      const authenticator = typeOf(method.Type).open(method.Config ?? {}, this.#platform);
+      const authenticator = typeOf(method.Type).open(settingsOf(method), this.#platform);
       open = { authenticator, pendingCount: 0 };
       this.#open.set(method, open);
     }
@@ -114,6 +118,9 @@ function typeOf(name: string): AuthMethodType {
   if (type === undefined) throw refused(`no auth method registered with type: ${name}`);
   return type;
 }
+
+const settingsOf = ({ Type, Config }: LoginSettings): Settings =>
+  withKnownNames(Config ?? {}, typeOf(Type).settingNames);
 
 function browserOf({ Name }: AclAuthMethod, { browser }: Authenticator): BrowserLogin {
   if (browser === undefined) throw refused(`the auth method ${Name} is not of type oidc`);

@@ -20,7 +20,7 @@ import {
 import { Issuer } from "./key-source.ts";
 import { openState, sealState, type OidcState } from "./oidc-state.ts";
 import { requestProvider } from "./provider.ts";
-import { mappingFault, textOf, textsOf, unknownKeysFault, type Settings } from "./settings.ts";
+import { mappingFault, textOf, textsOf, type Settings } from "./settings.ts";
 
 /** From the request for the URL until the callback. */
 const LOGIN_MAX_MS = 10 * 60_000;
@@ -46,6 +46,7 @@ const SETTINGS: ReadonlySet<string> = new Set([
 ]);
 
 export const oidc: AuthMethodType = {
+  settingNames: SETTINGS,
   async findFault(settings, platform) {
     return settingsFault(settings) ?? (await remoteFault(settings, platform));
   },
@@ -58,8 +59,6 @@ export const oidc: AuthMethodType = {
 };
 
 function settingsFault(settings: Settings): string | undefined {
-  const unknown = unknownKeysFault(settings, SETTINGS);
-  if (unknown !== undefined) return unknown;
   const missing = REQUIRED.find((key) => textsOf(settings[key]).every((text) => text === ""));
   if (missing !== undefined) return `'${missing}' must be set for type "oidc"`;
   return (

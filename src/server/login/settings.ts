@@ -23,6 +23,19 @@ export const mappingsOf = (value: unknown): ReadonlyArray<readonly [claim: strin
     ? Object.entries(value).map(([claim, name]) => [claim, textOf(name)])
     : [];
 
+/** Renames the keys that differ from a known name only in case, as Consul does. A second key for one setting stays unknown. */
+export function withKnownNames(settings: Settings, known: ReadonlySet<string>): Settings {
+  const absent = [...known].filter((name) => !Object.hasOwn(settings, name));
+  const names = new Map(absent.map((name) => [name.toLowerCase(), name]));
+  return Object.fromEntries(
+    Object.entries(settings).map(([key, value]) => {
+      const name = names.get(key.toLowerCase()) ?? key;
+      names.delete(key.toLowerCase());
+      return [name, value];
+    }),
+  );
+}
+
 /**
  * Returns an error text for settings that the type does not have. Null and zero values are ignored: HashiCorp's Go client sends
  * the settings of all types.

@@ -42,7 +42,7 @@ export function exposedPaths({ service, checks }: ProxySnapshot): ExposedPaths {
     return name;
   };
   const onlyAgent = (): Message => sourcesMatch([checks?.agentAddress ?? "", service.Address]);
-  const address = service.Address || "0.0.0.0";
+  const address = textIn(Config, "bind_address") || service.Address || "0.0.0.0";
   const byPort = new Map<number, ExposedPath[]>();
   for (const path of paths) {
     const known = byPort.get(path.ListenerPort);

@@ -1,11 +1,13 @@
-/** The listeners of terminating and mesh gateways, one for each address (Consul docs: "Gateway Options"). */
+/** The addresses on which gateways listen, and the settings of their connections (Consul docs: "Gateway Options"). */
 import { hostPort } from "../../platform/index.ts";
 import { listenerLog } from "./access-logs.ts";
 import { socketAddress } from "./clusters.ts";
 import { LISTENER, TLS_INSPECTOR } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
-import { blockIn, numberIn, textIn } from "./proxy-settings.ts";
+import { blockIn, flagIn, milliseconds, numberIn, textIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
+
+const CONNECT_TIMEOUT_MS = 5000;
 
 interface BoundAddress {
   readonly name: string;
@@ -19,27 +21,30 @@ function boundAddresses(service: ProxySnapshot["service"]): readonly BoundAddres
   const additional = Object.keys(blockIn(Config, "envoy_gateway_bind_addresses") ?? {}).map(
     (name) => {
       const block = blockIn(blockIn(Config, "envoy_gateway_bind_addresses"), name);
-      const address = textIn(block, "Address") || textIn(block, "address");
-      return { name, address, port: numberIn(block, "Port") ?? numberIn(block, "port") ?? Port };
+      return { name, address: textIn(block, "address"), port: numberIn(block, "port") ?? Port };
     },
   );
-  const tagged =
-    Config?.["envoy_gateway_bind_tagged_addresses"] === true
-      ? Object.entries(TaggedAddresses ?? {}).map(([name, one]) => ({
-          name,
-          address: one.Address,
-          port: one.Port,
-        }))
-      : [];
+  const tagged = flagIn(Config, "envoy_gateway_bind_tagged_addresses")
+    ? Object.entries(TaggedAddresses ?? {}).map(([name, one]) => ({
+        name,
+        address: one.Address,
+        port: one.Port,
+      }))
+    : [];
   const own = { name: "default", address: Address || "0.0.0.0", port: Port };
-  const hasOwn = Config?.["envoy_gateway_no_default_bind"] !== true;
+  const hasOwn = !flagIn(Config, "envoy_gateway_no_default_bind");
   const all = [...(hasOwn ? [own] : []), ...tagged, ...additional];
   // A tagged address is often the default one.
   const seen = new Set<string>();
   return all.filter(({ address, port }) => seen.size < seen.add(`${port} ${address}`).size);
 }
 
-/** Returns a listener for each address. They choose a filter chain by the name in the TLS handshake. */
+/** Returns the addresses of a gateway whose config entry has the ports. */
+export const boundHosts = ({ service }: ProxySnapshot): readonly string[] => [
+  ...new Set(boundAddresses(service).map(({ address }) => address)),
+];
+
+/** Returns a listener of a terminating or mesh gateway for each address. They choose a filter chain by the name in the TLS handshake. */
 export const gatewayListeners = (
   gateway: ProxySnapshot,
   chains: Message,
@@ -54,3 +59,21 @@ export const gatewayListeners = (
       ...chains,
     }),
   );
+
+/** Returns the fields of a cluster of a terminating or mesh gateway. @param isRemote whether it is outside of this datacenter's mesh */
+export function gatewayConnections({ service }: ProxySnapshot, isRemote: boolean): Message {
+  const { Config } = service.Proxy;
+  const connect_timeout = milliseconds(
+    numberIn(Config, "connect_timeout_ms") || CONNECT_TIMEOUT_MS,
+  );
+  if (!isRemote || !flagIn(Config, "envoy_gateway_remote_tcp_enable_keepalive"))
+    return { connect_timeout };
+  const fields = ["keepalive_time", "keepalive_interval", "keepalive_probes"].flatMap((name) => {
+    const value = Math.floor(numberIn(Config, `envoy_gateway_remote_tcp_${name}`) ?? 0);
+    return value === 0 ? [] : [[name, value] as const];
+  });
+  return {
+    connect_timeout,
+    upstream_connection_options: { tcp_keepalive: Object.fromEntries(fields) },
+  };
+}

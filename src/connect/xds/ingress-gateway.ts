@@ -4,6 +4,7 @@ import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { clusterName, socketAddress, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
+import { boundHosts } from "./gateway-addresses.ts";
 import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
@@ -20,7 +21,9 @@ export function ingressResources(proxy: ProxySnapshot): ResourceMessages {
     endpoints: upstreams.flatMap((one) => upstreamEndpoints(proxy, one)),
     secret: secretsOf(proxy),
     extension: [],
-    listener: ingress.flatMap((one) => listenerOf(proxy, one)),
+    listener: boundHosts(proxy).flatMap((host) =>
+      ingress.flatMap((one) => listenerOf(proxy, one, host)),
+    ),
     routes: ingress
       .filter(({ protocol }) => isHttpLike(protocol))
       .flatMap((one) => groupsOf(one).map((group) => routesOf(one.port, group))),
@@ -54,9 +57,12 @@ function groupsOf({ port, tls, services }: IngressListener): readonly ServiceGro
   return hasOthers ? [...own, { routeName: String(port), tls, services: others }] : own;
 }
 
-function listenerOf(proxy: ProxySnapshot, listener: IngressListener): readonly TypedMessage[] {
+function listenerOf(
+  proxy: ProxySnapshot,
+  listener: IngressListener,
+  address: string,
+): readonly TypedMessage[] {
   const { port, protocol, services } = listener;
-  const address = proxy.service.Address || "0.0.0.0";
   const [first] = services;
   const isHttp = isHttpLike(protocol);
   if (!isHttp && first === undefined) return [];

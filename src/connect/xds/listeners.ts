@@ -101,7 +101,9 @@ function customPublicListener(proxy: ProxySnapshot, json: string): TypedMessage 
 function localRoutes(name: string, { service }: ProxySnapshot): Message {
   const timeoutMs = numberIn(service.Proxy.Config, "local_request_timeout_ms");
   const timeout = timeoutMs === undefined ? {} : { timeout: milliseconds(timeoutMs) };
-  const route = { match: { prefix: "/" }, route: { cluster: LOCAL_APP, ...timeout } };
+  const idleMs = numberIn(service.Proxy.Config, "local_idle_timeout_ms");
+  const idle = idleMs === undefined ? {} : { idle_timeout: milliseconds(idleMs) };
+  const route = { match: { prefix: "/" }, route: { cluster: LOCAL_APP, ...timeout, ...idle } };
   return { name, virtual_hosts: [{ name, domains: ["*"], routes: [route] }] };
 }
 

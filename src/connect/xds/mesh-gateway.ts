@@ -5,7 +5,7 @@
 import { accessLog } from "./access-logs.ts";
 import { CLUSTER } from "./clusters.ts";
 import { endpointOf } from "./endpoints.ts";
-import { gatewayListeners } from "./gateway-addresses.ts";
+import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { tcpProxy } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ResourceMessages } from "./proxy-resources.ts";
@@ -22,7 +22,7 @@ export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {
   // The name is that of the cluster.
   const local = { filters: [SNI_CLUSTER, tcpProxy("mesh_gateway_local", "", accessLog(gateway))] };
   return {
-    cluster: destinations.map(clusterOf),
+    cluster: destinations.map((one) => clusterOf(gateway, one)),
     endpoints: destinations.map((one) => endpointsOf(one, datacenter)),
     secret: [],
     extension: [],
@@ -36,12 +36,15 @@ const SNI_CLUSTER: Message = {
   typed_config: typed("envoy.extensions.filters.network.sni_cluster.v3.SniCluster"),
 };
 
-const clusterOf = ({ name }: GatewayDestination): TypedMessage =>
+const clusterOf = (
+  gateway: ProxySnapshot,
+  { name, datacenter }: GatewayDestination,
+): TypedMessage =>
   typed(CLUSTER, {
     name,
     type: "EDS",
     eds_cluster_config: { eds_config: ADS },
-    connect_timeout: "5s",
+    ...gatewayConnections(gateway, datacenter !== gateway.datacenter),
     outlier_detection: {},
   });
 

@@ -77,3 +77,15 @@ test("negative timeouts and weights become 0", async () => {
   );
   expect(runSteps(encodeResources(messages)).routes.size).toBe(1);
 });
+
+test.each([
+  [{}, "10.0.0.1"],
+  [{ bind_address: "0.0.0.0" }, "0.0.0.0"],
+])("with the settings %j, an exposed path listens on %s", async (Config, address) => {
+  const mesh = await Mesh.create(1_767_225_600_000);
+  const path = { Path: "/up", ListenerPort: 21_500, LocalPathPort: 80 };
+  const Expose = { Checks: false, Paths: [{ ...path, Protocol: "http", ParsedFromCheck: false }] };
+  const proxy = sidecarOf("web", { Config, Expose }, { Address: "10.0.0.1" });
+  const text = JSON.stringify(sidecarResources(mesh.snapshot(proxy)));
+  expect(text).toContain(`{"address":"${address}","port_value":21500}`);
+});

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { durationIn, milliseconds, numberIn, settingsIn } from "./proxy-settings.ts";
+import { durationIn, milliseconds, numberIn, settingsIn, textIn } from "./proxy-settings.ts";
 
 test.each([
   [7, 7],
@@ -34,4 +34,9 @@ test("reads the blocks that a server of Consul sends in CamelCase", () => {
 test("reads the integers of an RPC client", () => {
   expect(numberIn({ limit: 7n }, "limit")).toBe(7);
   expect(durationIn({ interval: 2_000_000_000n }, "interval")).toBe("2s");
+});
+
+test("ignores the case of keys, and prefers the documented one", () => {
+  expect(textIn({ Protocol: "http" }, "protocol")).toBe("http");
+  expect(textIn({ protocol: "grpc", Protocol: "http" }, "protocol")).toBe("grpc");
 });

@@ -1,6 +1,6 @@
 /**
- * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy Configuration"). Numbers can be
- * texts, as in Consul. Values of another type are ignored.
+ * The settings in the free-form `Config` of proxies and upstreams (Consul docs: "Envoy Proxy Configuration"). Numbers and
+ * booleans can be texts, as in Consul. Values of another type are ignored.
  */
 import { parseDuration } from "../../go/index.ts";
 import { oncePer } from "../../model/index.ts";
@@ -17,9 +17,16 @@ const NUMBER_MAX_CHARS = 64;
 const isShortText = (value: unknown): value is string =>
   typeof value === "string" && value.length <= NUMBER_MAX_CHARS;
 
-/** Integers that arrive by RPC are bigints. */
+const inLowerCase = oncePer(
+  (config: object) =>
+    new Map<string, unknown>(
+      Object.entries(config).map(([key, value]) => [key.toLowerCase(), value]),
+    ),
+);
+
+/** Ignores the case of keys, as Consul does. Integers that arrive by RPC are bigints. */
 function valueIn(config: Config, key: string): unknown {
-  const value = config?.[key];
+  const value = config && (config[key] ?? inLowerCase(config).get(key));
   return typeof value === "bigint" ? Number(value) : value;
 }
 
@@ -31,12 +38,17 @@ export function numberIn(config: Config, key: string): number | undefined {
 }
 
 export function textIn(config: Config, key: string): string {
-  const value = config?.[key];
+  const value = valueIn(config, key);
   return typeof value === "string" ? value : "";
 }
 
+export function flagIn(config: Config, key: string): boolean {
+  const value = valueIn(config, key);
+  return typeof value === "string" ? /^(1|t|true)$/i.test(value) : value === true || value === 1;
+}
+
 export function blockIn(config: Config, key: string): Config {
-  const value = config?.[key];
+  const value = valueIn(config, key);
   // HCL blocks are lists.
   const block: unknown = Array.isArray(value) ? value[0] : value;
   return typeof block === "object" && block !== null ? (block as Config) : undefined;

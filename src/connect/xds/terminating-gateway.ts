@@ -17,18 +17,17 @@ import { authorizationConfig, authorizationFilter, hasPermissions } from "./auth
 import { CLUSTER, protocolOptions } from "./clusters.ts";
 import { addressesOf } from "./destinations.ts";
 import { endpointOf } from "./endpoints.ts";
-import { gatewayListeners } from "./gateway-addresses.ts";
+import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
 import { balancing, hashing } from "./load-balancing.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ResourceMessages } from "./proxy-resources.ts";
-import { milliseconds } from "./proxy-settings.ts";
+import { milliseconds, textIn } from "./proxy-settings.ts";
 import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
 import { ADS, externalTls, secretsOf, serverTls } from "./tls-sockets.ts";
 
 const DNS_REFRESH = "10s";
-const CONNECT_TIMEOUT = "5s";
 
 export function terminatingResources(gateway: ProxySnapshot): ResourceMessages {
   const services = gateway.linked ?? [];
@@ -130,18 +129,20 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
 }
 
 function clusterOf(linked: Linked): TypedMessage {
-  const { chain, target, resolver } = linked;
+  const { proxy, chain, target, resolver } = linked;
+  const discovery = textIn(proxy.service.Proxy.Config, "envoy_dns_discovery_type");
   const timeout = resolver?.ConnectTimeout ?? 0;
   const host = hostOf(linked);
   return typed(CLUSTER, {
     name: target.Name,
-    connect_timeout: timeout === 0 ? CONNECT_TIMEOUT : milliseconds(timeout / MILLISECOND),
+    ...gatewayConnections(proxy, true),
+    ...(timeout === 0 ? {} : { connect_timeout: milliseconds(timeout / MILLISECOND) }),
     ...balancing(resolver?.LoadBalancer ?? null),
     outlier_detection: {},
     ...(host === undefined
       ? { type: "EDS", eds_cluster_config: { eds_config: ADS } }
       : {
-          type: "LOGICAL_DNS",
+          type: /^strict_dns$/i.test(discovery) ? "STRICT_DNS" : "LOGICAL_DNS",
           // Envoy prefers IPv6 by default, and tries only one address.
           dns_lookup_family: "V4_PREFERRED",
           dns_refresh_rate: DNS_REFRESH,

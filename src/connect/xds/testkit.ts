@@ -254,6 +254,7 @@ export function randomSnapshot(
         protocol,
         local_connect_timeout_ms: maybe(() => 1234),
         local_request_timeout_ms: maybe(() => random.between(0, 1) * 1500),
+        local_idle_timeout_ms: maybe(() => 2500),
         balance_inbound_connections: maybe(() => "exact_balance"),
         max_inbound_connections: maybe(() => 7),
       },
@@ -344,7 +345,12 @@ export function randomTerminating(
     values[random.between(0, values.length - 1)] as T;
   const { intentions, isAllowedByDefault, generation } = randomSnapshot(mesh, random);
   const address = { Port: 10_030, Address: "127.0.26.9" };
-  const service = sidecarOf("exit", {}, { ...address, Kind: "terminating-gateway" });
+  const Config = {
+    envoy_dns_discovery_type: oneOf("", "STRICT_DNS"),
+    envoy_gateway_remote_tcp_enable_keepalive: oneOf(true, false),
+    envoy_gateway_remote_tcp_keepalive_probes: oneOf(0, 3),
+  };
+  const service = sidecarOf("exit", { Config }, { ...address, Kind: "terminating-gateway" });
   const instances = (): readonly CheckServiceNode[] =>
     Array.from({ length: random.between(0, 2) }, (_, index) => ({
       Node: { ...zeroValue(Node), Address: oneOf("10.0.0.2", "::1", "localhost") },

@@ -53,7 +53,7 @@ export const EXCLUDED_CASES: readonly Exclusion[] = [
   {
     cases: ["agent/agent-host"],
     reason:
-      "only the types of its values were recorded; src/http/routes/agent-metrics.test.ts compares them",
+      "only the types of its values were recorded; src/http/routes/agent-metrics.test.ts compares its fields with those of Consul 1.16",
   },
 ];
 

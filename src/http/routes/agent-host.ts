@@ -7,9 +7,9 @@ import { plainJsonBody, respond } from "../response.ts";
 import { defineRoute } from "../route.ts";
 
 const MEMORY_NAMES =
-  "active inactive wired laundry buffers cached writeback dirty writebacktmp shared slab sreclaimable sunreclaim " +
-  "pagetables swapcached commitlimit committedas hightotal highfree lowtotal lowfree swaptotal swapfree mapped " +
-  "vmalloctotal vmallocused vmallocchunk hugepagestotal hugepagesfree hugepagesize";
+  "active inactive wired laundry buffers cached writeBack dirty writeBackTmp shared slab sreclaimable sunreclaim " +
+  "pageTables swapCached commitLimit committedAS highTotal highFree lowTotal lowFree swapTotal swapFree mapped " +
+  "vmallocTotal vmallocUsed vmallocChunk hugePagesTotal hugePagesFree hugePagesRsvd hugePagesSurp hugePageSize";
 const UNKNOWN_MEMORY = Object.fromEntries(MEMORY_NAMES.split(" ").map((name) => [name, 0]));
 
 function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
@@ -54,7 +54,7 @@ function hostInfo({ host, clock }: Pick<Platform, "host" | "clock">) {
       kernelArch: usage.kernelArch,
       virtualizationSystem: "",
       virtualizationRole: "",
-      hostid: "",
+      hostId: "",
     },
     Disk: {
       path: "/",

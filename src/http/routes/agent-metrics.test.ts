@@ -155,13 +155,12 @@ function namesOf(value: unknown): unknown {
 }
 
 test("/v1/agent/host has Consul's fields", async () => {
-  const file = new URL("../../../interop/testdata/http/agent/agent-host.json", import.meta.url);
-  const recorded = JSON.parse(readFileSync(file, "utf8")) as { response: { body: string } };
+  const file = new URL("testdata/agent-host-1.16.json", import.meta.url);
   await using server = await startTestServer({ platform: simPlatform({ seed: 1 }) });
   const ours = JSON.parse((await server.send({ path: "/v1/agent/host" })).body) as {
     CPU: { flags: string[] }[];
   };
   const cpu = ours.CPU[0];
   if (cpu !== undefined) cpu.flags = ["any"];
-  expect(namesOf(ours)).toEqual(namesOf(JSON.parse(recorded.response.body)));
+  expect(namesOf(ours)).toEqual(namesOf(JSON.parse(readFileSync(file, "utf8"))));
 });

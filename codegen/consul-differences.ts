@@ -146,7 +146,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /grpc_tls_port: "8503" →/,
     ],
     commands: [
-      /^GET .* => out\| DebugConfig\.(AutoReloadConfig|GRPCTLSPort|Logging\.LogLevel|RaftProtocol|UIConfig|BuildDate)/,
+      /^GET .* => out\| DebugConfig\.Logging\.LogLevel/,
       /^info.* => out\| \t(goroutines = |version = go)/,
     ],
   },

@@ -4,6 +4,8 @@ import { loadConfig } from "../config/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { effectiveConfig } from "./debug-config.ts";
 
+const LEGACY = '-hcl=api_compatibility = "1.8"';
+
 /** Settings of unsupported features, which cannot be configured. */
 const OMITTED = [
   "AutoConfig",
@@ -39,8 +41,39 @@ function namesOf(value: unknown): unknown {
   return Object.keys(value);
 }
 
-test("has all names of Consul, in its order, also in nested objects", async () => {
-  const own = await debugConfigFor();
+/** Returns the values of an object at all depths, by their paths. */
+function flatten(value: unknown, path = ""): readonly (readonly [string, unknown])[] {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return [[path, value]];
+  return Object.entries(value).flatMap(([name, field]) => flatten(field, `${path}.${name}`));
+}
+
+/** Settings of Consul's internals, and of features that agents refuse. */
+const OMITTED_1_16 =
+  /^\.(AutoConfig\.Authorizer\.(?!Enabled)|AutoReloadConfigCoalesce|Cache\.Logger|Cloud|ConnectTest|ConsulCoordinateUpdatePeriod|ConsulRaft|ConsulServer|Experiments|GRPCKeepalive|LocalProxy|PeeringTest|RaftLogStore|Reporting|Telemetry\.(EnableHost|Retry|PrometheusOpts\.(\w+Definitions|Registerer))|UIConfig\.(HCP|Metrics))/;
+
+test("has the names and values of Consul 1.16.4 for the same file", async () => {
+  const file = new URL("testdata/debug-config-1.16.json", import.meta.url);
+  const { hcl, DebugConfig } = JSON.parse(readFileSync(file, "utf8")) as {
+    hcl: string;
+    DebugConfig: { NodeID: string };
+  };
+  const loaded = await loadConfig({ platform: simPlatform({ seed: 1 }), argv: [`-hcl=${hcl}`] });
+  const own = effectiveConfig({ ...loaded, nodeId: DebugConfig.NodeID, version: "1.16.4" });
+  const consul = flatten(DebugConfig).filter(([path]) => !OMITTED_1_16.test(path));
+  expect(Object.fromEntries(flatten(own))).toEqual({
+    ...Object.fromEntries(consul),
+    // Consul adds the prefix of a metric that Rollcall does not have.
+    ".Telemetry.BlockedPrefixes": [],
+    // Rollcall hides all texts whose names contain "Token".
+    ".ACLResolverSettings.ACLTokenTTL": "hidden",
+    ".AutoConfig.IntroTokenFile": "hidden",
+    // No outgoing connection uses it.
+    ".TLS.HTTPS.VerifyOutgoing": false,
+  });
+});
+
+test("has all names of Consul 1.8 with its API, in its order, also in nested objects", async () => {
+  const own = await debugConfigFor(LEGACY);
   const consul = recorded();
   // Consul has it since version 1.14.
   expect(own).toHaveProperty("GRPCTLSAddrs");
@@ -51,8 +84,8 @@ test("has all names of Consul, in its order, also in nested objects", async () =
   }
 });
 
-test("the values have Consul's types", async () => {
-  const own = await debugConfigFor();
+test("the values have the types of Consul 1.8 with its API", async () => {
+  const own = await debugConfigFor(LEGACY);
   const typeOf = (value: unknown): string => (Array.isArray(value) ? "list" : typeof value);
   const consul: Record<string, unknown> = { ...recorded(), GRPCTLSAddrs: [] };
   for (const [name, value] of Object.entries(own)) {
@@ -82,8 +115,12 @@ test("returns configured values, also of settings without an effect", async () =
   });
 });
 
-test("hides secrets at any depth", async () => {
+test.each([
+  ["current", { ACLTokens: { ACLDefaultToken: "hidden" } }],
+  ["1.8", { ACLToken: "hidden" }],
+])("hides secrets at any depth with the API %s", async (api, tokens) => {
   const own = await debugConfigFor(
+    `-hcl=api_compatibility = "${api}"`,
     '-hcl=acl { tokens { default = "s3cret-1" master = "s3cret-2" } } encrypt = "pUqJrVyVRj5jsiYEkM/tFQ=="',
     '-hcl=acl { tokens { replication = "s3cret-3" } } service { name = "web" token = "s3cret-4" }',
     '-hcl=check { name = "c" http = "http://h/" interval = "1s" header { Authorization = ["Bearer s3cret-6"] } }',
@@ -96,7 +133,7 @@ test("hides secrets at any depth", async () => {
   );
   expect(JSON.stringify(own)).not.toMatch(/s3cret|pUqJrVy/);
   expect(own).toMatchObject({
-    ACLToken: "hidden",
+    ...tokens,
     EncryptKey: "hidden",
     RetryJoinLAN: ['provider=os user_name=u password=hidden "token"=hidden'],
     Services: [{ Name: "web", Token: "hidden" }],

@@ -1,27 +1,16 @@
 /**
  * `DebugConfig` of `/v1/agent/self`: the effective configuration under Consul's internal names. Settings without an
- * effect are included, as in Consul.
+ * effect are included, as in Consul. Nomad places jobs of the service mesh by `ConnectEnabled`, `GRPCPort` and `GRPCTLSPort`.
  */
 import { withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config/index.ts";
 import { formatDuration, MILLISECOND, SECOND } from "../go/index.ts";
+import { BUILD_DATE } from "../model/index.ts";
 import { hostPort } from "../platform/index.ts";
 
 /** Consul's internal name, and the configuration key. */
 const FROM_KEYS = `
-ACLAgentMasterToken acl.tokens.agent_master
-ACLAgentToken acl.tokens.agent
-ACLDefaultPolicy acl.default_policy
-ACLDisabledTTL acl.disabled_ttl
-ACLDownPolicy acl.down_policy
 ACLEnableKeyListPolicy acl.enable_key_list_policy
-ACLEnableTokenPersistence acl.enable_token_persistence
-ACLMasterToken acl.tokens.master
-ACLPolicyTTL acl.policy_ttl
-ACLReplicationToken acl.tokens.replication
-ACLRoleTTL acl.role_ttl
-ACLToken acl.tokens.default
 ACLTokenReplication acl.enable_token_replication
-ACLTokenTTL acl.token_ttl
 AllowWriteHTTPFrom http_config.allow_write_http_from
 AutoEncryptAllowTLS auto_encrypt.allow_tls
 AutoEncryptDNSSAN auto_encrypt.dns_san
@@ -35,13 +24,9 @@ AutopilotMinQuorum autopilot.min_quorum
 AutopilotRedundancyZoneTag autopilot.redundancy_zone_tag
 AutopilotServerStabilizationTime autopilot.server_stabilization_time
 AutopilotUpgradeVersionTag autopilot.upgrade_version_tag
-CAFile ca_file
-CAPath ca_path
-CertFile cert_file
 CheckUpdateInterval check_update_interval
 ConfigEntryBootstrap config_entries.bootstrap
 ConnectCAConfig connect.ca_config
-ConnectEnabled connect.enabled
 ConnectMeshGatewayWANFederationEnabled connect.enable_mesh_gateway_wan_federation
 ConnectSidecarMaxPort ports.sidecar_max_port
 ConnectSidecarMinPort ports.sidecar_min_port
@@ -68,8 +53,6 @@ DiscoveryMaxStale discovery_max_stale
 EnableAgentTLSForChecks enable_agent_tls_for_checks
 EnableCentralServiceConfig enable_central_service_config
 EncryptKey encrypt
-EncryptVerifyIncoming encrypt_verify_incoming
-EncryptVerifyOutgoing encrypt_verify_outgoing
 ExposeMaxPort ports.expose_max_port
 ExposeMinPort ports.expose_min_port
 GossipLANGossipInterval gossip_lan.gossip_interval
@@ -88,10 +71,8 @@ HTTPBlockEndpoints http_config.block_endpoints
 HTTPResponseHeaders http_config.response_headers
 HTTPSHandshakeTimeout limits.https_handshake_timeout
 HTTPUseCache http_config.use_cache
-KeyFile key_file
 LeaveDrainTime performance.leave_drain_time
 MaxQueryTime max_query_time
-NonVotingServer non_voting_server
 PidFile pid_file
 PrimaryGateways primary_gateways
 PrimaryGatewaysInterval primary_gateways_interval
@@ -116,24 +97,72 @@ SerfAllowedCIDRsLAN serf_lan_allowed_cidrs
 SerfAllowedCIDRsWAN serf_wan_allowed_cidrs
 ServerName server_name
 SessionTTLMin session_ttl_min
+UnixSocketGroup unix_sockets.group
+UnixSocketMode unix_sockets.mode
+UnixSocketUser unix_sockets.user
+Watches watches
+`;
+
+/** The same for the names that Consul 1.8 lacks. */
+const LATER_KEYS = `
+AdvertiseReconnectTimeout advertise_reconnect_timeout
+AutoReloadConfig auto_reload_config
+ConnectCAProvider connect.ca_provider
+DNSRecursorStrategy dns_config.recursor_strategy
+HTTPMaxHeaderBytes http_config.max_header_bytes
+PeeringEnabled peering.enabled
+RPCClientTimeout limits.rpc_client_timeout
+RaftProtocol raft_protocol
+RaftSnapshotInterval raft_snapshot_interval
+RaftSnapshotThreshold raft_snapshot_threshold
+RaftTrailingLogs raft_trailing_logs
+ReadReplica read_replica
+ServerRejoinAgeMax server_rejoin_age_max
+UseStreamingBackend use_streaming_backend
+XDSUpdateRateLimit xds.update_max_per_second
+`;
+
+/** The same for the names that only Consul 1.8 has. */
+const LEGACY_KEYS = `
+ACLAgentMasterToken acl.tokens.agent_master
+ACLAgentToken acl.tokens.agent
+ACLDefaultPolicy acl.default_policy
+ACLDisabledTTL acl.disabled_ttl
+ACLDownPolicy acl.down_policy
+ACLEnableTokenPersistence acl.enable_token_persistence
+ACLMasterToken acl.tokens.master
+ACLPolicyTTL acl.policy_ttl
+ACLReplicationToken acl.tokens.replication
+ACLRoleTTL acl.role_ttl
+ACLToken acl.tokens.default
+ACLTokenTTL acl.token_ttl
+CAFile ca_file
+CAPath ca_path
+CertFile cert_file
+EncryptVerifyIncoming encrypt_verify_incoming
+EncryptVerifyOutgoing encrypt_verify_outgoing
+KeyFile key_file
+NonVotingServer non_voting_server
 StartJoinAddrsLAN start_join
 StartJoinAddrsWAN start_join_wan
 TLSPreferServerCipherSuites tls_prefer_server_cipher_suites
 UIContentPath ui_content_path
 UIDir ui_dir
-UnixSocketGroup unix_sockets.group
-UnixSocketMode unix_sockets.mode
-UnixSocketUser unix_sockets.user
 VerifyIncoming verify_incoming
 VerifyIncomingHTTPS verify_incoming_https
 VerifyIncomingRPC verify_incoming_rpc
-VerifyOutgoing verify_outgoing
 VerifyServerHostname verify_server_hostname
-Watches watches
-`
-  .trim()
-  .split("\n")
-  .map((line) => line.split(" ") as [name: string, key: string]);
+`;
+
+type Values = ReturnType<LoadedConfig["debugConfig"]>;
+
+function readKeys(table: string, values: Values): object {
+  const rows = table
+    .trim()
+    .split("\n")
+    .map((line) => line.split(" ") as [string, string]);
+  return Object.fromEntries(rows.map(([name, key]) => [name, values[key]]));
+}
 
 /** Values that cannot be configured. */
 const FIXED = {
@@ -168,12 +197,13 @@ export function effectiveConfig({
   const values = debugConfig();
   const all = {
     ...FIXED,
-    ...Object.fromEntries(FROM_KEYS.map(([name, key]) => [name, values[key]])),
+    ...readKeys(FROM_KEYS, values),
+    ...(isCurrent(config) ? laterSettings(config, values) : legacySettings(config, values)),
     ...identity(config, nodeId, version),
     ...addresses(config),
     ...limits(config),
-    ACLDatacenter: config.primaryDatacenter,
     ACLsEnabled: config.acl.enabled,
+    ConnectEnabled: config.connect.isEnabled,
     DNSRecursors: config.dns.recursion?.recursors ?? [],
     DNSSOA: {
       Expire: config.dns.soa.expireS,
@@ -186,12 +216,110 @@ export function effectiveConfig({
     Telemetry: telemetry(config, values),
     Checks: config.checks,
     Services: config.services,
-    VerifyOutgoing: config.tls.rpc.verifyOutgoing,
-    TLSCipherSuites: String(values.tls_cipher_suites).split(",").filter(Boolean),
-    TLSMinVersion: values.tls_min_version || "tls12",
   };
   return sortedByKey(Object.fromEntries(Object.entries(all).map(withoutSecrets)));
 }
+
+const isCurrent = ({ http }: RuntimeConfig): boolean => http.apiCompatibility === "current";
+
+/** Returns the settings that Consul has added or moved since version 1.8. */
+function laterSettings(config: RuntimeConfig, values: Values): object {
+  const { acl, gossip, locality, requestLimits, tls, ui } = config;
+  const toRate = (rate: number): number => (rate < 0 ? Number.MAX_VALUE : rate);
+  const hasLocality = locality.region !== "" || locality.zone !== "";
+  return {
+    ...readKeys(LATER_KEYS, values),
+    ACLInitialManagementToken: "",
+    ACLResolverSettings: {
+      ACLDefaultPolicy: acl.defaultPolicy,
+      ACLDownPolicy: acl.downPolicy,
+      ACLPolicyTTL: formatDuration(acl.policyTtlMs * MILLISECOND),
+      ACLRoleTTL: formatDuration(acl.roleTtlMs * MILLISECOND),
+      ACLTokenTTL: formatDuration(acl.tokenTtlMs * MILLISECOND),
+      ACLsEnabled: acl.enabled,
+      Datacenter: config.datacenter,
+      NodeName: config.nodeName,
+    },
+    ACLTokens: {
+      ACLAgentRecoveryToken: "",
+      ACLAgentToken: "",
+      ACLConfigFileRegistrationToken: "",
+      ACLDefaultToken: "",
+      ACLReplicationToken: "",
+      DataDir: config.dataDir,
+      EnablePersistence: acl.enableTokenPersistence,
+    },
+    AutoConfig: {
+      Authorizer: { Enabled: values["auto_config.authorization.enabled"] },
+      DNSSANs: values["auto_config.dns_sans"],
+      Enabled: values["auto_config.enabled"],
+      IPSANs: values["auto_config.ip_sans"],
+      IntroToken: "",
+      IntroTokenFile: values["auto_config.intro_token_file"],
+      ServerAddresses: values["auto_config.server_addresses"],
+    },
+    BuildDate: BUILD_DATE.replace("T", " ").replace("Z", " +0000 UTC"),
+    Cache: {
+      EntryFetchMaxBurst: config.cache.fetchMaxBurst,
+      EntryFetchRate: toRate(config.cache.fetchRate),
+    },
+    GRPCTLSPort: config.ports.grpcTls,
+    Locality: hasLocality ? { Region: locality.region, Zone: locality.zone } : null,
+    RPCConfig: { EnableStreaming: config.server && config.enableStreaming },
+    RPCRateLimit: toRate(config.limits.rpcRate),
+    RequestLimitsMode: ["disabled", "permissive", "enforcing"].indexOf(requestLimits.mode),
+    RequestLimitsReadRate: toRate(requestLimits.readRate),
+    RequestLimitsWriteRate: toRate(requestLimits.writeRate),
+    StaticRuntimeConfig: {
+      EncryptVerifyIncoming: gossip.verifyIncoming,
+      EncryptVerifyOutgoing: gossip.verifyOutgoing,
+    },
+    TLS: {
+      AutoTLS: tls.autoCertificate.isEnabled,
+      Domain: config.dnsDomain,
+      EnableAgentTLSForChecks: tls.isUsedForChecks,
+      GRPC: { ...tlsSettings(tls.grpc), UseAutoCert: values["tls.grpc.use_auto_cert"] },
+      HTTPS: tlsSettings(tls.https),
+      InternalRPC: {
+        ...tlsSettings(tls.rpc),
+        VerifyOutgoing: tls.rpc.verifyOutgoing,
+        VerifyServerHostname: tls.rpc.verifyServerHostname,
+      },
+      NodeName: config.nodeName,
+      ServerMode: config.server,
+      ServerName: values.server_name,
+    },
+    UIConfig: {
+      ContentPath: ui.contentPath,
+      DashboardURLTemplates: sortedByKey(ui.dashboardUrls),
+      Dir: ui.directory,
+      Enabled: ui.isEnabled,
+    },
+    VersionMetadata: "",
+  };
+}
+
+const tlsSettings = (settings: RuntimeConfig["tls"]["grpc"]): object => ({
+  CAFile: settings.caFile,
+  CAPath: settings.caPath,
+  CertFile: settings.certFile,
+  CipherSuites: settings.cipherSuites,
+  KeyFile: "",
+  TLSMinVersion: (settings.minVersion || "tls12").replace(/^tls1/, "TLSv1_"),
+  UseAutoCert: false,
+  VerifyIncoming: settings.verifyIncoming,
+  VerifyOutgoing: false,
+  VerifyServerHostname: false,
+});
+
+const legacySettings = (config: RuntimeConfig, values: Values): object => ({
+  ...readKeys(LEGACY_KEYS, values),
+  ACLDatacenter: config.primaryDatacenter,
+  EnableUI: config.ui.isEnabled,
+  TLSCipherSuites: String(values.tls_cipher_suites).split(",").filter(Boolean),
+  TLSMinVersion: values.tls_min_version || "tls12",
+  VerifyOutgoing: config.tls.rpc.verifyOutgoing,
+});
 
 function identity(config: RuntimeConfig, nodeId: string, version: string): object {
   return {
@@ -207,7 +335,6 @@ function identity(config: RuntimeConfig, nodeId: string, version: string): objec
     EnableDebug: config.enableDebug,
     EnableLocalScriptChecks: config.enableLocalScriptChecks,
     EnableRemoteScriptChecks: config.enableRemoteScriptChecks,
-    EnableUI: config.ui.isEnabled,
     LeaveOnTerm: config.leaveOnTerminate,
     NodeID: nodeId,
     NodeMeta: sortedByKey(config.nodeMeta),
@@ -272,10 +399,7 @@ function goDurations(seconds: Readonly<Record<string, number>>): Record<string, 
   return sortedByKey(Object.fromEntries(texts) as Record<string, string>);
 }
 
-function logging(
-  { logJson, logLevel, logFile }: RuntimeConfig,
-  values: ReturnType<LoadedConfig["debugConfig"]>,
-): object {
+function logging({ logJson, logLevel, logFile }: RuntimeConfig, values: Values): object {
   return {
     EnableSyslog: values.enable_syslog,
     LogFilePath: logFile.path,
@@ -305,11 +429,9 @@ const CIRCONUS = {
   SubmissionURL: "submission_url",
 } as const;
 
-function telemetry(
-  config: RuntimeConfig,
-  values: ReturnType<LoadedConfig["debugConfig"]>,
-): Record<string, unknown> {
+function telemetry(config: RuntimeConfig, values: Values): Record<string, unknown> {
   const { prefixFilter, prometheusRetentionMs, ...of } = config.telemetry;
+  const retention = formatDuration(prometheusRetentionMs * MILLISECOND);
   const prefixesWith = (sign: string): readonly string[] =>
     prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
   const circonus = Object.entries(CIRCONUS).map(
@@ -325,7 +447,9 @@ function telemetry(
     DogstatsdTags: of.dogstatsdTags,
     FilterDefault: of.filterDefault,
     MetricsPrefix: of.metricsPrefix,
-    PrometheusRetentionTime: formatDuration(prometheusRetentionMs * MILLISECOND),
+    ...(isCurrent(config)
+      ? { PrometheusOpts: { Expiration: retention, Name: of.metricsPrefix } }
+      : { PrometheusRetentionTime: retention }),
     StatsdAddr: of.statsdAddress,
     StatsiteAddr: of.statsiteAddress,
   };

@@ -1,7 +1,7 @@
 /** The body of `/v1/agent/self`: identity, configuration and statistics of this agent. */
 import type { LoadedConfig, RuntimeConfig } from "../config/index.ts";
 import { formatLastContact } from "../go/index.ts";
-import { BUILD_DATE, consulVersionOf, VERSION } from "../model/index.ts";
+import { BUILD_DATE, consulVersionOf, ENVOY_VERSIONS, VERSION } from "../model/index.ts";
 import { secondsTimestamp, type Platform } from "../platform/index.ts";
 import type { Consensus } from "../server/index.ts";
 import type { CertificateInfo } from "../tls/index.ts";
@@ -10,9 +10,6 @@ import { toApiMember } from "./pools/members.ts";
 import { toNodeInfo } from "./node-info.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
-
-/** Those that the tests run. */
-const ENVOY_VERSIONS = ["1.40.2"] as const;
 
 export function describeSelf(options: SelfOptions): Record<string, unknown> {
   const { config, debugConfig, nodeId, pools } = options;
@@ -54,7 +51,7 @@ function describeXds({ ports, http }: RuntimeConfig): Record<string, unknown> {
   return {
     xDS: {
       SupportedProxies: { envoy: ENVOY_VERSIONS },
-      Port: Plaintext,
+      Port: ports.grpcTls > 0 ? TLS : Plaintext,
       Ports: { Plaintext, TLS },
     },
   };

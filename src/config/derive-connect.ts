@@ -26,7 +26,7 @@ export function deriveConnect(settings: Settings, warnings: string[]): RuntimeCo
     settings.flag("connect.enabled") ||
     signsClientAgents ||
     settings.flag("auto_config.authorization.enabled");
-  const isEnabled = isRequested || hasAuthorityByDefault(settings);
+  const isEnabled = isRequested || isEnabledByDefault(settings);
   return {
     isEnabled,
     isRequested,
@@ -52,10 +52,10 @@ function deriveCaConfig(settings: Settings, warnings: string[]): Record<string, 
 }
 
 /**
- * Since version 1.14, servers of Consul have a certificate authority unless it is disabled. Here, they create it at the first
+ * Since version 1.14, the service mesh is enabled by default. Here, servers create their certificate authority at the first
  * request for its roots or for a certificate.
  */
-const hasAuthorityByDefault = (settings: Settings): boolean =>
-  !settings.has("connect.enabled") && settings.flag("server") && isCurrent(settings);
+const isEnabledByDefault = (settings: Settings): boolean =>
+  !settings.has("connect.enabled") && isCurrent(settings);
 
 const isCurrent = (settings: Settings): boolean => settings.text("api_compatibility") === "current";

@@ -342,7 +342,7 @@ export interface RuntimeConfig {
   };
   /** The service mesh. */
   readonly connect: {
-    /** Whether the servers issue certificates for it. */
+    /** Whether a server issues certificates for it. A client agent only reports the value. */
     readonly isEnabled: boolean;
     /** Whether the configuration asks for them. Otherwise the authority is created at the first request. */
     readonly isRequested: boolean;

@@ -17,3 +17,6 @@ export function isAtLeast(version: string, minimum: string): boolean {
   const differences = version.split(".").map((part, at) => Number(part) - (least[at] ?? 0));
   return (differences.find((difference) => difference !== 0) ?? 0) >= 0;
 }
+
+/** The releases of Envoy that the tests run, the newest first. Nomad starts the image of the first one. */
+export const ENVOY_VERSIONS = ["1.40.2", "1.39.3", "1.38.3", "1.37.0", "1.36.4"] as const;

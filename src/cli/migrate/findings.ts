@@ -230,7 +230,7 @@ const DIFFERENCES: readonly Row[] = [
   ],
   [
     "envoy",
-    "Rollcall is tested with Envoy 1.40. Upgrade each Envoy together with the agent on its node.",
+    "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade each older Envoy together with the agent on its node.",
     (facts) => {
       const moved = new Set(agents(({ isRollcall }) => isRollcall)(facts));
       const { length } = proxies(

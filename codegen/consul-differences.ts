@@ -73,12 +73,14 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
   },
   {
-    difference:
-      "The internal endpoints for federation states, topologies, gateways and metrics are refused",
-    reason: "Only Consul's own web UI and federation through mesh gateways use them",
-    http: [
-      /^\w+ GET \/v1\/internal\/(federation-state|ui\/(gateway-|service-topology|metrics-proxy))/,
-    ],
+    difference: "Leaders report federation states only if servers federate through mesh gateways",
+    reason: "Nothing else uses them",
+    http: [/^\w+ GET \/v1\/internal\/federation-state/],
+  },
+  {
+    difference: "The internal endpoints for topologies, gateways and metrics are refused",
+    reason: "Only Consul's own web UI uses them",
+    http: [/^\w+ GET \/v1\/internal\/ui\/(gateway-|service-topology|metrics-proxy)/],
   },
   {
     difference:
@@ -206,11 +208,10 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
   },
   {
-    difference:
-      "The flags `-aws-*` of `login`, `-expose-servers` of `connect envoy`, `-pprof-addr` of `connect proxy`, and `-primary-gateway` of `agent` are refused",
-    reason: "AWS logins, Go's profiler and federation through mesh gateways are not implemented",
+    difference: "The flags `-aws-*` of `login` and `-pprof-addr` of `connect proxy` are refused",
+    reason: "AWS logins and Go's profiler are not implemented",
     commands: [
-      /^(login .* -aws-|connect envoy .* -expose-servers|connect proxy -pprof-addr|agent .* -primary-gateway).* => (out|err)\|/,
+      /^(login .* -aws-|connect proxy -pprof-addr).* => (out|err)\|/,
       /^acl auth-method create .* => err\|.*Type should be one of/,
     ],
   },

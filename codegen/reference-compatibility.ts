@@ -35,7 +35,6 @@ const REASONS: readonly (readonly [start: string, reason: string])[] = [
   ["/v1/peering", "cluster peering"],
   ["/v1/exported-services", "cluster peering"],
   ["/v1/internal/ui/exported-services", "cluster peering"],
-  ["/v1/internal/federation-state", "mesh gateways between servers"],
   ["login -aws-", "there is no auth method for AWS identities"],
   ["", "not implemented"],
 ];

@@ -17,8 +17,12 @@ export class Certificates implements Disposable {
   }
 
   /** Creates the files of `files(kind, datacenter)`. */
-  async create(kind: "server" | "client", datacenter = "dc1"): Promise<void> {
-    await this.#tls("cert", "create", `-${kind}`, `-dc=${datacenter}`);
+  async create(
+    kind: "server" | "client",
+    datacenter = "dc1",
+    ...flags: readonly string[]
+  ): Promise<void> {
+    await this.#tls("cert", "create", `-${kind}`, `-dc=${datacenter}`, ...flags);
   }
 
   /** Returns the settings of an agent for this CA. */

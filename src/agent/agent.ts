@@ -35,6 +35,7 @@ import { openRegistrationStore } from "./local/registration-store.ts";
 import { createRegistrations } from "./local/registrations.ts";
 import { serverAddresses } from "./pools/members.ts";
 import { loadNodeId } from "./node-info.ts";
+import type { GatewayTunnel } from "./pools/gateway-tunnel.ts";
 import { PoolJoiner } from "./pools/pool-joiner.ts";
 import { Pools } from "./pools/pools.ts";
 import { loadServer, startRole, type Role } from "./role.ts";
@@ -123,8 +124,13 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   }
   if (certificates !== undefined) scope.use(certificates);
   const currentConfig = current.config;
+  let gateways: GatewayTunnel | undefined;
+  if (config.gatewayFederation.isEnabled) {
+    const { GatewayTunnel } = await import("./pools/gateway-tunnel.ts");
+    gateways = scope.use(new GatewayTunnel({ platform, logger, memory, config, tls }));
+  }
   const pools = scope.use(
-    await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId }),
+    await Pools.start({ platform, logger, metrics, config, currentConfig, nodeId, gateways }),
   );
   later.pools = pools;
   const rpcRate = new RpcRate(platform.clock, metrics, currentConfig);
@@ -133,6 +139,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
     await startRole({
       ...shared,
       tls: tls.rpc,
+      gateways,
       currentConfig,
       meter: metrics,
       onFailure,

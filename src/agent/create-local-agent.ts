@@ -1,5 +1,5 @@
 /** Connects the HTTP API to the components of an agent. */
-import { messageOf } from "../errors/index.ts";
+import { messageOf, refused } from "../errors/index.ts";
 import type { LocalAgent } from "../http/index.ts";
 import { DEFAULT_QUERY } from "../rpc/index.ts";
 import { waitForServiceChange } from "./local/local-state.ts";
@@ -65,7 +65,12 @@ export function createLocalAgent(
     leafCertificate: (request, signal) => leaves.get(request, signal),
     metrics: () => metrics.measured(),
     totalMetrics: () => metrics.total(),
-    join: async (address, pool, signal) => void (await pools.join([address], pool, signal)),
+    join: async (address, pool, signal) => {
+      if (pool === "wan" && core.config().gatewayFederation.isEnabled) {
+        throw refused("WAN join is disabled when wan federation via mesh gateways is enabled");
+      }
+      await pools.join([address], pool, signal);
+    },
     forceLeave: (member, leaveOptions) => pools.forceLeave(member, leaveOptions),
     members: (pool) => pools.members(pool),
     datacenterMaps: () => core.rpcRate.run(() => role.datacenterMaps()),

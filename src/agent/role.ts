@@ -28,6 +28,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly pools: Pools;
   readonly tls: RpcTls;
+  readonly gateways?: server.GatewayRoutes | undefined;
   readonly rpcRate: RpcRate;
   /** Required for a server. */
   readonly serverModule: ServerModule | undefined;
@@ -54,6 +55,7 @@ export function startRole(options: RoleOptions): Role | Promise<Role> {
       nodeId,
       pool,
       tls,
+      gateways: options.gateways,
       onFailure,
       rules,
     };

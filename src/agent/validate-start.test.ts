@@ -101,10 +101,7 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
     "auto_config.server_addresses: unknown argument pods of provider k8s",
   ],
   ['retry_join_wan = ["provider=zz"]', "retry_join_wan: unknown provider zz"],
-  [
-    "connect { enable_mesh_gateway_wan_federation = true }",
-    "connect.enable_mesh_gateway_wan_federation is not supported",
-  ],
+  ["tls { grpc { verify_outgoing = true } }", "tls.grpc.verify_outgoing is not supported"],
 ])("%s: %s", async (hcl, error, files = {}) => {
   const refusal = await validate(await machineWith(hcl, files));
   expect(refusal).toContain(error);

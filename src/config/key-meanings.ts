@@ -215,6 +215,11 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
       "Servers of other datacenters to join, retried until one responds, and again after all of them are lost.",
     retry_interval_wan: "Time between attempts to join other datacenters.",
     retry_max_wan: "Maximum number of attempts to join other datacenters. 0: no limit.",
+    primary_gateways:
+      "Mesh gateways of the primary datacenter, as `host:port` or with `provider=`, through which a secondary one joins it.",
+    primary_gateways_interval: "Time after which providers are asked again for `primary_gateways`.",
+    "connect.enable_mesh_gateway_wan_federation":
+      "Reaches the servers of other datacenters only through mesh gateways.",
     start_join_wan: "Servers of other datacenters to join once at startup.",
     encrypt: "Gossip encryption key: 16, 24 or 32 bytes in Base64, from `rollcall keygen`.",
     encrypt_verify_incoming:

@@ -23,7 +23,6 @@ import {
   type KeyRow,
 } from "./key-row.ts";
 
-const NO_GATEWAYS = "traffic between datacenters does not pass mesh gateways";
 const NO_UI_METRICS = "the web UI shows no metrics";
 const NO_KEEPALIVE = "the pings of the gRPC ports have a fixed interval";
 const ENTERPRISE = "it needs Consul Enterprise";
@@ -97,13 +96,8 @@ export const KEYS: readonly KeyRow[] = [
   copied("reconnect_timeout", "duration", "72h", "gossip.lan.reconnectTimeoutMs"),
   copied("reconnect_timeout_wan", "duration", "72h", "gossip.wan.reconnectTimeoutMs"),
   copied("advertise_reconnect_timeout", "duration", "0s", "gossip.advertiseReconnectTimeoutMs"),
-  refused("primary_gateways", "texts", [], NO_GATEWAYS),
-  unsupported(
-    "primary_gateways_interval",
-    "duration",
-    "30s",
-    "it only applies to primary_gateways, which is refused",
-  ),
+  copied("primary_gateways", "texts", [], "gatewayFederation.primaryGateways"),
+  copied("primary_gateways_interval", "duration", "30s", "gatewayFederation.discoveryIntervalMs"),
   copied("encrypt", "text", "", "gossip.encrypt"),
   copied("encrypt_verify_incoming", "flag", true, "gossip.verifyIncoming"),
   copied("encrypt_verify_outgoing", "flag", true, "gossip.verifyOutgoing"),
@@ -439,7 +433,12 @@ export const KEYS: readonly KeyRow[] = [
   derived("connect.enabled", "flag", false),
   derived("connect.ca_provider", "text", "consul"),
   derived("connect.ca_config", "block"),
-  refused("connect.enable_mesh_gateway_wan_federation", "flag", false, NO_GATEWAYS),
+  copied(
+    "connect.enable_mesh_gateway_wan_federation",
+    "flag",
+    false,
+    "gatewayFederation.isEnabled",
+  ),
   ...group("connect.", "virtual_ip_cidr_v4 virtual_ip_cidr_v6", (key) =>
     refused(key, "text", "", "the range of virtual IPs is fixed"),
   ),

@@ -267,16 +267,29 @@ test.each<[hcl: string, warnings: readonly string[]]>([
   expect((await load(["-data-dir=/d", "-hcl", hcl])).warnings).toEqual(warnings);
 });
 
-const NO_GATEWAYS = "traffic between datacenters does not pass mesh gateways";
+const THROUGH_GATEWAYS = "connect { enable_mesh_gateway_wan_federation = true }";
+
+test.each([
+  [THROUGH_GATEWAYS, "requires 'server = true'"],
+  [
+    "server = true connect { enabled = false enable_mesh_gateway_wan_federation = true }",
+    "requires 'connect.enabled = true'",
+  ],
+  [`server = true ${THROUGH_GATEWAYS} retry_join_wan = ["a"]`, "'retry_join_wan' is incompatible"],
+  [`server = true ${THROUGH_GATEWAYS} ports { serf_wan = -1 }`, "requires 'ports.serf_wan'"],
+  [`server = true ${THROUGH_GATEWAYS}`, "requires a certificate and its authority"],
+  ['primary_gateways = ["a"]', "'primary_gateways' requires 'server = true'"],
+  ['server = true primary_gateways = ["a"]', "only be configured in a secondary datacenter"],
+  [
+    'server = true primary_gateways = ["a"] primary_datacenter = "b"',
+    "'primary_gateways' requires 'connect.",
+  ],
+])("refuses a federation through mesh gateways with %s", async (hcl, message) => {
+  expect(await outcomeOf(["-data-dir=/d", "-hcl", hcl])).toContain(message);
+});
 
 // Each setting that enables a protection in Consul, with a value that enables it and one that does not.
 test.each<[key: string, because: string, on: string, off: string]>([
-  [
-    "connect.enable_mesh_gateway_wan_federation",
-    NO_GATEWAYS,
-    "connect { enable_mesh_gateway_wan_federation = true }",
-    "connect { enable_mesh_gateway_wan_federation = false }",
-  ],
   [
     "tls.grpc.verify_outgoing",
     "it is only valid in tls.internal_rpc",
@@ -306,11 +319,11 @@ test.each([
 
 test("refuses protections that one of several files enables", async () => {
   const files = {
-    "/dir/a.json": '{"connect": {"enable_mesh_gateway_wan_federation": true}}',
+    "/dir/a.json": '{"tls": {"grpc": {"verify_outgoing": true}}}',
     "/dir/b.json": '{"tls": {"defaults": {"ca_file": "/ca.pem"}}}',
   };
   expect(await outcomeOf(["-dev", "-config-dir=/dir"], files)).toBe(
-    `1 error occurred:\n\t* connect.enable_mesh_gateway_wan_federation is not supported: ${NO_GATEWAYS}\n\n`,
+    `1 error occurred:\n\t* tls.grpc.verify_outgoing is not supported: it is only valid in tls.internal_rpc\n\n`,
   );
 });
 

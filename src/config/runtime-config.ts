@@ -351,6 +351,13 @@ export interface RuntimeConfig {
     /** Settings of the certificate authority of a new cluster, by their names in the API. */
     readonly caConfig: Readonly<Record<string, unknown>>;
   };
+  /** WAN federation through mesh gateways. */
+  readonly gatewayFederation: {
+    readonly isEnabled: boolean;
+    /** `host:port`, or entries with a provider. */
+    readonly primaryGateways: readonly string[];
+    readonly discoveryIntervalMs: number;
+  };
   readonly syslog: { readonly isEnabled: boolean; readonly facility: string };
   readonly pidFile: string;
   readonly telemetry: {

@@ -196,6 +196,7 @@ export const testConfig: RuntimeConfig = {
   audit: { enabled: false, sinks: [] },
   autoConfig: { isEnabled: false, introToken: "", introTokenFile: "", serverAddresses: [] },
   connect: { isEnabled: false, isRequested: false, signsClientAgents: false, caConfig: {} },
+  gatewayFederation: { isEnabled: false, primaryGateways: [], discoveryIntervalMs: 30_000 },
   syslog: { isEnabled: false, facility: "LOCAL0" },
   pidFile: "",
   tokens: NO_TOKENS,

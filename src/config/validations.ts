@@ -48,6 +48,29 @@ const cidrs =
   };
 
 /** Rejects `provider=aws tag_key=…`, which only `retry_join` supports. Its arguments can contain credentials. */
+function validateGatewayFederation(config: RuntimeConfig): string | undefined {
+  const { gatewayFederation, server, nodeName, gossip, tls, ports, datacenter } = config;
+  const enabled = "'connect.enable_mesh_gateway_wan_federation = true'";
+  const isPrimary = datacenter === config.primaryDatacenter;
+  if (gatewayFederation.primaryGateways.length > 0) {
+    if (!server) return "'primary_gateways' requires 'server = true'";
+    if (isPrimary) return "'primary_gateways' should only be configured in a secondary datacenter";
+    if (!gatewayFederation.isEnabled) return `'primary_gateways' requires ${enabled}`;
+  }
+  if (!gatewayFederation.isEnabled) return undefined;
+  if (!server) return `${enabled} requires 'server = true'`;
+  if (!config.connect.isEnabled) return `${enabled} requires 'connect.enabled = true'`;
+  if (nodeName.includes("/")) {
+    return `${enabled} requires that 'node_name' not contain '/' characters`;
+  }
+  if (gossip.wan.retryJoin.length + gossip.wan.startJoin.length > 0) {
+    return `'retry_join_wan' is incompatible with ${enabled}`;
+  }
+  if (ports.serfWan <= 0) return `${enabled} requires 'ports.serf_wan'`;
+  const hasFiles = tls.rpc.certFile !== "" && tls.rpc.caFile + tls.rpc.caPath !== "";
+  return hasFiles ? undefined : `${enabled} requires a certificate and its authority in 'tls'`;
+}
+
 const startJoinAddresses =
   (key: "start_join" | "start_join_wan"): Rule =>
   (_, settings) => {
@@ -251,6 +274,7 @@ const RULES: readonly Rule[] = [
       ? `Syslog setup failed: invalid syslog facility: ${syslog.facility}`
       : undefined,
   findUnsupportedProxy,
+  validateGatewayFederation,
   startJoinAddresses("start_join"),
   startJoinAddresses("start_join_wan"),
   (_, settings) => findRefusedKeys(settings),

@@ -28,8 +28,8 @@ test("an agent that fails during the start calls onEnd, and is stopped", async (
 test("rejects settings that ask for a protection that is not supported", async () => {
   const platform = simPlatform({ seed: 1 });
   // Programs without type checks can pass every key of Consul.
-  const settings: object = { connect: { enable_mesh_gateway_wan_federation: true } };
+  const settings: object = { tls: { grpc: { verify_outgoing: true } } };
   await expect(startEmbedded(platform, { ports: "standard", settings })).rejects.toThrow(
-    "connect.enable_mesh_gateway_wan_federation is not supported",
+    "tls.grpc.verify_outgoing is not supported",
   );
 });

@@ -20,7 +20,7 @@ export interface Binding extends AsyncDisposable {
 
 /** @throws {RollcallError} `net/bind` */
 export async function bindUdpAndTcp(
-  network: Network,
+  network: Pick<Network, "listen" | "bindDatagram">,
   local: IpAddress,
   handlers: {
     readonly receive: Receive;
@@ -49,7 +49,7 @@ export async function bindUdpAndTcp(
 
 /** Returns the address to announce: the configured one, or an address of this machine instead of a wildcard. */
 export function advertisedAddress(
-  network: Network,
+  network: Pick<Network, "interfaces">,
   options: { readonly bind: IpAddress; readonly advertise?: IpAddress },
   boundPort: number,
 ): IpAddress {

@@ -2,7 +2,7 @@
  * Options of a gossip node, the delegate that it calls (memberlist: `Delegate`, `EventDelegate` …), the interface of a
  * running node, and the default profiles.
  */
-import type { IpAddress, Logger, Meter, Platform } from "../platform/index.ts";
+import type { IpAddress, Logger, Meter, Network, Platform } from "../platform/index.ts";
 import type { Keyring } from "./keyring.ts";
 import type { GossipMember } from "./member.ts";
 import type { SharedMembers } from "./member-table.ts";
@@ -41,7 +41,9 @@ export interface Verification {
 }
 
 export interface GossipOptions {
-  readonly platform: Pick<Platform, "clock" | "scheduler" | "random" | "network">;
+  readonly platform: Pick<Platform, "clock" | "scheduler" | "random"> & {
+    readonly network: GossipNetwork;
+  };
   readonly logger: Logger;
   /** Receives the `memberlist.*` metrics. The health score is available as `Gossip.healthScore`. */
   readonly meter?: Meter;
@@ -181,3 +183,8 @@ export const LOCAL_PROFILE: GossipProfile = {
   gossipIntervalMs: 100,
   gossipToTheDeadMs: 15_000,
 };
+
+export type GossipNetwork = Pick<
+  Network,
+  "bindDatagram" | "listen" | "connect" | "resolve" | "interfaces"
+>;

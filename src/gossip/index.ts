@@ -11,3 +11,5 @@ export { addressOf, NAME_MAX_CHARS } from "./member.ts";
 export type { GossipMember } from "./member.ts";
 export { retransmitLimit, TransmitQueue } from "./transmit-queue.ts";
 export type { Take, Transmission } from "./transmit-queue.ts";
+export type { MemberAddress } from "./member.ts";
+export type { GossipNetwork } from "./gossip-options.ts";

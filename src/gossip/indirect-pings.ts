@@ -9,6 +9,7 @@ import type { IpAddress } from "../platform/index.ts";
 import type { IndirectPing } from "./wire/index.ts";
 import { ipText, parseZonedIp } from "../go/index.ts";
 import type { LoopLag } from "./loop-lag.ts";
+import type { MemberAddress } from "./member.ts";
 import type { Packets } from "./packets.ts";
 
 interface AckHandler {
@@ -95,19 +96,18 @@ export class IndirectPings implements Disposable {
       timer[Symbol.dispose]();
       this.#timers.delete(timer);
     };
-    const target = { host: ipText(request.Target), port: request.Port };
+    const target = { host: ipText(request.Target), port: request.Port, name: Node };
     packets.send(target, { kind: "ping", body: { SeqNo: number, Node, ...source } });
   }
 }
 
 /** Returns where to send the ack: the address in the ping, or the packet's source address. */
 export function replyAddress(
-  ping: { readonly SourceAddr: Uint8Array; readonly SourcePort: number },
+  { SourceAddr, SourcePort, SourceNode: name }: PingSource,
   from: IpAddress,
-): IpAddress {
-  const { SourceAddr, SourcePort } = ping;
+): MemberAddress {
   const hasSource = (SourceAddr.length === 4 || SourceAddr.length === 16) && SourcePort > 0;
-  return hasSource ? { host: ipText(SourceAddr), port: SourcePort } : { ...from };
+  return hasSource ? { host: ipText(SourceAddr), port: SourcePort, name } : { ...from };
 }
 
 /** @throws {TypeError} if the host is not an IP address: a bug in the caller */

@@ -2,6 +2,7 @@
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { PORT_MAX } from "../go/index.ts";
 import type { IpAddress, Logger, Network } from "../platform/index.ts";
+import type { MemberAddress } from "./member.ts";
 import type { PushPulls } from "./push-pull.ts";
 import { NO_KEY_TEXT } from "./wire/index.ts";
 
@@ -55,10 +56,11 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
 async function addressesOf(
   text: string,
   { network, defaultPort }: Pick<JoinOptions, "network" | "defaultPort">,
-): Promise<readonly IpAddress[]> {
+): Promise<readonly MemberAddress[]> {
   const { host, port } = parseJoinAddress(text, defaultPort);
+  const name = text.slice(0, Math.max(0, text.indexOf("/")));
   try {
-    return (await network.resolve(host)).map((address) => ({ host: address, port }));
+    return (await network.resolve(host)).map((address) => ({ host: address, port, name }));
   } catch (error) {
     const reason = `Failed to resolve ${text}: ${messageOf(error)}`;
     throw new RollcallError("net/dial", reason, { cause: error });
@@ -78,7 +80,6 @@ function allFailed(failures: readonly string[]): RollcallError {
  * @throws {RollcallError} `request/bad` for an invalid address
  */
 export function parseJoinAddress(text: string, defaultPort: number): IpAddress {
-  // Only transports over a gateway need the node name.
   const address = text.slice(text.indexOf("/") + 1);
   const { host, port } = splitHostPort(address);
   const portNumber = port === undefined ? defaultPort : Number(port);

@@ -33,8 +33,12 @@ export const CRC_PROTOCOL = 5;
 export const NAME_MAX_CHARS = 512;
 export const VSN_BYTES = 6;
 
-export function addressOf({ addr, port }: Pick<GossipMember, "addr" | "port">): IpAddress {
-  return { host: ipText(addr), port };
+export function addressOf({
+  addr,
+  port,
+  name,
+}: Pick<GossipMember, "addr" | "port" | "name">): MemberAddress {
+  return { host: ipText(addr), port, name };
 }
 
 export function hasOtherAddress(
@@ -96,4 +100,9 @@ export function verifyProtocol(members: Iterable<GossipMember>): void {
       throw refused(text);
     }
   }
+}
+
+/** What gossip passes to its network as a destination. A network that leads through gateways routes by the name. */
+export interface MemberAddress extends IpAddress {
+  readonly name?: string;
 }

@@ -35,7 +35,7 @@ interface Incoming {
 interface StreamsOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly network: Network;
+  readonly network: Pick<Network, "connect">;
   readonly wrapPolicy: WrapPolicy;
   readonly timeoutMs: number;
   readonly logger: Logger;

@@ -375,3 +375,16 @@ export const serviceOfMaintenance = (checkId: string): string | undefined =>
   foldCase(checkId).startsWith(SERVICE_MAINTENANCE_PREFIX)
     ? checkId.slice(SERVICE_MAINTENANCE_PREFIX.length)
     : undefined;
+
+/** Returns the address at which an instance is reached, from another datacenter if `isRemote`. */
+export function instanceAddress(
+  node: Node,
+  service: NodeService,
+  isRemote: boolean,
+): ServiceAddress {
+  const { Address, Port } = service;
+  const wan = isRemote ? service.TaggedAddresses?.["wan"] : undefined;
+  if (wan !== undefined && wan.Address !== "") return wan;
+  const wanNode = isRemote ? node.TaggedAddresses?.["wan"] : undefined;
+  return { Address: Address || wanNode || node.Address, Port };
+}

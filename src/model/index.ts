@@ -25,6 +25,7 @@ export * from "./intention.ts";
 export * from "./enforceable-intentions.ts";
 export * from "./legacy-intention.ts";
 export * from "./local-scope.ts";
+export * from "./federation-state.ts";
 export * from "./fold-case.ts";
 export * from "./gateway-service.ts";
 export * from "./json/decode.ts";

@@ -3,6 +3,8 @@
  * for services too.
  */
 import { compareKeys } from "../go/index.ts";
+import type { NodeService } from "./catalog.ts";
+import { WAN_FEDERATION_KEY } from "./federation-state.ts";
 
 /** Consul has the same limits for the metadata of config entries and intentions. */
 export const META_PAIRS_MAX = 64;
@@ -28,6 +30,17 @@ export function validateMetadata(
     if (error !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${error}`;
   }
   return undefined;
+}
+
+/** Like `validateMetadata`. A mesh gateway can have one reserved key. */
+export function validateServiceMeta({
+  Kind,
+  Meta,
+}: Pick<NodeService, "Kind" | "Meta">): string | undefined {
+  const reservedKeys = Object.keys(Meta ?? {}).filter((key) => key.startsWith(RESERVED_PREFIX));
+  const allowConsulPrefix =
+    Kind === "mesh-gateway" && reservedKeys.every((key) => key === WAN_FEDERATION_KEY);
+  return validateMetadata(Meta, { allowConsulPrefix });
 }
 
 function validatePair(key: string, value: string, allowConsulPrefix: boolean): string | undefined {

@@ -6,7 +6,7 @@ import { formatErrorList } from "../errors/index.ts";
 import { serviceOfMaintenance, type ConnectProxyConfig, type Weights } from "./catalog.ts";
 import { foldCase } from "./fold-case.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
-import { validateMetadata } from "./metadata.ts";
+import { validateServiceMeta } from "./metadata.ts";
 import { validatePorts } from "./service-ports.ts";
 import { exposeProblems, upstreamProblems } from "./validate-upstreams.ts";
 
@@ -81,7 +81,7 @@ export interface ServiceProblem {
 
 /** Does not validate the checks: see `checksOfService` and `validateCheckDefinition`. */
 export function validateServiceDefinition(def: ServiceDefinition): ServiceProblem | undefined {
-  const meta = validateMetadata(def.Meta, { allowConsulPrefix: false });
+  const meta = validateServiceMeta(def);
   if (meta !== undefined) return { aspect: "meta", text: meta };
   const weights = def.Weights === null ? undefined : validateWeights(def.Weights);
   if (weights !== undefined) return { aspect: "weights", text: weights };

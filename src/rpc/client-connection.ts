@@ -5,7 +5,7 @@ import { MsgpackWriter } from "../msgpack/index.ts";
 import type { Clock, Logger } from "../platform/index.ts";
 import { isUnknownMethod, notSent, outcomeOf, TimedOut } from "./call-failure.ts";
 import { ClientStream } from "./client-stream.ts";
-import { CONNECTION_TYPE } from "./connection-dispatcher.ts";
+import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
 import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
@@ -22,7 +22,6 @@ const DIAL_TIMEOUT_MS = 10_000;
 const IDLE_CONNECTION_MS = 120_000;
 /** Time for the calls in progress on a connection that is replaced. Blocking queries can take longer. */
 const RETIRED_MS = 30_000;
-const PREFACE = Uint8Array.of(CONNECTION_TYPE.multiplexed);
 
 /** Shared by all messages, since its buffer has already grown. */
 const writer = new MsgpackWriter();
@@ -33,7 +32,7 @@ interface ClientConnectionOptions {
   readonly datacenter: string;
   readonly serverDatacenter: string;
   readonly incomplete: IncompleteReplies;
-  readonly dial: (signal: AbortSignal) => Promise<Duplex>;
+  readonly dial: (signal: AbortSignal, type: number) => Promise<Duplex>;
   /** Called when the server asks to reconnect. */
   readonly onGoAway: () => void;
   /** Called when the connection can no longer be used. */
@@ -120,7 +119,7 @@ export class ClientConnection implements Disposable {
     this.#options.onClosed();
   }
 
-  async #dial(): Promise<Duplex> {
+  async #dial(type: number): Promise<Duplex> {
     const { clock, dial } = this.#options;
     const { signal } = this.#closing;
     const dialing = new AbortController();
@@ -129,13 +128,15 @@ export class ClientConnection implements Disposable {
     using _timeout = clock.after(DIAL_TIMEOUT_MS, () =>
       dialing.abort(new RollcallError("net/dial", "i/o timeout")),
     );
-    return await dial(dialing.signal).finally(() => signal.removeEventListener("abort", abort));
+    return await dial(dialing.signal, type).finally(() =>
+      signal.removeEventListener("abort", abort),
+    );
   }
 
   async #open(): Promise<YamuxSession> {
     const { clock, logger } = this.#options;
     const { signal } = this.#closing;
-    const connection = await this.#dial();
+    const connection = await this.#dial(CONNECTION_TYPE.multiplexed);
     if (signal.aborted) {
       connection.destroy();
       throw signal.reason;
@@ -143,7 +144,7 @@ export class ClientConnection implements Disposable {
     this.#session = new YamuxSession(connection, {
       clock,
       role: "dialer",
-      preface: PREFACE,
+      preface: prefaceOf(connection, CONNECTION_TYPE.multiplexed),
       onGoAway: () => {
         this.#options.onGoAway();
         this.retire();
@@ -177,7 +178,10 @@ export class ClientConnection implements Disposable {
           datacenter: serverDatacenter,
           callGrpc: async (...call) => {
             const { callGrpc } = await import("./grpc-call.ts");
-            await callGrpc({ clock, dial: () => this.#dial(), signal }, ...call);
+            await callGrpc(
+              { clock, dial: () => this.#dial(CONNECTION_TYPE.grpc), signal },
+              ...call,
+            );
           },
         },
       );

@@ -30,6 +30,29 @@ const TYPE_OF_PROTOCOL: ReadonlyMap<string, number> = new Map([
   ["consul/rpc-grpc", CONNECTION_TYPE.grpc],
 ]);
 
+/** Carry the gossip of the WAN pool through mesh gateways. */
+export const GOSSIP_PROTOCOLS = {
+  packets: "consul/wan-gossip/packet",
+  stream: "consul/wan-gossip/stream",
+} as const;
+
+const negotiated = new WeakSet<Duplex>();
+
+/** Opens a connection whose type is negotiated in its TLS handshake. @param type of `CONNECTION_TYPE` */
+export async function negotiateType(
+  type: number,
+  connect: (protocol: string) => Promise<Duplex>,
+): Promise<Duplex> {
+  const [protocol = ""] = [...TYPE_OF_PROTOCOL].find(([, other]) => other === type) ?? [];
+  const stream = await connect(protocol);
+  negotiated.add(stream);
+  return stream;
+}
+
+/** Returns the bytes with which a client begins a connection of this type. */
+export const prefaceOf = (stream: Duplex, type: number): Uint8Array =>
+  negotiated.has(stream) ? new Uint8Array(0) : Uint8Array.of(type);
+
 /** The header of a gRPC call that has the secret of its token. */
 export const TOKEN_METADATA = "x-consul-token";
 
@@ -55,6 +78,8 @@ export interface ConnectionDispatcherOptions {
   readonly raft: (stream: Duplex, from: string, onRequest: () => void) => void;
   readonly snapshot: (stream: Duplex, from: string) => void;
   readonly grpc: (stream: Duplex, from: string, onRequest: () => void) => void;
+  /** Takes connections with one of `GOSSIP_PROTOCOLS`. Without it, they are not offered. */
+  readonly gossip?: ((protocol: string, stream: Duplex, from: IpAddress) => void) | undefined;
   /** Asks the client of an `rpc` or `grpc` connection to reconnect for further calls. */
   readonly sendGoAway: (stream: Duplex) => void;
   readonly tls: Pick<RpcTls, "logPlaintext" | "isRequired" | "accept" | "acceptNewClient">;
@@ -187,7 +212,8 @@ export class ConnectionDispatcher implements Disposable {
     }
     if (first === TLS_HANDSHAKE_BYTE && !isSecured) {
       stream.unshift(Uint8Array.of(first));
-      void this.#secure(accepted, [...TYPE_OF_PROTOCOL.keys()]);
+      const ofGossip = this.#options.gossip === undefined ? [] : Object.values(GOSSIP_PROTOCOLS);
+      void this.#secure(accepted, [...TYPE_OF_PROTOCOL.keys(), ...ofGossip]);
       return;
     }
     if (first === CONNECTION_TYPE.newClient && !isSecured) {
@@ -229,6 +255,9 @@ export class ConnectionDispatcher implements Disposable {
     accepted.connection.stream = secured.stream;
     const inner = { ...accepted, ...secured, isSecured: true };
     if (protocols === undefined) this.#readType(inner);
-    else this.#dispatch(TYPE_OF_PROTOCOL.get(secured.protocol) ?? TLS_HANDSHAKE_BYTE, inner);
+    else if (Object.values<string>(GOSSIP_PROTOCOLS).includes(secured.protocol)) {
+      accepted.onRequest();
+      this.#options.gossip?.(secured.protocol, secured.stream, accepted.peer);
+    } else this.#dispatch(TYPE_OF_PROTOCOL.get(secured.protocol) ?? TLS_HANDSHAKE_BYTE, inner);
   }
 }

@@ -4,7 +4,7 @@ import { refused } from "../errors/index.ts";
 import { encode, GrpcClient, GrpcError, type Encodable, type GrpcMethod } from "../grpc/index.ts";
 import { readThrough, type Clock } from "../platform/index.ts";
 import { errorOfText, notSent, unknownOutcome } from "./call-failure.ts";
-import { CONNECTION_TYPE, TOKEN_METADATA } from "./connection-dispatcher.ts";
+import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connection-dispatcher.ts";
 
 export interface GrpcCallOptions {
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export async function callGrpc<Request>(
 ): Promise<void> {
   if (/[^ -~]/.test(token)) throw errorOfText("ACL not found");
   const stream = await dial().catch((error: unknown) => Promise.reject(notSent(error)));
-  stream.write(Uint8Array.of(CONNECTION_TYPE.grpc));
+  stream.write(prefaceOf(stream, CONNECTION_TYPE.grpc));
   using client = await GrpcClient.open(
     readThrough(stream, () => true),
     clock,

@@ -45,11 +45,23 @@ export type { CallOptions } from "./client-connection.ts";
 export { clientDelegate, ServerList } from "./client-delegate.ts";
 export type { ClientDelegateOptions } from "./client-delegate.ts";
 export { isForNewClients, type NewClientMethod } from "./methods/new-client.ts";
-export { ConnectionDispatcher, TOKEN_METADATA } from "./connection-dispatcher.ts";
+export {
+  CONNECTION_TYPE,
+  ConnectionDispatcher,
+  GOSSIP_PROTOCOLS,
+  negotiateType,
+  TOKEN_METADATA,
+} from "./connection-dispatcher.ts";
 export { TRANSFER_LEADER } from "./operator-proto.ts";
 export { callAsNewClient } from "./new-client-call.ts";
 export { ipAddress, knownServer } from "./known-server.ts";
-export { dialServer, plaintextRpc, type RpcTls, type SecuredConnection } from "./rpc-tls.ts";
+export {
+  dialServer,
+  plaintextRpc,
+  type DialServer,
+  type RpcTls,
+  type SecuredConnection,
+} from "./rpc-tls.ts";
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
 export { callWithLeaderRetry } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";

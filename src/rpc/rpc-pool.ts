@@ -6,7 +6,7 @@ import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
 import type { RemoteServer } from "./known-server.ts";
 import type { RemoteMethodName, RemoteMethods } from "./methods/table.ts";
-import type { RpcTls } from "./rpc-tls.ts";
+import type { DialServer, RpcTls } from "./rpc-tls.ts";
 
 export interface RpcPoolOptions {
   readonly clock: Clock;
@@ -14,7 +14,7 @@ export interface RpcPoolOptions {
   readonly memory: MemoryBudget;
   readonly logger: Logger;
   /** Opens a connection to the RPC port of a server. */
-  readonly dial: RpcTls["connect"];
+  readonly dial: DialServer;
   /** Called when a server asks this client to reconnect: it may be about to stop. */
   readonly onGoAway?: (server: RemoteServer) => void;
   /** Called when a server closes a connection before its first reply: it may not accept the certificate. */
@@ -155,7 +155,8 @@ export class RpcPool implements AsyncDisposable {
       datacenter,
       serverDatacenter,
       incomplete: this.#incomplete,
-      dial: (signal) => dial(server.address, serverDatacenter, signal),
+      dial: (signal, type) =>
+        dial(server.address, serverDatacenter, signal, { name: server.name, type }),
       onGoAway: () => onGoAway?.(server),
       onRefused: (error) => onRefused?.(server.address, error),
       onClosed: () => {

@@ -70,15 +70,23 @@ export const plaintextRpc = (network: Network): RpcTls => ({
 
 const DIAL_TIMEOUT_MS = 10_000;
 
+/** Which server a connection is for, by its name in its pool, and its type of `CONNECTION_TYPE`. A mesh gateway needs both. */
+type Target = Readonly<{ name: string; type: number }>;
+/** Like `RpcTls.connect`. The caller begins with `prefaceOf`. */
+export type DialServer = (
+  ...args: [...Parameters<RpcTls["connect"]>, target?: Target]
+) => Promise<Duplex>;
+
 /** Connects to a server. @throws {RollcallError} `net/dial`, also after a timeout */
 export async function dialServer(
-  { clock, dial }: { readonly clock: Clock; readonly dial: RpcTls["connect"] },
+  { clock, dial }: { readonly clock: Clock; readonly dial: DialServer },
   address: string,
   datacenter: string,
+  target?: Target,
 ): Promise<Duplex> {
   const timeout = new AbortController();
   using _timer = clock.after(DIAL_TIMEOUT_MS, () =>
     timeout.abort(new RollcallError("net/dial", `dial tcp ${address}: i/o timeout`)),
   );
-  return dial(address, datacenter, timeout.signal);
+  return dial(address, datacenter, timeout.signal, target);
 }

@@ -28,7 +28,7 @@ import {
   unknownOutcome,
   withUnknownEffect,
 } from "./call-failure.ts";
-import { CONNECTION_TYPE } from "./connection-dispatcher.ts";
+import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
 
 export interface SnapshotOptions {
   /** Empty: the server's own. */
@@ -194,7 +194,7 @@ export async function requestSnapshot(
 ): Promise<SavedSnapshot> {
   using _ending = clock.after(END_DELAY_MS, () => stream.end());
   try {
-    await write(stream, requestOf("save", options));
+    await write(stream, requestOf(stream, "save", options));
     const { value: response, rest } = await readResponse(stream);
     const archive = closingAfter(stream, rest);
     // `return` skips the `finally` of a generator that was not started.
@@ -224,7 +224,7 @@ export async function requestRestore(
 ): Promise<void> {
   const response = readResponse(stream);
   const upload = async (): Promise<void> => {
-    await write(stream, requestOf("restore", options));
+    await write(stream, requestOf(stream, "restore", options));
     if (beforeUpload !== undefined) await Promise.race([response, beforeUpload()]);
     for await (const bytes of archive) await write(stream, bytes);
     stream.end();
@@ -240,6 +240,7 @@ export async function requestRestore(
 }
 
 function requestOf(
+  stream: Duplex,
   operation: Operation,
   { datacenter, consistency, token }: SnapshotOptions,
 ): Uint8Array {
@@ -249,7 +250,7 @@ function requestOf(
     Op: OPERATIONS.indexOf(operation),
     Token: token,
   };
-  return Buffer.concat([Uint8Array.of(CONNECTION_TYPE.snapshot), requestCodec.encode(request)]);
+  return Buffer.concat([prefaceOf(stream, CONNECTION_TYPE.snapshot), requestCodec.encode(request)]);
 }
 
 async function readResponse(

@@ -16,3 +16,4 @@ export {
 export { startServer, type Server } from "./server.ts";
 export type { ServerOptions } from "./start/server-setup.ts";
 export { refuseConsulLog } from "./consul-data-dir.ts";
+export type { GatewayRoutes, KnownGateways } from "./server-pool.ts";

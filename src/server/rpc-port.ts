@@ -14,6 +14,7 @@ import {
   type RpcTls,
   type Snapshots,
 } from "../rpc/index.ts";
+import type { GatewayRoutes } from "./server-pool.ts";
 
 /** Memory for the request, its token and the buffers of the connection. */
 const SNAPSHOT_CONNECTION_BYTES = 192 * 1024;
@@ -30,6 +31,7 @@ interface RpcPortOptions {
   /** Called at the first gRPC connection. */
   readonly loadGrpc: () => Promise<GrpcServer>;
   readonly acceptRaft: (stream: Duplex, connection: IncomingConnection) => void;
+  readonly acceptGossip?: GatewayRoutes["acceptGossip"] | undefined;
   readonly isServerAddress: (host: string) => boolean;
   /** Until it returns true, new connections are closed, and clients try another server. */
   readonly isOpen: () => boolean;
@@ -89,6 +91,7 @@ export async function listenRpc(options: RpcPortOptions): Promise<RpcPort> {
       onRequest();
       void serveGrpc(stream, from);
     },
+    gossip: options.acceptGossip,
     sendGoAway: (stream) => {
       server.sendGoAway(stream);
       grpc?.sendGoAway(stream);

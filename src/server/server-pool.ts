@@ -1,5 +1,7 @@
 /** The gossip pools, as a server uses them. */
-import type { NetworkCoordinate } from "../model/index.ts";
+import type { Duplex } from "node:stream";
+import type { CheckServiceNode, NetworkCoordinate } from "../model/index.ts";
+import type { IpAddress } from "../platform/index.ts";
 import type { KeyringRequest, KeyringResponse, PoolMember } from "../rpc/index.ts";
 
 /** The LAN pool. */
@@ -32,4 +34,20 @@ export interface WanPool {
   /** Calls the listener after each change of the members. */
   subscribe(listener: () => void): Disposable;
   coordinates(): ReadonlyMap<string, NetworkCoordinate>;
+}
+
+/** The mesh gateways of this datacenter and of the primary one. */
+export type KnownGateways = Readonly<Record<"local" | "primary", readonly CheckServiceNode[]>>;
+
+/** The way to the servers of other datacenters in a federation through mesh gateways. */
+export interface GatewayRoutes {
+  useCatalog(read: () => KnownGateways): void;
+  /**
+   * @param member the server's name in the WAN pool
+   * @param protocol for ALPN
+   * @throws {RollcallError} `net/dial`, or the signal's reason
+   */
+  connect(member: string, protocol: string, signal: AbortSignal): Promise<Duplex>;
+  /** Takes a connection to the RPC port that has negotiated one of `GOSSIP_PROTOCOLS`. */
+  acceptGossip(protocol: string, stream: Duplex, gateway: IpAddress): void;
 }

@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 import type { RuntimeConfig, TlsConfig, TlsSettings } from "../config/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
+import { serverNameOf } from "../model/index.ts";
 import {
   hostPort,
   type AcceptedTls,
@@ -188,6 +189,20 @@ export class TlsConfigurator {
     return network.secure(stream, { signal, tls });
   }
 
+  /**
+   * Connects to a server through a mesh gateway. Gateways can be public, so both sides are verified whatever the settings are.
+   * @throws {RollcallError} `net/dial`, or the signal's reason
+   */
+  connectThroughGateway(
+    gateway: IpAddress,
+    serverName: string,
+    protocol: string,
+    signal: AbortSignal,
+  ): Promise<Duplex> {
+    const tls = { context: this.#loaded.rpc.context, serverName, alpn: [protocol] };
+    return this.#options.platform.network.connect(gateway, { signal, tls });
+  }
+
   /** From now on, client agents can also connect with a certificate that these authorities have signed. */
   trustClientAgents(mesh: MeshAuthorities): void {
     this.#mesh = mesh;
@@ -341,7 +356,7 @@ export class TlsConfigurator {
 
   /** Returns the name in the certificates of a datacenter's servers. */
   #serverName(datacenter: string): string {
-    return `server.${datacenter}.${this.#options.config.dnsDomain.replace(/\.$/, "")}`;
+    return serverNameOf(datacenter, this.#options.config.dnsDomain);
   }
 
   #refused(server: string, error: string): void {

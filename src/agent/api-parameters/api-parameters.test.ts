@@ -44,8 +44,7 @@ const BLOCKING = "index wait";
 const CACHE = "cached Cache-Control";
 const READ = `consistent leader filter ${STALE} ${BLOCKING} ${CACHE}`;
 const SCOPE = "ns partition X-Consul-Namespace X-Consul-Partition authmethod-ns";
-const UNSUPPORTED =
-  "federation-state|metrics-proxy|ui/(exported-services|gateway-[a-z-]+|service-topology)";
+const UNSUPPORTED = "metrics-proxy|ui/(exported-services|gateway-[a-z-]+|service-topology)";
 
 const REFUSED: readonly RegExp[] = [
   rule("peering", ".*"),
@@ -148,11 +147,16 @@ const COMMON = {
     Authorization: anonymous("Bearer unknown", UNKNOWN_TOKEN),
   },
   blocking: {
-    index: { value: "$index", sign: "+", pattern: /^200 after 3s/, base: { query: "wait=3s" } },
+    index: {
+      value: "$index",
+      sign: "+",
+      pattern: /^(200|404) after 3s/,
+      base: { query: "wait=3s" },
+    },
     wait: {
       value: "3s",
       sign: "+",
-      pattern: /^200 after 3s/,
+      pattern: /^(200|404) after 3s/,
       base: { query: "wait=9s&index=$index&hash=$hash" },
     },
     hash: { value: "$hash", sign: "+", pattern: /^200 after 3s/, base: { query: "wait=3s" } },

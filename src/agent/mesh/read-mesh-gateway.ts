@@ -9,6 +9,7 @@ import {
   repeat,
   type SourceOptions,
 } from "./proxy-sources.ts";
+import { readExposedServers, withReportedGateways } from "./read-exposed-servers.ts";
 import { readGateways, readProxies, type Read, type SnapshotContext } from "./read-upstream.ts";
 import type { Source } from "./shared-sources.ts";
 
@@ -29,22 +30,30 @@ const datacentersSource = (options: SourceOptions): Source<readonly string[]> =>
   },
 });
 
-/** Returns what is known: a datacenter that does not respond does not affect the others. */
+/**
+ * Returns what is known: a datacenter that does not respond does not affect the others.
+ * @param hasServers whether the gateway also connects the servers of datacenters
+ */
 export function readMeshGateway(
   context: SnapshotContext,
   Token: string,
   trustDomain: string,
   read: Read,
+  hasServers: boolean,
 ): readonly GatewayDestination[] {
   const { datacenter } = context.config();
   const nameOf = (dc: string): string => `${dc}.internal.${trustDomain}`;
   const datacenters = read("datacenters", datacentersSource(context)) ?? [];
-  const remote = datacenters
-    .filter((name) => name !== datacenter)
-    .map((name): GatewayDestination => {
-      const instances = readGateways(context, name, Token, read) ?? [];
-      return { name: nameOf(name), service: "", datacenter: name, instances, onlyPassing: false };
-    });
+  const ofCatalogs = new Map(
+    datacenters
+      .filter((name) => name !== datacenter)
+      .map((name) => [name, readGateways(context, name, Token, read) ?? []]),
+  );
+  const gateways = hasServers ? withReportedGateways(context, Token, ofCatalogs, read) : ofCatalogs;
+  const servers = hasServers ? readExposedServers(context, Token, gateways, read) : [];
+  const remote = [...gateways].map(([name, instances]): GatewayDestination => {
+    return { name: nameOf(name), service: "", datacenter: name, instances, onlyPassing: false };
+  });
   const services = readServiceNames(context, Token, read) ?? [];
   const kind = { ...DEFAULT_QUERY, Token, Kind: "service-resolver", Name: "" };
   const list = readRequiredQuery(context, "ConfigEntry.List", kind, read);
@@ -65,5 +74,5 @@ export function readMeshGateway(
       return [{ name, service, datacenter, instances, onlyPassing: OnlyPassing }];
     });
   });
-  return [...remote, ...local];
+  return [...remote, ...servers, ...local];
 }

@@ -1,7 +1,7 @@
 /** Reads everything that the configuration of a proxy depends on. */
 import { allowsConnectionsByDefault } from "../../config/index.ts";
 import { isMissingRestriction, type Access, type ProxySnapshot } from "../../connect/xds/index.ts";
-import { enforceableIntentions, type Mesh } from "../../model/index.ts";
+import { enforceableIntentions, exposesServers, type Mesh } from "../../model/index.ts";
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "./leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
@@ -101,7 +101,7 @@ export function readSnapshot(
     ...terminating,
     destinations:
       service.Kind === "mesh-gateway"
-        ? readMeshGateway(context, Token, proxy.trustDomain, read)
+        ? readMeshGateway(context, Token, proxy.trustDomain, read, exposesServers(service))
         : [],
   };
 }

@@ -15,10 +15,12 @@ const isDiscovery = (entry: string): boolean => entry.includes("provider=");
 export async function validateDiscoveries({
   gossip,
   autoConfig,
-}: Pick<RuntimeConfig, "gossip" | "autoConfig">): Promise<void> {
+  gatewayFederation,
+}: Pick<RuntimeConfig, "gossip" | "autoConfig" | "gatewayFederation">): Promise<void> {
   const entries = {
     retry_join: gossip.lan.retryJoin,
     retry_join_wan: gossip.wan.retryJoin,
+    primary_gateways: gatewayFederation.primaryGateways,
     "auto_config.server_addresses": autoConfig.serverAddresses,
   };
   for (const [key, texts] of Object.entries(entries)) {

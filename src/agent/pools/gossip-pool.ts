@@ -13,6 +13,7 @@ import { formatDuration, MILLISECOND, parseDuration } from "../../go/index.ts";
 import { consulVersionOf, ROLLCALL_TAG, VERSION } from "../../model/index.ts";
 import type { Logger, Metrics, Platform } from "../../platform/index.ts";
 import { clientTags, RECONNECT_TIMEOUT_TAG, serverTags } from "../../rpc/wire/index.ts";
+import type { GatewayTunnel } from "./gateway-tunnel.ts";
 import { openKeyring } from "./keyring-file.ts";
 import { admitAddresses, admitToLan, admitToWan, NodeIds } from "./pool-admission.ts";
 
@@ -24,6 +25,8 @@ export interface PoolOptions {
   /** Returns the configuration since the last reload. */
   readonly currentConfig: () => RuntimeConfig;
   readonly nodeId: string;
+  /** Set if other datacenters are reached through mesh gateways. */
+  readonly gateways?: GatewayTunnel | undefined;
 }
 
 /** Serf protocol version of all Consul releases since 0.4. */
@@ -71,8 +74,9 @@ export async function startPool(
     },
   };
   let serf: Serf | undefined;
+  const tunnel = pool === "wan" ? options.gateways : undefined;
   serf = await startSerf({
-    platform,
+    platform: tunnel ? { ...platform, network: tunnel.wrap(platform.network) } : platform,
     logger,
     metrics,
     name: poolNodeName(config, pool),

@@ -68,7 +68,8 @@ export class PoolJoiner implements Disposable {
 
   async #retry(pool: PoolName): Promise<void> {
     const { platform, logger, config, pools, onExhausted } = this.#options;
-    const { retryJoin: addresses, retryIntervalMs, retryMax } = config.gossip[pool];
+    const { retryIntervalMs, retryMax } = config.gossip[pool];
+    const addresses = retriedAddresses(config, pool);
     const cluster = pool.toUpperCase();
     if (addresses.length === 0) return;
     // For each attempt, because machines are replaced.
@@ -109,6 +110,13 @@ export class PoolJoiner implements Disposable {
       pools.join(await findTargets(signal), pool, signal, "deliver");
     await rejoinWhenLost({ ...options, join }, shouldJoin, signal);
   }
+}
+
+function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly string[] {
+  const { gossip, gatewayFederation, datacenter, primaryDatacenter } = config;
+  if (pool === "lan" || !gatewayFederation.isEnabled) return gossip[pool].retryJoin;
+  // A gateway selects any server by this name. The address is not used (RFC 5737).
+  return datacenter === primaryDatacenter ? [] : [`*.${primaryDatacenter}/192.0.2.2`];
 }
 
 export interface RetryJoinOptions {

@@ -157,6 +157,11 @@ Usage: rollcall connect envoy [options] [-- envoy options]
       "ID of a proxy or gateway that is registered with the agent. Environment: CONNECT_PROXY_ID.",
     ),
     flag("bool", "register", "Register the gateway with the agent first."),
+    flag(
+      "bool",
+      "expose-servers",
+      "The mesh gateway of -register also connects the servers of datacenters.",
+    ),
     flag("text", "service", "Name of the gateway for -register. Default: its kind."),
     flag(
       "text",
@@ -202,6 +207,11 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
     );
   }
   const gateway = flags.bool("mesh-gateway") ? "mesh" : flags.text("gateway");
+  if (flags.bool("expose-servers")) {
+    if (gateway !== "mesh")
+      throw new Failure("'-expose-servers' can only be used for mesh gateways");
+    if (!flags.bool("register")) throw new Failure("'-expose-servers' requires '-register'");
+  }
   if (gateway === "" && flags.bool("register")) {
     throw new Failure("Auto-Registration can only be used for gateways");
   }

@@ -1,5 +1,6 @@
 /** Registers a gateway with the agent, for `rollcall connect envoy -gateway=… -register`. */
 import { splitHostPort } from "../../go/index.ts";
+import { WAN_FEDERATION_KEY } from "../../model/index.ts";
 import type { ApiClient } from "../api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../command.ts";
 import { readProxySelection } from "./proxy-selection.ts";
@@ -52,6 +53,7 @@ export async function registerGateway(
     Address: lan.Address,
     Port: lan.Port,
     TaggedAddresses: tagged,
+    ...(flags.bool("expose-servers") && { Meta: { [WAN_FEDERATION_KEY]: "1" } }),
     Proxy: { Config: binding === false ? {} : { ...binding, envoy_gateway_no_default_bind: true } },
     Check: {
       Name: `${kind} listening`,

@@ -164,7 +164,6 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [{ tags: { c1: { build: "2.0.0:" } } }, "blocker version: Consul 2.0.0"],
   [{ tags: { s1: { build: "1.16.4+ent:" }, s2: { ft_ns: "1" } } }, "blocker enterprise: s1; s2"],
   [{ tags: { s1: { bootstrap: "1" } } }, "blocker bootstrap: s1"],
-  [{ tags: { s1: { wanfed: "1" } } }, "blocker wan-federation: s1"],
   [{ tags: { "*": { build: "1.22.1:" } } }, "difference untested-version: Consul 1.22.1"],
   [
     { tags: { "*": { build: "1.15.2:" } } },

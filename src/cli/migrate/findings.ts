@@ -131,14 +131,6 @@ const BLOCKERS: readonly Row[] = [
     ],
   ],
   [
-    "wan-federation",
-    "WAN federation through mesh gateways is not implemented. Servers must reach each other directly.",
-    (facts) => [
-      ...agents(({ tags }) => tags["wanfed"] === "1")(facts),
-      ...proxies(facts, ({ service }) => service.Meta?.["consul-wan-federation"] === "1"),
-    ],
-  ],
-  [
     "ca-provider",
     'Only the built-in CA is implemented. Change to it with "consul connect ca set-config".',
     ({ snapshot: { caProvider } }) => (caProvider === "consul" ? [] : [`provider ${caProvider}`]),

@@ -58,6 +58,9 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
        expiration_leeway not_before_leeway clock_skew_leeway`,
     ),
   ],
+  "src/agent/pools/gateway-tunnel.test.ts": words(
+    "connect.enable_mesh_gateway_wan_federation primary_gateways primary_gateways_interval",
+  ),
   "src/agent/gossip-settings.test.ts": [
     ...words(`serf_lan serf_wan serf_lan_allowed_cidrs serf_wan_allowed_cidrs start_join start_join_wan retry_join retry_join_wan retry_interval
       retry_interval_wan retry_max retry_max_wan rejoin_after_leave reconnect_timeout

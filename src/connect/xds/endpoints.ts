@@ -1,6 +1,6 @@
 /** Endpoints: the instances of a cluster, with their health and their shares of the traffic. */
 import { PORT_MAX } from "../../go/index.ts";
-import type { CheckServiceNode, DiscoveryTarget, ServiceAddress } from "../../model/index.ts";
+import { instanceAddress, type CheckServiceNode, type DiscoveryTarget } from "../../model/index.ts";
 import { socketAddress, targetClusters } from "./clusters.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -32,7 +32,7 @@ export function endpointOf(
   const weight = hasWarning ? Service.Weights.Warning : Service.Weights.Passing;
   const isHealthy = weight > 0 && !isCritical && !(Subset.OnlyPassing && hasWarning);
   const isRemote = Datacenter !== datacenter;
-  const { Address, Port } = addressOf(Node, Service, isRemote);
+  const { Address, Port } = instanceAddress(Node, Service, isRemote);
   // The catalog accepts any number. One invalid port would stop all updates of the proxy.
   const hasPort = Port >= 0 && Port <= PORT_MAX;
   return {
@@ -40,17 +40,4 @@ export function endpointOf(
     health_status: isHealthy && hasPort ? "HEALTHY" : "UNHEALTHY",
     load_balancing_weight: Math.min(Math.max(weight, WEIGHT.min), WEIGHT.max),
   };
-}
-
-/** Returns the address at which an instance is reached, from another datacenter if `isRemote`. */
-function addressOf(
-  node: CheckServiceNode["Node"],
-  service: CheckServiceNode["Service"],
-  isRemote: boolean,
-): ServiceAddress {
-  const { Address, Port } = service;
-  const wan = isRemote ? service.TaggedAddresses?.["wan"] : undefined;
-  if (wan !== undefined && wan.Address !== "") return wan;
-  const wanNode = isRemote ? node.TaggedAddresses?.["wan"] : undefined;
-  return { Address: Address || wanNode || node.Address, Port };
 }

@@ -1,6 +1,7 @@
 /** Queries from other members, and the responses to them. */
 import { refused, RollcallError } from "../../errors/index.ts";
-import type { Clock, Instant, IpAddress, Logger, Random } from "../../platform/index.ts";
+import type { Clock, Instant, Logger, Random } from "../../platform/index.ts";
+import type { MemberAddress } from "../index.ts";
 import { ipText } from "../../go/index.ts";
 import { encodeSerfMessage, type Query, type QueryResponse, type Relay } from "./wire/index.ts";
 import type { SerfMember } from "./member.ts";
@@ -70,7 +71,7 @@ interface QueryResponderOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly members: () => readonly SerfMember[];
-  readonly send: (to: IpAddress, bytes: Uint8Array) => void;
+  readonly send: (to: MemberAddress, bytes: Uint8Array) => void;
 }
 
 type QuerySource = Pick<Query, "Addr" | "Port" | "SourceNode" | "RelayFactor">;
@@ -85,15 +86,18 @@ export class QueryResponder {
 
   send(source: QuerySource, response: QueryResponse): void {
     const bytes = encodeSerfMessage({ kind: "queryResponse", body: response });
-    this.#options.send({ host: ipText(source.Addr), port: source.Port }, bytes);
+    this.#options.send(
+      { host: ipText(source.Addr), port: source.Port, name: source.SourceNode },
+      bytes,
+    );
     if (source.RelayFactor > 0) this.#sendViaRelays(source, bytes);
   }
 
   /** Forwards a relayed response. @throws {RollcallError} `wire/malformed` for an invalid address */
-  relay({ DestAddr: { IP, Port }, inner }: Relay): void {
+  relay({ DestAddr: { IP, Port }, DestName, inner }: Relay): void {
     const isAddress = (IP.length === 4 || IP.length === 16) && Port > 0 && Port <= 0xffff;
     if (!isAddress) throw new RollcallError("wire/malformed", "invalid relay destination");
-    this.#options.send({ host: ipText(IP), port: Port }, inner);
+    this.#options.send({ host: ipText(IP), port: Port, name: DestName }, inner);
   }
 
   #sendViaRelays({ Addr, Port, SourceNode, RelayFactor }: QuerySource, inner: Uint8Array): void {
@@ -113,8 +117,8 @@ export class QueryResponder {
       ({ name, status, protocolMax }) =>
         status === "alive" && protocolMax >= RELAY_PROTOCOL && name !== self,
     );
-    for (const { addr, port } of pickRandom(relays, RelayFactor, random)) {
-      this.#options.send({ host: ipText(addr), port }, bytes);
+    for (const { addr, port, name } of pickRandom(relays, RelayFactor, random)) {
+      this.#options.send({ host: ipText(addr), port, name }, bytes);
     }
   }
 }

@@ -22,7 +22,7 @@ type GossipSettings = Pick<
 >;
 
 export interface SerfOptions extends GossipSettings, Partial<SerfSettings> {
-  readonly platform: Pick<Platform, "clock" | "scheduler" | "random" | "network" | "disk">;
+  readonly platform: GossipOptions["platform"] & Pick<Platform, "disk">;
   /** Receives the `serf.*` and `memberlist.*` metrics. Gauges are in `Serf.stats`. */
   readonly metrics?: Meter;
   /** Serf's protocol version: 4 in Consul, 5 in the Serf command. */

@@ -98,7 +98,7 @@ describe("a received query", () => {
     queries.handleQuery(query({ Flags: 1 }));
     expect(sent).toEqual([
       {
-        to: { host: ipText(ASKER), port: 7946 },
+        to: { host: ipText(ASKER), port: 7946, name: "asker" },
         message: {
           kind: "queryResponse",
           body: { LTime: 4, ID: 77, From: "self", Flags: 1, Payload: null },

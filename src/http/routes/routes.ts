@@ -20,6 +20,7 @@ import { connectCaRoutes } from "./connect-ca.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { debugPprofRoutes } from "./debug-pprof.ts";
 import { eventRoutes } from "./event.ts";
+import { federationStateRoutes } from "./federation-states.ts";
 import { healthRoutes } from "./health.ts";
 import { intentionRoutes } from "./intention.ts";
 import { exactIntentionRoute } from "./intention-exact.ts";
@@ -57,6 +58,7 @@ const API_ROUTES: readonly Route[] = [
   ...usageRoutes,
   ...keyringRoutes,
   ...uiRoutes,
+  ...federationStateRoutes,
   ...snapshotRoutes,
   ...watchRoutes,
   ...aclRoutes,

@@ -24,9 +24,6 @@ test.each<[string, string, number, string]>([
 });
 
 test.each([
-  `${STATE}s`,
-  `${STATE}s/mesh-gateways`,
-  `${STATE}/dc1`,
   "/v1/internal/ui/gateway-services-nodes/edge",
   "/v1/internal/ui/gateway-intentions/edge",
   "/v1/internal/ui/service-topology/web",

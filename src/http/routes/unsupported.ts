@@ -38,9 +38,6 @@ export const unsupportedRoutes: readonly Route[] = [
   unsupportedRoute("/v1/peering/:name", notSupported, ["GET", "DELETE"]),
   unsupportedRoute("/v1/peering/token", notSupported, ["POST"]),
   unsupportedRoute("/v1/peering/establish", notSupported, ["POST"]),
-  ...["federation-states", "federation-states/mesh-gateways", "federation-state/:datacenter"].map(
-    (path) => unsupportedRoute(`/v1/internal/${path}`, notSupported),
-  ),
   ...[
     "gateway-services-nodes/:gateway",
     "gateway-intentions/:gateway",

@@ -7,6 +7,7 @@ import { CATALOG } from "./catalog.ts";
 import { CONFIG_ENTRY } from "./config-entry.ts";
 import { CONNECT_CA } from "./connect-ca.ts";
 import { COORDINATE } from "./coordinate.ts";
+import { FEDERATION_STATE } from "./federation-state.ts";
 import { HEALTH } from "./health.ts";
 import { INTENTION } from "./intention.ts";
 import { INTERNAL } from "./internal.ts";
@@ -45,6 +46,7 @@ const DEFINITIONS = {
   ...CONFIG_ENTRY,
   ...INTENTION,
   ...CONNECT_CA,
+  ...FEDERATION_STATE,
   ...NEW_CLIENT,
 };
 type Definitions = typeof DEFINITIONS;

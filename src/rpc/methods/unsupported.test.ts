@@ -27,7 +27,6 @@ async function replyTo(name: string, args: object): Promise<Uint8Array> {
 
 test.each([
   ["Catalog.ServiceList", {}, { ...META, Services: [{ Name: "consul" }] }],
-  ["FederationState.ListMeshGateways", {}, { ...META, DatacenterNodes: {} }],
   ["Internal.ExportedPeeredServices", {}, { ...META, Services: {} }],
 ])("replies to %s of %o", async (name, args, expected) => {
   expect(decodeToJson(await replyTo(name, args))).toEqual(expected);

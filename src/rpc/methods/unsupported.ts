@@ -64,19 +64,8 @@ export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
   ...refusedMethods("ACL support disabled", ["ACL.Apply", "ACL.Bootstrap"]),
   ...refusedMethods("ACL not found", ["ACL.GetPolicy"]),
 
-  // Consul's servers always support these, and so have no text for it.
-  ...refusedMethods("Federation states are not supported by this server", [
-    "FederationState.Apply",
-  ]),
-
   // Transparent proxies and mesh gateways wait for these. Servers exchange no services with peers.
   "Internal.ExportedPeeredServices": emptyQuery({ Services: map(ANYTHING) }, { Services: {} }),
-  "FederationState.Get": emptyQuery({ State: ANYTHING }, { State: null }),
-  "FederationState.List": emptyQuery({ States: ANYTHING }, { States: [] }),
-  "FederationState.ListMeshGateways": emptyQuery(
-    { DatacenterNodes: map(ANYTHING) },
-    { DatacenterNodes: {} },
-  ),
 
   ...refusedMethods("cluster peering is not supported", ["Internal.ExportedServicesForPeer"]),
   ...refusedMethods(

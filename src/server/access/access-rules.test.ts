@@ -12,6 +12,8 @@ import {
   AclRole,
   AutoConfigRequest,
   CaConfiguration,
+  CheckServiceNode,
+  FederationState,
   DEFAULT_AUTOPILOT,
   DEFAULT_SERVICE,
   ServiceDefaults,
@@ -31,7 +33,12 @@ import { zeroValue } from "../../model/zero-value.ts";
 import { DEFAULT_QUERY, type MethodName, type Methods } from "../../rpc/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
-import { aclCommand, configEntryCommand, legacyIntentionCommand } from "../state/index.ts";
+import {
+  aclCommand,
+  configEntryCommand,
+  federationStateCommand,
+  legacyIntentionCommand,
+} from "../state/index.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { ACCESS_RULES } from "./index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
@@ -109,6 +116,15 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   apply(configEntryCommand("upsert", { ...defaults, Protocol: MARK }));
   const gateway = { ID: "g", Service: "p", Kind: "ingress-gateway", Tags: [MARK] };
   apply({ type: "Register", body: registration("n1", { service: gateway, meta }) });
+  const instance = zeroValue(CheckServiceNode);
+  const MeshGateways = [{ ...instance, Service: { ...instance.Service, Service: MARK } }];
+  apply(
+    federationStateCommand("upsert", {
+      ...zeroValue(FederationState),
+      Datacenter: "dc2",
+      MeshGateways,
+    }),
+  );
   const Listeners = [{ Port: 80, Protocol: MARK, Services: [{ Name: "web" }] }];
   const ingress = JSON.stringify({ Kind: "ingress-gateway", Name: "p", Listeners });
   apply(configEntryCommand("upsert", decodeConfigEntry(ingress)));
@@ -285,6 +301,13 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Intention.List": {},
   "Intention.Match": { By: "destination", Names: ["web"] },
   "Intention.Check": { Source: "api", Destination: "web" },
+  "FederationState.Apply": {
+    Op: "upsert",
+    State: { ...zeroValue(FederationState), Datacenter: "dc3" },
+  },
+  "FederationState.Get": { Name: "dc2" },
+  "FederationState.List": {},
+  "FederationState.ListMeshGateways": {},
   "ConnectCA.Roots": {},
   "ConnectCA.Sign": { CSR: requestFor({ uris: [serviceUri("web")] }) },
   "ConnectCA.SignIntermediate": { CSR: requestFor({ uris: [`spiffe://${TRUST_DOMAIN}`] }) },
@@ -463,6 +486,10 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Intention.List: service "needs-permission" read; service "web" read
     Intention.Match: service "web" read
     Intention.Check: service "web" read
+    FederationState.Apply: operator = "write"
+    FederationState.Get: operator = "read"
+    FederationState.List: operator = "read"
+    FederationState.ListMeshGateways: node "" read; service "needs-permission" read
     ConnectCA.Sign: service "web" write
     ConnectCA.SignIntermediate: operator = "write"
     ConnectCA.ConfigurationGet: operator = "write"

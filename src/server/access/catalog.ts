@@ -55,7 +55,7 @@ export const canReadCheck = (caller: ResolvedToken, { Node, ServiceName }: Healt
 export const canReadInstance = (caller: ResolvedToken, node: string, service: string): boolean =>
   canReadNode(caller, node) && canReadService(caller, service);
 
-const filterNodes = (
+export const filterNodes = (
   caller: ResolvedToken,
   instances: readonly CheckServiceNode[],
 ): readonly CheckServiceNode[] =>

@@ -12,7 +12,12 @@ import {
 import { configEntryAccess } from "./config-entry.ts";
 import { intentionAccess } from "./intention.ts";
 import { kvAccess, sessionAccess } from "./kv.ts";
-import { connectCaAccess, operatorAccess, statusAccess } from "./operator.ts";
+import {
+  connectCaAccess,
+  federationStateAccess,
+  operatorAccess,
+  statusAccess,
+} from "./operator.ts";
 import { preparedQueryAccess } from "./prepared-query.ts";
 
 export {
@@ -54,6 +59,7 @@ export const ACCESS_RULES: { readonly [M in MethodName]: AccessRule<M> } = {
   ...configEntryAccess,
   ...intentionAccess,
   ...connectCaAccess,
+  ...federationStateAccess,
   /** A JWT in the request authorizes it. */
   "AutoConfig.InitialConfiguration": "public",
   "Txn.Apply": "by-handler",

@@ -1,5 +1,6 @@
 /** Access to the state of the cluster, and to the mesh's certificate authority. */
-import { requires, type AccessRules } from "./access-rule.ts";
+import { filterValue, requires, type AccessRules } from "./access-rule.ts";
+import { filterNodes } from "./catalog.ts";
 
 const READ = requires("operator", "read");
 const WRITE = requires("operator", "write");
@@ -31,4 +32,17 @@ export const connectCaAccess: AccessRules<"ConnectCA"> = {
   "ConnectCA.SignIntermediate": WRITE,
   "ConnectCA.ConfigurationGet": WRITE,
   "ConnectCA.ConfigurationSet": WRITE,
+};
+
+export const federationStateAccess: AccessRules<"FederationState"> = {
+  "FederationState.Apply": WRITE,
+  "FederationState.Get": READ,
+  "FederationState.List": READ,
+  "FederationState.ListMeshGateways": (caller) =>
+    filterValue(caller, ({ DatacenterNodes }) => {
+      const readable = Object.entries(DatacenterNodes)
+        .map(([name, gateways]) => [name, filterNodes(caller, gateways ?? [])] as const)
+        .filter(([, gateways]) => gateways.length > 0);
+      return { DatacenterNodes: Object.fromEntries(readable) };
+    }),
 };

@@ -1,6 +1,7 @@
 export { managementToken } from "./acl-login.ts";
 export { AgentTasks } from "./agent-tasks.ts";
 export { createBootstrapEntries } from "./config-entry.ts";
+export { localMeshGateways } from "./federation-state.ts";
 export type {
   AclContext,
   AutoConfigContext,

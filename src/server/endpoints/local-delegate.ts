@@ -8,6 +8,7 @@ import { accessContextOf, callAuthorized } from "./authorized-call.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { configEntryHandlers } from "./config-entry.ts";
 import { connectCaHandlers } from "./connect-ca.ts";
+import { federationStateHandlers } from "./federation-state.ts";
 import type { EndpointContext, Handler, HandlerContext } from "./handler.ts";
 import { healthHandlers } from "./health.ts";
 import { intentionHandlers } from "./intention.ts";
@@ -36,6 +37,7 @@ const HANDLERS: { readonly [M in MethodName]: Handler<M> } = {
   ...configEntryHandlers,
   ...intentionHandlers,
   ...connectCaHandlers,
+  ...federationStateHandlers,
   ...autoConfigHandlers,
 };
 

@@ -38,6 +38,7 @@ type CachedQuery = Exclude<
   | "ConnectCA.Roots"
   | `ConfigEntry.${string}`
   | "DiscoveryChain.Get"
+  | `FederationState.${string}`
   | `Intention.${string}`
   | `Internal.IntentionUpstreams${string}`
   | `Internal.${string}Peered${string}`

@@ -31,6 +31,7 @@ import type { CaContext } from "../endpoints/index.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
 import type { FeatureGates } from "../feature-gates.ts";
+import { maintainFederationStates } from "./federation-states.ts";
 import { createInitialAcls } from "./initial-acls.ts";
 import { KeyExpiry } from "./key-expiry.ts";
 import { toReplicationCommand, KvReplicator } from "./kv-replicator.ts";
@@ -111,6 +112,7 @@ export class LeaderRoutines {
       scope.use(maintainCa({ clock, logger: logger.named("connect"), ca, isUsed }));
     }
     if (ca !== undefined) scope.use(maintainVirtualIps({ ...this.#options, clock }));
+    if (config.gatewayFederation.isEnabled) scope.use(maintainFederationStates(this.#options));
     this.#replicators = this.#newReplicators().map((replicator) => scope.use(replicator));
     scope.defer(() => (this.#replicators = []));
   }

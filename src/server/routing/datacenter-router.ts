@@ -23,6 +23,8 @@ import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 interface DatacenterRouterOptions {
   /** This server's datacenter. */
   readonly own: string;
+  /** Whether mesh gateways select the servers of other datacenters. Their addresses do not matter then. */
+  readonly isRoutedByName?: boolean;
   readonly random: Random;
   /** Members of the WAN pool, in any status. */
   readonly members: () => readonly PoolMember[];
@@ -102,7 +104,7 @@ export class DatacenterRouter implements Disposable {
   }
 
   #byName(): ReadonlyMap<string, DatacenterServers> {
-    this.#servers ??= groupByDatacenter(this.#options.members(), this.#options.own);
+    this.#servers ??= groupByDatacenter(this.#options);
     return this.#servers;
   }
 }
@@ -114,12 +116,13 @@ interface DatacenterServers {
 }
 
 /** A server of another datacenter with the address of one in `own` is not alive: requests for it would return here endlessly. */
-function groupByDatacenter(
-  members: readonly PoolMember[],
-  own: string,
-): ReadonlyMap<string, DatacenterServers> {
+function groupByDatacenter({
+  members,
+  own,
+  isRoutedByName = false,
+}: DatacenterRouterOptions): ReadonlyMap<string, DatacenterServers> {
   const known = new Map<string, DatacenterServers>();
-  const present = members
+  const present = members()
     .toSorted((a, b) => compare(a.name, b.name))
     .flatMap((member) => knownServer(member) ?? [])
     .filter(({ status }) => !DEPARTED.has(status));
@@ -134,7 +137,7 @@ function groupByDatacenter(
     const servers = known.get(Datacenter) ?? { all: [], alive: [] };
     known.set(Datacenter, servers);
     servers.all.push(server.name);
-    const hasOwnAddress = Datacenter !== own && ownAddresses.has(server.address);
+    const hasOwnAddress = !isRoutedByName && Datacenter !== own && ownAddresses.has(server.address);
     if (isAlive(server) && !hasOwnAddress) servers.alive.push(server);
   }
   return known;

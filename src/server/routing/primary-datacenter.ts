@@ -44,6 +44,7 @@ type Rules = { readonly [M in MethodName]?: ForwardingRule<M> };
 const MESH_RULES: Rules = {
   "ConfigEntry.Apply": forwardAlways,
   "ConfigEntry.Delete": forwardAlways,
+  "FederationState.Apply": forwardAlways,
   "Intention.Apply": forwardAlways,
 };
 

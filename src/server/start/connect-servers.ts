@@ -1,24 +1,47 @@
 /** The connections of a server to other servers, and its calls to other datacenters. */
 import { requireAccess } from "../../acl/index.ts";
 import {
+  negotiateType,
   RpcPool,
+  type DialServer,
   type EventFire,
   type KeyringRequest,
   type KeyringResponse,
   type RemoteServer,
 } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
+import { localMeshGateways } from "../endpoints/index.ts";
 import {
   DatacenterRouter,
   forwardKeyringRequest,
   forwardToDatacenter,
 } from "../routing/datacenter-router.ts";
+import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
-export function createRpcPool(setup: ServerSetup): RpcPool {
+/** Returns the function that connects to the RPC port of a server in any datacenter. */
+export function serverDial({ config, tls, gateways }: ServerSetup): DialServer {
+  return async (address, datacenter, signal, target) => {
+    if (gateways === undefined || target === undefined || datacenter === config.datacenter) {
+      return tls.connect(address, datacenter, signal);
+    }
+    return negotiateType(target.type, (protocol) =>
+      gateways.connect(target.name, protocol, signal),
+    );
+  };
+}
+
+export function createRpcPool(setup: ServerSetup, store: Store): RpcPool {
   const { platform, logger, config, currentConfig, tls, scope } = setup;
+  setup.gateways?.useCatalog(() => {
+    const view = store.view();
+    const primary = view
+      .federationStates()
+      .find((one) => one.Datacenter === config.primaryDatacenter);
+    return { local: localMeshGateways(view), primary: primary?.MeshGateways ?? [] };
+  });
   const rpc = scope.use(
     new RpcPool({
       memory: setup.memory,
@@ -26,7 +49,7 @@ export function createRpcPool(setup: ServerSetup): RpcPool {
       scheduler: platform.scheduler,
       logger: logger.named("rpc"),
       datacenter: config.datacenter,
-      dial: tls.connect,
+      dial: serverDial(setup),
       onRefused: tls.refused,
       timeoutMs: () => currentConfig().limits.rpcClientTimeoutMs,
     }),
@@ -50,13 +73,14 @@ export interface Wan {
 
 /** @param tokens undefined if access control is disabled */
 export function connectDatacenters(
-  { platform, logger, meter, config: { datacenter }, pool, scope }: ServerSetup,
+  { platform, logger, meter, config: { datacenter }, pool, gateways, scope }: ServerSetup,
   rpc: RpcPool,
   tokens: TokenResolver | undefined,
 ): Wan {
   const datacenters = scope.use(
     new DatacenterRouter({
       own: datacenter,
+      isRoutedByName: gateways !== undefined,
       ownName: pool.wan.ownName,
       random: platform.random.fork("datacenters"),
       members: () => pool.wan.members(),

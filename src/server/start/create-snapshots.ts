@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";
-import { dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
+import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus.ts";
@@ -12,7 +12,7 @@ import { diskSpool, memorySpool, ServerSnapshots } from "../snapshots.ts";
 import { ReadView, type Store } from "../state/index.ts";
 import type { StorageQuota } from "../storage-quota.ts";
 import { Verifier } from "../verify/index.ts";
-import type { Wan } from "./connect-servers.ts";
+import { serverDial, type Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
@@ -26,9 +26,11 @@ interface SnapshotsOptions {
 }
 
 export function createSnapshots(
-  { platform: { clock, scheduler, disk }, logger, meter, config, tls }: ServerSetup,
+  setup: ServerSetup,
   { raft, wan, leaderLoop, tokens, quota }: SnapshotsOptions,
 ): ServerSnapshots {
+  const { platform, logger, meter, config } = setup;
+  const { clock, scheduler, disk } = platform;
   const { datacenter } = config;
   const limitLog = new LimitLog({ clock, logger, meter });
   return new ServerSnapshots({
@@ -60,7 +62,12 @@ export function createSnapshots(
     leader: raft.remoteLeader,
     forward: wan.forward,
     dial: (server) =>
-      dialServer({ clock, dial: tls.connect }, server.address, server.datacenter ?? datacenter),
+      dialServer(
+        { clock, dial: serverDial(setup) },
+        server.address,
+        server.datacenter ?? datacenter,
+        { name: server.name, type: CONNECTION_TYPE.snapshot },
+      ),
     waitUntilReady: () => leaderLoop.waitUntilReady(undefined, config.rpcHoldTimeoutMs),
     onRestored: () => leaderLoop.reestablish(),
   });

@@ -29,7 +29,19 @@ interface PortOptions {
 
 /** @throws {RollcallError} `net/bind` */
 export function openRpcPort(
-  { platform, logger, meter, memory, config, tls, pool, metrics, lookup, scope }: ServerSetup,
+  {
+    platform,
+    logger,
+    meter,
+    memory,
+    config,
+    tls,
+    pool,
+    metrics,
+    lookup,
+    gateways,
+    scope,
+  }: ServerSetup,
   { store, raft, wan, delegate, requestLimits, snapshots, verifier, tokens, isOpen }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
@@ -64,6 +76,7 @@ export function openRpcPort(
       const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, tokens };
       return createGrpcServer({ ...parts, requestLimits, logger: logger.named("grpc") });
     },
+    acceptGossip: gateways?.acceptGossip.bind(gateways),
     acceptRaft: (stream, connection) => raft.transport.accept(stream, connection),
     isServerAddress: (host) => lookup.hasAddress(undefined, host),
     isOpen,

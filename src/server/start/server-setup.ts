@@ -19,7 +19,7 @@ import { LockDelays } from "../leader/session-timers.ts";
 import { PendingInvalidations } from "../pending-invalidations.ts";
 import { ServerLookup } from "../routing/server-lookup.ts";
 import { ServerMetrics } from "../server-metrics.ts";
-import type { ServerPool } from "../server-pool.ts";
+import type { GatewayRoutes, ServerPool } from "../server-pool.ts";
 import { SERVER_RULES, type ServerRules } from "../server-rules.ts";
 import type { Store } from "../state/index.ts";
 import { StorageQuota } from "../storage-quota.ts";
@@ -36,6 +36,8 @@ export interface ServerOptions {
   readonly pool: ServerPool;
   /** Default: no TLS. */
   readonly tls?: RpcTls;
+  /** Set if other datacenters are reached through mesh gateways. */
+  readonly gateways?: GatewayRoutes | undefined;
   /** Called when the server cannot continue. */
   readonly onFailure: (message: string) => void;
   /** Replaces rules of `SERVER_RULES`, in tests only. */
@@ -43,7 +45,8 @@ export interface ServerOptions {
 }
 
 /** The options with their defaults, and what nearly all parts of a server use. */
-export interface ServerSetup extends Required<ServerOptions> {
+export interface ServerSetup extends Required<Omit<ServerOptions, "gateways">> {
+  readonly gateways: GatewayRoutes | undefined;
   readonly rules: ServerRules;
   /** Disposes of the parts when the server stops. */
   readonly scope: DisposableScope;
@@ -61,6 +64,7 @@ export function createSetup(options: ServerOptions, scope: DisposableScope): Ser
     logger: options.logger.named("server"),
     currentConfig: options.currentConfig ?? (() => config),
     tls: options.tls ?? plaintextRpc(platform.network),
+    gateways: options.gateways,
     rules: { ...SERVER_RULES, ...options.rules },
     scope,
     self: { id: options.nodeId, address },

@@ -12,7 +12,7 @@ import {
   isSameService,
   sameRecord,
   SERF_HEALTH,
-  validateMetadata,
+  validateServiceMeta,
   WEIGHT_MAX,
   type CoordinateBatch,
   type DeregisterRequest,
@@ -68,16 +68,6 @@ function withoutAgentState(service: NodeService): NodeService {
   if (service.LocallyRegisteredAsSidecar === undefined) return service;
   const { LocallyRegisteredAsSidecar: _, ...stored } = service;
   return stored;
-}
-
-/** A mesh gateway that connects the servers of datacenters has this reserved key. */
-const WAN_FEDERATION = "consul-wan-federation";
-
-function validateServiceMeta({ Kind, Meta }: NodeService): string | undefined {
-  const reservedKeys = Object.keys(Meta ?? {}).filter((key) => key.startsWith("consul-"));
-  const allowConsulPrefix =
-    Kind === "mesh-gateway" && reservedKeys.every((key) => key === WAN_FEDERATION);
-  return validateMetadata(Meta, { allowConsulPrefix });
 }
 
 /** Adds Consul's context to the error of a write. */

@@ -1,12 +1,14 @@
-/** Builds the log commands that write config entries and intentions. */
+/** Builds the log commands that write config entries, intentions and federation states. */
 import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
 import {
+  FederationStateRequest,
   IntentionMutation,
   recordOfEntry,
   struct,
   text,
   type Command,
   type ConfigEntry,
+  type FederationState,
   type OpaqueRecord,
 } from "../../model/index.ts";
 import { commandBuilder } from "./acl-commands.ts";
@@ -20,6 +22,11 @@ export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
   Mutation: IntentionMutation,
 ): Command => intentionRequest({ Op, Mutation });
+
+const federationStateRequest = commandBuilder("FederationState", FederationStateRequest);
+
+export const federationStateCommand = (Op: "upsert" | "delete", State: FederationState): Command =>
+  federationStateRequest({ Datacenter: "", Op, State, Token: "" });
 
 /** Without it, the state machine of Consul 1.16.4 takes the new protocol for TCP, and refuses the entry if a router needs it. */
 const protocolField = (entry: ConfigEntry): OpaqueRecord =>

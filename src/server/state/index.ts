@@ -1,7 +1,12 @@
 export { aclCommand } from "./acl-commands.ts";
 export type { AclView } from "./acl-view.ts";
 export { caCommand } from "./ca-commands.ts";
-export { configEntryCommand, intentionCommand } from "./config-entry-commands.ts";
+export {
+  configEntryCommand,
+  federationStateCommand,
+  intentionCommand,
+} from "./config-entry-commands.ts";
+export { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 export type { ConfigEntryView } from "./config-entry-view.ts";
 export { nodeOf } from "./catalog-write.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";

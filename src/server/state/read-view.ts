@@ -12,6 +12,7 @@ import {
   validateUuidPrefix,
   type AutopilotConfig,
   type DirEntry,
+  type FederationState,
   type HealthCheck,
   type InstanceGroup,
   type KeyInterval,
@@ -27,6 +28,7 @@ import { CaView } from "./ca-view.ts";
 import { ConfigEntryView } from "./config-entry-view.ts";
 import { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
+import { decodeFederationState } from "./record-decoder.ts";
 import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
 import {
@@ -421,6 +423,14 @@ export class ReadView extends IndexView {
       this.#dependencies.add(dependency.row(indexRow[table]));
       return this.#tables.opaque[table];
     });
+  }
+
+  /** Sorted by datacenter. */
+  federationStates(): FederationState[] {
+    for (const row of OPAQUE_INDEX_ROWS.federationStates) {
+      this.#dependencies.add(dependency.row(row));
+    }
+    return this.#tables.opaque.federationStates.rows.values().map(decodeFederationState);
   }
 
   /** @param key one of `SYSTEM_METADATA` */

@@ -1,6 +1,7 @@
 /** Decodes the opaque records of the state store for reads. */
 import {
   entryOfRecord,
+  FederationState,
   isConfigEntryKind,
   Intention,
   msgpackCodec,
@@ -23,6 +24,7 @@ export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueReco
 }
 
 export const decodeIntention = recordDecoder(Intention);
+export const decodeFederationState = recordDecoder(FederationState);
 
 /** Returns undefined for a kind of config entry that this version does not know. */
 export const decodeStoredEntry = oncePer((record: OpaqueRecord): ConfigEntry | undefined =>

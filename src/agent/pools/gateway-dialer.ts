@@ -1,0 +1,124 @@
+/**
+ * Connects to the servers of other datacenters through mesh gateways, which select the server by the name in the TLS handshake.
+ * A server uses the gateways of its own datacenter. It reaches the primary datacenter through that one's gateways too: its own ones
+ * cannot start before it has.
+ */
+import type { Duplex } from "node:stream";
+import type { RuntimeConfig } from "../../config/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { parseJoinAddress } from "../../gossip/index.ts";
+import {
+  exposesServers,
+  instanceAddress,
+  serverNameOf,
+  type CheckServiceNode,
+} from "../../model/index.ts";
+import { hostPort, type IpAddress, type Logger, type Random } from "../../platform/index.ts";
+import type { KnownGateways } from "../../server/index.ts";
+import type { TlsConfigurator } from "../../tls/index.ts";
+import { discoverAddresses, type DiscoveryPlatform } from "./discover-addresses.ts";
+
+/** Half of the time that callers wait, so that a gateway that drops all packets leaves time for another one. */
+const ATTEMPT_MS = 5000;
+/** For so long after a failure, a gateway is tried after the others. */
+const AVOID_MS = 60_000;
+/** The default of `connect envoy`. */
+const GATEWAY_PORT = 8443;
+
+export interface GatewayDialerOptions {
+  readonly platform: DiscoveryPlatform;
+  readonly logger: Logger;
+  readonly config: RuntimeConfig;
+  readonly tls: Pick<TlsConfigurator, "connectThroughGateway">;
+}
+
+export class GatewayDialer {
+  readonly #options: GatewayDialerOptions;
+  readonly #random: Random;
+  /** The time of the last failure, by datacenter and gateway. */
+  readonly #failedAt = new Map<string, number>();
+  #configured: { readonly at: number; readonly addresses: readonly string[] } | undefined;
+  /** Set by the server, which starts after the pools. */
+  known: () => KnownGateways = () => ({ local: [], primary: [] });
+
+  constructor(options: GatewayDialerOptions) {
+    this.#options = options;
+    this.#random = options.platform.random.fork("gateways");
+  }
+
+  /**
+   * @param member the server's name in the WAN pool: `node.datacenter`; `*.datacenter` for any server
+   * @param protocol for ALPN
+   * @throws {RollcallError} `net/dial` with the reason of each gateway; the signal's reason
+   */
+  async connect(member: string, protocol: string, signal: AbortSignal): Promise<Duplex> {
+    const { platform, config, tls } = this.#options;
+    const { clock } = platform;
+    const dot = member.lastIndexOf(".");
+    const [node, datacenter] = [member.slice(0, dot), member.slice(dot + 1)];
+    const serverName = serverNameOf(datacenter, config.dnsDomain, node === "*" ? "" : node);
+    const failures: string[] = [];
+    for (const gateway of await this.#gatewaysTo(datacenter, signal)) {
+      const timeout = new AbortController();
+      using _timer = clock.after(ATTEMPT_MS, () =>
+        timeout.abort(new RollcallError("net/dial", "i/o timeout")),
+      );
+      try {
+        const either = AbortSignal.any([signal, timeout.signal]);
+        const stream = await tls.connectThroughGateway(gateway, serverName, protocol, either);
+        this.#failedAt.delete(keyOf(datacenter, gateway));
+        return stream;
+      } catch (error) {
+        signal.throwIfAborted();
+        this.#failedAt.set(keyOf(datacenter, gateway), clock.now());
+        failures.push(`mesh gateway ${hostPort(gateway)}: ${messageOf(error)}`);
+      }
+    }
+    const reason =
+      failures.join("; ") || "no healthy mesh gateway with -expose-servers is registered";
+    throw new RollcallError("net/dial", `cannot reach ${serverName}: ${reason}`);
+  }
+
+  /** Returns them in the order in which they are tried. */
+  async #gatewaysTo(datacenter: string, signal: AbortSignal): Promise<readonly IpAddress[]> {
+    const { local, primary } = this.known();
+    const groups: (readonly IpAddress[])[] = [addressesOf(local, "lan")];
+    if (datacenter === this.#options.config.primaryDatacenter) {
+      groups.push(addressesOf(primary, "wan"), await this.#configuredGateways(signal));
+    }
+    const now = this.#options.platform.clock.now();
+    for (const [key, at] of this.#failedAt) if (at < now - AVOID_MS) this.#failedAt.delete(key);
+    const all = groups.flatMap((group) => {
+      const first = Math.floor(this.#random.float() * group.length);
+      return [...group.slice(first), ...group.slice(0, first)];
+    });
+    const failedAt = (gateway: IpAddress): number =>
+      this.#failedAt.get(keyOf(datacenter, gateway)) ?? -AVOID_MS;
+    const distinct = new Map(all.map((gateway) => [hostPort(gateway), gateway]));
+    return [...distinct.values()].toSorted((a, b) => failedAt(a) - failedAt(b));
+  }
+
+  async #configuredGateways(signal: AbortSignal): Promise<readonly IpAddress[]> {
+    const { platform, config } = this.#options;
+    const { primaryGateways, discoveryIntervalMs } = config.gatewayFederation;
+    const at = platform.clock.now();
+    if (this.#configured === undefined || this.#configured.at + discoveryIntervalMs <= at) {
+      // Other connections use the previous result meanwhile, which also remains if the cloud does not respond.
+      const previous = this.#configured?.addresses ?? [];
+      this.#configured = { at, addresses: previous };
+      const found = await discoverAddresses(primaryGateways, this.#options, signal);
+      if (found.length > 0) this.#configured = { at, addresses: found };
+    }
+    return this.#configured.addresses.map((text) => parseJoinAddress(text, GATEWAY_PORT));
+  }
+}
+
+const keyOf = (datacenter: string, gateway: IpAddress): string =>
+  `${datacenter} ${hostPort(gateway)}`;
+
+const addressesOf = (gateways: readonly CheckServiceNode[], network: "lan" | "wan"): IpAddress[] =>
+  gateways
+    .filter(({ Service }) => exposesServers(Service))
+    .filter(({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== "critical"))
+    .map(({ Node, Service }) => instanceAddress(Node, Service, network === "wan"))
+    .map(({ Address, Port }) => ({ host: Address, port: Port }));

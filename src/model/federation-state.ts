@@ -1,0 +1,40 @@
+/**
+ * Federation states: the mesh gateways of each datacenter. The primary datacenter collects them, and the others copy them, so
+ * that gateways find each other while servers can only be reached through them (Consul docs: "WAN Federation via Mesh Gateways").
+ */
+import { CheckServiceNode, type NodeService } from "./catalog.ts";
+import { int, list, omitEmpty, struct, text, time, type Static } from "./schema.ts";
+
+export const FederationState = struct("FederationState", {
+  Datacenter: text(),
+  MeshGateways: omitEmpty(list(CheckServiceNode)),
+  UpdatedAt: time(),
+  PrimaryModifyIndex: int({ description: "Its `ModifyIndex` in the primary datacenter" }),
+  CreateIndex: int(),
+  ModifyIndex: int(),
+});
+export type FederationState = Static<typeof FederationState>;
+
+export const FederationStateRequest = struct("FederationStateRequest", {
+  Datacenter: text(),
+  Op: text(),
+  State: FederationState,
+  Token: text(),
+});
+export type FederationStateRequest = Static<typeof FederationStateRequest>;
+
+/** The only reserved key that the metadata of a service can have. */
+export const WAN_FEDERATION_KEY = "consul-wan-federation";
+
+/** Whether an instance is a mesh gateway that also passes on the connections between servers. */
+export const exposesServers = ({ Kind, Meta }: Pick<NodeService, "Kind" | "Meta">): boolean =>
+  Kind === "mesh-gateway" && Meta?.[WAN_FEDERATION_KEY] === "1";
+
+/**
+ * Returns the name in the certificates of a datacenter's servers. With a node, it is the name of one server, by which mesh
+ * gateways select it.
+ * @param domain the setting `domain`
+ */
+export function serverNameOf(datacenter: string, domain: string, node = ""): string {
+  return `${node === "" ? "" : `${node}.`}server.${datacenter}.${domain.replace(/\.$/, "")}`;
+}

@@ -1,0 +1,75 @@
+/** FederationState: the mesh gateways of all datacenters. */
+import {
+  bool,
+  CheckServiceNode,
+  FederationState,
+  FederationStateRequest,
+  list,
+  map,
+  msgpackCodec,
+  pointer,
+  text,
+} from "../../model/index.ts";
+import {
+  answer,
+  convertedQueryArgs,
+  listAnswer,
+  method,
+  PLAIN_QUERY_ARGS,
+  query,
+  requestArgs,
+  unconvertedReply,
+} from "./method.ts";
+import { datacenterOr, toQuery, type QueryOptions } from "./query.ts";
+
+type GatewaysByDatacenter = Readonly<Record<string, readonly CheckServiceNode[] | null>>;
+
+export const FEDERATION_STATE = {
+  "FederationState.Apply": method<FederationStateRequest, boolean>({
+    routing: "leader",
+    args: requestArgs(FederationStateRequest),
+    reply: unconvertedReply(msgpackCodec(bool())),
+  }),
+  /** `Name` is the datacenter whose state is read. In Consul's struct, it takes the place of the one that responds. */
+  "FederationState.Get": query<
+    QueryOptions & { readonly Name: string },
+    { readonly State: FederationState | null }
+  >({
+    args: convertedQueryArgs(
+      { Datacenter: text(), TargetDatacenter: text() },
+      {
+        toWire: ({ Name, Datacenter }, own) => ({
+          Datacenter: Name,
+          TargetDatacenter: datacenterOr(Datacenter, own),
+        }),
+        fromWire: (wire) => ({
+          ...toQuery(wire),
+          Datacenter: wire.TargetDatacenter,
+          Name: wire.Datacenter,
+        }),
+      },
+    ),
+    reply: answer(
+      { State: pointer(FederationState) },
+      { toWire: (value) => value, fromWire: ({ State }) => ({ State }) },
+    ),
+  }),
+  "FederationState.List": query<QueryOptions, { readonly States: readonly FederationState[] }>({
+    args: PLAIN_QUERY_ARGS,
+    reply: listAnswer("States", FederationState),
+  }),
+  /** Omits datacenters without gateways. */
+  "FederationState.ListMeshGateways": query<
+    QueryOptions,
+    { readonly DatacenterNodes: GatewaysByDatacenter }
+  >({
+    args: PLAIN_QUERY_ARGS,
+    reply: answer(
+      { DatacenterNodes: map(list(CheckServiceNode)) },
+      {
+        toWire: (value) => value,
+        fromWire: ({ DatacenterNodes }) => ({ DatacenterNodes: DatacenterNodes ?? {} }),
+      },
+    ),
+  }),
+};

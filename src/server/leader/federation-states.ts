@@ -1,0 +1,112 @@
+/**
+ * Maintains the federation states: each leader reports the mesh gateways of its datacenter to the primary one, and the leaders of the
+ * other datacenters copy all reports from there (Consul: agent/consul/leader_federation_state_ae.go).
+ */
+import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { timeAt } from "../../go/index.ts";
+import type { CheckServiceNode, Command } from "../../model/index.ts";
+import { pause, type Logger, type Platform } from "../../platform/index.ts";
+import type { Delegate } from "../../rpc/index.ts";
+import { localMeshGateways } from "../endpoints/index.ts";
+import { federationStateCommand, type Store } from "../state/index.ts";
+import { CONSISTENT_QUERY, repeatRounds } from "./replication-rounds.ts";
+
+const REPORT_INTERVAL_MS = 1000;
+/** As in Consul. A new leader knows all datacenters by then. */
+const PRUNE_INTERVAL_MS = 3_600_000;
+
+interface FederationStateOptions {
+  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly logger: Logger;
+  readonly config: Pick<RuntimeConfig, "datacenter" | "primaryDatacenter">;
+  readonly tokens: () => TokenSlots;
+  readonly store: Store;
+  /** Handles calls for all datacenters. */
+  readonly delegate: Delegate;
+  /** @throws {RollcallError} the store's error */
+  readonly apply: (command: Command) => Promise<void>;
+}
+
+type Round = (signal: AbortSignal, waitMs: number) => Promise<void>;
+
+/** Runs until the result is disposed. */
+export function maintainFederationStates(options: FederationStateOptions): Disposable {
+  const { platform, logger, config } = options;
+  const stopping = new AbortController();
+  const repeat = (verb: string, round: Round): void => {
+    const onFailure = (error: unknown): void =>
+      logger.warn(`failed to ${verb} federation states`, { error: messageOf(error) });
+    void repeatRounds({ ...platform, round, onFailure }, stopping.signal);
+  };
+  repeat("report", (signal) => report(options, signal));
+  if (config.datacenter === config.primaryDatacenter) {
+    repeat("prune", (signal) => prune(options, signal));
+  } else repeat("replicate", replication(options));
+  return { [Symbol.dispose]: () => stopping.abort() };
+}
+
+/** Indexes are compared, not contents: a Consul server drops the fields that it does not know. */
+const versionOf = (gateways: readonly CheckServiceNode[]): string =>
+  gateways
+    .map(({ Node, Service, Checks }) =>
+      [Node, Service, ...(Checks ?? [])].map(({ ModifyIndex }) => ModifyIndex).join(),
+    )
+    .toSorted()
+    .join(" ");
+
+async function report(options: FederationStateOptions, signal: AbortSignal): Promise<void> {
+  const { platform, config, tokens, store, delegate, apply } = options;
+  const { datacenter, primaryDatacenter } = config;
+  const view = store.view();
+  const MeshGateways = localMeshGateways(view);
+  const known = view.federationStates().find(({ Datacenter }) => Datacenter === datacenter);
+  if (known === undefined || versionOf(known.MeshGateways ?? []) !== versionOf(MeshGateways)) {
+    const UpdatedAt = timeAt(platform.clock.wallMs());
+    const indexes = { PrimaryModifyIndex: 0, CreateIndex: 0, ModifyIndex: 0 };
+    const State = { Datacenter: datacenter, MeshGateways, UpdatedAt, ...indexes };
+    if (datacenter === primaryDatacenter) await apply(federationStateCommand("upsert", State));
+    else {
+      const Token = tokens().replication;
+      const request = { Datacenter: primaryDatacenter, Op: "upsert", State, Token };
+      await delegate.call("FederationState.Apply", request, { signal });
+    }
+  }
+  await pause(platform.clock, REPORT_INTERVAL_MS, signal);
+}
+
+/** Deletes the states of datacenters that have left. */
+async function prune(options: FederationStateOptions, signal: AbortSignal): Promise<void> {
+  const { platform, store, delegate, apply } = options;
+  await pause(platform.clock, PRUNE_INTERVAL_MS, signal);
+  signal.throwIfAborted();
+  const names = await delegate.call("Catalog.ListDatacenters", {}, { signal });
+  for (const state of store.view().federationStates()) {
+    if (!names.includes(state.Datacenter)) await apply(federationStateCommand("delete", state));
+  }
+}
+
+function replication({ config, tokens, store, delegate, apply }: FederationStateOptions): Round {
+  let index = 0;
+  return async (signal, MaxQueryTimeMs) => {
+    const query = { ...CONSISTENT_QUERY, Datacenter: config.primaryDatacenter, MaxQueryTimeMs };
+    const args = { ...query, MinQueryIndex: index, Token: tokens().replication };
+    index = 0;
+    const { value, meta } = await delegate.call("FederationState.List", args, { signal });
+    const copies = new Map(
+      store
+        .view()
+        .federationStates()
+        .map((one) => [one.Datacenter, one]),
+    );
+    for (const state of value.States) {
+      const PrimaryModifyIndex = state.ModifyIndex;
+      if (copies.get(state.Datacenter)?.PrimaryModifyIndex !== PrimaryModifyIndex) {
+        await apply(federationStateCommand("upsert", { ...state, PrimaryModifyIndex }));
+      }
+      copies.delete(state.Datacenter);
+    }
+    for (const state of copies.values()) await apply(federationStateCommand("delete", state));
+    index = meta.Index;
+  };
+}

@@ -36,10 +36,18 @@ const MODULES = {
     "model/filter",
     "errors",
   ],
+  "connect/api-gateway": [
+    "connect/config-entries",
+    "connect/discovery-chain",
+    "model",
+    "go",
+    "errors",
+  ],
   "connect/proxy-config": ["connect/discovery-chain", "model", "go", "errors"],
   "connect/intentions": ["model", "go", "errors"],
   "connect/proxy": ["connect/csr", "tls", "model", "go", ...BASE],
   "connect/xds": [
+    "connect/api-gateway",
     "grpc",
     "connect/config-entries",
     "connect/csr",
@@ -130,6 +138,7 @@ const MODULES = {
     ...BASE,
   ],
   server: [
+    "connect/api-gateway",
     "connect/config-entries",
     "connect/proxy-config",
     "server/dataplane",
@@ -172,6 +181,7 @@ const MODULES = {
   "agent/telemetry": ["config", ...BASE],
   "agent/watches": ["http-client", "config", "model", "go", ...BASE],
   agent: [
+    "connect/api-gateway",
     "connect/config-entries",
     "connect/csr",
     "connect/proxy-config",

@@ -22,6 +22,8 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /Definition\.SessionName: missing/,
       /status: 400 .*invalid config key \\"\S*(ECDHCurves|ValidateClusters|MaxRequestHeadersKB|DisableAutoHostRewrite|CaseInsensitive|Contains|IgnoreCase)\\"/,
       /unknown field \\"(Contains|IgnoreCase)\\"/,
+      /(api-gateway|(http|tcp)-route).* invalid config key \\"\S*(TLS|SDS|Defaults?|Override|Limits|Invert|JWT|Ext(Authz|Proc)|(Retry|Timeout)Filter|ResponseFilters)\\".* → /,
+      /\/v1\/config with (the zero values of )?file-system-certificate/,
       /\/agent\/token\/dns.* status: 404/,
       /^only Rollcall has \w+ \/v1\/acl\/templated-/,
     ],
@@ -57,20 +59,16 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
   },
   {
     difference:
-      "Rollcall refuses cluster peering, API gateways, and the [fields of config entries](#config-entries) that its proxies do not apply",
+      "Rollcall refuses cluster peering, and the [fields of config entries](#config-entries) that its proxies do not apply",
     reason: "Not implemented",
     http: [
       /→ (500 )?"Rollcall does not support .*: remove it from the config entry"$/,
-      /\/v1\/config with (the zero values of )?(sameness-group|file-system-certificate)/,
+      /\/v1\/config with (the zero values of )?sameness-group/,
       /DestinationPeer="x" .*Upstreams\.\*\.Config: missing/,
       /^\w+ (GET|POST|DELETE) \/v1\/(peering|internal\/ui\/exported-services)/,
       /PeerName="x" .* status: .* → 400 /,
     ],
-    commands: [
-      /^(peering|services export)/,
-      /^config (write jwt|read -kind=jwt)/,
-      /^connect envoy -bootstrap -gateway=bogus => err/,
-    ],
+    commands: [/^(peering|services export)/, /^config (write jwt|read -kind=jwt)/],
   },
   {
     difference: "Leaders report federation states only if servers federate through mesh gateways",

@@ -17,12 +17,19 @@ const skipReason = missing === undefined ? "" : ` (skipped: this machine has ${m
 /** Pages that need further programs. */
 const MISSING_FOR: Readonly<Record<string, string | undefined>> = {
   "docs/envoy.md": await findMissingRequirement("envoy"),
+  "docs/api-gateway.md": await findMissingRequirement("envoy"),
 };
 
 /** Guides that also run in the secure configuration. */
-const GUIDES = ["getting-started", "watching", "locks", "backups", "service-mesh", "envoy"].map(
-  (name) => `docs/${name}.md`,
-);
+const GUIDES = [
+  "getting-started",
+  "watching",
+  "locks",
+  "backups",
+  "service-mesh",
+  "envoy",
+  "api-gateway",
+].map((name) => `docs/${name}.md`);
 
 const read = (page: string): string => readFileSync(`${root}${page}`, "utf8");
 

@@ -17,6 +17,7 @@ import type { Agent } from "../src/agent/index.ts";
 import { FORMAT_VARIABLES } from "../src/connect/config-entries/validate-format.ts";
 import {
   adsService,
+  apiGatewayResources,
   encodeResources,
   sidecarResources,
   terminatingResources,
@@ -28,6 +29,7 @@ import { ENVOY_VERSIONS, type HealthCheck } from "../src/model/index.ts";
 import { noLogger } from "../src/platform/index.ts";
 import { nodePlatform } from "../src/platform/node/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
+import { randomApiGateway } from "./random-gateway-entries.ts";
 import {
   eventually,
   http,
@@ -621,10 +623,12 @@ describe.each(IS_FULL_SIZE ? SELECTED : ["envoy"])("%s", (program) => {
       const mesh = await Mesh.create(platform.clock.wallMs());
       const seed = Number(process.env["SEED"] ?? 1);
       const random = new SimRandom(seed);
-      const randomResources = () =>
-        random.float() < 0.25
-          ? terminatingResources(randomTerminating(mesh, random))
-          : sidecarResources(randomSnapshot(mesh, random));
+      const randomResources = () => {
+        const kind = random.float();
+        if (kind < 0.2) return terminatingResources(randomTerminating(mesh, random));
+        if (kind < 0.5) return apiGatewayResources(randomApiGateway(mesh, random, "127.0.26.9"));
+        return sidecarResources(randomSnapshot(mesh, random));
+      };
       let update = (): void => {};
       const source: Parameters<typeof adsService>[0]["source"] = {
         subscribe: (_, subscriber) => {

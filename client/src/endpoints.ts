@@ -1859,6 +1859,9 @@ export interface APIGatewayConfigEntry {
   readonly Kind: string;
   readonly Name: string;
   readonly Listeners: readonly APIGatewayListener[] | null;
+  readonly TLS?: GatewayTLSConfig | null;
+  readonly Defaults?: APIGatewayLimits | null;
+  readonly ExtAuthz?: Readonly<Record<string, unknown>> | null;
   readonly Status: Status;
   readonly Meta?: Readonly<Record<string, string>> | null;
   /** Computed from the content */
@@ -1867,12 +1870,21 @@ export interface APIGatewayConfigEntry {
   readonly ModifyIndex: number;
 }
 
+export interface APIGatewayLimits {
+  readonly MaxConnections?: number | null;
+  readonly MaxPendingRequests?: number | null;
+  readonly MaxConcurrentRequests?: number | null;
+  readonly PassiveHealthCheck?: PassiveHealthCheck | null;
+}
+
 export interface APIGatewayListener {
   readonly Name: string;
   readonly Hostname: string;
   readonly Port: number;
   readonly Protocol: string;
   readonly TLS: APIGatewayTLSConfiguration;
+  readonly Override?: Readonly<Record<string, unknown>> | null;
+  readonly Default?: Readonly<Record<string, unknown>> | null;
   readonly MaxRequestHeadersKB?: number | null;
 }
 
@@ -1881,6 +1893,7 @@ export interface APIGatewayTLSConfiguration {
   readonly MaxVersion: string;
   readonly MinVersion: string;
   readonly CipherSuites: readonly string[] | null;
+  readonly SDS?: GatewayTLSSDSConfig | null;
 }
 
 export interface AccessLogsConfig {
@@ -2726,6 +2739,9 @@ export interface HTTPFilters {
   readonly URLRewrite: URLRewrite | null;
   readonly RetryFilter?: RetryFilter | null;
   readonly TimeoutFilter?: TimeoutFilter | null;
+  readonly JWT?: Readonly<Record<string, unknown>> | null;
+  readonly ExtAuthz?: Readonly<Record<string, unknown>> | null;
+  readonly ExtProc?: readonly (Readonly<Record<string, unknown>> | null)[] | null;
 }
 
 export interface HTTPHeaderFilter {
@@ -2738,6 +2754,7 @@ export interface HTTPHeaderMatch {
   readonly Match: string;
   readonly Name: string;
   readonly Value: string;
+  readonly Invert?: boolean;
 }
 
 export interface HTTPHeaderModifiers {
@@ -2796,6 +2813,8 @@ export interface HTTPService {
   readonly Weight: number;
   readonly Filters: HTTPFilters;
   readonly ResponseFilters?: HTTPResponseFilters | null;
+  readonly TLS?: GatewayServiceTLSConfig | null;
+  readonly Limits?: APIGatewayLimits | null;
 }
 
 export interface HashPolicy {
@@ -4378,6 +4397,8 @@ export interface TCPRouteConfigEntry {
 
 export interface TCPService {
   readonly Name: string;
+  readonly TLS?: GatewayServiceTLSConfig | null;
+  readonly Limits?: APIGatewayLimits | null;
 }
 
 export interface TableSummary {

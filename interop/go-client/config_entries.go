@@ -26,6 +26,8 @@ func configEntries() []api.ConfigEntry {
 	gateway := api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}
 	expose := api.ExposeConfig{Checks: true, Paths: []api.ExposePath{
 		{ListenerPort: 21500, Path: "/metrics", LocalPathPort: 9102, Protocol: "http"}}}
+	parents := []api.ResourceReference{{Kind: api.APIGateway, Name: "edge", SectionName: "main"}}
+	headers := []api.HTTPHeaderFilter{{Add: meta, Set: meta, Remove: []string{"x-secret"}}}
 	return []api.ConfigEntry{
 		&api.JWTProviderConfigEntry{Kind: api.JWTProvider, Name: "idp", Meta: meta, Issuer: "me", ClockSkewSeconds: 5,
 			JSONWebKeySet: &api.JSONWebKeySet{Remote: &api.RemoteJWKS{URI: "https://example.com/keys", CacheDuration: time.Minute, UseSNI: true}}},
@@ -54,6 +56,24 @@ func configEntries() []api.ConfigEntry {
 		}}},
 		&api.IngressGatewayConfigEntry{Kind: api.IngressGateway, Name: "ingress", Meta: meta, Listeners: []api.IngressListener{
 			{Port: 8080, Protocol: "http", Services: []api.IngressService{{Name: "web", Hosts: []string{"web.example.com"}}}}}},
+		&api.FileSystemCertificateConfigEntry{Kind: api.FileSystemCertificate, Name: "files", Meta: meta, Certificate: "/a.pem", PrivateKey: "/a.key"},
+		&api.APIGatewayConfigEntry{Kind: api.APIGateway, Name: "edge", Meta: meta, Defaults: upstream.Limits,
+			TLS: api.GatewayTLSConfig{TLSMinVersion: "TLSv1_2"}, Listeners: []api.APIGatewayListener{
+				{Name: "main", Hostname: "*.example.com", Port: 443, Protocol: "http", MaxRequestHeadersKB: pointerTo(uint32(96)),
+					TLS: api.APIGatewayTLSConfiguration{MaxVersion: "TLSv1_3",
+						Certificates: []api.ResourceReference{{Kind: api.FileSystemCertificate, Name: "files"}}}}}},
+		&api.TCPRouteConfigEntry{Kind: api.TCPRoute, Name: "db", Meta: meta, Parents: parents,
+			Services: []api.TCPService{{Name: "db", Limits: upstream.Limits}}},
+		&api.HTTPRouteConfigEntry{Kind: api.HTTPRoute, Name: "web", Meta: meta, Parents: parents, Hostnames: []string{"web.example.com"},
+			Rules: []api.HTTPRouteRule{{
+				Matches: []api.HTTPMatch{{Method: "GET", Path: api.HTTPPathMatch{Match: "prefix", Value: "/v1"},
+					Headers: []api.HTTPHeaderMatch{{Match: "exact", Name: "x-team", Value: "a", Invert: true}},
+					Query:   []api.HTTPQueryMatch{{Match: "present", Name: "debug"}}}},
+				Filters: api.HTTPFilters{Headers: headers, URLRewrite: &api.URLRewrite{Path: "/"},
+					RetryFilter:   &api.RetryFilter{NumRetries: 2, RetryOn: []string{"reset"}, RetryOnStatusCodes: []uint32{503}, RetryOnConnectFailure: true},
+					TimeoutFilter: &api.TimeoutFilter{RequestTimeout: time.Second, IdleTimeout: time.Minute}},
+				ResponseFilters: api.HTTPResponseFilters{Headers: headers},
+				Services:        []api.HTTPService{{Name: "web", Weight: 3, Limits: upstream.Limits}}}}},
 		&api.TerminatingGatewayConfigEntry{Kind: api.TerminatingGateway, Name: "out", Meta: meta,
 			Services: []api.LinkedService{{Name: "db", CAFile: "/ca.pem", CertFile: "/cert.pem", KeyFile: "/key.pem", SNI: "db.example.com"}}},
 		&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "web", Meta: meta, Sources: []*api.SourceIntention{
@@ -106,14 +126,12 @@ func meshSteps(client *api.Client) {
 	})
 	// Proxies would not apply them.
 	for _, kind := range []string{
-		api.ExportedServices, api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.APIGateway, api.TCPRoute,
-		api.HTTPRoute, api.FileSystemCertificate, api.InlineCertificate, api.InferenceGateway,
+		api.ExportedServices, api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.InferenceGateway,
 	} {
 		entry := must(api.MakeConfigEntry(kind, "a"))
 		step("refused config entry "+kind, func() []string {
 			_, _, err := configuration.Set(entry, nil)
-			// The TLS of an API gateway is a field of later versions, which decoding refuses first.
-			refusal := regexp.MustCompile("(invalid config entry kind:|does not support) " + kind + `|invalid config key "TLS"`)
+			refusal := regexp.MustCompile("(invalid config entry kind:|does not support) " + kind)
 			return expect(refusal.MatchString(fmt.Sprint(err)), fmt.Sprint(err))
 		})
 	}

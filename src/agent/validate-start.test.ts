@@ -56,7 +56,7 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   ["http_config { max_header_bytes = -1 }", "http_config.max_header_bytes is not a valid size: -1"],
   [
     'config_entries { bootstrap = [{ kind = "mesh" }, { kind = "api-gateway" }] }',
-    "config_entries.bootstrap[1]: Rollcall does not support api-gateway",
+    "config_entries.bootstrap[1]: Name is required",
   ],
   [
     'config_entries { bootstrap { kind = "service-splitter" name = "web" } }',

@@ -1,6 +1,8 @@
-/** The config entries of API gateways, their routes and their certificates. Servers keep those that Consul has written. */
-import { ENTRY_HEAD, ENTRY_TAIL, newest } from "./entry-fields.ts";
+/** The config entries of API gateways, their routes and their certificates. */
+import { ENTRY_HEAD, ENTRY_TAIL, newest, PassiveHealthCheck } from "./entry-fields.ts";
+import { GatewayTlsConfig, SdsConfig, ServiceTlsConfig } from "./gateway-entries.ts";
 import {
+  any,
   bool,
   duration,
   int,
@@ -8,13 +10,16 @@ import {
   map,
   nullableInt,
   nullableTime,
+  omitEmpty,
   pointer,
   struct,
   text,
   uint32,
+  type Static,
 } from "./schema.ts";
 
 const Reference = struct("ResourceReference", { Kind: text(), Name: text(), SectionName: text() });
+export type ResourceReference = Static<typeof Reference>;
 
 /** Set by the controller of API gateways. Other writes keep it. */
 const Status = struct("Status", {
@@ -30,6 +35,21 @@ const Status = struct("Status", {
   ),
 });
 
+/** How a gateway reaches a service. */
+const Limits = newest(
+  pointer(
+    struct("APIGatewayLimits", {
+      MaxConnections: omitEmpty(uint32(nullableInt())),
+      MaxPendingRequests: omitEmpty(uint32(nullableInt())),
+      MaxConcurrentRequests: omitEmpty(uint32(nullableInt())),
+      PassiveHealthCheck: omitEmpty(pointer(PassiveHealthCheck)),
+    }),
+  ),
+);
+
+/** A block that clients send without a value. It is refused if it has one. */
+const Refused = newest(map(any()));
+
 export const ApiGateway = struct("APIGatewayConfigEntry", {
   ...ENTRY_HEAD,
   Listeners: list(
@@ -43,13 +63,20 @@ export const ApiGateway = struct("APIGatewayConfigEntry", {
         MaxVersion: text(),
         MinVersion: text(),
         CipherSuites: list(text()),
+        SDS: newest(pointer(SdsConfig)),
       }),
+      Override: Refused,
+      Default: Refused,
       MaxRequestHeadersKB: newest(uint32(nullableInt())),
     }),
   ),
+  TLS: newest(pointer(GatewayTlsConfig)),
+  Defaults: Limits,
+  ExtAuthz: Refused,
   Status,
   ...ENTRY_TAIL,
 });
+export type ApiGateway = Static<typeof ApiGateway>;
 
 /** The routes and certificates that the controller has bound to an API gateway. */
 export const BoundApiGateway = struct("BoundAPIGatewayConfigEntry", {
@@ -64,6 +91,7 @@ export const BoundApiGateway = struct("BoundAPIGatewayConfigEntry", {
   Services: map(list(Reference), { description: "The routes to each service" }),
   ...ENTRY_TAIL,
 });
+export type BoundApiGateway = Static<typeof BoundApiGateway>;
 
 const HeaderFilters = list(
   struct("HTTPHeaderFilter", { Add: map(text()), Remove: list(text()), Set: map(text()) }),
@@ -86,11 +114,15 @@ const FILTERS = {
     TimeoutFilter: newest(
       pointer(struct("TimeoutFilter", { RequestTimeout: duration(), IdleTimeout: duration() })),
     ),
+    JWT: Refused,
+    ExtAuthz: Refused,
+    ExtProc: newest(list(map(any()))),
   }),
   ResponseFilters: newest(pointer(struct("HTTPResponseFilters", { Headers: HeaderFilters }))),
 };
 
 const NAMED_MATCH = { Match: text(), Name: text(), Value: text() };
+const SERVICE_SETTINGS = { TLS: newest(pointer(ServiceTlsConfig)), Limits };
 
 export const HttpRoute = struct("HTTPRouteConfigEntry", {
   ...ENTRY_HEAD,
@@ -100,29 +132,35 @@ export const HttpRoute = struct("HTTPRouteConfigEntry", {
       ...FILTERS,
       Matches: list(
         struct("HTTPMatch", {
-          Headers: list(struct("HTTPHeaderMatch", NAMED_MATCH)),
+          Headers: list(struct("HTTPHeaderMatch", { ...NAMED_MATCH, Invert: newest(bool()) })),
           Method: text(),
           Path: struct("HTTPPathMatch", { Match: text(), Value: text() }),
           Query: list(struct("HTTPQueryMatch", NAMED_MATCH)),
         }),
       ),
-      Services: list(struct("HTTPService", { Name: text(), Weight: int(), ...FILTERS })),
+      Services: list(
+        struct("HTTPService", { Name: text(), Weight: int(), ...FILTERS, ...SERVICE_SETTINGS }),
+      ),
     }),
   ),
   Hostnames: list(text()),
   Status,
   ...ENTRY_TAIL,
 });
+export type HttpRoute = Static<typeof HttpRoute>;
+export type HttpRouteRule = NonNullable<HttpRoute["Rules"]>[number];
 
 export const TcpRoute = struct("TCPRouteConfigEntry", {
   ...ENTRY_HEAD,
   Parents: list(Reference),
-  Services: list(struct("TCPService", { Name: text() })),
+  Services: list(struct("TCPService", { Name: text(), ...SERVICE_SETTINGS })),
   Status,
   ...ENTRY_TAIL,
 });
+export type TcpRoute = Static<typeof TcpRoute>;
 
 const CERTIFICATE = { ...ENTRY_HEAD, Certificate: text(), PrivateKey: text(), ...ENTRY_TAIL };
 export const InlineCertificate = struct("InlineCertificateConfigEntry", CERTIFICATE);
+export type CertificateEntry = Static<typeof InlineCertificate>;
 /** Has the paths of the files. In Consul since version 1.19. */
 export const FileSystemCertificate = struct("FileSystemCertificateConfigEntry", CERTIFICATE);

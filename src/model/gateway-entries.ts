@@ -20,12 +20,12 @@ import {
   type Static,
 } from "./schema.ts";
 
-const SdsConfig = struct("GatewayTLSSDSConfig", {
+export const SdsConfig = struct("GatewayTLSSDSConfig", {
   ClusterName: omitEmpty(text()),
   CertResource: omitEmpty(text()),
 });
 
-const GatewayTlsConfig = struct("GatewayTLSConfig", {
+export const GatewayTlsConfig = struct("GatewayTLSConfig", {
   Enabled: bool(),
   SDS: later(pointer(SdsConfig)),
   TLSMinVersion: later(text({ description: "TLSv1_0 to TLSv1_3, or TLS_AUTO" })),
@@ -33,6 +33,10 @@ const GatewayTlsConfig = struct("GatewayTLSConfig", {
   CipherSuites: later(list(text(), { description: "Up to TLS 1.2" })),
 });
 export type GatewayTlsConfig = Static<typeof GatewayTlsConfig>;
+
+export const ServiceTlsConfig = struct("GatewayServiceTLSConfig", {
+  SDS: omitEmpty(pointer(SdsConfig)),
+});
 
 const INGRESS_LIMITS = {
   MaxConnections: later(uint32(int())),
@@ -61,9 +65,7 @@ export const IngressGateway = struct("IngressGatewayConfigEntry", {
         struct("IngressService", {
           Name: text(),
           Hosts: list(text()),
-          TLS: later(
-            pointer(struct("GatewayServiceTLSConfig", { SDS: omitEmpty(pointer(SdsConfig)) })),
-          ),
+          TLS: later(pointer(ServiceTlsConfig)),
           ...HEADER_CHANGES,
           ...INGRESS_LIMITS,
           Meta: omitEmpty(map(text())),

@@ -1,6 +1,7 @@
 export * from "./acl-hash.ts";
 export * from "./acl.ts";
 export * from "./agent-task.ts";
+export * from "./api-gateway-entries.ts";
 export * from "./auto-config.ts";
 export * from "./autopilot.ts";
 export * from "./backup-status.ts";

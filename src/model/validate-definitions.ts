@@ -123,6 +123,7 @@ function* proxyProblems({ Port, SocketPath, Proxy, Connect }: MeshFields): Itera
 }
 
 const GATEWAY_KINDS: ReadonlySet<string> = new Set([
+  "api-gateway",
   "ingress-gateway",
   "mesh-gateway",
   "terminating-gateway",
@@ -143,7 +144,8 @@ const SIDECAR_FIELDS = [
 ] as const satisfies readonly (keyof ConnectProxyConfig)[];
 
 function* gatewayProblems({ Kind, Port, Proxy, Connect }: MeshFields): Iterable<string> {
-  if (Port === 0 && Kind !== "ingress-gateway") yield `Port must be non-zero for a ${Kind}`;
+  const hasListeners = Kind === "ingress-gateway" || Kind === "api-gateway";
+  if (Port === 0 && !hasListeners) yield `Port must be non-zero for a ${Kind}`;
   if ((Connect?.SidecarService ?? null) !== null) {
     yield `A ${Kind} cannot have a sidecar service defined`;
   }

@@ -81,3 +81,11 @@ test("Consul 1.16 cannot join while the intentions table has permissions", () =>
   store.apply(2, finishMigrationCommand());
   expect(gates.featureMissingOn(server("a", "1.16.4", { si: 1 }))).toBeUndefined();
 });
+
+test("Consul 1.16 cannot join while a file-system-certificate exists", () => {
+  const { gates, store } = gatesOf([]);
+  const Entry = { Kind: "file-system-certificate", Name: "a" };
+  store.apply(1, { type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry } });
+  const missingOn = (version: string) => gates.featureMissingOn(server("a", version));
+  expect(["1.16.4", "1.19.0"].map(missingOn)).toEqual(["file-system-certificate", undefined]);
+});

@@ -53,6 +53,11 @@ const GATES = {
   "config entries after Consul 1.16": {
     isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
   },
+  /** Earlier versions stop at this kind of config entry. */
+  "file-system-certificate": {
+    isMetBy: (tags) => isRollcall(tags) || since("1.19.0")(tags),
+    openedBy: (view) => view.configEntries.list("file-system-certificate").length > 0,
+  },
   /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
   "unvalidated config entries": { isMetBy: isRollcall },
   /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */

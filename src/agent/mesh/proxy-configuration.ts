@@ -5,6 +5,7 @@
  * exceed a limit, it keeps their previous resources, and only its own ones are updated.
  */
 import {
+  apiGatewayResources,
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
@@ -42,6 +43,7 @@ import { Dependencies, type SharedSources } from "./shared-sources.ts";
 /** Functions that translate the state of the mesh into resources, by the kind of the proxy. */
 const TRANSLATORS: Readonly<Record<string, Translate>> = {
   "connect-proxy": sidecarResources,
+  "api-gateway": apiGatewayResources,
   "ingress-gateway": ingressResources,
   "terminating-gateway": terminatingResources,
   "mesh-gateway": meshGatewayResources,

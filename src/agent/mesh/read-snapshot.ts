@@ -7,6 +7,7 @@ import type { LeafRequest } from "./leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
 import { leafSource, meshSource, readRequiredQuery, rootsSource } from "./proxy-sources.ts";
+import { readApiGateway } from "./read-api-gateway.ts";
 import { readDialedServices } from "./read-dialed-services.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
@@ -66,6 +67,8 @@ export function readSnapshot(
   // An extension can restrict each listener, so the proxy gets no upstreams either.
   if (extensionsOf(service, readSettings(name) ?? NO_SETTINGS).some(isMissingRestriction))
     return identify(name, []);
+  if (service.Kind === "api-gateway")
+    return readApiGateway(context, { Name: name, Token }, read, (names) => identify(name, names));
   const isIngress = service.Kind === "ingress-gateway";
   const ingress = isIngress ? readIngress(context, service, Token, read) : NO_INGRESS;
   const isTerminating = service.Kind === "terminating-gateway";

@@ -2,6 +2,7 @@
  * Settings on servers of later Consul versions that restrict access, and that this agent cannot enforce. It denies all access that
  * they concern. `enforceableIntentions` does the same for intentions.
  */
+import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
 import {
   hasLocalSource,
   isLocalScope,
@@ -22,6 +23,8 @@ type Describe<M extends MethodName> = (
   args: Methods[M]["args"],
 ) => readonly (readonly [subject: string, settings: string])[];
 
+const OF_API_GATEWAYS = /^(api-gateway|http-route|tcp-route)$/;
+
 const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
   "Intention.Match": ({ value }) =>
     value.Matches.flat()
@@ -34,6 +37,10 @@ const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
     Object.values(value.Chain?.Targets ?? {})
       .filter(isForeignTarget)
       .map(({ ID }) => [`upstream ${ID}`, "Peer, Partition or Namespace"]),
+  "ConfigEntry.Get": ({ value: { Entry } }) => {
+    const part = Entry && OF_API_GATEWAYS.test(Entry.Kind) && unsupportedPartOf(Entry);
+    return part ? [[`the listeners of ${Entry.Kind} ${Entry.Name}`, part]] : [];
+  },
 };
 
 /** Logs the restrictions in the replies of the servers. */

@@ -59,7 +59,7 @@ test("prints the configuration of a registered sidecar, and Consul's errors", as
     ],
     ["-sidecar-for=nope", "No sidecar proxy registered for nope"],
     ["-proxy-id=web", "service is not a Connect proxy or gateway"],
-    ["-gateway=x", "Gateway must be one of: terminating, mesh, or ingress"],
+    ["-gateway=x", "Gateway must be one of: api, terminating, mesh, or ingress"],
     ["-gateway=mesh", "No mesh-gateway services registered with this agent"],
     [
       "-proxy-id=nope",

@@ -96,7 +96,7 @@ Usage: rollcall connect envoy [options] [-- envoy options]
     ),
     flag("int", "envoy-ready-bind-port", "Port at which Envoy serves /ready."),
     flag("text", "envoy-version", "Has no effect: the configuration suits all supported versions."),
-    flag("text", "gateway", "Kind of gateway to run: ingress, terminating or mesh."),
+    flag("text", "gateway", "Kind of gateway to run: api, ingress, terminating or mesh."),
     flag(
       "text",
       "grpc-addr",
@@ -219,7 +219,7 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
   if (gateway !== "") {
     const kind = GATEWAYS[gateway];
     if (kind === undefined) {
-      throw new Failure("Gateway must be one of: terminating, mesh, or ingress");
+      throw new Failure("Gateway must be one of: api, terminating, mesh, or ingress");
     }
     if (flags.bool("register")) id = await registerGateway(context, api, kind);
     else if (id === "")

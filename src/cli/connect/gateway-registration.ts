@@ -7,6 +7,7 @@ import { readProxySelection } from "./proxy-selection.ts";
 
 /** Kinds of gateways by the values of `-gateway`. */
 export const GATEWAYS: Readonly<Record<string, string>> = {
+  api: "api-gateway",
   ingress: "ingress-gateway",
   terminating: "terminating-gateway",
   mesh: "mesh-gateway",
@@ -55,12 +56,17 @@ export async function registerGateway(
     TaggedAddresses: tagged,
     ...(flags.bool("expose-servers") && { Meta: { [WAN_FEDERATION_KEY]: "1" } }),
     Proxy: { Config: binding === false ? {} : { ...binding, envoy_gateway_no_default_bind: true } },
-    Check: {
-      Name: `${kind} listening`,
-      TCP: `${host}:${lan.Port}`,
-      Interval: "10s",
-      DeregisterCriticalServiceAfter: flags.text("deregister-after-critical") || DEREGISTER_AFTER,
-    },
+    // An API gateway listens only at the ports of its config entry.
+    Check:
+      kind === "api-gateway"
+        ? undefined
+        : {
+            Name: `${kind} listening`,
+            TCP: `${host}:${lan.Port}`,
+            Interval: "10s",
+            DeregisterCriticalServiceAfter:
+              flags.text("deregister-after-critical") || DEREGISTER_AFTER,
+          },
   });
   const registered = api.fetch("PUT", "/v1/agent/service/register", { body });
   await prefixErrors(`Error registering service "${name}"`, registered);

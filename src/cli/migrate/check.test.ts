@@ -209,11 +209,7 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   ],
   [record(3, { ID: "a", Node: "s2" }), "difference sessions: s2"],
   [proxyOnClient({}), "difference envoy: 1 proxy"],
-  [
-    proxyOnClient({ Kind: "api-gateway" }),
-    "blocker mesh-settings: p on c1 (API gateways)",
-    "difference envoy: 1 proxy",
-  ],
+  [proxyOnClient({ Kind: "api-gateway" }), "difference envoy: 1 proxy"],
   [
     proxyOnClient({ Proxy: { Upstreams: [{ DestinationPeer: "x" }] } }),
     "blocker mesh-settings: p on c1 (DestinationPeer)",
@@ -257,10 +253,7 @@ describe("a snapshot file", () => {
         * Cluster peering is not implemented. "consul peering list" shows the names.
             1 peering
         * These settings of the service mesh are not implemented. Remove them.
-            api-gateway edge (API gateways)
-            bound-api-gateway edge (API gateways)
             exported-services default (cluster peering)
-            http-route r (API gateways)
             service-intentions web Peer (cluster peering)
 
       The move is blocked.

@@ -124,8 +124,8 @@ const BLOCKERS: readonly Row[] = [
         const part = unsupportedPartOf(entry)?.replace(`${entry.Kind} `, "");
         return part === undefined ? [] : [`${entry.Kind} ${entry.Name} ${part}`];
       }),
-      ...snapshot.proxies.flatMap(({ node, service: { ID, Kind, Proxy } }) => {
-        const feature = Kind === "api-gateway" ? "API gateways" : unsupportedFieldOf(Proxy);
+      ...snapshot.proxies.flatMap(({ node, service: { ID, Proxy } }) => {
+        const feature = unsupportedFieldOf(Proxy);
         return feature === undefined ? [] : [`${ID} on ${node} (${feature})`];
       }),
     ],

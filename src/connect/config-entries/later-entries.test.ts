@@ -173,7 +173,6 @@ test.each([
   [upstreams({ Overrides: [{ Name: "a", Peer: "eu" }] }), "Peer (cluster peering)"],
   [routed({ Partition: "a" }), "Partitions are a Consul Enterprise feature"],
   [{ Kind: "mesh", Peering: { PeerThroughMeshGateways: true } }, "does not support Peering"],
-  [{ Kind: "http-route", Name: "a" }, "http-route (API gateways)"],
 ])("refuses what proxies would not apply: %j", (entry, text) => {
   expect(new EntryList().put(entry).body).toContain(text);
 });

@@ -27,19 +27,18 @@ export const KINDS_OF_CONSUL_1_8: readonly string[] = [
 
 const PEERING = "cluster peering";
 const LOCALITY = "routing by locality, a feature of Consul Enterprise";
-const API_GATEWAYS = "API gateways";
+const GATEWAY_JWT = "JWTs at API gateways, a feature of Consul Enterprise";
 
 /** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["exported-services", PEERING],
   ["Peering", PEERING],
   ["Peer", PEERING],
-  ["api-gateway", API_GATEWAYS],
-  ["bound-api-gateway", API_GATEWAYS],
-  ["http-route", API_GATEWAYS],
-  ["tcp-route", API_GATEWAYS],
-  ["inline-certificate", API_GATEWAYS],
-  ["file-system-certificate", API_GATEWAYS],
+  ["Listeners.Override", GATEWAY_JWT],
+  ["Listeners.Default", GATEWAY_JWT],
+  ["Filters.JWT", GATEWAY_JWT],
+  ["ExtAuthz", "external authorization at API gateways"],
+  ["ExtProc", "external processing"],
   ["FailoverPolicy", LOCALITY],
   ["Failover.Policy", LOCALITY],
   ["PrioritizeByLocality", LOCALITY],
@@ -88,9 +87,14 @@ export function laterFieldOf(entry: ConfigEntry): string | undefined {
   );
 }
 
-/** Returns the name of a field that is set, and that Consul 1.16 would ignore. */
+/** Returns the name of a field that is set, or a value, that Consul 1.16 does not know. */
 export const newestFieldOf = (entry: ConfigEntry): string | undefined =>
-  findInFields(entry, ({ name, schema }) => (schema["x-newest"] === true ? name : undefined));
+  findInFields(entry, ({ name, schema, value }) => {
+    if (schema["x-newest"] === true) return name;
+    if (name === "Kind" && value === "file-system-certificate") return value;
+    const isOfListener = entry.Kind === "api-gateway" && name === "Protocol";
+    return isOfListener && (value === "http2" || value === "grpc") ? `${name} ${value}` : undefined;
+  });
 
 /** A field that is set, or an element of it. */
 interface Field {

@@ -10,6 +10,12 @@ import { GLOBAL } from "../discovery-chain/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
 import { unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
 import {
+  normalizeApiGateway,
+  validateApiGateway,
+  validateCertificateFiles,
+  validateInlineCertificate,
+} from "./validate-api-gateway.ts";
+import {
   normalizeDefaults,
   validateAccessLogs,
   validateDefaults,
@@ -21,6 +27,12 @@ import { normalizeJwtProvider, validateJwtProvider } from "./validate-jwt-provid
 import { validateMesh } from "./validate-mesh.ts";
 import { validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
+import {
+  normalizeHttpRoute,
+  normalizeParents,
+  validateHttpRoute,
+  validateTcpRoute,
+} from "./validate-routes.ts";
 import { normalizeSplitter, validateSplitter } from "./validate-splitter.ts";
 
 interface Rules<E> {
@@ -55,6 +67,12 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
   },
   "terminating-gateway": { validate: validateTerminating },
   "jwt-provider": { normalize: normalizeJwtProvider, validate: validateJwtProvider },
+  "api-gateway": { normalize: normalizeApiGateway, validate: validateApiGateway },
+  "bound-api-gateway": { validate: () => "only the leader writes bound-api-gateway" },
+  "http-route": { normalize: normalizeHttpRoute, validate: validateHttpRoute },
+  "tcp-route": { normalize: normalizeParents, validate: validateTcpRoute },
+  "inline-certificate": { validate: validateInlineCertificate },
+  "file-system-certificate": { validate: validateCertificateFiles },
   "service-intentions": { normalize: normalizeIntentions, validate: validateIntentions },
   mesh: { normalize: (entry) => ({ ...entry, Name: MESH }), validate: validateMesh },
 };

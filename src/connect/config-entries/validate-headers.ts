@@ -19,7 +19,7 @@ export function validateHeaderChanges(changes: HeaderChanges): string | undefine
   return undefined;
 }
 
-function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string | undefined {
+export function validateModifiers({ Add, Set, Remove }: HeaderModifiers): string | undefined {
   const written = [...Object.entries(Add ?? {}), ...Object.entries(Set ?? {})];
   const names = [...written.map(([name]) => name), ...(Remove ?? [])];
   if (names.length > HEADERS_MAX) return `changes more than ${HEADERS_MAX} headers`;

@@ -4,7 +4,7 @@ import { validateHttpMatch } from "../intentions/index.ts";
 import { validateHeaderChanges } from "./validate-headers.ts";
 
 /** The conditions of Envoy that Consul permits in `RetryOn`: first those of HTTP, then those of gRPC. */
-const RETRY_CONDITIONS: ReadonlySet<string> = new Set(
+export const RETRY_CONDITIONS: ReadonlySet<string> = new Set(
   `5xx gateway-error reset connect-failure envoy-ratelimited retriable-4xx refused-stream
   cancelled deadline-exceeded internal resource-exhausted unavailable`.split(/\s+/),
 );

@@ -28,6 +28,7 @@ export {
   validateIntentions,
 } from "./validate-intentions.ts";
 export {
+  HTTP_METHODS,
   measurePermissions,
   requireFewPermissions,
   validateHttpMatch,

@@ -24,7 +24,9 @@ export const normalizePermissions = (
   })) ?? null;
 
 /** The methods that HTTP defines. */
-const METHODS = new Set("GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".split(" "));
+export const HTTP_METHODS = new Set(
+  "GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE".split(" "),
+);
 
 export function validatePermissions(
   permissions: readonly IntentionPermission[],
@@ -71,7 +73,7 @@ export function validateHttpMatch(match: HttpMatch): string | undefined {
   }
   const methods = new Set<string>();
   for (const method of Methods ?? []) {
-    if (!METHODS.has(method)) return `Methods contains an invalid method "${method}"`;
+    if (!HTTP_METHODS.has(method)) return `Methods contains an invalid method "${method}"`;
     if (methods.has(method)) return `Methods contains "${method}" more than once`;
     methods.add(method);
   }

@@ -17,6 +17,8 @@ export interface HttpConnections {
   readonly routes: Message | string;
   /** Whether the clients are proxies of the mesh, whose requests are authorized. */
   readonly isFromMesh?: boolean;
+  /** Whether paths are normalized before they are matched. Default: `isFromMesh`. */
+  readonly isNormalized?: boolean;
   /** Whether intentions decide by path. */
   readonly hasPermissions?: boolean;
   /** Whether the service must not see the certificate of its client. */
@@ -58,7 +60,7 @@ export const httpConnections = (options: HttpConnections): Message => {
       upgrade_configs: [{ upgrade_type: "websocket" }],
       // Traces only requests that are traced already, as long as no setting says otherwise.
       tracing: options.tracing ?? { random_sampling: {} },
-      ...(isFromMesh ? normalizationOf(proxy) : {}),
+      ...((options.isNormalized ?? isFromMesh) ? normalizationOf(proxy) : {}),
       ...(proxy && headersLimitOf(proxy)),
       // Otherwise, `//admin` would pass a refusal of `/admin`. Some services need such paths, so that this is not the default.
       ...(options.hasPermissions === true ? { merge_slashes: true } : {}),

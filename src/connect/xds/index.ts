@@ -12,6 +12,7 @@ export {
   type Generation,
 } from "./authorization.ts";
 export { isMissingRestriction, requireValidExtensions } from "./envoy-extensions.ts";
+export { apiGatewayResources } from "./api-gateway.ts";
 export { ingressResources } from "./ingress-gateway.ts";
 export {
   differsOnlyInInstances,

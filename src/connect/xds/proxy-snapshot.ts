@@ -1,4 +1,5 @@
 /** The state of the mesh from which the resources of a proxy follow. The agent collects it; this module only translates it. */
+import type { ApiListener } from "../api-gateway/index.ts";
 import type {
   CheckServiceNode,
   ConnectProxyConfig,
@@ -55,6 +56,8 @@ export interface ProxySnapshot {
   readonly destinations?: readonly GatewayDestination[];
   /** Only of ingress gateways. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
+  /** Only of API gateways. The services of their routes are in `upstreams`, if they are known. */
+  readonly apiListeners?: readonly ApiListener[];
   /** The settings of the whole mesh; null if there are none. */
   readonly mesh: Mesh | null;
 }

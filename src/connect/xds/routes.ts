@@ -1,5 +1,5 @@
 /** Routes: which cluster an HTTP request goes to. They follow from the discovery chain. */
-import type { DiscoveryNode, ServiceRoute } from "../../model/index.ts";
+import type { ServiceRoute } from "../../model/index.ts";
 import { clusterName } from "./clusters.ts";
 import { headerFields } from "./header-changes.ts";
 import { hashing } from "./load-balancing.ts";
@@ -8,7 +8,6 @@ import { typed, type Message, type TypedMessage } from "./messages.ts";
 import { milliseconds } from "./proxy-settings.ts";
 import type { UpstreamSnapshot } from "./proxy-snapshot.ts";
 
-type Route = NonNullable<DiscoveryNode["Routes"]>[number];
 type HttpMatch = NonNullable<NonNullable<ServiceRoute["Match"]>["HTTP"]>;
 
 /** Weights of clusters are hundredths of a percent. */
@@ -37,14 +36,14 @@ function routesOf(upstream: UpstreamSnapshot): readonly Message[] {
     destinations.set(NextNode, destination);
     return {
       match: matchOf(Definition?.Match?.HTTP),
-      route: { ...destination, ...settingsOf(Definition) },
+      route: { ...destination, ...settingsOf(Definition?.Destination) },
       ...headerFields(Definition?.Destination),
     };
   });
 }
 
 /** Returns the cluster of a resolver, or those of a splitter with their weights. */
-function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Message {
+export function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Message {
   const node = upstream.chain.Nodes?.[nodeName];
   const settings = { ...hashing(node?.LoadBalancer), ...timeoutOf(upstream, nodeName) };
   if (node?.Type !== "splitter") {
@@ -72,7 +71,7 @@ const destinationName = (upstream: UpstreamSnapshot, nodeName: string): Message 
   name: clusterName(upstream, upstream.chain.Nodes?.[nodeName]?.Resolver?.Target ?? ""),
 });
 
-function matchOf(http: HttpMatch | null | undefined): Message {
+export function matchOf(http: HttpMatch | null | undefined): Message {
   const { PathExact, PathPrefix, PathRegex, Header, QueryParam, Methods } = http ?? {};
   const path = PathExact
     ? { path: PathExact }
@@ -97,10 +96,10 @@ function matchOf(http: HttpMatch | null | undefined): Message {
 /** A negative duration disables the timeout, as in Consul 1.18. Envoy needs 0 for that. */
 const toTimeout = (nanoseconds: number): string => milliseconds(Math.max(0, nanoseconds) / 1e6);
 
-function settingsOf(definition: Route["Definition"]): Message {
+export function settingsOf(destination: Partial<ServiceRoute["Destination"]> | undefined): Message {
   const { PrefixRewrite, RequestTimeout, NumRetries, RetryOnConnectFailure, RetryOnStatusCodes } =
-    definition?.Destination ?? {};
-  const { RetryOn, IdleTimeout } = definition?.Destination ?? {};
+    destination ?? {};
+  const { RetryOn, IdleTimeout } = destination ?? {};
   const codes = RetryOnStatusCodes ?? [];
   const retryOn = [
     ...(RetryOn ?? []),

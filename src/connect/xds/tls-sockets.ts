@@ -9,9 +9,9 @@ import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
 
 export const ADS = { ads: {}, resource_api_version: "V3" } as const;
 
-const secretConfig = (name: string): Message => ({ name, sds_config: ADS });
+export const secretConfig = (name: string): Message => ({ name, sds_config: ADS });
 
-const SECRET = "envoy.extensions.transport_sockets.tls.v3.Secret";
+export const SECRET = "envoy.extensions.transport_sockets.tls.v3.Secret";
 const TLS = "envoy.extensions.transport_sockets.tls.v3";
 export const tlsSocket = (context: TypedMessage): Message => ({
   name: "envoy.transport_sockets.tls",
@@ -82,8 +82,13 @@ export const serverTls = (proxy: Pick<ProxySnapshot, "mesh"> & Identity): Messag
 /**
  * Accepts clients outside of the mesh, which have no certificate. The gateway's versions and cipher suites replace those of the
  * mesh together, since a mixture of both could be invalid.
+ * @param common replaces fields of the `CommonTlsContext`, such as the certificates
  */
-export function publicTls({ mesh }: Pick<ProxySnapshot, "mesh">, own: GatewayTlsConfig): Message {
+export function publicTls(
+  { mesh }: Pick<ProxySnapshot, "mesh">,
+  own: GatewayTlsConfig,
+  common: Message = {},
+): Message {
   const ofMesh = mesh?.TLS?.Incoming;
   const hasOwn =
     `${own.TLSMinVersion}${own.TLSMaxVersion}` !== "" || Boolean(own.CipherSuites?.length);
@@ -92,13 +97,17 @@ export function publicTls({ mesh }: Pick<ProxySnapshot, "mesh">, own: GatewayTls
       common_tls_context: {
         ...tlsParameters(hasOwn ? { ...own, ECDHCurves: ofMesh?.ECDHCurves ?? null } : ofMesh),
         tls_certificate_sds_secret_configs: [own.SDS ? otherSecret(own.SDS) : secretConfig("leaf")],
+        ...common,
       },
     }),
   );
 }
 
 /** A certificate from another program, whose cluster is in Envoy's bootstrap file. */
-function otherSecret({ ClusterName, CertResource }: NonNullable<GatewayTlsConfig["SDS"]>): Message {
+export function otherSecret({
+  ClusterName,
+  CertResource,
+}: NonNullable<GatewayTlsConfig["SDS"]>): Message {
   const grpc_services = [{ envoy_grpc: { cluster_name: ClusterName }, timeout: "5s" }];
   const api_config_source = { api_type: "GRPC", transport_api_version: "V3", grpc_services };
   return { name: CertResource, sds_config: { api_config_source, resource_api_version: "V3" } };

@@ -141,6 +141,12 @@ function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   };
 }
 
+/** @throws {RollcallError} `request/forbidden`, also without ACLs */
+function writable(entry: ConfigEntry): ConfigEntry {
+  if (entry.Kind !== "bound-api-gateway") return entry;
+  throw new RollcallError("request/forbidden", "Permission denied: only writeable by controller");
+}
+
 /** @throws {RollcallError} `request/refused` */
 function requireKind(kind: string): ConfigEntryKind {
   if (!isConfigEntryKind(kind)) throw refused(`invalid config entry kind: ${kind}`);
@@ -189,9 +195,13 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
 
 export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryChain"> = {
   "ConfigEntry.Apply": (context, { Op, Entry }) =>
-    write(context, Op, Op === "delete-cas" ? Entry : normalizeConfigEntry(Entry)),
+    write(
+      context,
+      Op,
+      Op === "delete-cas" ? writable(Entry) : normalizeConfigEntry(writable(Entry)),
+    ),
   "ConfigEntry.Delete": async (context, { Op, Entry }) => ({
-    Deleted: await write(context, Op, Entry),
+    Deleted: await write(context, Op, writable(Entry)),
   }),
   "ConfigEntry.Get": queryHandler(({ Kind, Name }) => {
     const kind = requireKind(Kind);

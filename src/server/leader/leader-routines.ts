@@ -27,6 +27,7 @@ import {
 import type { Delegate, PoolMember, RpcPool } from "../../rpc/index.ts";
 import type { Store } from "../state/index.ts";
 import { AclReplicator, replicationStatus } from "./acl-replicator.ts";
+import { controlApiGateways } from "./api-gateway-controller.ts";
 import type { CaContext } from "../endpoints/index.ts";
 import { Autopilot, statesOf } from "./autopilot.ts";
 import { raftStatsOf, type Consensus } from "../consensus.ts";
@@ -113,6 +114,7 @@ export class LeaderRoutines {
     }
     if (ca !== undefined) scope.use(maintainVirtualIps({ ...this.#options, clock }));
     if (config.gatewayFederation.isEnabled) scope.use(maintainFederationStates(this.#options));
+    if (ca !== undefined) scope.use(controlApiGateways(this.#options));
     this.#replicators = this.#newReplicators().map((replicator) => scope.use(replicator));
     scope.defer(() => (this.#replicators = []));
   }

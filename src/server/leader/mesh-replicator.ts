@@ -20,9 +20,9 @@ import { copyIntentionTable } from "./legacy-intention-replication.ts";
 import { CONSISTENT_QUERY, repeatRounds } from "./replication-rounds.ts";
 
 const INTENTIONS = "service-intentions";
-/** Intentions have their own rounds. Only the primary datacenter exports services. */
+/** Intentions have their own rounds. Only the primary datacenter exports services. Each leader binds routes itself. */
 const KINDS = Object.keys(CONFIG_ENTRIES).filter(
-  (kind) => kind !== INTENTIONS && kind !== "exported-services",
+  (kind) => ![INTENTIONS, "exported-services", "bound-api-gateway"].includes(kind),
 );
 /** Selects no intention, so that the reply has only the index and the origin. */
 const NO_INTENTIONS = 'SourceName == ""';

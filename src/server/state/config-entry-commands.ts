@@ -6,10 +6,13 @@ import {
   recordOfEntry,
   struct,
   text,
+  type ApiGateway,
   type Command,
   type ConfigEntry,
   type FederationState,
+  type HttpRoute,
   type OpaqueRecord,
+  type TcpRoute,
 } from "../../model/index.ts";
 import { commandBuilder } from "./acl-commands.ts";
 
@@ -46,4 +49,17 @@ export function configEntryCommand(
     op === "delete" ? { Kind, Name } : { ...recordOfEntry(entry), ...protocolField(entry) };
   const Datacenter = isValidated ? "" : "local";
   return { type: "ConfigEntry", body: { Datacenter, Entry, Op: op, Token: "" } };
+}
+
+/** Replaces the status of an entry, unless the entry has changed meanwhile. It keeps its hash, and the fields of later versions. */
+export function entryStatusCommand<E extends ApiGateway | HttpRoute | TcpRoute>(
+  entry: E,
+  status: E["Status"],
+): Command {
+  const { Status = null } = recordOfEntry({ ...entry, Status: status });
+  const Entry = { ...recordOfEntry(entry), Status };
+  return {
+    type: "ConfigEntry",
+    body: { Datacenter: "", Entry, Op: "upsert-with-status-cas", Token: "" },
+  };
 }

@@ -1,5 +1,5 @@
 /** Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go, federation_state.go). */
-import { unsupportedFeatureOf, validateLikeConsul } from "../../connect/config-entries/index.ts";
+import { validateLikeConsul } from "../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
 import { withCreateTimes } from "../../connect/intentions/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
@@ -111,8 +111,8 @@ export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
 function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
   const entry = getRecord(request, "Entry");
   const kind = getText(entry, "Kind");
-  const isValidated =
-    getText(request, "Datacenter") === "" && unsupportedFeatureOf(kind) === undefined;
+  const isOfController = CONTROLLED_KINDS.has(kind) || kind === "bound-api-gateway";
+  const isValidated = getText(request, "Datacenter") === "" && !isOfController;
   if (isValidated || !isConfigEntryKind(kind)) return;
   try {
     const next = getText(request, "Op").startsWith("delete")

@@ -3,6 +3,7 @@ export type { AclView } from "./acl-view.ts";
 export { caCommand } from "./ca-commands.ts";
 export {
   configEntryCommand,
+  entryStatusCommand,
   federationStateCommand,
   intentionCommand,
 } from "./config-entry-commands.ts";

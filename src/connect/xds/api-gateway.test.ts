@@ -1,0 +1,122 @@
+import { expect, test } from "vitest";
+import type { ApiGateway, BoundApiGateway, ConfigEntry } from "../../model/index.ts";
+import { apiListenersOf } from "../api-gateway/index.ts";
+import { decodeConfigEntry, newestFieldOf, normalizeConfigEntry } from "../config-entries/index.ts";
+import { apiGatewayResources } from "./api-gateway.ts";
+import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
+
+const mesh = await Mesh.create(1_800_000_000_000);
+const Splits = [
+  { Weight: 75, Service: "v1", RequestHeaders: { Set: { a: "split", b: "split" } } },
+  { Weight: 25, Service: "v2" },
+];
+for (const entry of [
+  { Kind: "proxy-defaults", Config: { protocol: "http" } },
+  { Kind: "service-splitter", Name: "web", Splits },
+  { Kind: "service-router", Name: "web" },
+])
+  mesh.entries.put(entry);
+
+const decode = (json: object): ConfigEntry => decodeConfigEntry(JSON.stringify(json));
+const gateway = (listener: object = {}, fields: object = {}): ConfigEntry =>
+  decode({
+    Kind: "api-gateway",
+    Name: "edge",
+    Listeners: [{ Name: "main", Port: 80, Protocol: "http", ...listener }],
+    ...fields,
+  });
+const route = (rule: object = {}, service: object = {}): ConfigEntry =>
+  decode({
+    Kind: "http-route",
+    Name: "r",
+    Rules: [{ Services: [{ Name: "web", Weight: 1, ...service }], ...rule }],
+  });
+const BOUND = decode({
+  Kind: "bound-api-gateway",
+  Listeners: [{ Name: "main", Routes: [{ Kind: "http-route", Name: "r" }] }],
+}) as BoundApiGateway;
+
+function resourcesOf(entry: ConfigEntry, httpRoute: ConfigEntry) {
+  const apiListeners = apiListenersOf(entry as ApiGateway, BOUND, ({ Name }) =>
+    Name === "r" ? httpRoute : undefined,
+  );
+  const upstreams = [mesh.upstream(upstreamTo("web", 0))];
+  return apiGatewayResources(mesh.snapshot(sidecarOf("edge", {}), { apiListeners, upstreams }));
+}
+
+const JWT = { Providers: [{ Name: "idp" }] };
+test.each([
+  ["nothing", gateway(), route(), 1],
+  ["a missing certificate", gateway({ TLS: { Certificates: [{ Name: "a" }] } }), route(), 0],
+  ["a JWT of the listener", gateway({ Override: { JWT } }), route(), 0],
+  ["a JWT of a rule", gateway(), route({ Filters: { JWT } }), 0],
+  ["external authorization", gateway(), route({}, { Filters: { ExtAuthz: { Enabled: true } } }), 0],
+  ["SDS without a cluster", gateway(), route({}, { TLS: { SDS: { CertResource: "a" } } }), 0],
+])("opens no listener that it cannot protect: %s", (_, entry, httpRoute, count) => {
+  expect(resourcesOf(entry, httpRoute).listener).toHaveLength(count);
+});
+
+test("applies the splitter of a service, and fails the share of an unknown service", () => {
+  const Filters = { Headers: [{ Set: { a: "service" } }] };
+  const Services = [
+    { Name: "web", Weight: 4, Filters },
+    { Name: "unknown", Weight: 1 },
+  ];
+  const upTo = (numerator: number) => ({ runtime_fraction: { default_value: { numerator } } });
+  const cluster = (name: string) => ({ cluster: expect.stringMatching(`^${name}\\.`) as unknown });
+  const headers = [{ header: { key: "a", value: "service" } }, { header: { value: "split" } }];
+  const routes = [
+    { match: upTo(600_000), route: cluster("v1"), request_headers_to_add: headers },
+    { match: upTo(800_000), route: cluster("v2") },
+    { match: { prefix: "/" }, direct_response: { status: 503 } },
+  ];
+  expect(resourcesOf(gateway(), route({ Services })).routes).toMatchObject([
+    { virtual_hosts: [{ domains: ["*"], routes }] },
+  ]);
+});
+
+test("translates the fields of versions after Consul 1.16", () => {
+  const entry = gateway(
+    { Protocol: "grpc", MaxRequestHeadersKB: 96, TLS: { SDS: { CertResource: "own" } } },
+    { TLS: { SDS: { ClusterName: "vault" }, TLSMinVersion: "TLSv1_3" } },
+  );
+  const Filters = { RetryFilter: { NumRetries: 3 }, TimeoutFilter: { RequestTimeout: "2s" } };
+  const Matches = [{ Headers: [{ Name: "a", Match: "present", Invert: true }] }];
+  const { listener, routes } = resourcesOf(entry, route({ Filters, Matches }));
+  const text = JSON.stringify([listener, routes]);
+  for (const part of [
+    '"max_request_headers_kb":96',
+    '"alpn_protocols":["h2"',
+    '"tls_minimum_protocol_version":"TLSv1_3"',
+    '"name":"own"',
+    '"cluster_name":"vault"',
+    '"num_retries":3',
+    '"timeout":"2',
+    '"invert_match":true',
+  ])
+    expect(text).toContain(part);
+});
+
+const FILES = { Kind: "file-system-certificate", Name: "a" };
+test.each([
+  // The Go client sends these blocks for all entries.
+  [gateway({}, { TLS: { Enabled: false } }), undefined],
+  [route({ ResponseFilters: { Headers: null }, Filters: { JWT: null } }), undefined],
+  [gateway({}, { TLS: { Enabled: true } }), "TLS"],
+  [gateway({ Protocol: "grpc" }), "Protocol grpc"],
+  [gateway({ TLS: { Certificates: [FILES] } }), "file-system-certificate"],
+  [decode({ ...FILES, Certificate: "c", PrivateKey: "k" }), "file-system-certificate"],
+  [route({}, { Limits: { MaxConnections: 1 } }), "Limits"],
+])("finds what a server of Consul 1.16 does not know: %#", (entry, field) => {
+  expect(newestFieldOf(normalizeConfigEntry(entry))).toBe(field);
+});
+
+test.each([
+  [route({ Filters: { Headers: [{ Set: { a: "%ENVIRONMENT(TOKEN)%" } }] } }), "environment"],
+  [route({ Filters: { RetryFilter: { RetryOn: ["often"] } } }), "invalid condition"],
+  [route({ Filters: { JWT } }), "does not support JWT"],
+  [gateway({ MaxRequestHeadersKB: 9000 }), "from 1 to 8192"],
+  [decode(FILES), "must be the paths of files"],
+])("refuses what Envoy would not apply: %#", (entry, error) => {
+  expect(() => normalizeConfigEntry(entry)).toThrow(error);
+});

@@ -11,6 +11,7 @@ import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } fr
 import {
   keepAdaptingHeap,
   nodePlatform,
+  notifySystemd,
   originalEnv,
   signalGroup,
   startWatchdog,
@@ -72,6 +73,7 @@ const host: CliHost = {
   },
   exit: (code) => process.exit(code),
   startChild,
+  notifySystemd,
 };
 
 /** Whether output goes through Node's streams. They take 4 ms to load, an eighth of the time of a short command. */

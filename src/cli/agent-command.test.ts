@@ -244,16 +244,6 @@ test("does not start if the pid_file cannot be written", async () => {
   signals.get("SIGTERM")?.();
 });
 
-test("warns if the systemd unit expects a notification", async () => {
-  const platform = createPlatform();
-  platform.host.setEnv("NOTIFY_SOCKET", "/run/systemd/notify");
-  const { output, signals, exitCode, waitUntilRunning } = start(platform, "-dev");
-  await waitUntilRunning();
-  expect(output.stdout).toMatch(/\[WARN\] .*set Type=exec/);
-  signals.get("SIGTERM")?.();
-  await exitCode();
-});
-
 test("a second signal exits immediately", async () => {
   const platform = createPlatform();
   const leaving = "-hcl=leave_on_terminate=true";

@@ -130,10 +130,6 @@ async function runLogged(
   };
   using _interrupt = context.onSignal("SIGINT", () => void onStop("SIGINT"));
   using _terminate = context.onSignal("SIGTERM", () => void onStop("SIGTERM"));
-  // sd_notify needs a Unix datagram socket, which Node does not have.
-  if (platform.host.env("NOTIFY_SOCKET") !== undefined) {
-    log.warn("systemd notification is not supported; set Type=exec in the unit file");
-  }
   output.print("==> Starting Rollcall agent...");
   log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
   try {
@@ -168,6 +164,7 @@ async function runLogged(
   output.startLog();
   output.print("==> Rollcall agent running!");
   isStarting = false;
+  void reportReady(context, log);
   if (isReloadPending) void reload(running, log);
 
   const reason = await stopRequest.first;
@@ -193,6 +190,18 @@ async function joinConfigured(running: Agent, output: AgentOutput): Promise<void
     output.print(pool === "lan" ? "==> Joining cluster..." : "==> Joining -wan cluster...");
     const joined = await running.joinConfigured(pool);
     output.print(`    Join completed. Synced with ${joined} initial agents`);
+  }
+}
+
+/** Unlike Consul, an agent does not wait for a join, which a single server never has. */
+async function reportReady({ platform, notifySystemd }: CliHost, log: LineLogger): Promise<void> {
+  const address = platform.host.env("NOTIFY_SOCKET") ?? "";
+  if (address === "" || notifySystemd === undefined) return;
+  try {
+    if (await notifySystemd(address)) return;
+    log.warn("Notified systemd with systemd-notify; the unit needs NotifyAccess=all");
+  } catch (error) {
+    log.error("Failed to notify systemd; set Type=exec in the unit", { error: messageOf(error) });
   }
 }
 

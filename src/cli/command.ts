@@ -33,6 +33,11 @@ export interface CliHost {
   readonly exit: (code: number) => void;
   /** @throws {NodeJS.ErrnoException} if the program cannot be started */
   readonly startChild: (request: ChildRequest) => Promise<Child>;
+  /**
+   * Tells systemd at this socket that the service is ready.
+   * @returns whether the message came from this process, and not from `systemd-notify`
+   */
+  readonly notifySystemd?: (address: string) => Promise<boolean>;
 }
 export type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGQUIT" | "SIGUSR1";
 

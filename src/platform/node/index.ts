@@ -2,3 +2,4 @@ export { keepAdaptingHeap } from "./heap-growth.ts";
 export { nodePlatform } from "./node-platform.ts";
 export { originalEnv } from "./processes.ts";
 export { signalGroup, startWatchdog, waitForGroup } from "./process-group.ts";
+export { notifySystemd } from "./systemd-notify.ts";

@@ -167,7 +167,8 @@ WRAPPER
 fi
 # Programs of conda-forge, as PROGRAM:PACKAGE. Later versions of Nomad and Vault are not under an open license.
 for row in nomad:nomad==1.6.3 vault:vault==v1.1.3 traefik:traefik==3.7.1 tofu:opentofu==1.11.5 \
-  helm:kubernetes-helm==4.2.0 kube-apiserver:kubernetes-server==1.34.3 etcd:etcd==3.4.16; do
+  helm:kubernetes-helm==4.2.0 kube-apiserver:kubernetes-server==1.34.3 etcd:etcd==3.4.16 \
+  docker-compose:docker-compose==5.5.1; do
   program=${row%%:*}
   is_missing "$program" || continue
   rm -rf "$home/root"

@@ -104,7 +104,7 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
     expect((await run([copy, "version"])).stdout).toMatch(/^Consul v1\.16\.4\n/);
   });
 
-  test("has no health check that could fail with ACLs, another port or another interface", async () => {
+  test("runs with ACLs, another port and another interface, and has no health check", async () => {
     expect((await buildImage()).config).not.toHaveProperty("Healthcheck");
     await using machines = await Machines.create(["a"], "10.81.0");
     const address = machines.address("a");

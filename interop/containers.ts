@@ -14,6 +14,10 @@ export interface Mount {
 }
 
 export interface ContainerOptions {
+  /** Default: the image of the release. */
+  readonly image?: Image;
+  /** Lets the container mount file systems and create cgroups below its own. */
+  readonly runsSystemd?: boolean;
   readonly hostname?: string;
   /** Path of a network namespace (`Machines.namespacePath`). Default: a new one with only loopback. */
   readonly network?: string;
@@ -58,7 +62,8 @@ const SYSTEM_MOUNTS = [
 function specOf(image: Image, options: ContainerOptions, mounts: readonly Mount[]): object {
   const { entrypoint, command, env = {}, user = { uid: 0, gid: 0 }, network } = options;
   const { Entrypoint, Cmd, Env } = image.config;
-  const bounding = options.capabilities ?? DOCKER_CAPABILITIES;
+  const { runsSystemd = false, capabilities = DOCKER_CAPABILITIES } = options;
+  const bounding = runsSystemd ? [...capabilities, "CAP_SYS_ADMIN"] : capabilities;
   const granted = user.uid === 0 ? bounding : [];
   return {
     ociVersion: "1.0.2",
@@ -74,6 +79,7 @@ function specOf(image: Image, options: ContainerOptions, mounts: readonly Mount[
     },
     mounts: [
       ...SYSTEM_MOUNTS,
+      ...(runsSystemd ? [{ destination: "/sys/fs/cgroup", type: "cgroup", source: "cgroup" }] : []),
       ...mounts.map(({ source, destination, isReadOnly = false }) => ({
         source,
         destination,
@@ -81,8 +87,9 @@ function specOf(image: Image, options: ContainerOptions, mounts: readonly Mount[
       })),
     ],
     linux: {
+      readonlyPaths: ["/proc/sys", "/proc/sysrq-trigger"],
       namespaces: [
-        ...["pid", "ipc", "uts", "mount"].map((type) => ({ type })),
+        ...["pid", "ipc", "uts", "mount", "cgroup"].map((type) => ({ type })),
         { type: "network", path: network },
       ],
     },
@@ -155,7 +162,7 @@ export class Container implements AsyncDisposable {
 
   /** Resolves when the first process runs or has exited. The first call builds the image, which can take a minute. */
   static async start(options: ContainerOptions = {}): Promise<Container> {
-    const image = await (built ??= buildImage());
+    const image = options.image ?? (await (built ??= buildImage()));
     const bundle = mkdtempSync(join(tmpdir(), "rollcall-container-"));
     const { mounts = [] } = options;
     const spec = specOf(image, options, [...createDefaultMounts(image, bundle, mounts), ...mounts]);

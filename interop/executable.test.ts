@@ -4,22 +4,19 @@ import { Resolver } from "node:dns/promises";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { testNodeDefaults } from "./node-defaults.ts";
 import { eventually, Program, run } from "./programs.ts";
+import { buildExecutable } from "./release-files.ts";
 
-const EXECUTABLE = fileURLToPath(new URL("../dist/rollcall", import.meta.url));
+const EXECUTABLE = await buildExecutable();
 const ADDRESS = "127.0.35.2";
 const BLOB_MAGIC = Buffer.from("20da4301", "hex");
 
 const root = mkdtempSync(join(tmpdir(), "rollcall-root-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-beforeAll(async () => {
-  const build = fileURLToPath(new URL("../scripts/build-exe.mjs", import.meta.url));
-  const { code, stderr } = await run([process.execPath, build]);
-  expect(code, stderr).toBe(0);
+beforeAll(() => {
   // The root directory contains the executable and its shared libraries.
   const libraries = execFileSync("ldd", [EXECUTABLE], { encoding: "utf8" }).match(/\/\S+/g) ?? [];
   for (const library of libraries) {
@@ -27,7 +24,7 @@ beforeAll(async () => {
     copyFileSync(library, join(root, library));
   }
   copyFileSync(EXECUTABLE, join(root, "rollcall"));
-}, 300_000);
+});
 
 test("an agent serves HTTP, DNS and the web UI with nothing but libc installed", async () => {
   const flags = ["-dev", `-bind=${ADDRESS}`, `-client=${ADDRESS}`, "-node=bare"];

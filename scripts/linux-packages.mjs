@@ -19,7 +19,9 @@ const ARCHITECTURES = {
   "linux-x64": { deb: "amd64", rpm: "x86_64" },
   "linux-arm64": { deb: "arm64", rpm: "aarch64" },
 };
-const CONFIG = "/etc/rollcall.d/rollcall.hcl";
+const CONFIG_DIR = "/etc/rollcall.d";
+const CONFIG_FILES = ["00-defaults.hcl", "rollcall.hcl"];
+const CONFIG_PATHS = CONFIG_FILES.map((name) => `${CONFIG_DIR}/${name}`);
 
 /** Writes the installed files below `folder`. */
 function stage(folder, executable) {
@@ -36,7 +38,10 @@ function stage(folder, executable) {
     "/usr/bin/",
   );
   write("usr/lib/systemd/system/rollcall.service", unit);
-  write(CONFIG, readFileSync(source("linux/rollcall.hcl"), "utf8"));
+  for (const name of CONFIG_FILES) {
+    write(`${CONFIG_DIR}/${name}`, readFileSync(source(`linux/${name}`), "utf8"), 0o640);
+  }
+  chmodSync(join(folder, CONFIG_DIR), 0o750);
   write(
     "usr/share/bash-completion/completions/rollcall",
     "complete -C /usr/bin/rollcall rollcall\n",
@@ -60,7 +65,9 @@ function buildDeb({ folder, architecture, version, release, run }) {
   };
   const lines = Object.entries(control).map(([name, value]) => `${name}: ${value}\n`);
   writeFileSync(join(folder, "DEBIAN/control"), lines.join(""));
-  writeFileSync(join(folder, "DEBIAN/conffiles"), `${CONFIG}\n`);
+  writeFileSync(join(folder, "DEBIAN/conffiles"), `${CONFIG_PATHS.join("\n")}\n`);
+  // Runs postinst when another package removes its command `consul`.
+  writeFileSync(join(folder, "DEBIAN/triggers"), "interest-noawait /usr/bin/consul\n");
   for (const script of ["postinst", "prerm", "postrm"]) {
     cpSync(source(`linux/${script}`), join(folder, "DEBIAN", script));
     chmodSync(join(folder, "DEBIAN", script), 0o755);
@@ -86,13 +93,16 @@ Release: 1
 Summary: ${SUMMARY}
 License: MPL-2.0
 AutoReqProv: no
-Requires: glibc >= 2.28, libstdc++.so.6()(64bit), (shadow-utils or shadow)
+Requires: glibc >= 2.28, libstdc++.so.6()(64bit)
+Requires(post): coreutils, (shadow-utils or shadow)
 %description
 ${SUMMARY}.
 %install
 cp -a ${folder}/. %{buildroot}/
 %post
 ${script("postinst", "configure")}
+%triggerpostun -- consul, consul-enterprise
+${script("postinst", "triggered")}
 %preun
 if [ "$1" != 0 ]; then exit 0; fi
 ${script("prerm", "remove")}
@@ -105,8 +115,8 @@ ${script("postrm", "remove")}
 /usr/share/bash-completion/completions/rollcall
 /usr/share/doc/rollcall
 /usr/share/man/man1/rollcall.1*
-%dir /etc/rollcall.d
-%config(noreplace) ${CONFIG}
+%dir %verify(not group) ${CONFIG_DIR}
+${CONFIG_PATHS.map((path) => `%config(noreplace) %verify(not group) ${path}`).join("\n")}
 `;
   const top = mkdtempSync(join(tmpdir(), "rollcall-rpm-"));
   try {

@@ -6,10 +6,10 @@
  *   npm run release                 all targets
  *   npm run release -- linux-x64    only this target
  *
- * node-programs.mjs lists the targets. Needs dpkg-deb and rpmbuild; without one of them, its packages are skipped with a
- * message.
+ * node-programs.mjs lists the targets. The packages need dpkg-deb and rpmbuild, and the image needs apt-get. Without one of
+ * these programs, its files are skipped with a message.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { rmSync, writeFileSync } from "node:fs";
@@ -69,8 +69,11 @@ for (const target of requested.length > 0 ? requested : Object.keys(TARGETS)) {
   if (target.startsWith("linux-")) {
     buildLinuxPackages({ executable, target, version, release, run, report });
   }
-  // The image contains libraries of this machine.
-  if (target === HOST) {
+  // The image contains packages for this machine.
+  if (target !== HOST) continue;
+  if (spawnSync("apt-get", ["--version"]).status !== 0) {
+    report("no container image: apt-get is not installed; use `docker build` instead");
+  } else {
     report("building the container image");
     buildOciImage({ executable, version, output: join(release, `rollcall-${version}-oci.tar`) });
   }

@@ -50,7 +50,7 @@ quick() {
 
 rest() {
   npm run --silent build || exit 1
-  scripts/tools.sh chromium debootstrap iptables runc umoci wine
+  scripts/tools.sh chromium debootstrap iptables rpm runc umoci wine
   PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/smoke.test.ts
   run_tests simulations --project simulations
   # The tests of each configuration key must fail without it.

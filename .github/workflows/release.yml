@@ -8,13 +8,13 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
+    # The image gets its packages from this system, as in the Dockerfile.
+    container: node:24-bookworm
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - run: sudo apt-get update && sudo apt-get install -y rpm
+      - run: apt-get update && apt-get install -y gh rpm
       - run: npm run release
       - run: gh release create "$GITHUB_REF_NAME" release/*
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}

@@ -21,12 +21,14 @@ packages=(
   libcap-ng0                                # setpriv
 )
 # With an empty status file, apt lists all dependencies. debconf only serves installation scripts, which do not run.
-needed=$(apt-get install --simulate --no-install-recommends -o Dir::State::status=/dev/null "${packages[@]}" |
+apt=(apt-get -o Dir::State::status=/dev/null -o "Dir::Cache::pkgcache=$PWD/debs/cache" -o APT::Sandbox::User=root)
+needed=$("${apt[@]}" install --simulate --no-install-recommends "${packages[@]}" |
   awk '$1 == "Inst" && $2 != "debconf" { print $2 }')
-(cd debs && apt-get download -qq -o APT::Sandbox::User=root $needed util-linux)
+(cd debs && "${apt[@]}" download -qq $needed util-linux)
 
 for deb in debs/*.deb; do
-  name=$(dpkg-deb --field "$deb" Package)
+  name=${deb#debs/}
+  name=${name%%_*}
   only=()
   if [ "$name" = util-linux ]; then only=(./usr/bin/setpriv ./usr/share/doc/util-linux/copyright); fi
   dpkg-deb --fsys-tarfile "$deb" | tar -x -C system --keep-directory-symlink --no-same-owner --no-same-permissions "${only[@]}"

@@ -123,6 +123,11 @@ test("the steps use the directory of the systemd unit, and let its group read th
   }
 });
 
+test("the steps for Consul's directory name the group of Consul's unit", async () => {
+  const { stdout } = await init("-config-dir=/etc/consul.d", "10.0.0.1");
+  expect(stdout).toContain("chown -R root:consul /etc/consul.d\n");
+});
+
 test("keeps the gossip key of an existing cluster", async () => {
   const { disk } = await initExisting("true");
   const config = Buffer.from((await disk.read("/out/step-1.hcl")) ?? "").toString("utf8");

@@ -14,10 +14,14 @@ export interface Paths {
 
 const STEP_INDENT = "     ";
 
+/** The unit of Consul's packages reads its own directory, with its own group. */
+const groupOf = (configDir: string): string =>
+  configDir.startsWith("/etc/consul.d") ? "consul" : "rollcall";
+
 /** Copies keep the mode 0600, with which an agent of another user cannot read them. */
 export const describeAccess = (configDir: string, indent = STEP_INDENT): string =>
   `${indent}On each machine, let only root and the group of the agent read the files:
-${indent}  chown -R root:rollcall ${configDir}
+${indent}  chown -R root:${groupOf(configDir)} ${configDir}
 ${indent}  chmod -R u=rwX,g=rX,o= ${configDir}
 `;
 

@@ -137,8 +137,10 @@ const MODULES = {
     "go",
     ...BASE,
   ],
+  "server/peering": ["grpc", "server/grpc", "server/endpoints", "server/state", "connect/csr", "connect/discovery-chain", "rpc", "config", "model", "go", ...BASE],
   server: [
     "connect/api-gateway",
+    "server/peering",
     "connect/config-entries",
     "connect/proxy-config",
     "server/dataplane",

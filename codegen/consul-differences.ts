@@ -25,7 +25,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /(api-gateway|(http|tcp)-route).* invalid config key \\"\S*(TLS|SDS|Defaults?|Override|Limits|Invert|JWT|Ext(Authz|Proc)|(Retry|Timeout)Filter|ResponseFilters)\\".* → /,
       /\/v1\/config with (the zero values of )?file-system-certificate/,
       /\/agent\/token\/dns.* status: 404/,
-      /^only Rollcall has \w+ \/v1\/acl\/templated-/,
+      /^only Rollcall has \w+ \/v1\/(acl\/templated-|(ex|im)ported-services)/,
     ],
   },
   {
@@ -59,16 +59,15 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
   },
   {
     difference:
-      "Rollcall refuses cluster peering, and the [fields of config entries](#config-entries) that its proxies do not apply",
+      "Rollcall refuses the [fields of config entries](#config-entries) that its proxies do not apply",
     reason: "Not implemented",
     http: [
       /→ (500 )?"Rollcall does not support .*: remove it from the config entry"$/,
       /\/v1\/config with (the zero values of )?sameness-group/,
       /DestinationPeer="x" .*Upstreams\.\*\.Config: missing/,
-      /^\w+ (GET|POST|DELETE) \/v1\/(peering|internal\/ui\/exported-services)/,
       /PeerName="x" .* status: .* → 400 /,
     ],
-    commands: [/^(peering|services export)/, /^config (write jwt|read -kind=jwt)/],
+    commands: [/^config (write jwt|read -kind=jwt)/],
   },
   {
     difference: "Leaders report federation states only if servers federate through mesh gateways",
@@ -97,6 +96,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     commands: [
       /^(acl \w+ create|acl bootstrap|config (write|delete)|intention (create|delete)|operator usage instances) -datacenter=/,
       /^(watch -token|login -token-file)=none /,
+      /^services export .*-consumer-partitions=/,
     ],
   },
   {
@@ -138,13 +138,9 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     ],
   },
   {
-    difference:
-      "`/v1/agent/self` has other `DebugConfig`, `Stats` and `xDS`, and servers do not listen on port 8503 by default",
+    difference: "`/v1/agent/self` has other `DebugConfig`, `Stats` and `xDS`",
     reason: "They describe the program",
-    http: [
-      /\/v1\/agent\/self.* body\.(DebugConfig|Stats|xDS|Config\.BuildDate)/,
-      /grpc_tls_port: "8503" →/,
-    ],
+    http: [/\/v1\/agent\/self.* body\.(DebugConfig|Stats|xDS|Config\.BuildDate)/],
     commands: [
       /^GET .* => out\| DebugConfig\.Logging\.LogLevel/,
       /^info.* => out\| \t(goroutines = |version = go)/,

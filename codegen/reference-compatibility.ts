@@ -32,9 +32,6 @@ import { markdownTable } from "./markdown-table.ts";
 /** Why endpoints, flags and fields are missing, by the beginning of their name. The first match counts. */
 const REASONS: readonly (readonly [start: string, reason: string])[] = [
   ["/v1/operator/utilization", "Consul Enterprise"],
-  ["/v1/peering", "cluster peering"],
-  ["/v1/exported-services", "cluster peering"],
-  ["/v1/internal/ui/exported-services", "cluster peering"],
   ["login -aws-", "there is no auth method for AWS identities"],
   ["", "not implemented"],
 ];

@@ -250,6 +250,14 @@ const EXCLUDED = [
   "POST /v1/agent/connect/authorize",
   "GET /v1/connect/ca/configuration",
   "PUT /v1/connect/ca/configuration",
+  // Consul 1.8 has no peering.
+  ...["peerings", "peering/:name", "exported-services", "imported-services"].map(
+    (path) => `GET /v1/${path}`,
+  ),
+  "GET /v1/internal/ui/exported-services",
+  "DELETE /v1/peering/:name",
+  "POST /v1/peering/token",
+  "POST /v1/peering/establish",
   // A profile differs each time.
   "GET /debug/pprof/:profile",
 ];

@@ -210,13 +210,13 @@ describe.skipIf(CONSUL_1_16 === undefined).each([
     await expect.poll(() => waitForLeader([S1, S2]), { timeout: 20_000 }).not.toBe(before);
   });
 
-  test.runIf(isStreaming)("lists no peerings, and refuses to create one", async () => {
+  test.runIf(isStreaming)("creates and reads a peering", async () => {
     expect((await get(CLIENT, "/v1/peerings")).json()).toEqual([]);
     expect((await get(CLIENT, "/v1/peering/other")).status).toBe(404);
     const headers = { "X-Consul-Token": ROOT };
-    const body = '{"PeerName":"other"}';
-    const refused = await http(CLIENT, "/v1/peering/token", { method: "POST", headers, body });
-    expect(refused.body).toContain("Rollcall does not support cluster peering");
+    const body = '{"PeerName":"other","ServerExternalAddresses":["10.0.0.1:8503"]}';
+    await http(CLIENT, "/v1/peering/token", { method: "POST", headers, body });
+    expect((await get(CLIENT, "/v1/peering/other")).json()).toMatchObject({ State: "PENDING" });
   });
 });
 

@@ -215,12 +215,19 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["GET", "/v1/internal/ui/catalog-overview"],
   ["GET", "/v1/internal/ui/gateway-intentions/fx"],
   ["GET", "/v1/internal/ui/service-topology/fx"],
-  ["GET", "/v1/internal/ui/exported-services"],
+  ["POST", "/v1/peering/token", { PeerName: "fx", ServerExternalAddresses: ["10.0.0.1:8503"] }],
+  ["GET", "/v1/peering/fx"],
+  ["GET", "/v1/peerings"],
+  ["GET", "/v1/internal/ui/exported-services?peer=fx"],
+  ["GET", "/v1/exported-services"],
+  ["GET", "/v1/imported-services"],
+  ["DELETE", "/v1/peering/fx"],
 ];
 
 /** Operations with their own tests, because they need several servers or do not end. */
 const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "GET /v1/agent/metrics/stream",
+  "POST /v1/peering/establish",
   "PUT /v1/operator/raft/transfer-leader",
   "POST /v1/operator/raft/transfer-leader",
 ]);

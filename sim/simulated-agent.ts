@@ -101,6 +101,8 @@ export class SimAgent {
       `-bind=${host}`,
       `-client=${host}`,
       ...this.peers.map((peer) => `-retry-join=${peer}`),
+      // Its port adds a gossip tag, which would change the runs of recorded seeds.
+      "-hcl=peering { enabled = false }",
       `-hcl=${settings} ${this.moreSettings}`,
     ];
     const readConfig = (received?: ReceivedSettings) => loadConfig({ argv, platform, received });

@@ -302,7 +302,9 @@ async function startTls(
   memory: MemoryBudget,
 ): Promise<TlsConfigurator> {
   const loaded = await loadTls(platform.disk, config.tls);
-  for (const warning of tlsWarnings(loaded, config.ports)) logger.warn(warning);
+  // Peers get a certificate of the mesh.
+  const ports = { ...config.ports, ...(config.server && config.peeringEnabled && { grpcTls: -1 }) };
+  for (const warning of tlsWarnings(loaded, ports)) logger.warn(warning);
   return new TlsConfigurator({ platform, logger, memory, config, loaded });
 }
 

@@ -358,7 +358,10 @@ function addresses(config: RuntimeConfig): object {
     DNSPort: ports.dns,
     GRPCAddrs: ports.grpc > 0 ? urls("tcp", config.grpcAddrs, ports.grpc) : [],
     GRPCPort: ports.grpc,
-    GRPCTLSAddrs: ports.grpcTls > 0 ? urls("tcp", config.grpcTlsAddrs, ports.grpcTls) : [],
+    GRPCTLSAddrs:
+      ports.grpcTls > 0 && !config.isGrpcTlsOnlyForPeers
+        ? urls("tcp", config.grpcTlsAddrs, ports.grpcTls)
+        : [],
     HTTPAddrs: urls("tcp", config.httpAddrs, ports.http),
     HTTPPort: ports.http,
     HTTPSAddrs: urls("tcp", config.httpsAddrs, ports.https),

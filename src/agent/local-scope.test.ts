@@ -103,7 +103,6 @@ test.each<[object, string]>([
   [{ ...sources({}), Name: "default/b" }, "Name must be the name of a service"],
   [sources({ Partition: "eu" }), 'invalid config key "Sources[0].Partition"'],
   [sources({ SamenessGroup: "eu" }), "Sameness groups are"],
-  [resolver({ Redirect: { Peer: "eu" } }), "Peer (cluster peering)"],
   [resolver({ Redirect: OTHER }), "Namespaces are"],
   [resolver({ Failover: { "*": OTHER } }), "Namespaces are"],
   [{ Kind: "service-router", Name: "b", Routes: [{ Destination: OTHER }] }, "Namespaces are"],

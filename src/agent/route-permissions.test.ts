@@ -127,6 +127,8 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/internal/ui/agent/:node": ["x", {}],
   "GET /v1/health/state/:state": ["any"],
   "PUT /v1/kv/:key": ["x", "value"],
+  "POST /v1/peering/token": ["", { PeerName: "x" }],
+  "POST /v1/peering/establish": ["", { PeerName: "x", PeeringToken: "x" }],
   "POST /v1/query": ["", { Name: "x", Service: { Service: "web" } }],
   "GET /v1/query/:query": [ID],
   "PUT /v1/query/:query": [ID, { Name: "x", Service: { Service: "web" } }],
@@ -195,7 +197,7 @@ const OPERATIONS: readonly Named[] = ROUTES.flatMap(({ path, operations }) =>
 );
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>
-  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|exported|peering|metrics-proxy|health\/ingress/.test(
+  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|metrics-proxy|health\/ingress/.test(
     name,
   );
 

@@ -118,7 +118,7 @@ test("a server with a certificate serves gRPC on port 8503 by default", async ()
 });
 
 test.each([
-  ["a server without a certificate", "", SERVER],
+  ["a server without a certificate and peering", "peering { enabled = false }", SERVER],
   ["a client", FILES, ["-data-dir=/data", "-bind=127.0.0.1"]],
   ["a server that disables it", `${FILES} ports { grpc_tls = -1 }`, SERVER],
 ])("%s does not open port 8503", async (_, hcl, argv) => {
@@ -150,7 +150,9 @@ test("ports.grpc is plaintext beside a certificate if ports.grpc_tls is set", as
 });
 
 test("warns about a gRPC port without a certificate", async () => {
-  await using agent = await start(`tls { https { ${FILES} } } ports { grpc_tls = 8503 }`);
+  await using agent = await start(
+    `tls { https { ${FILES} } } ports { grpc_tls = 8503 } peering { enabled = false }`,
+  );
   expect(agent.lines.join("\n")).toContain("ports.grpc_tls is set without cert_file and key_file");
 });
 

@@ -183,7 +183,7 @@ test("the main help lists every command or its group once, sorted", async () => 
   expect(stdout).toMatch(/^ {4}catalog {5,}Lists the datacenters/m);
 });
 
-test.each(["peering", "services export"])(
+test.each(["resource", "operator utilization"])(
   "%s: says why the command is not supported",
   async (name) => {
     const message = `The command "${name}" is not supported: ${UNSUPPORTED_COMMANDS[name]}.\n`;

@@ -382,6 +382,30 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Compares the state of all servers",
     load: async () => (await import("./operator/verify.ts")).operatorVerify,
   },
+  "peering delete": {
+    synopsis: "Deletes a peering and its imported services",
+    load: async () => (await import("./peering.ts")).peeringDelete,
+  },
+  "peering establish": {
+    synopsis: "Establishes a peering with the token of another cluster",
+    load: async () => (await import("./peering.ts")).peeringEstablish,
+  },
+  "peering exported-services": {
+    synopsis: "Lists the services that a peer receives",
+    load: async () => (await import("./peering.ts")).peeringExportedServices,
+  },
+  "peering generate-token": {
+    synopsis: "Creates the token with which another cluster establishes a peering",
+    load: async () => (await import("./peering.ts")).peeringGenerateToken,
+  },
+  "peering list": {
+    synopsis: "Lists the peerings",
+    load: async () => (await import("./peering.ts")).peeringList,
+  },
+  "peering read": {
+    synopsis: "Prints a peering and the state of its stream",
+    load: async () => (await import("./peering.ts")).peeringRead,
+  },
   recover: {
     synopsis: "Recovers a cluster after the loss of a majority of its servers",
     load: async () => (await import("./recover.ts")).recover,
@@ -405,6 +429,14 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   "services deregister": {
     synopsis: "Deregisters services from the local agent",
     load: async () => (await import("./services/deregister.ts")).servicesDeregister,
+  },
+  "services export": {
+    synopsis: "Exports a service to peers",
+    load: async () => (await import("./services/export.ts")).servicesExport,
+  },
+  "services exported-services": {
+    synopsis: "Lists the exported services and their peers",
+    load: async () => (await import("./services/export.ts")).servicesExportedServices,
   },
   "services register": {
     synopsis: "Registers services with the local agent",
@@ -460,15 +492,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
 };
 
-const NO_PEERING = "cluster peering is not implemented";
-
 /** Commands and groups of Consul that Rollcall does not implement, with the reason. */
 export const UNSUPPORTED_COMMANDS: Readonly<Record<string, string>> = {
   "operator utilization": "it reports the usage of Consul Enterprise to its manufacturer",
-  peering: NO_PEERING,
   resource: "it belongs to an experimental API of Consul",
-  "services export": NO_PEERING,
-  "services exported-services": NO_PEERING,
 };
 
 export const GROUPS: Readonly<Record<string, Group>> = {
@@ -651,10 +678,19 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       $ rollcall snapshot inspect backup.snap
       $ rollcall snapshot restore backup.snap`,
   },
-  services: {
-    synopsis: "Registers and deregisters services with the local agent",
+  peering: {
+    synopsis: "Manages the peerings with other clusters",
     usage: `
-  Both subcommands change the local agent only. To list the services of all
+  Peered clusters share the services that they export to each other. Create a
+  token in one cluster, and use it in the other:
+
+      $ rollcall peering generate-token -name=west
+      $ rollcall peering establish -name=east -peering-token=<token>`,
+  },
+  services: {
+    synopsis: "Registers services with the local agent, and exports them to peers",
+    usage: `
+  Registrations change the local agent only. To list the services of all
   agents, use "rollcall catalog services".
 
       $ rollcall services register -name=web -port=80

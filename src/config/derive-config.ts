@@ -72,7 +72,10 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
   for (const [field, value] of Object.entries(tls)) {
     putAt(copied, `tls.${field}` as RuntimePath, value);
   }
-  const grpcPorts = defaultGrpcPorts(settings, wantsGrpcTls(tls, settings), devMode);
+  const isTlsWanted = wantsGrpcTls(tls, settings);
+  const acceptsPeers = settings.flag("peering.enabled") && derived.connect.isEnabled;
+  const grpcPorts = defaultGrpcPorts(settings, { isTlsWanted, acceptsPeers, devMode });
+  putAt(copied, "isGrpcTlsOnlyForPeers", grpcPorts.grpcTls !== undefined && !isTlsWanted);
   for (const [name, port] of Object.entries(grpcPorts)) {
     putAt(copied, `ports.${name}` as RuntimePath, port);
   }

@@ -45,16 +45,17 @@ export const wantsGrpcTls = (
   tls.grpc.certFile !== "" ||
   (tls.autoCertificate.isEnabled && settings.flag("tls.grpc.use_auto_cert"));
 
-/**
- * Returns the gRPC ports that the configuration omits. Consul opens port 8503 on all servers. Here, a server without a
- * certificate does not, because every handshake would fail.
- */
+/** Returns the gRPC ports that the configuration omits. Port 8503 stays closed on a server on which every handshake would fail. */
 export function defaultGrpcPorts(
   settings: Settings,
-  isTlsWanted: boolean,
-  devMode: boolean,
+  {
+    isTlsWanted,
+    acceptsPeers,
+    devMode,
+  }: Readonly<Record<"isTlsWanted" | "acceptsPeers" | "devMode", boolean>>,
 ): { readonly grpc?: number; readonly grpcTls?: number } {
-  const hasTlsPort = isTlsWanted && settings.flag("server") && !settings.has("ports.grpc_tls");
+  const hasTlsPort =
+    (isTlsWanted || acceptsPeers) && settings.flag("server") && !settings.has("ports.grpc_tls");
   const hasPlainPort = !isTlsWanted && devMode && !settings.has("ports.grpc");
   return {
     ...(hasTlsPort && { grpcTls: GRPC_TLS_PORT }),

@@ -188,7 +188,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "ports.http": "HTTP port. -1 disables HTTP.",
     "ports.grpc":
       "Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` and no certificate.",
-    "ports.grpc_tls": "The same with TLS. Servers with a certificate use 8503 unless it is set.",
+    "ports.grpc_tls":
+      "The same with TLS. [Peers](peering.md) dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers.",
     "addresses.grpc":
       "Addresses for gRPC. Default: `client_addr`. `unix:///path` is a Unix socket.",
     "addresses.grpc_tls": "Addresses for gRPC with TLS. Default: `client_addr`.",
@@ -406,6 +407,8 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "telemetry.dogstatsd_tags": "Tags to add to all metrics for DogStatsD.",
   },
   "Service mesh": {
+    "peering.enabled":
+      "Allows [peerings](peering.md) with other clusters. Without it, servers keep stored peerings, but open no streams.",
     "connect.enabled":
       "Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`.",
     "connect.ca_provider":

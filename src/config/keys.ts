@@ -443,12 +443,7 @@ export const KEYS: readonly KeyRow[] = [
     refused(key, "text", "", "the range of virtual IPs is fixed"),
   ),
   ignored("connect.test_ca_leaf_root_change_spread", "duration", INTERNAL),
-  unsupported(
-    "peering.enabled",
-    "flag",
-    false,
-    "cluster peering is not supported, and requests for it are refused",
-  ),
+  copied("peering.enabled", "flag", true, "peeringEnabled"),
   ignored("peering.test_allow_peer_registrations", "flag", INTERNAL),
   refused("performance.grpc_keepalive_interval", "duration", "30s", NO_KEEPALIVE),
   refused("performance.grpc_keepalive_timeout", "duration", "20s", NO_KEEPALIVE),

@@ -250,12 +250,6 @@ test.each([
 });
 
 test.each<[hcl: string, warnings: readonly string[]]>([
-  [
-    "peering { enabled = true }",
-    [
-      `config key "peering.enabled" is known but has no effect in this version: cluster peering is not supported, and requests for it are refused`,
-    ],
-  ],
   ["peering { enabled = false }", []],
   ["ports { grpc = 8502, grpc_tls = 8503 }", []],
   ["disable_update_check = true", []],

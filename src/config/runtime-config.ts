@@ -211,6 +211,9 @@ export interface RuntimeConfig {
   readonly httpsAddrs: readonly string[];
   readonly grpcAddrs: readonly string[];
   readonly grpcTlsAddrs: readonly string[];
+  /** Whether `ports.grpc_tls` is open by default, and only peers can use it: the server has no certificate of its own. */
+  readonly isGrpcTlsOnlyForPeers: boolean;
+  readonly peeringEnabled: boolean;
   readonly dnsAddrs: readonly string[];
   /** Where the node runs; both empty if unknown. */
   readonly locality: { readonly region: string; readonly zone: string };

@@ -88,6 +88,8 @@ export const testConfig: RuntimeConfig = {
   httpsAddrs: ["127.0.0.1"],
   grpcAddrs: ["127.0.0.1"],
   grpcTlsAddrs: ["127.0.0.1"],
+  isGrpcTlsOnlyForPeers: false,
+  peeringEnabled: true,
   tls: {
     rpc: { ...NO_TLS, verifyOutgoing: false, verifyServerHostname: false },
     https: NO_TLS,

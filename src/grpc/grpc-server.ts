@@ -6,13 +6,7 @@ import type { Duplex } from "node:stream";
 import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../limits/index.ts";
 import { readFairly, type Clock, type Scheduler } from "../platform/index.ts";
 import { Http2Connection } from "./http2-connection.ts";
-import {
-  refuseCall,
-  ServerCall,
-  type Call,
-  type CallHandler,
-  type CallOwner,
-} from "./server-call.ts";
+import { ServerCall, type Call, type CallHandler, type CallOwner } from "./server-call.ts";
 
 /** Time until the caller of a connection must be accepted. */
 const ACCEPT_WITHIN_MS = 10_000;
@@ -40,12 +34,8 @@ export class GrpcServer implements Disposable {
     this.#options = options;
   }
 
-  /**
-   * Takes ownership of an accepted connection.
-   * @param from the IP address of the client
-   * @param only the one service that the connection may call, as `package.Service`
-   */
-  accept(socket: Duplex, from = "", only?: string): void {
+  /** Takes ownership of an accepted connection. @param from the IP address of the client */
+  accept(socket: Duplex, from = ""): void {
     socket.on("error", () => {});
     if (this.#isClosed || socket.destroyed) return void socket.destroy();
     const { clock, scheduler, memory, callsMax } = this.#options;
@@ -63,10 +53,6 @@ export class GrpcServer implements Disposable {
     const owner: CallOwner = {
       ...this.#options,
       from,
-      start: (call) =>
-        only === undefined || call.method.startsWith(`/${only}/`)
-          ? this.#options.start(call)
-          : refuseCall(call, "permissionDenied", `this connection can only call ${only}`),
       // The deadline restarts when the last accepted call ends, for example because its token was deleted.
       countAccepted: (more) => {
         acceptedCount += more;

@@ -1,5 +1,5 @@
 /**
- * The server's side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it. Node's HTTP/2 module needs twice the CPU of Consul to
+ * One side of an HTTP/2 connection (RFC 9113), as far as gRPC needs it. Node's HTTP/2 module needs twice the CPU of Consul to
  * send one small message on each of thousands of connections.
  *
  * Received data is passed on at once, and its windows are extended: the receiver limits its own memory. A violation of the protocol
@@ -20,7 +20,7 @@ import {
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const FLAG = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 0x20 } as const;
-const SETTING = { maxStreams: 3, initialWindow: 4, maxHeaderBytes: 6 } as const;
+const SETTING = { push: 2, maxStreams: 3, initialWindow: 4, maxHeaderBytes: 6 } as const;
 const ERROR = { none: 0, refusedStream: 7, cancel: 8 } as const;
 const HEADERS_MAX_BYTES = 16_384;
 /** A silent client gets a ping after one to two such intervals, and must respond within the next one. */
@@ -30,9 +30,11 @@ const NO_BYTES = Buffer.alloc(0);
 export type Headers = ReadonlyMap<string, string>;
 
 export interface StreamHandler {
+  /** Receives the headers and the trailers of a response. */
+  headers?(headers: Headers): void;
   /** The bytes are a part of a larger buffer. */
   data(bytes: Uint8Array): void;
-  /** Called after the last data of the client. */
+  /** Called after the last data of the other side. */
   ended(): void;
   /** Called once, after the stream has ended for any reason. */
   closed(): void;
@@ -41,8 +43,8 @@ export interface StreamHandler {
 export interface Http2ConnectionOptions {
   readonly clock: Clock;
   readonly streamsMax: number;
-  /** Must set the handler of the stream before it uses the stream. */
-  readonly accept: (stream: Http2Stream, headers: Headers) => void;
+  /** Must set the handler of the stream before it uses the stream. Without it, this side is the client. */
+  readonly accept?: (stream: Http2Stream, headers: Headers) => void;
   /** Receives the changes of the bytes that are not sent yet. It may destroy the socket. */
   readonly countUnsent: (moreBytes: number) => void;
 }
@@ -74,6 +76,8 @@ export class Http2Connection {
   #receivedBytes = 0;
   #silentIntervals = 0;
   #isGoingAway = false;
+  /** Whether the other side has sent its first frame. */
+  hasSettings = false;
 
   /** Takes ownership of the socket. */
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
@@ -93,7 +97,25 @@ export class Http2Connection {
       pings[Symbol.dispose]();
       for (const stream of this.#streams.values()) stream.close();
     });
+    if (options.accept === undefined) {
+      this.#hasPreface = true;
+      socket.write(PREFACE);
+      output.frame(FRAME.settings, 0, 0, setting(SETTING.push, 0));
+    }
     readInSlices(socket, (bytes) => this.#receive(bytes));
+  }
+
+  get canRequest(): boolean {
+    return !this.#isGoingAway && !this.#socket.destroyed;
+  }
+
+  /** Opens a stream as the client. The caller must set its handler. */
+  request(headers: Readonly<Record<string, string>>): Http2Stream {
+    this.#lastId += this.#lastId === 0 ? 1 : 2;
+    const stream = new Http2Stream(this.#lastId, this.#owner);
+    this.#streams.set(stream.id, stream);
+    stream.respond(headers);
+    return stream;
   }
 
   /** Refuses further streams, and closes the connection after the current ones. */
@@ -179,10 +201,21 @@ export class Http2Connection {
         if (id === 0) return this.#output.extendWindow(moreBytes);
         return this.#streams.get(id)?.extendWindow(moreBytes);
       }
+      case FRAME.goAway:
+        return this.#receiveGoAway(payload);
       case FRAME.pushPromise:
-        throw violation("a client cannot push");
+        throw violation("push is disabled");
       default:
     }
+  }
+
+  #receiveGoAway(payload: Buffer): void {
+    if (this.#options.accept !== undefined) return;
+    if (payload.length < 8) throw violation("invalid go-away frame");
+    this.#isGoingAway = true;
+    const lastId = payload.readUInt32BE() & 0x7fff_ffff;
+    for (const stream of this.#streams.values()) if (stream.id > lastId) stream.close();
+    if (this.#streams.size === 0) this.#output.end();
   }
 
   #receiveData(flags: number, id: number, payload: Buffer): void {
@@ -201,7 +234,8 @@ export class Http2Connection {
     const { id, flags, bytes } = block;
     const headers = this.#decoder.decode(bytes, HEADERS_MAX_BYTES);
     if (id % 2 === 0) throw violation("invalid stream ID");
-    if (id > this.#lastId) this.#open(id, headers);
+    if (this.#options.accept === undefined) this.#streams.get(id)?.handler?.headers?.(headers);
+    else if (id > this.#lastId) this.#open(id, headers);
     if (flags & FLAG.endStream) this.#streams.get(id)?.receive(NO_BYTES, 0, true);
   }
 
@@ -212,11 +246,12 @@ export class Http2Connection {
     }
     const stream = new Http2Stream(id, this.#owner);
     this.#streams.set(id, stream);
-    this.#options.accept(stream, headers);
+    this.#options.accept?.(stream, headers);
   }
 
   #receiveSettings(payload: Buffer): void {
     if (payload.length % 6 !== 0) throw violation("invalid settings");
+    this.hasSettings = true;
     for (let at = 0; at < payload.length; at += 6) {
       if (payload.readUInt16BE(at) !== SETTING.initialWindow) continue;
       this.#output.setInitialWindow(payload.readUInt32BE(at + 2));
@@ -259,6 +294,7 @@ export class Http2Stream implements Outgoing {
   #hasClientEnded = false;
   /** They wait for the data. */
   #trailers: Buffer | undefined;
+  #request: "open" | "finishing" | "finished" = "open";
   #isClosed = false;
 
   constructor(id: number, owner: StreamOwner) {
@@ -274,6 +310,11 @@ export class Http2Stream implements Outgoing {
     return this.#isClosed;
   }
 
+  /** Whether this side, as the client, has sent its whole request. */
+  get isFinished(): boolean {
+    return this.#request === "finished";
+  }
+
   /** @param headers must fit into one frame, like those of `end` */
   respond(headers: Readonly<Record<string, string>>): void {
     if (!this.isOpen) return;
@@ -282,7 +323,7 @@ export class Http2Stream implements Outgoing {
 
   /** @param bytes must not change afterwards */
   send(bytes: Uint8Array): void {
-    if (!this.isOpen) return;
+    if (!this.isOpen || this.#request !== "open") return;
     this.chunks.push(bytes);
     this.#unsentBytes += bytes.length;
     this.#owner.output.add(this);
@@ -296,6 +337,13 @@ export class Http2Stream implements Outgoing {
     this.sent(0);
   }
 
+  /** Ends the request of a client after all data. The stream stays open for the response. */
+  finish(): void {
+    if (!this.isOpen || this.#request !== "open") return;
+    this.#request = "finishing";
+    this.sent(0);
+  }
+
   /** Discards the data that is not sent yet. */
   cancel(): void {
     if (!this.#isClosed) this.#owner.output.frame(FRAME.reset, 0, this.id, uint32s(ERROR.cancel));
@@ -306,7 +354,12 @@ export class Http2Stream implements Outgoing {
     const { output, countUnsent } = this.#owner;
     this.#unsentBytes -= sizeBytes;
     countUnsent(-sizeBytes);
-    if (this.#trailers === undefined || this.chunks.length > 0) return;
+    if (this.chunks.length > 0) return;
+    if (this.#request === "finishing") {
+      this.#request = "finished";
+      output.frame(FRAME.data, FLAG.endStream, this.id, NO_BYTES);
+    }
+    if (this.#trailers === undefined) return;
     output.frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, this.id, this.#trailers);
     // §8.1: the rest of the request is not needed.
     if (!this.#hasClientEnded) output.frame(FRAME.reset, 0, this.id, uint32s(ERROR.none));

@@ -1,5 +1,5 @@
 /**
- * The frames that a server sends on an HTTP/2 connection, and their flow control (RFC 9113 §4.1 and §5.2). Data waits as a reference
+ * The frames that one side sends on an HTTP/2 connection, and their flow control (RFC 9113 §4.1 and §5.2). Data waits as a reference
  * to the caller's bytes, so that thousands of streams can share them. Only the one write in progress is a copy.
  *
  *     | length: u24 | type: u8 | flags: u8 | stream: u32 | payload |      all big-endian

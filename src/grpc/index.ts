@@ -1,5 +1,6 @@
 /** gRPC on HTTP/2 connections of the platform: server, client and the encoding of messages. It knows no service. */
 export { toFrames, type Frames } from "./frames.ts";
+export { GrpcChannel } from "./grpc-channel.ts";
 export { deadlineExceeded, GrpcClient, openSession } from "./grpc-client.ts";
 export { GrpcServer } from "./grpc-server.ts";
 export { decode, encode, type Encodable, type GrpcMethod } from "./method.ts";

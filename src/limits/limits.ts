@@ -194,6 +194,13 @@ export const LIMITS = {
     reason:
       "One request of an Envoy, which lists all its clusters: about 20,000. A proxy that would need more keeps its clusters and routes.",
   },
+  peering_message_size: {
+    value: 8 * MIB,
+    unit: "bytes",
+    code: "request/too-large",
+    reason:
+      "All instances of one service that a cluster exports to a peer, about 20,000. Consul has the same limit.",
+  },
   envoy_json_values: {
     value: 200_000,
     unit: "values",

@@ -54,6 +54,8 @@ export * from "./state-change.ts";
 export * from "./system-metadata.ts";
 export * from "./virtual-ip.ts";
 export * from "./peering.ts";
+export * from "./peering-api.ts";
+export * as proto from "./protobuf.ts";
 export type { MessageType } from "./protobuf.ts";
 export { readFields, writeFields } from "./protobuf-wire.ts";
 export * from "./tagged-address.ts";

@@ -1,9 +1,10 @@
 /**
- * The protobuf records of cluster peering and of Consul's resource storage, and their log commands. Servers store them and write them
- * back, but run no peering. Fields that the state machine does not read are kept as unknown fields.
+ * The protobuf records of cluster peering and of Consul's resource storage, and their log commands. Servers only store resources. Unknown
+ * fields are kept.
  */
 import {
   integer,
+  MapEntry,
   message,
   messages,
   messageType,
@@ -14,19 +15,51 @@ import {
 
 type Of<M> = M extends MessageType<infer T> ? T : never;
 
-export const PEERING_STATE = { undefined: 0, pending: 1, deleting: 5, terminated: 6 } as const;
+/** In the order of their values. "active" and "failing" describe the stream, and are not stored. */
+export const PEERING_STATE = {
+  undefined: 0,
+  pending: 1,
+  establishing: 2,
+  active: 3,
+  failing: 4,
+  deleting: 5,
+  terminated: 6,
+} as const;
+
+/** Ends the name under which a peer sends its mesh gateways as the sidecars of a service. */
+export const SIDECAR_SUFFIX = "-sidecar-proxy";
+
+/** The name in the certificates with which the servers of a datacenter accept peers. */
+export const peeringServerName = (datacenter: string, trustDomain: string): string =>
+  `server.${datacenter}.peering.${trustDomain}`;
+
+const Timestamp = messageType({ seconds: integer(1, "int64"), nanos: integer(2, "int32") });
+export type Timestamp = Of<typeof Timestamp>;
 
 export const Peering = messageType({
   ID: text(1),
   Name: text(2),
-  DeletedAt: message(4, messageType({ seconds: integer(1, "int64"), nanos: integer(2, "int32") })),
-  Meta: messages(5, messageType({ key: text(1), value: text(2) })),
+  DeletedAt: message(4, Timestamp),
+  Meta: messages(5, MapEntry),
   State: integer(6, "int32"),
+  /** The ID of the peering in the cluster that is dialed. Only the dialer has it, like the name and the addresses of the servers. */
+  PeerID: text(7),
   PeerCAPems: texts(8),
+  PeerServerName: text(9),
   PeerServerAddresses: texts(10),
   CreateIndex: integer(11, "int64"),
   ModifyIndex: integer(12, "int64"),
-  StreamStatus: message(13, messageType({})),
+  /** Not stored: the leader adds it to its replies. */
+  StreamStatus: message(
+    13,
+    messageType({
+      ImportedServices: texts(1),
+      ExportedServices: texts(2),
+      LastHeartbeat: message(3, Timestamp),
+      LastReceive: message(4, Timestamp),
+      LastSend: message(5, Timestamp),
+    }),
+  ),
   Remote: message(
     17,
     messageType({
@@ -39,10 +72,28 @@ export const Peering = messageType({
 });
 export type Peering = Of<typeof Peering>;
 
+export const addressesToDial = (peering: Peering): readonly string[] =>
+  peering.ManualServerAddresses.length > 0
+    ? peering.ManualServerAddresses
+    : peering.PeerServerAddresses;
+
+/** Whether this cluster has received the token. The other one accepts the stream. */
+export const dialsPeer = (peering: Peering): boolean => addressesToDial(peering).length > 0;
+
+export const isMarkedForDeletion = ({ DeletedAt }: Peering): boolean =>
+  Boolean(DeletedAt?.seconds || DeletedAt?.nanos);
+
+/** Whether neither cluster has deleted the peering. Its stream need not be connected. */
+export const isActivePeering = (peering: Peering): boolean =>
+  peering.State !== PEERING_STATE.terminated && !isMarkedForDeletion(peering);
+
+/** The certificate authorities of a peer's service mesh. */
 export const TrustBundle = messageType({
   TrustDomain: text(1),
   PeerName: text(2),
   RootPEMs: texts(4),
+  /** "" for the default partition. */
+  ExportedPartition: text(5),
   CreateIndex: integer(6, "int64"),
   ModifyIndex: integer(7, "int64"),
 });

@@ -91,7 +91,7 @@ export const texts = (number: number): Field<readonly string[]> => ({
   number,
   zero: [],
   encode: (values) => values.map((value) => new TextEncoder().encode(value)),
-  decode: (wire, previous) => [...previous, textOf(wire)],
+  decode: (wire, previous) => appended(previous, textOf(wire)),
   toJson: (values) => values,
   fromJson: (json) =>
     Array.isArray(json) && json.every((value) => typeof value === "string") ? json : undefined,
@@ -133,9 +133,33 @@ export const messages = <T>(number: number, type: MessageType<T>): Field<readonl
   number,
   zero: [],
   encode: (values) => values.map((value) => type.encode(value)),
-  decode: (wire, previous) => [...previous, type.decode(bytesOf(wire))],
+  decode: (wire, previous) => appended(previous, type.decode(bytesOf(wire))),
   toJson: (values) => values.map((value) => type.toJson(value)),
   fromJson: (json) => (Array.isArray(json) ? json.map((value) => type.fromJson(value)) : undefined),
+});
+
+/** Changes a list that is being decoded. The empty one is shared. */
+function appended<T>(list: readonly T[], item: T): readonly T[] {
+  if (list.length === 0) return [item];
+  (list as T[]).push(item);
+  return list;
+}
+
+export const MapEntry = messageType({ key: text(1), value: text(2) });
+
+/** Has no JSON. */
+export const textMap = (number: number): Field<Readonly<Record<string, string>> | null> => ({
+  number,
+  zero: null,
+  encode: (map) => Object.entries(map ?? {}).map(([key, value]) => MapEntry.encode({ key, value })),
+  decode: (wire, previous) => {
+    const { key, value } = MapEntry.decode(bytesOf(wire));
+    const map = (previous ?? Object.create(null)) as Record<string, string>;
+    map[key] = value;
+    return map;
+  },
+  toJson: () => null,
+  fromJson: () => undefined,
 });
 
 const Timestamp = messageType({ seconds: integer(1, "int64") });
@@ -160,4 +184,6 @@ function bytesOf(wire: WireValue): Uint8Array {
   throw malformed("protobuf: bytes are expected");
 }
 
-const textOf = (wire: WireValue): string => new TextDecoder().decode(bytesOf(wire));
+function textOf(wire: WireValue): string {
+  return new TextDecoder().decode(bytesOf(wire));
+}

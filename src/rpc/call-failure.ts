@@ -39,6 +39,7 @@ const CODES: CodesByText = [
   ["Query not found", "request/not-found"],
   ["Permission denied", "request/forbidden"],
   ["ACL not found", "request/forbidden"],
+  ["invalid peering establishment secret", "request/forbidden"],
   ["Rate limit reached, try again later", "request/rate-limited"],
   [RATE_LIMIT_OF_AGENT, "request/rate-limited"],
   [RATE_LIMIT_OF_SERVER, "request/rate-limited"],
@@ -104,6 +105,9 @@ export const isServerRateLimited = (error: unknown): boolean =>
 /** Whether another server has refused a write because of its rate limit as the leader. */
 export const isLeaderRateLimited = (error: unknown): boolean =>
   hasCause(error, RATE_LIMIT_OF_LEADER) && messageOf(error).startsWith(PREFIX);
+
+/** The error of a gRPC call to a server that closes the connection at its first byte. */
+export const NO_GRPC = "The request reached a server that does not support it, such as Consul 1.8";
 
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {

@@ -6,6 +6,7 @@ import type { Clock, Logger } from "../platform/index.ts";
 import { isUnknownMethod, notSent, outcomeOf, TimedOut } from "./call-failure.ts";
 import { ClientStream } from "./client-stream.ts";
 import { CONNECTION_TYPE, prefaceOf } from "./connection-dispatcher.ts";
+import type { GrpcCalls } from "./grpc-call.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { decodeReply, wireNameOf, type Encoding, type Method } from "./methods/method.ts";
 import { METHODS, type RemoteMethodName, type RemoteMethods } from "./methods/table.ts";
@@ -47,6 +48,9 @@ export class ClientConnection implements Disposable {
   readonly #opened: Promise<YamuxSession>;
   #session: YamuxSession | undefined;
   readonly #idle: IdleStreams;
+  #grpc: GrpcCalls | undefined;
+  /** The methods that the server has only in gRPC. Consul logs an error for each call of an unknown method. */
+  readonly #grpcMethods = new Set<string>();
   #calls = 0;
   #isRetired = false;
   #hasReply = false;
@@ -116,6 +120,7 @@ export class ClientConnection implements Disposable {
     this.#idleTimer?.[Symbol.dispose]();
     this.#idle[Symbol.dispose]();
     this.#session?.[Symbol.dispose]();
+    this.#grpc?.[Symbol.dispose]();
     this.#options.onClosed();
   }
 
@@ -165,26 +170,28 @@ export class ClientConnection implements Disposable {
   ): Promise<RemoteMethods[M]["reply"]> {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
-    const reply = this.#send(method, definition, args, signal);
     const { fallback } = definition;
-    if (fallback === undefined) return reply;
-    return reply.catch((error: unknown) => {
-      if (!isUnknownMethod(error)) throw error;
-      const { clock, serverDatacenter } = this.#options;
-      return fallback(
+    if (fallback === undefined) return this.#send(method, definition, args, signal);
+    const { clock, serverDatacenter } = this.#options;
+    const callInstead = () =>
+      fallback(
         (name, encoding, fallbackArgs) => this.#send(name, encoding, fallbackArgs, signal),
         args,
         {
           datacenter: serverDatacenter,
-          callGrpc: async (...call) => {
-            const { callGrpc } = await import("./grpc-call.ts");
-            await callGrpc(
-              { clock, dial: () => this.#dial(CONNECTION_TYPE.grpc), signal },
-              ...call,
-            );
+          callGrpc: async (request) => {
+            this.#grpcMethods.add(method);
+            const module = await import("./grpc-call.ts");
+            if (this.#closing.signal.aborted) throw notSent(this.#closing.signal.reason);
+            this.#grpc ??= new module.GrpcCalls(clock, () => this.#dial(CONNECTION_TYPE.grpc));
+            return this.#grpc.call(request, signal);
           },
         },
       );
+    if (this.#grpcMethods.has(method)) return callInstead();
+    return this.#send(method, definition, args, signal).catch((error: unknown) => {
+      if (!isUnknownMethod(error)) throw error;
+      return callInstead();
     });
   }
 

@@ -1,42 +1,59 @@
-/** Calls a gRPC method of a Consul server, on a connection of its own to port 8300. */
+/** Calls the gRPC methods of a Consul server, on one further connection to its port 8300. */
 import type { Duplex } from "node:stream";
 import { refused } from "../errors/index.ts";
-import { encode, GrpcClient, GrpcError, type Encodable, type GrpcMethod } from "../grpc/index.ts";
-import { readThrough, type Clock } from "../platform/index.ts";
-import { errorOfText, notSent, unknownOutcome } from "./call-failure.ts";
+import { GrpcChannel, GrpcError } from "../grpc/index.ts";
+import { LIMITS } from "../limits/index.ts";
+import type { Clock } from "../platform/index.ts";
+import { errorOfText, NO_GRPC, notSent, unknownOutcome } from "./call-failure.ts";
 import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connection-dispatcher.ts";
+import type { GrpcReply, GrpcRequest } from "./methods/method.ts";
 
-export interface GrpcCallOptions {
-  readonly clock: Clock;
-  /** Connects to the server, within a timeout. */
-  readonly dial: () => Promise<Duplex>;
-  readonly signal: AbortSignal | undefined;
-}
+/** Fits into a header. */
+const TOKEN = /^[ -~]{0,4096}$/;
 
-const responseMaxBytes = 64 * 1024;
+export class GrpcCalls implements Disposable {
+  readonly #clock: Clock;
+  readonly #dial: () => Promise<Duplex>;
+  #opening: Promise<GrpcChannel> | undefined;
+  #channel: GrpcChannel | undefined;
+  #isClosed = false;
 
-/** @throws {RollcallError} the server's error; `CallFailure` if there is no reply; the signal's reason */
-export async function callGrpc<Request>(
-  { clock, dial, signal }: GrpcCallOptions,
-  { path, request: type }: GrpcMethod<Request, unknown>,
-  request: Encodable<Request>,
-  token: string,
-): Promise<void> {
-  if (/[^ -~]/.test(token)) throw errorOfText("ACL not found");
-  const stream = await dial().catch((error: unknown) => Promise.reject(notSent(error)));
-  stream.write(prefaceOf(stream, CONNECTION_TYPE.grpc));
-  using client = await GrpcClient.open(
-    readThrough(stream, () => true),
-    clock,
-  );
-  const call = { authority: "consul", path, message: encode(type, request), responseMaxBytes };
-  try {
-    await client.unary({ ...call, metadata: { [TOKEN_METADATA]: token }, signal });
-  } catch (error) {
-    if (!(error instanceof GrpcError)) throw error;
-    if (error.description === "connection closed") {
-      throw refused("The request reached a server that does not support it, such as Consul 1.8");
+  /** @param dial connects to the server, within a timeout */
+  constructor(clock: Clock, dial: () => Promise<Duplex>) {
+    this.#clock = clock;
+    this.#dial = dial;
+  }
+
+  /** @throws {RollcallError} the server's error; `CallFailure` if there is no reply; the signal's reason */
+  async call(request: GrpcRequest, signal: AbortSignal | undefined): Promise<GrpcReply> {
+    const { path, message, token } = request;
+    if (!TOKEN.test(token)) throw errorOfText("ACL not found");
+    const channel = this.#channel?.isUsable
+      ? this.#channel
+      : await (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+    const metadata = { ...request.metadata, [TOKEN_METADATA]: token };
+    try {
+      return await channel.unary({ path, metadata }, message, signal);
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      if (error.description === "connection closed") throw refused(NO_GRPC);
+      throw error.status === "unavailable" ? unknownOutcome(error) : errorOfText(error.description);
     }
-    throw error.status === "unavailable" ? unknownOutcome(error) : errorOfText(error.description);
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#channel?.[Symbol.dispose]();
+  }
+
+  async #open(): Promise<GrpcChannel> {
+    const stream = await this.#dial().catch((error: unknown) => Promise.reject(notSent(error)));
+    if (this.#isClosed) {
+      stream.destroy();
+      throw notSent("session shutdown");
+    }
+    stream.write(prefaceOf(stream, CONNECTION_TYPE.grpc));
+    const options = { authority: "consul", messageMaxBytes: LIMITS.reply_size.value };
+    return (this.#channel = new GrpcChannel(stream, { ...options, clock: this.#clock }));
   }
 }

@@ -27,6 +27,7 @@ export type {
   RaftStats,
   SignArgs,
 } from "./methods/server-hooks.ts";
+export { PEERING, type GrpcCounterpart } from "./methods/peering.ts";
 export type { Sessions } from "./methods/session.ts";
 export { consulNameOf, priorityOf, routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";

@@ -137,9 +137,6 @@ test("a query that allows a reply without a result gets the result", async () =>
   expect(reply).not.toHaveProperty("NotModified");
 });
 
-test.each(["Internal.ServiceTopology", "Internal.ExportedServicesForPeer"])(
-  "refuses %s",
-  async (name) => {
-    await expect(replyTo(name, {}, () => {})).rejects.toThrow(/not provide|not supported/);
-  },
-);
+test("refuses Internal.ServiceTopology", async () => {
+  await expect(replyTo("Internal.ServiceTopology", {}, () => {})).rejects.toThrow("not provide");
+});

@@ -39,6 +39,7 @@ import {
 import { createBackups, createSnapshots, createVerifier } from "./start/create-snapshots.ts";
 import { createEndpointContext } from "./start/endpoint-context.ts";
 import { loadGrpcServices } from "./start/grpc-services.ts";
+import { createPeeringContext, type PeerListener } from "./start/peering-context.ts";
 import { openRpcPort } from "./start/open-rpc-port.ts";
 import {
   createSetup,
@@ -55,6 +56,8 @@ export interface Server extends AsyncDisposable {
   /** Resolves tokens from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   readonly gauges: readonly Gauge[];
+  /** Undefined if cluster peering is disabled. */
+  readonly peerListener: PeerListener | undefined;
   /** State of this datacenter's servers; only the leader knows their health. */
   serverStates(): readonly ServerState[];
   readonly knownDatacenterCount: number;
@@ -107,7 +110,10 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
   const ca = createCaContext(setup, { store, raft, writes, delegate });
   const verifier = createVerifier(setup, { store, consensus, rpc });
   const backups = createBackups(setup, consensus, capture);
-  const duties = { writes, ca, verifier, backups };
+  const peering = setup.config.peeringEnabled
+    ? createPeeringContext(setup, { store, writes, ca })
+    : undefined;
+  const duties = { peering, writes, ca, verifier, backups };
   const leader: Leader = createLeader(setup, { ...duties, store, raft, rpc, delegate });
   const leaderLoop = leader.loop;
   const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });
@@ -135,6 +141,7 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     snapshots,
     backups,
     verifier,
+    peering,
     delegate: path,
   };
 }
@@ -175,8 +182,10 @@ async function start(setup: ServerSetup): Promise<Server> {
     snapshots: parts.snapshots,
     permissions: parts.tokens,
     get gauges() {
-      return serverGauges({ consensus, metrics, leaderLoop, routines, backups, verifier, quota });
+      const sources = { consensus, metrics, leaderLoop, routines, backups, verifier, quota };
+      return [...serverGauges(sources), ...(parts.peering?.gauges() ?? [])];
     },
+    peerListener: parts.peering?.createListener({ delegate: parts.delegate, requestLimits }),
     serverStates: () => routines.serverStates,
     get knownDatacenterCount() {
       return wan.datacenters.names.length;

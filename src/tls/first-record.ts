@@ -54,3 +54,14 @@ export function firstRecordType(stream: Duplex, signal: AbortSignal): Promise<nu
     read();
   });
 }
+
+/**
+ * Returns whether the received ClientHello, which stays unread, contains a server name. A client that has it in another field gains
+ * nothing: it could ask for the name.
+ */
+export function asksForName(stream: Duplex, name: string | undefined): boolean {
+  if (name === undefined) return false;
+  const hello = stream.read() as Buffer | null;
+  if (hello !== null) stream.unshift(hello);
+  return hello?.includes(name) === true;
+}

@@ -20,7 +20,7 @@ import {
   type TlsOptions,
 } from "../platform/index.ts";
 import { ipAddress, type RpcTls, type SecuredConnection } from "../rpc/index.ts";
-import { firstRecordType, HANDSHAKE_RECORD } from "./first-record.ts";
+import { asksForName, firstRecordType, HANDSHAKE_RECORD } from "./first-record.ts";
 import { HandshakeLog } from "./handshake-log.ts";
 import { startHandshake } from "./handshakes.ts";
 import { withAutoCertificate, type AutoCertificate } from "./auto-certificate.ts";
@@ -77,6 +77,12 @@ export interface MeshAuthorities {
   readonly trustDomain: string;
   /** PEM */
   readonly authorities: string;
+}
+
+/** The certificate that a server presents to the servers of peered clusters, which have no client certificate. */
+interface PeerCertificate {
+  serverName(): string | undefined;
+  certificate(): Promise<Pick<TlsContext, "cert" | "key">>;
 }
 
 interface Incoming {
@@ -220,14 +226,25 @@ export class TlsConfigurator {
   }
 
   /** Performs the handshake of a connection to the gRPC port. @returns undefined if it failed */
-  async acceptGrpc(stream: Duplex, peer: IpAddress): Promise<Duplex | undefined> {
+  async acceptGrpc(
+    stream: Duplex,
+    peer: IpAddress,
+    forPeers?: PeerCertificate,
+  ): Promise<{ readonly stream: Duplex; readonly isOfPeer: boolean } | undefined> {
     const timeoutMs = this.#options.config.limits.httpsHandshakeTimeoutMs;
     const incoming: Incoming = { stream, peer, port: "gRPC", alpn: ["h2"] };
-    const accepted = await this.#withDeadline(incoming, timeoutMs, (signal) => {
+    let isOfPeer = false;
+    const accepted = await this.#withDeadline(incoming, timeoutMs, async (signal) => {
       const { grpc, settings } = this.#loaded;
-      return this.#handshake(incoming, grpc, settings.grpc.verifyIncoming, signal);
+      if (forPeers === undefined || !asksForName(stream, forPeers.serverName())) {
+        return this.#handshake(incoming, grpc, settings.grpc.verifyIncoming, signal);
+      }
+      isOfPeer = true;
+      const context = { ...grpc.context, ...(await forPeers.certificate()) };
+      signal.throwIfAborted();
+      return this.#handshake(incoming, { ...grpc, context, hasCertificate: true }, false, signal);
     });
-    return accepted?.stream;
+    return accepted && { stream: accepted.stream, isOfPeer };
   }
 
   /** Returns the options of a check's connection: with the agent's certificates if `enable_agent_tls_for_checks` is set. */

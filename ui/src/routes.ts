@@ -29,7 +29,7 @@ export type Page =
 
 const SERVICE_TABS = new Set(["instances", "tags", "topology", "routing", "upstreams", "services"]);
 const NOTES: Readonly<Record<string, string>> = {
-  peers: "Rollcall has no cluster peering. Use WAN federation.",
+  peers: "This UI does not show peerings. Use `rollcall peering list`.",
 };
 
 /** @param path without the content path and the query string; percent-encoded */

@@ -44,10 +44,9 @@ const BLOCKING = "index wait";
 const CACHE = "cached Cache-Control";
 const READ = `consistent leader filter ${STALE} ${BLOCKING} ${CACHE}`;
 const SCOPE = "ns partition X-Consul-Namespace X-Consul-Partition authmethod-ns";
-const UNSUPPORTED = "metrics-proxy|ui/(exported-services|gateway-[a-z-]+|service-topology)";
+const UNSUPPORTED = "metrics-proxy|ui/(gateway-[a-z-]+|service-topology)";
 
 const REFUSED: readonly RegExp[] = [
-  rule("peering", ".*"),
   rule(UNSUPPORTED, ".*"),
   rule("", SCOPE),
   rule("agent/connect/ca", DC),
@@ -64,6 +63,7 @@ const FILTERED =
 const HARMLESS: readonly (readonly [rule: RegExp, reason: string])[] = [
   [rule("(PUT|DELETE) /v1/kv|session/renew", `keys ${READ}`), "a write has no options of reads"],
   [rule("PUT /v1/snapshot", "stale"), "only the leader restores"],
+  [rule("/v1/peering", STALE), "only the leader knows the state of a stream"],
   [rule("/status/", `${TOKEN} ${READ}`), "every server responds, to every caller"],
   [rule("catalog/datacenters", `consistent leader ${STALE}`), "every server responds"],
   [rule("agent/connect/ca", `consistent leader filter ${STALE} ${CACHE}`), "always from the agent"],

@@ -3,7 +3,11 @@ import { ROUTES } from "../../http/routes/routes.ts";
 import { startAgentCluster, type AgentCluster, type ClusterAgent } from "../testkit.ts";
 
 // Before the simulated clock starts: loading takes real time.
-await Promise.all([import("../../server/login/index.ts"), import("../../server/ca/index.ts")]);
+await Promise.all([
+  import("../../server/login/index.ts"),
+  import("../../server/ca/index.ts"),
+  import("../../server/peering/index.ts"),
+]);
 
 const ID = "5e551011-0000-4000-8000-000000000001";
 const KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -77,6 +81,10 @@ const REQUESTS: readonly (readonly [operation: RegExp, suffix: string, body?: un
   [/query\/$/, "$query", QUERY],
   [/query$/, "", QUERY],
   [/session\/(destroy|renew|info)/, "$session"],
+  [/peering\/token/, "", { PeerName: "eu" }],
+  [/peering\/establish/, "", { PeerName: "us", PeeringToken: "x" }],
+  [/peering\/$/, "eu"],
+  [/exported-services/, "?peer=eu"],
   [/kv/, "a/b", "value"],
   [/txn/, "", [{ KV: { Verb: "get", Key: "a/b" } }]],
   [/\/$/, "web", {}],
@@ -173,6 +181,15 @@ const instances = ["n0", "n1"].flatMap((Node) =>
 const RECORDS: readonly (readonly [request: string, body: unknown, name?: string])[] = [
   ["PUT /v1/acl/policy", { Name: "p" }, "policy"],
   ["PUT /v1/acl/role", { Name: "r" }, "role"],
+  ["POST /v1/peering/token", { PeerName: "eu" }],
+  [
+    "PUT /v1/config",
+    {
+      Kind: "exported-services",
+      Name: "default",
+      Services: [{ Name: "web", Consumers: [{ Peer: "eu" }] }],
+    },
+  ],
   ["PUT /v1/acl/token", { AccessorID: ID }],
   ["PUT /v1/acl/auth-method", JWT_METHOD],
   ["PUT /v1/acl/binding-rule", { AuthMethod: "m", BindType: "role", BindName: "r" }, "rule"],

@@ -56,8 +56,10 @@ export async function startGrpcListeners(
     }
   };
   const serveSecured = async (stream: Duplex, peer: IpAddress): Promise<void> => {
-    const secured = await tls.acceptGrpc(stream, peer);
-    if (secured !== undefined) await serve(secured, peer);
+    const forPeers = options.role.kind === "server" ? options.role.peerListener : undefined;
+    const secured = await tls.acceptGrpc(stream, peer, forPeers);
+    if (secured?.isOfPeer === true) forPeers?.accept(secured.stream, peer.host);
+    else if (secured !== undefined) await serve(secured.stream, peer);
   };
   const listeners = [
     { addresses: grpcAddrs, port: ports.grpc, accept: serve },
@@ -68,7 +70,15 @@ export async function startGrpcListeners(
     for (const address of addresses) {
       const local = toLocal(address, port, config().unixSockets);
       if ("path" in local) await removeStaleSocket({ platform, logger }, local);
-      scope.use(await platform.network.listen(local, (...accepted) => void accept(...accepted)));
+      try {
+        scope.use(await platform.network.listen(local, (...accepted) => void accept(...accepted)));
+      } catch (error) {
+        // Several servers without peerings can share an address.
+        if (accept !== serveSecured || !config().isGrpcTlsOnlyForPeers) throw error;
+        const text = "Peers cannot dial this server. Set ports.grpc_tls to a free port, or to -1";
+        logger.warn(text, { error: messageOf(error) });
+        continue;
+      }
       logger.info("Started gRPC server", { address: "path" in local ? local.path : address, port });
     }
   }

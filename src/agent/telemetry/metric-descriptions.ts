@@ -44,6 +44,8 @@ verify.different gauge Number of servers whose state differed in the last verifi
 verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.
 backup.failed gauge 1 if the last backup failed, otherwise 0. Leader only.
+peering.healthy gauge 1 if the stream of a peering is connected and has no failed resource, otherwise 0, by \`peer_name\` and \`peer_id\`. Leader only.
+peering.exported_services gauge Number of services that are exported to a peer, with the same labels. Leader only.
 replication.kv.lag gauge Time since the replicated keys were last known to be up to date, in ms.
 runtime.loop_delay_ms gauge Longest recent delay of the event loop, in ms. The agent answers no requests during a delay.
 scheduler.queued gauge Jobs that wait for processor time, by \`priority\`: \`liveness\`, \`normal\` or \`bulk\`.

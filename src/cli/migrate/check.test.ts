@@ -250,11 +250,7 @@ describe("a snapshot file", () => {
       "The snapshot has 193 records.
 
       Blocks the move:
-        * Cluster peering is not implemented. "consul peering list" shows the names.
-            1 peering
         * These settings of the service mesh are not implemented. Remove them.
-            exported-services default (cluster peering)
-            service-intentions web Peer (cluster peering)
 
       The move is blocked.
       "

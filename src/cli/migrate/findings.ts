@@ -107,11 +107,6 @@ const BLOCKERS: readonly Row[] = [
     ({ snapshot }) => [...snapshot.unknownFields].filter(isOfAcls),
   ],
   [
-    "peering",
-    'Cluster peering is not implemented. "consul peering list" shows the names.',
-    ({ snapshot }) => counted(snapshot.counts.get("Peering"), "peering"),
-  ],
-  [
     "resources",
     "Consul's experimental API of resources is not implemented.",
     ({ snapshot }) => counted(snapshot.counts.get("Resource"), "resource"),

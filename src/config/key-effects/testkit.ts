@@ -143,6 +143,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...words(`acl_token acl_agent_token acl_agent_master_token acl_master_token acl_replication_token
       acl.enable_token_persistence`),
   ],
+  "src/server/peering/peering.test.ts": ["peering.enabled"],
   "src/config/derive-connect.test.ts": [
     ...words("connect.enabled connect.ca_provider connect.ca_config auto_encrypt.allow_tls"),
     ...below(

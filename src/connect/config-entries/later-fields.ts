@@ -25,15 +25,11 @@ export const KINDS_OF_CONSUL_1_8: readonly string[] = [
   "terminating-gateway",
 ];
 
-const PEERING = "cluster peering";
 const LOCALITY = "routing by locality, a feature of Consul Enterprise";
 const GATEWAY_JWT = "JWTs at API gateways, a feature of Consul Enterprise";
 
 /** The features that Rollcall does not have, by kind of entry, and by name of field. Servers keep what Consul has written. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
-  ["exported-services", PEERING],
-  ["Peering", PEERING],
-  ["Peer", PEERING],
   ["Listeners.Override", GATEWAY_JWT],
   ["Listeners.Default", GATEWAY_JWT],
   ["Filters.JWT", GATEWAY_JWT],
@@ -71,7 +67,7 @@ export function unsupportedPartOf(entry: ConfigEntry): string | undefined {
  */
 export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined =>
   findInFields(entry, ({ name, schema, value }) => {
-    if (isScopeField(name)) requireLocalScope({ [name]: value });
+    if (isScopeField(name) && name !== "Peer") requireLocalScope({ [name]: value });
     const isUint32 = schema["x-bits"] === 32 && fieldKind(schema) === "int";
     return isUint32 && (value as number) >>> 0 !== value
       ? `${name} ${value as number} is out of range`

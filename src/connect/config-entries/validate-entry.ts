@@ -21,6 +21,7 @@ import {
   validateDefaults,
   validateProxyMode,
 } from "./validate-defaults.ts";
+import { normalizeExportedServices, validateExportedServices } from "./validate-exports.ts";
 import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions, metaErrorsOf } from "../intentions/index.ts";
 import { normalizeJwtProvider, validateJwtProvider } from "./validate-jwt-provider.ts";
@@ -73,6 +74,7 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
   "tcp-route": { normalize: normalizeParents, validate: validateTcpRoute },
   "inline-certificate": { validate: validateInlineCertificate },
   "file-system-certificate": { validate: validateCertificateFiles },
+  "exported-services": { normalize: normalizeExportedServices, validate: validateExportedServices },
   "service-intentions": { normalize: normalizeIntentions, validate: validateIntentions },
   mesh: { normalize: (entry) => ({ ...entry, Name: MESH }), validate: validateMesh },
 };

@@ -1,4 +1,4 @@
-/** The rules of Consul's state machine for the discovery chains of services that `exported-services` exports to a peer. */
+/** The rules for `exported-services`, and those of Consul's state machine for the discovery chains of the services that it exports. */
 import { messageOf, refused } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import type { ConfigEntryOf, DiscoveryChain } from "../../model/index.ts";
@@ -12,6 +12,40 @@ import {
 } from "./entry-change.ts";
 
 type Exports = ConfigEntryOf<"exported-services">;
+
+export const normalizeExportedServices = (entry: Exports): Exports => ({
+  ...entry,
+  Services:
+    entry.Services &&
+    entry.Services.map((one) => (one.Namespace === "default" ? { ...one, Namespace: "" } : one)),
+});
+
+/** Returns Consul's text for the first error of the entry itself. */
+export function validateExportedServices({ Name, Services }: Exports): string | undefined {
+  if (Name !== "default") return 'exported-services Name must be "default"';
+  for (const [i, service] of (Services ?? []).entries()) {
+    const consumers = service.Consumers ?? [];
+    for (const [j, consumer] of consumers.entries()) {
+      const fault = faultOfConsumer(consumer);
+      if (fault !== undefined) return `Services[${i}].Consumers[${j}]: ${fault}`;
+    }
+    if (service.Name === "") return `Services[${i}]: service name cannot be empty`;
+    if (consumers.length === 0) return `Services[${i}]: must have at least one consumer`;
+  }
+  return undefined;
+}
+
+function faultOfConsumer(
+  consumer: Readonly<Record<"Peer" | "Partition" | "SamenessGroup", string>>,
+): string | undefined {
+  const { Peer, Partition, SamenessGroup } = consumer;
+  if (!["", "default"].includes(Partition)) return "partitions are an enterprise-only feature";
+  if (SamenessGroup !== "") return "sameness-groups are an enterprise-only feature";
+  if (Peer !== "" && Partition !== "") {
+    return "must define at most one of Peer, Partition, or SamenessGroup";
+  }
+  return Peer === "*" ? "exporting to all peers (wildcard) is not supported" : undefined;
+}
 
 const exportedNames = (entry: Exports | undefined): readonly string[] =>
   (entry?.Services ?? [])

@@ -17,6 +17,7 @@ import { agentRoutes } from "./agent.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { configEntryRoutes } from "./config-entry.ts";
 import { connectCaRoutes } from "./connect-ca.ts";
+import { peeringRoutes } from "./peering.ts";
 import { coordinateRoutes } from "./coordinate.ts";
 import { debugPprofRoutes } from "./debug-pprof.ts";
 import { eventRoutes } from "./event.ts";
@@ -71,6 +72,7 @@ const API_ROUTES: readonly Route[] = [
   ...intentionRoutes,
   exactIntentionRoute,
   ...connectCaRoutes,
+  ...peeringRoutes,
   ...debugPprofRoutes,
   ...unsupportedRoutes,
 ];

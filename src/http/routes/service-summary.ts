@@ -11,7 +11,12 @@ import {
   type Static,
 } from "../../model/index.ts";
 import type { QueryOptions, ServiceDump } from "../../rpc/index.ts";
-import { CATALOG_PARAMETERS, catalogOptions } from "../query-options.ts";
+import {
+  CATALOG_PARAMETERS,
+  catalogOptions,
+  queryOptions,
+  READ_PARAMETERS,
+} from "../query-options.ts";
 import { indexHeaders, read } from "../read.ts";
 import type { HttpRequest } from "../request.ts";
 import { cachedJsonBody, jsonBody, respond, type HttpResponse } from "../response.ts";
@@ -185,3 +190,27 @@ export const serviceSummaryRoute = defineRoute("/v1/internal/ui/services", "Web 
     handle: listServices,
   },
 });
+
+export const exportedSummaryRoute = defineRoute(
+  "/v1/internal/ui/exported-services",
+  "Web interface",
+  {
+    GET: {
+      summary: "List the names of the services that are exported to a peer",
+      permission: "by-server",
+      query: { ...READ_PARAMETERS, peer: { description: "Name of the peer", type: "text" } },
+      responseHeaders: "index",
+      responses: { 200: { description: "Summaries without instances", schema: SUMMARIES } },
+      handle: async (request) => {
+        const args = { ...queryOptions(request), PeerName: request.query.get("peer") };
+        const { value, meta } = await read(request, "Internal.ExportedServicesForPeer", args);
+        const Datacenter = args.Datacenter || request.config.datacenter;
+        const summaries = value.Services.map(({ Name }) => ({
+          ...summaryOf(Name, [], []),
+          Datacenter,
+        }));
+        return respond(withGatewaysBody(summaries), indexHeaders(meta));
+      },
+    },
+  },
+);

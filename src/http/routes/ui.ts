@@ -32,7 +32,7 @@ import {
   type HttpResponse,
 } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS } from "../route.ts";
-import { serviceSummaryRoute } from "./service-summary.ts";
+import { exportedSummaryRoute, serviceSummaryRoute } from "./service-summary.ts";
 
 const NODES = list(NodeInfo);
 
@@ -166,6 +166,7 @@ export const uiRoutes = [
     },
   }),
   serviceSummaryRoute,
+  exportedSummaryRoute,
   defineRoute("/v1/internal/service-virtual-ip", "Catalog", {
     PUT: {
       summary: "Set further addresses at which transparent proxies reach a service",

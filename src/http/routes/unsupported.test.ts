@@ -27,7 +27,6 @@ test.each([
   "/v1/internal/ui/gateway-services-nodes/edge",
   "/v1/internal/ui/gateway-intentions/edge",
   "/v1/internal/ui/service-topology/web",
-  "/v1/internal/ui/exported-services",
 ])("refuses %s instead of returning an empty result", async (path) => {
   const body = "This endpoint is not supported by Rollcall";
   expect(await server.send({ path })).toMatchObject({ status: 400, body });

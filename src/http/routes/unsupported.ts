@@ -34,14 +34,9 @@ export const unsupportedRoutes: readonly Route[] = [
     "/v1/internal/ui/metrics-proxy/:path",
     () => new RollcallError("request/not-found", "Metrics proxy is not enabled"),
   ),
-  unsupportedRoute("/v1/peerings", notSupported),
-  unsupportedRoute("/v1/peering/:name", notSupported, ["GET", "DELETE"]),
-  unsupportedRoute("/v1/peering/token", notSupported, ["POST"]),
-  unsupportedRoute("/v1/peering/establish", notSupported, ["POST"]),
   ...[
     "gateway-services-nodes/:gateway",
     "gateway-intentions/:gateway",
     "service-topology/:service",
-    "exported-services",
   ].map((path) => unsupportedRoute(`/v1/internal/ui/${path}`, notSupported)),
 ];

@@ -36,6 +36,7 @@ const NO_APPLICATION_PROTOCOL = 120;
 const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
 
 interface ClientHello {
+  readonly serverName?: string | undefined;
   readonly alpn?: readonly string[];
 }
 interface ServerHello {
@@ -60,7 +61,7 @@ export async function secureSimulated(
 ): Promise<Duplex> {
   const { context = {}, alpn, skipVerify = false, acceptsAnyName = false, uri } = options;
   try {
-    const hello: ClientHello = alpn === undefined ? {} : { alpn };
+    const hello: ClientHello = alpn === undefined ? {} : { serverName: options.serverName, alpn };
     stream.write(handshakeRecord(hello));
     const server = await readHandshake<ServerHello>(stream, signal);
     const chain = certificatesIn(server.certificate);

@@ -4,7 +4,6 @@
  * Each resource has a file with its methods; `table.ts` collects them and derives the types of `Delegate.call`. The
  * handlers are in `server/endpoints/`, under the same names.
  */
-import type { Encodable, GrpcMethod } from "../../grpc/index.ts";
 import {
   bool,
   list,
@@ -68,11 +67,17 @@ export type Fallback<A, R> = (call: CallSameServer, args: A, server: SameServer)
 export interface SameServer {
   readonly datacenter: string;
   /** Calls a gRPC method. @throws {RollcallError} like a call of RPC */
-  callGrpc<Request>(
-    method: GrpcMethod<Request, unknown>,
-    request: Encodable<Request>,
-    token: string,
-  ): Promise<void>;
+  callGrpc(request: GrpcRequest): Promise<GrpcReply>;
+}
+export interface GrpcRequest {
+  readonly path: string;
+  readonly message: Uint8Array;
+  readonly token: string;
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+export interface GrpcReply {
+  readonly response: Uint8Array;
+  readonly metadata: ReadonlyMap<string, string>;
 }
 export type CallSameServer = <A, R>(name: string, encoding: Encoding<A, R>, args: A) => Promise<R>;
 

@@ -17,6 +17,7 @@ import {
   map as messageMap,
   CONNECT_NATIVE,
   msgpackCodec,
+  proto,
   NO_BACKUPS,
   struct as messageStruct,
   text as messageText,
@@ -239,6 +240,8 @@ export const USAGE_REPLY: ReplyCodec<
   }),
 };
 
+const TRANSFER_REQUEST = proto.messageType({ ID: proto.text(1) });
+
 export const OPERATOR = {
   /** Returns the configured servers and their health. Consul does not have this method. */
   "Operator.Servers": method<DatacenterArgs, readonly ServerWithMeta[]>({
@@ -327,7 +330,8 @@ export const OPERATOR = {
       if (Datacenter !== "" && Datacenter !== server.datacenter) {
         throw refused(`The request reached a Consul server. Send it to an agent in ${Datacenter}`);
       }
-      await server.callGrpc(TRANSFER_LEADER, { ID }, Token);
+      const message = TRANSFER_REQUEST.encode({ ID });
+      await server.callGrpc({ path: TRANSFER_LEADER.path, message, token: Token });
     },
   }),
   /** One of `ID` and `Address` is empty. */

@@ -22,6 +22,7 @@ import {
 } from "./method.ts";
 import { NEW_CLIENT } from "./new-client.ts";
 import { OPERATOR } from "./operator.ts";
+import { PEERING } from "./peering.ts";
 import { PREPARED_QUERY } from "./prepared-query.ts";
 import type { ServerHooks } from "./server-hooks.ts";
 import { SESSION } from "./session.ts";
@@ -47,6 +48,7 @@ const DEFINITIONS = {
   ...INTENTION,
   ...CONNECT_CA,
   ...FEDERATION_STATE,
+  ...PEERING,
   ...NEW_CLIENT,
 };
 type Definitions = typeof DEFINITIONS;

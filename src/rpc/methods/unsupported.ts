@@ -67,7 +67,6 @@ export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
   // Transparent proxies and mesh gateways wait for these. Servers exchange no services with peers.
   "Internal.ExportedPeeredServices": emptyQuery({ Services: map(ANYTHING) }, { Services: {} }),
 
-  ...refusedMethods("cluster peering is not supported", ["Internal.ExportedServicesForPeer"]),
   ...refusedMethods(
     "Rollcall servers do not provide this view of Consul's UI; use the UI of a Rollcall agent",
     ["Internal.GatewayIntentions", "Internal.ServiceTopology"],

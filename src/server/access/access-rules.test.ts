@@ -16,8 +16,10 @@ import {
   FederationState,
   DEFAULT_AUTOPILOT,
   DEFAULT_SERVICE,
+  Peering,
   ServiceDefaults,
   ServiceResolver,
+  TrustBundle,
   GLOBAL_MANAGEMENT_ID,
   ZERO_INTENTION,
   ZERO_KV_ENTRY,
@@ -133,6 +135,13 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   apply(configEntryCommand("upsert", { ...defaults, Name: MARK, Destination }));
   const allowed = { SourceName: "other", DestinationName: MARK, Action: "allow" as const };
   apply(legacyIntentionCommand("create", { ...intention, ID: QUERY_ID, ...allowed }));
+  const peering = { ...Peering.zero, ID: RECORD_ID, Name: "eu", PeerServerName: MARK };
+  apply({ type: "PeeringWrite", body: { Peering: peering, Secrets: undefined } });
+  const Bundle = { ...TrustBundle.zero, PeerName: "eu", TrustDomain: MARK };
+  apply({ type: "TrustBundleWrite", body: { Bundle } });
+  const Services = [{ Name: MARK, Consumers: [{ Peer: "eu" }] }];
+  const exports = JSON.stringify({ Kind: "exported-services", Name: "default", Services });
+  apply(configEntryCommand("upsert", decodeConfigEntry(exports)));
   return { ...acl, denied: SecretID };
 }
 
@@ -308,6 +317,17 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "FederationState.Get": { Name: "dc2" },
   "FederationState.List": {},
   "FederationState.ListMeshGateways": {},
+  "Peering.GenerateToken": { Name: "us", Meta: null, ServerExternalAddresses: ["10.0.0.1:1"] },
+  "Peering.Establish": { Name: "us", Meta: null, PeeringToken: "" },
+  "Peering.Delete": { Name: "eu" },
+  "Peering.ExchangeSecret": { PeerID: RECORD_ID, EstablishmentSecret: "" },
+  "Peering.Read": { Name: "eu" },
+  "Peering.List": {},
+  "Peering.TrustBundleRead": { Name: "eu" },
+  "Peering.TrustBundleListByService": { ServiceName: "web", Kind: "mesh-gateway" },
+  "Peering.ExportedServices": {},
+  "Peering.ImportedServices": {},
+  "Internal.ExportedServicesForPeer": { PeerName: "eu" },
   "ConnectCA.Roots": {},
   "ConnectCA.Sign": { CSR: requestFor({ uris: [serviceUri("web")] }) },
   "ConnectCA.SignIntermediate": { CSR: requestFor({ uris: [`spiffe://${TRUST_DOMAIN}`] }) },
@@ -354,6 +374,7 @@ test("methods that need no permission", () => {
     "ACL.OIDCCallback",
     "ACL.ReplicationStatus",
     "ACL.Get",
+    "Peering.ExchangeSecret",
     "ConnectCA.Roots",
     "AutoConfig.InitialConfiguration",
   ]);
@@ -490,6 +511,16 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     FederationState.Get: operator = "read"
     FederationState.List: operator = "read"
     FederationState.ListMeshGateways: node "" read; service "needs-permission" read
+    Peering.GenerateToken: peering = "write"
+    Peering.Establish: peering = "write"
+    Peering.Delete: peering = "write"
+    Peering.Read: peering = "read"
+    Peering.List: peering = "read"
+    Peering.TrustBundleRead: 
+    Peering.TrustBundleListByService: service "web" write
+    Peering.ExportedServices: mesh = "read"
+    Peering.ImportedServices: mesh = "read"
+    Internal.ExportedServicesForPeer: mesh = "write"
     ConnectCA.Sign: service "web" write
     ConnectCA.SignIntermediate: operator = "write"
     ConnectCA.ConfigurationGet: operator = "write"
@@ -500,7 +531,10 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
 /** Returns only the policies of the caller's own token, which has another one then. */
 const OF_OWN_POLICIES = "ACL.PolicyResolve";
 /** They need the permission to write any service, which a proxy's other calls record. */
-const OF_ANY_SERVICE: readonly MethodName[] = ["Internal.PeeredUpstreams"];
+const OF_ANY_SERVICE: readonly MethodName[] = [
+  "Peering.TrustBundleRead",
+  "Internal.PeeredUpstreams",
+];
 
 test.each(
   PROTECTED.filter((method) => method !== OF_OWN_POLICIES && !OF_ANY_SERVICE.includes(method)),

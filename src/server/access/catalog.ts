@@ -254,6 +254,8 @@ export const internalAccess: AccessRules<"Internal"> = {
     if (!caller.authorizer.allowsAny("service", "write"))
       requireAccess(caller, "service", "any service", "write");
   },
+  "Internal.ExportedServicesForPeer": (caller) =>
+    caller.authorizer.allows("mesh", "", "write") ? undefined : readableNames(caller),
   "Internal.ServiceGateways": (caller, { ServiceName }) => {
     requireAccess(caller, "service", ServiceName, "read");
     return filterValue(caller, ({ Nodes }) => ({ Nodes: filterNodes(caller, Nodes) }));

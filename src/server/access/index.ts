@@ -16,6 +16,7 @@ import {
   connectCaAccess,
   federationStateAccess,
   operatorAccess,
+  peeringAccess,
   statusAccess,
 } from "./operator.ts";
 import { preparedQueryAccess } from "./prepared-query.ts";
@@ -60,6 +61,7 @@ export const ACCESS_RULES: { readonly [M in MethodName]: AccessRule<M> } = {
   ...intentionAccess,
   ...connectCaAccess,
   ...federationStateAccess,
+  ...peeringAccess,
   /** A JWT in the request authorizes it. */
   "AutoConfig.InitialConfiguration": "public",
   "Txn.Apply": "by-handler",

@@ -1,4 +1,5 @@
-/** Access to the state of the cluster, and to the mesh's certificate authority. */
+/** Access to the state of the cluster, to the mesh's certificate authority, and to peerings. */
+import { requireAccess } from "../../acl/index.ts";
 import { filterValue, requires, type AccessRules } from "./access-rule.ts";
 import { filterNodes } from "./catalog.ts";
 
@@ -45,4 +46,24 @@ export const federationStateAccess: AccessRules<"FederationState"> = {
         .filter(([, gateways]) => gateways.length > 0);
       return { DatacenterNodes: Object.fromEntries(readable) };
     }),
+};
+
+export const peeringAccess: AccessRules<"Peering"> = {
+  "Peering.GenerateToken": requires("peering", "write"),
+  "Peering.Establish": requires("peering", "write"),
+  "Peering.Delete": requires("peering", "write"),
+  /** The secret in the request authorizes it. */
+  "Peering.ExchangeSecret": "public",
+  "Peering.Read": requires("peering", "read"),
+  "Peering.List": requires("peering", "read"),
+  /** Each proxy needs the authorities of its upstreams. */
+  "Peering.TrustBundleRead": (caller): undefined => {
+    if (caller.authorizer.allowsAny("service", "write")) return;
+    requireAccess(caller, "service", "any service", "write");
+  },
+  "Peering.TrustBundleListByService": (caller, { ServiceName }): undefined => {
+    requireAccess(caller, "service", ServiceName, "write");
+  },
+  "Peering.ExportedServices": requires("mesh", "read"),
+  "Peering.ImportedServices": requires("mesh", "read"),
 };

@@ -13,6 +13,7 @@ import type {
   KvReplication,
   KvReplicationState,
   NodeCoordinate,
+  Peering,
   ReceivedConfig,
   ServerState,
   TxnOp,
@@ -106,6 +107,8 @@ export interface EndpointContext {
   readonly acl?: AclContext | undefined;
   /** Undefined if the service mesh is disabled. */
   readonly ca?: CaContext | undefined;
+  /** Undefined if cluster peering is disabled. */
+  readonly peering?: PeeringContext | undefined;
   /** Undefined if this server does not configure client agents. */
   readonly autoConfig?: AutoConfigContext | undefined;
 }
@@ -115,6 +118,19 @@ export interface CaContext {
   readonly authority: () => Promise<CertificateAuthority>;
   /** Resolves once the leader has tried to create the authority; at once if it exists. */
   readonly created: () => Promise<void>;
+}
+export interface PeeringContext {
+  /** Loads the code at the first call. Only the leader can use it. */
+  readonly load: () => Promise<PeeringWrites>;
+  /** Adds the state of the stream, if this server leads. */
+  readonly withStatus: (peering: Peering) => Peering;
+}
+type Write<M extends MethodName> = (args: Methods[M]["args"]) => Promise<Methods[M]["reply"]>;
+export interface PeeringWrites {
+  readonly generateToken: Write<"Peering.GenerateToken">;
+  readonly establish: Write<"Peering.Establish">;
+  readonly exchangeSecret: Write<"Peering.ExchangeSecret">;
+  readonly delete: Write<"Peering.Delete">;
 }
 /** Access control, and what the handlers of ACL methods need besides the state store. */
 export interface AclContext {

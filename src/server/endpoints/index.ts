@@ -1,6 +1,7 @@
 export { managementToken } from "./acl-login.ts";
 export { AgentTasks } from "./agent-tasks.ts";
 export { createBootstrapEntries } from "./config-entry.ts";
+export { exportsOf } from "./exported-services.ts";
 export { localMeshGateways } from "./federation-state.ts";
 export type {
   AclContext,
@@ -9,10 +10,13 @@ export type {
   CaContext,
   EndpointContext,
   Leadership,
+  PeeringContext,
+  PeeringWrites,
   QueryLimits,
   SessionTimers,
 } from "./handler.ts";
 export { valueOf } from "./handler.ts";
+export { InstanceJoin } from "./instance-join.ts";
 export { migrateIntentions } from "./legacy-intention-migration.ts";
 export { deleteMigratedEntries } from "./legacy-intention-writes.ts";
 export { localDelegate } from "./local-delegate.ts";

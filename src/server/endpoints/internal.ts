@@ -20,6 +20,7 @@ import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { InstanceJoin } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
 import { topologyHandlers } from "./mesh-topology.ts";
+import { exportedServicesForPeer } from "./peering.ts";
 import {
   cacheKeyOf,
   catalogQueryHandler,
@@ -115,6 +116,7 @@ export const internalHandlers: Handlers<"Internal"> = {
     index,
   })),
   "Internal.CatalogSummary": summaryHandler,
+  "Internal.ExportedServicesForPeer": exportedServicesForPeer,
   "Internal.RecentChanges": (context, args, signal) =>
     changesHandler(context)(context, args, signal),
 };

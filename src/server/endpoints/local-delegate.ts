@@ -15,6 +15,7 @@ import { intentionHandlers } from "./intention.ts";
 import { agentTaskHandlers, internalHandlers } from "./internal.ts";
 import { kvHandlers } from "./kv.ts";
 import { coordinateHandlers, operatorHandlers, statusHandlers } from "./operator.ts";
+import { peeringHandlers } from "./peering.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { RepeatedAnswers } from "./repeated-answers.ts";
 import { sessionHandlers } from "./session.ts";
@@ -38,6 +39,7 @@ const HANDLERS: { readonly [M in MethodName]: Handler<M> } = {
   ...intentionHandlers,
   ...connectCaHandlers,
   ...federationStateHandlers,
+  ...peeringHandlers,
   ...autoConfigHandlers,
 };
 

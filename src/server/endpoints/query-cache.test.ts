@@ -40,6 +40,8 @@ type CachedQuery = Exclude<
   | "DiscoveryChain.Get"
   | `FederationState.${string}`
   | `Intention.${string}`
+  | `Peering.${string}`
+  | "Internal.ExportedServicesForPeer"
   | `Internal.IntentionUpstreams${string}`
   | `Internal.${string}Peered${string}`
 >;

@@ -1,4 +1,5 @@
 /** The handlers of a server with its own store, whose commands are applied at once. */
+import { testConfig } from "../../config/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import {
@@ -15,13 +16,14 @@ import {
   type RegisterRequest,
   type Session,
 } from "../../model/index.ts";
-import { pause } from "../../platform/index.ts";
+import { DisposableScope, noLogger, noMeter, pause } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, type Delegate, type QueryOptions } from "../../rpc/index.ts";
 import { ChangeLog } from "../change-log.ts";
 import { KeyVersions } from "../key-versions.ts";
 import { LockFences } from "./lock-fences.ts";
 import { SERVER_RULES } from "../server-rules.ts";
+import { createPeeringContext } from "../start/peering-context.ts";
 import { Store, type ApplyResult, type ReadView } from "../state/index.ts";
 import { CachedResult } from "../state/result-cache.ts";
 import { AgentTasks } from "./agent-tasks.ts";
@@ -79,9 +81,22 @@ export function endpointsUnderTest(
   });
   changes.leaderChanged({ name: "s1", isSelf: true }, 0);
   const apply = (command: Command): ApplyResult => store.apply(store.lastIndex + 1, command);
+  const memory = testMemory(2 ** 29);
+  const ca = createCa?.({ platform, store });
+  const peering = createPeeringContext(
+    {
+      platform,
+      logger: noLogger,
+      meter: noMeter,
+      memory,
+      config: testConfig,
+      scope: new DisposableScope(),
+    },
+    { store, ca, writes: { applyWithinQuota: async (command) => apply(command) } },
+  );
   const delegate = localDelegate({
     platform,
-    memory: testMemory(2 ** 29),
+    memory,
     store,
     datacenter: "dc1",
     limits: { defaultQueryTimeMs: 300_000, maxQueryTimeMs: 600_000, sessionTtlMinMs: 10_000 },
@@ -122,7 +137,8 @@ export function endpointsUnderTest(
     agentTasks,
     pendingLockDelay: () => undefined,
     acl: createAcl?.({ platform, store }),
-    ca: createCa?.({ platform, store }),
+    ca,
+    peering,
     autoConfig,
   });
   return { store, delegate, platform, apply, others, gates };

@@ -5,14 +5,14 @@ import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { encode, toFrames } from "../../grpc/index.ts";
 import { readStream, requestText } from "../../http/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { TRANSFER_LEADER } from "../../rpc/index.ts";
-import { PEERING_LIST, PEERING_READ, TRUST_BUNDLE_LIST_BY_SERVICE } from "./peering-proto.ts";
+import { PEERING, TRANSFER_LEADER } from "../../rpc/index.ts";
 import { SUBSCRIBE, type Event } from "./subscribe-proto.ts";
 import { connectGrpc, connectTo, eventsIn, soon, summaryOf, type Outcome } from "./testkit.ts";
 
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const SECRET = "aaaaaaaa-0000-0000-0000-000000000001";
 const ACL = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" } }`;
+const BUNDLES = "Peering.TrustBundleListByService";
 const RESET = expect.stringMatching(/^Aborted /) as string;
 
 async function send(agent: TestAgent, method: string, path: string, body: unknown = {}) {
@@ -184,7 +184,7 @@ describe("Subscribe", () => {
   test("rpc.enable_streaming = false refuses subscriptions, but not the calls of sidecars", async () => {
     await using server = await serverUnderTest("rpc { enable_streaming = false }");
     await server.end(server.subscribe("web")).toMatch(/^Unimplemented .*use_streaming_backend/);
-    await server.end(server.call(TRUST_BUNDLE_LIST_BY_SERVICE, { ServiceName: "web" })).toBe("ok");
+    await server.end(server.callPeering(BUNDLES, { ServiceName: "web" })).toBe("ok");
   });
 
   test.each([
@@ -243,29 +243,25 @@ describe("Subscribe", () => {
 });
 
 describe("other methods", () => {
-  test.each([
-    ["TrustBundleListByService", "service:write", TRUST_BUNDLE_LIST_BY_SERVICE, "ok"],
-    ["PeeringList", "peering:read", PEERING_LIST, "ok"],
-    ["PeeringRead", "peering:read", PEERING_READ, "ok"],
-    [
-      "TransferLeader",
-      "operator:write",
-      TRANSFER_LEADER,
-      "Could not find address for server id other",
-    ],
-  ])("%s needs %s", async (_, permission, method, outcome) => {
+  test("need their permissions", async () => {
     await using server = await serverUnderTest(ACL);
-    const call = (token: string) =>
-      server.call(
-        method as never,
-        { ServiceName: "web", ID: "other" },
-        { "x-consul-token": token },
-      );
-    await server.end(call("")).toMatch(new RegExp(`^PermissionDenied .*${permission}`));
-    await server.end(call(ROOT)).toContain(outcome);
+    const request = { ServiceName: "web", Name: "other" };
+    for (const [name, permission] of [
+      [BUNDLES, "service:write"],
+      ["Peering.List", "peering:read"],
+      ["Peering.Read", "peering:read"],
+    ] as const) {
+      const denied = new RegExp(`^PermissionDenied .*${permission}`);
+      await server.end(server.callPeering(name, request)).toMatch(denied);
+      await server.end(server.callPeering(name, request, { "x-consul-token": ROOT })).toBe("ok");
+    }
+    const transfer = (token: string) =>
+      server.call(TRANSFER_LEADER, { ID: "other" }, { "x-consul-token": token });
+    await server.end(transfer("")).toMatch(/^PermissionDenied .*operator:write/);
+    await server.end(transfer(ROOT)).toContain("server id other");
   });
 
-  test("refuses to list the peerings of a former Consul cluster, and trusts none of them", async () => {
+  test("list the peerings of a former Consul cluster, and keep its imports out of local results", async () => {
     await using server = await serverUnderTest();
     const archive = readFileSync(
       new URL("../state/testdata/consul-1.16/peering.snap", import.meta.url),
@@ -277,34 +273,34 @@ describe("other methods", () => {
     http.write(requestText({ method: "PUT", path: "/v1/snapshot", headers }));
     http.write(archive);
     expect(await clock.until(readStream(http))).toContain("200 OK");
-    await server.end(server.call(PEERING_LIST, {})).toContain("does not support cluster peering");
-    await server.end(server.call(TRUST_BUNDLE_LIST_BY_SERVICE, { ServiceName: "web" })).toBe("ok");
+    const list = server.callPeering("Peering.List", {});
+    await server.end(list).toBe("ok");
+    expect(list.responses).toMatchObject([{ Peerings: [{ PeerCAPems: [expect.any(String)] }] }]);
     // The peer has `db` on a node with the name of a local one.
     await server.events(server.subscribe("db")).toBe("+ext0 +ext1 +ext2 .");
     await server.events(server.subscribe("pay")).toBe(".");
   });
 
-  test("the list of trust bundles is empty, and blocks for the requested time", async () => {
+  test("block for the requested time", async () => {
     await using server = await serverUnderTest();
     const metadata = { "min-query-index": "1", "max-query-time": "0m20s" };
     const startedAt = server.platform.clock.now();
-    const call = server.call(TRUST_BUNDLE_LIST_BY_SERVICE, { ServiceName: "web" }, metadata);
-    await server.end(server.call(PEERING_LIST, {})).toBe("ok");
+    const call = server.callPeering(BUNDLES, { ServiceName: "web" }, metadata);
+    await server.end(server.callPeering("Peering.List", {})).toBe("ok");
     await server.platform.clock.run(startedAt + 19_900 - server.platform.clock.now());
-    await server.end(server.call(PEERING_LIST, {})).toBe("ok");
     expect(call.end).toBe("");
     await server.end(call).toBe("ok");
-    expect(call.responses).toEqual([{ Index: 1 }]);
+    expect(call.responses).toEqual([{ Bundles: [] }]);
   });
 
   test.each([
-    ["/hashicorp.consul.internal.peering.PeeringService/Establish", "cluster peering"],
-    ["/hashicorp.consul.acl.ACLService/Login", "this method"],
-  ])("refuses %s", async (path, what) => {
+    PEERING["Peering.Delete"].grpc.path.replace("Delete", "Write"),
+    "/hashicorp.consul.acl.ACLService/Login",
+  ])("refuse %s", async (path) => {
     await using server = await serverUnderTest();
     await server
-      .end(server.call({ ...PEERING_LIST, path }, {}))
-      .toBe(`Unimplemented desc = Rollcall does not support ${what}: ${path}`);
+      .end(server.call({ ...TRANSFER_LEADER, path }, {}))
+      .toBe(`Unimplemented desc = Rollcall does not support this method: ${path}`);
   });
 });
 

@@ -5,6 +5,7 @@ import { messageOf } from "../../errors/index.ts";
 import { FrameReader } from "../../grpc/frames.ts";
 import { decode, encode, GrpcClient, type Encodable, type GrpcMethod } from "../../grpc/index.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
+import { PEERING, type GrpcCounterpart } from "../../rpc/index.ts";
 import { SUBSCRIBE, type Event, type Subscription } from "./subscribe-proto.ts";
 // Before the simulated clock starts: loading takes real time.
 import "node:http2";
@@ -32,25 +33,35 @@ export async function connectGrpc(platform: SimPlatform, host?: string) {
   const stream = await connectTo(platform, host);
   stream.write(Uint8Array.of(8));
   const client = await GrpcClient.open(stream, platform.clock);
-  function call<Request, Response>(
-    { path, request: type, response }: GrpcMethod<Request, Response>,
-    request: Encodable<Request>,
-    metadata: Record<string, string> = {},
+  function start<Response>(
+    path: string,
+    message: Uint8Array,
+    metadata: Record<string, string>,
+    decodeResponse: (bytes: Uint8Array) => Response,
   ): Outcome<Response> {
     const outcome: Outcome<Response> = { responses: [], end: "" };
-    const message = encode(type, request);
     const options = { authority: "consul", path, metadata, message, responseMaxBytes: 2 ** 23 };
     client
-      .call(options, (bytes) => outcome.responses.push(decode(response, bytes)))
+      .call(options, (bytes) => outcome.responses.push(decodeResponse(bytes)))
       .then(
         () => (outcome.end = "ok"),
         (error: unknown) => (outcome.end = messageOf(error).replace("rpc error: code = ", "")),
       );
     return outcome;
   }
+  const call = <Request, Response>(
+    { path, request: type, response }: GrpcMethod<Request, Response>,
+    request: Encodable<Request>,
+    metadata: Record<string, string> = {},
+  ) => start(path, encode(type, request), metadata, (bytes) => decode(response, bytes));
+  const callPeering = (name: keyof typeof PEERING, fields: object, metadata = {}) => {
+    const { path, request, response } = (PEERING[name] as { grpc: GrpcCounterpart }).grpc;
+    const message = request.encode({ ...request.zero, ...fields });
+    return start(path, message, metadata, (bytes) => response.toJson(response.decode(bytes)));
+  };
   const subscribe = (Key: string, request: Encodable<Subscription> = {}) =>
     call(SUBSCRIBE, { Topic: 1, NamedSubject: { Key }, ...request });
-  return { call, subscribe, [Symbol.dispose]: () => client[Symbol.dispose]() };
+  return { call, callPeering, subscribe, [Symbol.dispose]: () => client[Symbol.dispose]() };
 }
 
 export function eventsIn(frames: Uint8Array): Event[] {

@@ -42,7 +42,11 @@ function checkLocalLogin(
 type Rules = { readonly [M in MethodName]?: ForwardingRule<M> };
 
 const MESH_RULES: Rules = {
-  "ConfigEntry.Apply": forwardAlways,
+  // The entry applies only to the primary datacenter, which is not the one that the request names.
+  "ConfigEntry.Apply": (args) => {
+    if (args.Entry?.Kind !== "exported-services") return args;
+    throw refused("exported-services writes must not target secondary datacenters.");
+  },
   "ConfigEntry.Delete": forwardAlways,
   "FederationState.Apply": forwardAlways,
   "Intention.Apply": forwardAlways,

@@ -15,7 +15,7 @@ const BURST_S = 10;
 /** Operators need the calls about the cluster itself most when a server is overloaded. */
 const EXEMPT = /^(Status\.|Replica\.|Operator\.(?!Usage))|\/TransferLeader$/;
 const WRITE =
-  /\.(Apply\w*|Acquire|\w*Set|\w*Delete|Register|Deregister|Log(in|out)|OIDCCallback|Sign\w*|Update|EventFire|Renew|Request)$/;
+  /\.(Apply\w*|Acquire|\w*Set|\w*Delete|Register|Deregister|Log(in|out)|OIDCCallback|Sign\w*|Update|EventFire|Renew|Request|GenerateToken|Establish|ExchangeSecret)$/;
 
 /** @param name of an RPC method, or the path of a gRPC method */
 export function kindOfCall(name: string): Kind | undefined {

@@ -13,6 +13,7 @@ import { enableVirtualIps } from "../leader/virtual-ips.ts";
 import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
+import type { PeeringParts } from "./peering-context.ts";
 import type { ServerSetup } from "./server-setup.ts";
 
 interface LeaderOptions {
@@ -23,6 +24,7 @@ interface LeaderOptions {
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
   readonly ca: CaContext | undefined;
+  readonly peering: Pick<PeeringParts, "lead"> | undefined;
   readonly verifier: Verifier;
   readonly backups: BackupSchedule | undefined;
 }
@@ -98,6 +100,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     apply,
     onElected: () => pool.announceLeader(),
     startRoutines: async (termScope) => {
+      if (options.peering !== undefined) termScope.use(options.peering.lead());
       await routines.start(termScope);
       if (backups !== undefined) termScope.use(backups.start());
       onEstablished();

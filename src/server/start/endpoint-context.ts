@@ -29,6 +29,7 @@ interface EndpointOptions {
   readonly leader: Leader;
   readonly acl: AclContext | undefined;
   readonly ca: CaContext | undefined;
+  readonly peering: EndpointContext["peering"];
   readonly verifier: Verifier;
   readonly backups: BackupSchedule | undefined;
 }
@@ -98,6 +99,7 @@ export function createEndpointContext(
       rules.awaitsInvalidations ? invalidations.wait(keys, ops) : undefined,
     acl,
     ca,
+    peering: options.peering,
     autoConfig: createAutoConfigContext({ ...setup, logins: acl?.logins ?? loadLogins(platform) }),
   };
 }

@@ -1,10 +1,13 @@
 /**
  * Log commands 35 to 40, of peerings, their secrets and their trust bundles, and 42, of resources (Consul:
- * agent/consul/state/peering.go, internal/storage/inmem). Only Consul leaders propose them.
+ * agent/consul/state/peering.go, internal/storage/inmem). Only Consul leaders propose resources.
  */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
+  dialsPeer,
+  isActivePeering,
+  isMarkedForDeletion,
   Peering,
   PEERING_STATE,
   PeeringSecrets,
@@ -23,11 +26,6 @@ import type { WriteTx } from "./write-tx.ts";
 
 const { deleting, terminated, pending } = PEERING_STATE;
 
-const dials = ({ PeerServerAddresses, ManualServerAddresses }: Peering): boolean =>
-  PeerServerAddresses.length + ManualServerAddresses.length > 0;
-const isDeleted = ({ DeletedAt }: Peering): boolean =>
-  Boolean(DeletedAt?.seconds || DeletedAt?.nanos);
-const isActive = (peering: Peering): boolean => peering.State !== terminated && !isDeleted(peering);
 const hasRemote = ({ Remote }: Peering): boolean =>
   Boolean(
     Remote?.Partition || Remote?.Datacenter || Remote?.Locality?.Region || Remote?.Locality?.Zone,
@@ -50,13 +48,13 @@ export const withSortedMeta = (peering: Peering): Peering => ({
 export function writePeering(tx: WriteTx, request: PeeringWriteRequest): void {
   const { Peering: given = Peering.zero, Secrets } = request;
   if (given.ID === "" || given.Name === "") throw refused("Missing Peering ID or Name");
-  if ((given.State === deleting) !== isDeleted(given)) {
+  if ((given.State === deleting) !== isMarkedForDeletion(given)) {
     throw refused("A peering has a deletion time exactly in the state DELETING");
   }
   const known = peeringNamed(tx, given.Name);
   const peering = known === undefined ? newPeering(tx, given) : updatedPeering(known, given);
   if (peering === undefined) return;
-  if (!isActive(peering)) tx.remove(tx.tables.peeringSecrets, foldCase(peering.ID));
+  if (!isActivePeering(peering)) tx.remove(tx.tables.peeringSecrets, foldCase(peering.ID));
   putPeering(tx, peering);
   if (Secrets !== undefined) writePeeringSecrets(tx, Secrets);
 }
@@ -65,13 +63,13 @@ function newPeering(tx: WriteTx, given: Peering): Peering {
   if (tx.tables.peerings.get(foldCase(given.ID)) !== undefined) {
     throw refused(`A peering already exists with the ID ${goQuote(given.ID)} and a different name`);
   }
-  if (!isActive(given)) throw refused("cannot create a new peering marked for deletion");
+  if (!isActivePeering(given)) throw refused("cannot create a new peering marked for deletion");
   return { ...given, State: given.State || pending, CreateIndex: tx.index };
 }
 
 /** Returns undefined if the write has no effect. */
 function updatedPeering(known: Peering, given: Peering): Peering | undefined {
-  if (dials(known) !== dials(given)) throw refused("Cannot switch peering dialing mode");
+  if (dialsPeer(known) !== dialsPeer(given)) throw refused("Cannot switch peering dialing mode");
   if (known.ID !== given.ID) {
     throw refused(`A peering already exists with the name ${goQuote(given.Name)}`);
   }
@@ -93,7 +91,8 @@ const MARKED_FOR_DELETION = "cannot write to peering that is marked for deletion
 export function deletePeering(tx: WriteTx, { Key: name }: PeeringKey): void {
   const known = peeringNamed(tx, name);
   if (known === undefined) return;
-  if (isActive(known)) throw refused("cannot delete a peering without first marking for deletion");
+  if (isActivePeering(known))
+    throw refused("cannot delete a peering without first marking for deletion");
   tx.remove(tx.tables.peerings, foldCase(known.ID));
   tx.bump(indexRow.peerings);
 }
@@ -108,7 +107,7 @@ export function writePeeringSecrets(tx: WriteTx, request: SecretsWriteRequest): 
   const secret = (GenerateToken ?? ExchangeSecret ?? PromotePending ?? Establish)?.Secret;
   if (secret === undefined) return;
   const peering = tx.tables.peerings.get(foldCase(PeerID));
-  if (secret === "" || peering === undefined || dials(peering) !== (Establish !== undefined)) {
+  if (secret === "" || peering === undefined || dialsPeer(peering) !== (Establish !== undefined)) {
     throw refused(`invalid secret write request for the peering ${goQuote(PeerID)}`);
   }
   if ((GenerateToken ?? ExchangeSecret) !== undefined && isAccepted(tx, secret)) {
@@ -143,7 +142,7 @@ const isAccepted = ({ tables }: WriteTx, secret: string): boolean =>
   tables.peeringSecrets.rows.values().some(({ PeerID, Establishment, Stream }) => {
     const peering = tables.peerings.get(foldCase(PeerID));
     const secrets = [Establishment?.SecretID, Stream?.ActiveSecretID, Stream?.PendingSecretID];
-    return secrets.includes(secret) && (peering === undefined || !dials(peering));
+    return secrets.includes(secret) && (peering === undefined || !dialsPeer(peering));
   });
 
 export function writeTrustBundle(tx: WriteTx, request: TrustBundleWriteRequest): void {

@@ -30,6 +30,7 @@ import { IntentionView } from "./intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { decodeFederationState } from "./record-decoder.ts";
 import { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
+import { PeeringView } from "./peering-view.ts";
 import { compileQuery, isTemplate } from "./query-template.ts";
 import {
   AUTOPILOT_KEY,
@@ -185,11 +186,6 @@ export class ReadView extends IndexView {
   nodeCount(): number {
     this.#dependencies.add(dependency.row(indexRow.nodes));
     return this.#tables.nodes.size;
-  }
-
-  /** Records no dependency. */
-  peeringCount(): number {
-    return this.#tables.peerings.size;
   }
 
   /** Returns the names of all services, sorted. */
@@ -409,6 +405,10 @@ export class ReadView extends IndexView {
   /** Reads of the mesh's certificate authority. */
   get ca(): CaView {
     return new CaView(this.#tables, (row) => this.#dependencies.add(dependency.row(row)));
+  }
+
+  get peerings(): PeeringView {
+    return new PeeringView(this.#tables, (row) => this.#dependencies.add(dependency.row(row)));
   }
 
   get configEntries(): ConfigEntryView {

@@ -296,7 +296,7 @@ type LaterCommand = Extract<
   { type: `${"Peering" | "TrustBundle" | "Resource"}${string}` }
 >;
 
-/** Applies the commands of features that only Consul servers run. */
+/** Applies the commands whose bodies are protobuf. */
 function applyLaterCommand(tx: WriteTx, command: LaterCommand): void {
   switch (command.type) {
     case "PeeringWrite":

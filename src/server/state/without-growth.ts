@@ -71,13 +71,16 @@ const RULES: { readonly [T in Command["type"]]: Rule<BodyOf<T>> } = {
   ACLBindingRuleDelete: accept,
   ACLAuthMethodSet: refuse,
   ACLAuthMethodDelete: accept,
-  // Only Consul servers propose these.
-  PeeringWrite: refuse,
+  // Existing peerings continue, so that their deletions and the health of their instances arrive.
+  PeeringWrite: acceptIf(
+    ({ Peering }, view) => view.peerings.byId(Peering?.ID ?? "") !== undefined,
+  ),
   PeeringDelete: accept,
   PeeringTerminate: accept,
-  PeeringSecretsWrite: refuse,
-  TrustBundleWrite: refuse,
+  PeeringSecretsWrite: accept,
+  TrustBundleWrite: accept,
   TrustBundleDelete: accept,
+  // Only Consul servers propose it.
   Resource: refuse,
 };
 
@@ -111,14 +114,15 @@ function operationWithoutGrowth(op: TxnOp, view: ReadView): TxnOp | undefined {
 }
 
 /** Consul's agents send the node and the service with each status of a check. */
-function onlyStatuses(request: RegisterRequest, view: ReadView): RegisterRequest | undefined {
-  const { Service, Check, Checks, PeerName } = request;
-  const node = PeerName ? undefined : view.node(request.Node);
+function onlyStatuses(request: RegisterRequest, local: ReadView): RegisterRequest | undefined {
+  const { Service, Check, Checks, PeerName = "" } = request;
+  const view = local.ofPeer(PeerName);
+  const node = view.node(request.Node);
   if (node === undefined) return undefined;
   if (!request.SkipNodeUpdate && !isSameNode(node, nodeOf(request))) return undefined;
   if (Service !== null && !isStored(node.Node, Service, view)) return undefined;
   const given = Check === null ? Checks : [Check, ...(Checks ?? [])];
-  const checks = mapAll(given, (check) => withNewStatus(check, view));
+  const checks = mapAll(given, (check) => withNewStatus(check, local));
   // The command creates the node again if a pending one deletes it.
   const ofNode = { NodeMeta: node.Meta, TaggedAddresses: node.TaggedAddresses };
   const omitted = { SkipNodeUpdate: true, Service: null, Check: null };
@@ -149,7 +153,7 @@ const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical",
 
 /** Returns the stored check with the given status and output; undefined if more differs. Cuts an output that is longer than before. */
 function withNewStatus(check: HealthCheck, view: ReadView): HealthCheck | undefined {
-  const known = check.PeerName ? undefined : view.check(check.Node, check.CheckID);
+  const known = view.ofPeer(check.PeerName ?? "").check(check.Node, check.CheckID);
   if (known === undefined) return check.PeerName ? undefined : asMaintenance(check, view);
   if (!STATUSES.has(check.Status)) return undefined;
   const { Status, Output, ServiceName, ServiceTags } = known;

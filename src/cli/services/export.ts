@@ -1,0 +1,95 @@
+/** `rollcall services export` and `services exported-services`: add a service to the entry `exported-services`, and list its services. */
+import { goQuote } from "../../go/index.ts";
+import {
+  CONFIG_ENTRIES,
+  jsonDecoder,
+  jsonEncoder,
+  list,
+  ResolvedExportedService,
+  SCOPE_REASONS,
+  zeroValue,
+} from "../../model/index.ts";
+import { createApiClient } from "../api-client.ts";
+import { clientFlags, partitionFlag, scopeFlags } from "../client-flags.ts";
+import { Failure, prefixErrors, type Command } from "../command.ts";
+import { flag } from "../flags.ts";
+import { FORMAT, requireFlag, wantsJson } from "../peering.ts";
+import { formatTable } from "../table.ts";
+
+const Kind = "exported-services";
+const ENTRY = CONFIG_ENTRIES[Kind];
+const decodeEntry = jsonDecoder(ENTRY, { unknown: "ignore" });
+const SERVICES = list(ResolvedExportedService);
+
+export const servicesExport: Command = {
+  name: "services export",
+  usage: `
+Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers>
+
+  Exports a service to peers: adds it to the config entry exported-services.
+  To end an export, edit that entry with "rollcall config".
+
+      $ rollcall services export -name=web -consumer-peers=west`,
+  flags: [
+    ...clientFlags,
+    ...scopeFlags,
+    flag("text", "name", "Name of the service, or * for all. Required."),
+    flag("text", "consumer-peers", "Names of the peers, separated by commas. Required."),
+    flag("text", "consumer-partitions", "Admin partitions (Consul Enterprise). It is refused."),
+  ],
+  async run(context) {
+    const Name = requireFlag(context, "name");
+    if (context.flags.has("consumer-partitions")) throw new Failure(SCOPE_REASONS.partition);
+    const given = requireFlag(context, "consumer-peers");
+    const peers = new Set(given.split(","));
+    if (peers.has("")) throw new Failure('Invalid peer ""');
+    using api = await createApiClient(context);
+    const path = `${Kind}/default`;
+    const stored = await prefixErrors(
+      `Error reading config entry ${path}`,
+      api.fetchIfFound(`/v1/config/${path}`),
+    );
+    const entry = stored ? decodeEntry(stored) : { ...zeroValue(ENTRY), Kind, Name: "default" };
+    const services = entry.Services ?? [];
+    const known = services.find((service) => service.Name === Name);
+    for (const { Peer } of known?.Consumers ?? []) peers.delete(Peer);
+    const added = [...peers].map((Peer) => ({ Peer, Partition: "", SamenessGroup: "" }));
+    const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
+    const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
+    const request = api.fetch("PUT", "/v1/config", {
+      query: [["cas", String(entry.ModifyIndex)]],
+      body: jsonEncoder(ENTRY)({ ...entry, Services }),
+    });
+    if ((await prefixErrors("Error writing config entry", request)).trim() !== "true") {
+      throw new Failure("Config entry was changed during update. Please try again");
+    }
+    const to = `to cluster peers ${goQuote(given)}`;
+    context.stdout(`Successfully exported service ${goQuote(Name)} ${to}\n`);
+    return 0;
+  },
+};
+
+export const servicesExportedServices: Command = {
+  name: "services exported-services",
+  usage: `
+Usage: rollcall services exported-services [options]
+
+  Lists the exported services and their peers, with wildcards resolved.`,
+  flags: [...clientFlags, partitionFlag, FORMAT],
+  async run(context) {
+    const isJson = wantsJson(context);
+    using api = await createApiClient(context);
+    const services = await prefixErrors(
+      "Error reading exported services",
+      api.fetch("GET", "/v1/exported-services").then(jsonDecoder(SERVICES, { unknown: "ignore" })),
+    );
+    const rows = (services ?? []).map(({ Service, Consumers }) => [
+      Service,
+      (Consumers.Peers ?? []).join(", "),
+    ]);
+    const table = formatTable([["Service", "Consumer Peers"], ...rows]);
+    const pretty = rows.length === 0 ? "No exported services found" : table;
+    context.stdout(`${isJson ? jsonEncoder(SERVICES)(services) : pretty}\n`);
+    return 0;
+  },
+};

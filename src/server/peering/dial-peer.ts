@@ -1,0 +1,68 @@
+/** Connects to a server of a peer, and opens the stream of a peering as its dialer. */
+import { RollcallError } from "../../errors/index.ts";
+import { encode, GrpcChannel, GrpcError } from "../../grpc/index.ts";
+import { LIMITS } from "../../limits/index.ts";
+import type { Peering } from "../../model/index.ts";
+import type { Clock } from "../../platform/index.ts";
+import { STREAM_RESOURCES } from "./peer-stream-proto.ts";
+import type { PeerStream, Transport } from "./peer-stream.ts";
+import { ownRemote, type PeeringServer } from "./peering-server.ts";
+import { parseAddress } from "./peering-token.ts";
+
+const CONNECT_TIMEOUT_MS = 3000;
+
+/** Gives `work` a signal that also aborts after the timeout. */
+export async function withTimeout<T>(
+  clock: Clock,
+  timeoutMs: number,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const timeout = new AbortController();
+  using _timer = clock.after(timeoutMs, () =>
+    timeout.abort(new RollcallError("net/dial", "i/o timeout")),
+  );
+  return await work(AbortSignal.any([signal, timeout.signal]));
+}
+
+/** Accepts only a server with a certificate of the peer's mesh. @throws {RollcallError} `net/dial`, or the signal's reason */
+export async function connectToPeer(
+  { platform: { clock, network }, memory }: PeeringServer,
+  { Name, PeerServerName: serverName, PeerCAPems }: Peering,
+  address: string,
+  signal: AbortSignal,
+): Promise<GrpcChannel> {
+  if (PeerCAPems.length === 0 || serverName === "") {
+    throw new RollcallError("net/dial", "the peering has no TLS: establish it with a new token");
+  }
+  const tls = { serverName, context: { ca: PeerCAPems.join("\n") }, alpn: ["h2"] };
+  const socket = await withTimeout(clock, CONNECT_TIMEOUT_MS, signal, (connecting) =>
+    network.connect(parseAddress(address), { signal: connecting, tls }),
+  );
+  const unsent = memory.open("replies", `peer ${Name}`, () => void socket.destroy());
+  socket.once("close", () => unsent[Symbol.dispose]());
+  return new GrpcChannel(socket, {
+    clock,
+    authority: serverName,
+    messageMaxBytes: LIMITS.peering_message_size.value,
+    countUnsent: (moreBytes) => {
+      if (!socket.destroyed && !unsent.resize(unsent.sizeBytes + moreBytes)) socket.destroy();
+    },
+  });
+}
+
+/** Takes ownership of the channel. @throws {GrpcError} if it is closed */
+export function openStream(
+  server: PeeringServer,
+  channel: GrpcChannel,
+  open: Readonly<Record<"PeerID" | "StreamSecret", string>>,
+  createStream: (transport: Transport) => PeerStream,
+): PeerStream {
+  const call = channel.start(STREAM_RESOURCES, {
+    receive: (message) => stream.receive(message),
+    closed: (error) => stream.closed(error ?? new GrpcError("unavailable", "the stream has ended")),
+  });
+  call.send(encode(STREAM_RESOURCES.request, { Open: { ...open, Remote: ownRemote(server) } }));
+  const stream = createStream({ ...call, close: () => channel[Symbol.dispose]() });
+  return stream;
+}

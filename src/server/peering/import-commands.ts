@@ -1,0 +1,195 @@
+/** Computes the log commands that make the state match a resource of a peer. Pure. */
+import { X509Certificate } from "node:crypto";
+import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../go/index.ts";
+import {
+  DEFAULT_SERVICE,
+  dialsPeer,
+  foldCase,
+  PEERING_STATE,
+  RegisterRequest,
+  sameRecord,
+  SIDECAR_SUFFIX,
+  TrustBundle,
+  ZERO_CHECK,
+  ZERO_PROXY,
+  zeroValue,
+  type CheckServiceNode,
+  type Command,
+  type DeregisterRequest,
+  type Peering,
+} from "../../model/index.ts";
+import type { ReadView } from "../state/index.ts";
+import type { Update } from "./exporter.ts";
+import type { Instance } from "./peer-stream-proto.ts";
+import { instancesOf } from "./peering-server.ts";
+import { parseAddress } from "./peering-token.ts";
+import { INSTANCE_LIST, RESOURCE_TYPE, ROOTS, TEXT_LIST, toInstanceMessage } from "./resources.ts";
+
+/** @throws {Error} if the resource is invalid */
+export function importCommands(view: ReadView, peering: Peering, update: Update): Command[] {
+  const { type, id, bytes } = update;
+  switch (type) {
+    case RESOURCE_TYPE.instances:
+      return importInstances(view, peering.Name, id, INSTANCE_LIST.decode(bytes).Items);
+    case RESOURCE_TYPE.names:
+      return keepOnly(view, peering.Name, TEXT_LIST.decode(bytes).Items);
+    case RESOURCE_TYPE.roots:
+      return importRoots(view, peering, bytes);
+    case RESOURCE_TYPE.addresses:
+      return importAddresses(peering, TEXT_LIST.decode(bytes).Items);
+    default:
+      throw refused(`unknown type of resource: ${goQuote(type)}`);
+  }
+}
+
+const deregister = (PeerName: string, of: Partial<DeregisterRequest>): Command => ({
+  type: "Deregister",
+  body: { Datacenter: "", Node: "", ServiceID: "", CheckID: "", ...of, PeerName },
+});
+
+/** Deletes the imported instances of all other services, and the nodes that have none left. */
+export function keepOnly(view: ReadView, peer: string, names: readonly string[]): Command[] {
+  const catalog = view.ofPeer(peer);
+  const kept = new Set(names.flatMap((name) => [name, name + SIDECAR_SUFFIX]).map(foldCase));
+  return catalog.nodes().flatMap(({ Node }) => {
+    const all = catalog.servicesOfNode(Node);
+    const others = all.filter(({ Service }) => !kept.has(foldCase(Service.Service)));
+    if (others.length === all.length) return [deregister(peer, { Node })];
+    return others.map(({ Service }) => deregister(peer, { Node, ServiceID: Service.ID }));
+  });
+}
+
+const keyOf = ({ Node, Service }: CheckServiceNode): string =>
+  JSON.stringify([foldCase(Node.Node), foldCase(Service.ID)]);
+
+/** Registers first, so that a service whose instances are replaced always has some. */
+function importInstances(
+  view: ReadView,
+  peer: string,
+  name: string,
+  messages: readonly Instance[],
+): Command[] {
+  const catalog = view.ofPeer(peer);
+  const stored = new Map(instancesOf(catalog, name).map((one) => [keyOf(one), one]));
+  const instances = messages.map((message) => toInstance(message, peer, name));
+  const commands = instances.flatMap((instance) => {
+    const known = stored.get(keyOf(instance));
+    stored.delete(keyOf(instance));
+    if (known && sameRecord(toInstanceMessage(known), toInstanceMessage(instance))) return [];
+    const checkIds = new Set(instance.Checks?.map(({ CheckID }) => foldCase(CheckID)));
+    const removed = (known?.Checks ?? []).filter(({ CheckID }) => !checkIds.has(foldCase(CheckID)));
+    return [
+      register(peer, instance),
+      ...removed.map(({ Node, CheckID }) => deregister(peer, { Node, CheckID })),
+    ];
+  });
+  const nodes = new Set(instances.map(({ Node }) => foldCase(Node.Node)));
+  const isUsed = (node: string): boolean =>
+    nodes.has(foldCase(node)) ||
+    catalog
+      .servicesOfNode(node)
+      .some(({ Service }) => foldCase(Service.Service) !== foldCase(name));
+  for (const { Node, Service } of stored.values()) {
+    const ServiceID = isUsed(Node.Node) ? Service.ID : "";
+    commands.push(deregister(peer, { Node: Node.Node, ServiceID }));
+  }
+  return commands;
+}
+
+const ZERO_REGISTRATION = zeroValue(RegisterRequest);
+
+function register(PeerName: string, { Node, Service, Checks }: CheckServiceNode): Command {
+  const { ID, Address, Datacenter, TaggedAddresses, Meta: NodeMeta, Locality } = Node;
+  const node = { ID, Node: Node.Node, Address, Datacenter, TaggedAddresses, NodeMeta, Locality };
+  return { type: "Register", body: { ...ZERO_REGISTRATION, ...node, Service, Checks, PeerName } };
+}
+
+/** Records have null instead of an empty map, and maps without a prototype. */
+const mapOf = <T>(map: Readonly<Record<string, T>>): Record<string, T> | null =>
+  Object.keys(map).length === 0 ? null : Object.assign(Object.create(null) as typeof map, map);
+
+function toInstance(message: Instance, PeerName: string, name: string): CheckServiceNode {
+  const { Node, Service, Checks } = message;
+  if (!Node?.Node || !Service?.ID || foldCase(Service.Service) !== foldCase(name)) {
+    throw refused(`an instance has no node or no ID, or is not one of ${goQuote(name)}`);
+  }
+  // Consul's state machine refuses other IDs, so that its servers would diverge.
+  if (!/^(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})?$/i.test(Node.ID)) {
+    throw refused(`the ID of the node ${goQuote(Node.Node)} is not a UUID`);
+  }
+  const PeerMeta = Service.Connect?.PeerMeta;
+  const isSidecar = Service.Kind === "connect-proxy" && name.endsWith(SIDECAR_SUFFIX);
+  if (Service.Kind !== "" && !(isSidecar && Service.Proxy?.DestinationServiceName)) {
+    throw refused(`an instance has the kind ${goQuote(Service.Kind)}`);
+  }
+  return {
+    Node: {
+      ...Node,
+      TaggedAddresses: mapOf(Node.TaggedAddresses),
+      Meta: mapOf(Node.Meta),
+      CreateIndex: 0,
+      ModifyIndex: 0,
+    },
+    Service: {
+      ...DEFAULT_SERVICE,
+      ...Service,
+      Tags: Service.Tags.length === 0 ? null : Service.Tags,
+      Meta: mapOf(Service.Meta),
+      TaggedAddresses: mapOf(Service.TaggedAddresses),
+      Weights: Service.Weights ?? DEFAULT_SERVICE.Weights,
+      Proxy: { ...ZERO_PROXY, ...(isSidecar && Service.Proxy) },
+      Connect: { Native: false, ...(isSidecar && PeerMeta && { PeerMeta }) },
+      PeerName,
+    },
+    Checks: Checks.map(({ CheckID, Name, Status }) => ({
+      ...ZERO_CHECK,
+      Node: Node.Node,
+      CheckID,
+      Name,
+      // Consul sends "maintenance", which DNS would count as healthy.
+      Status: Status === "passing" || Status === "warning" ? Status : "critical",
+      ServiceID: Service.ID,
+      ServiceName: Service.Service,
+      PeerName,
+    })),
+  };
+}
+
+const sameCertificates = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((pem, at) => pem.trim() === b[at]?.trim());
+
+/** Proxies would reject their whole configuration for an invalid certificate. */
+function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Command[] {
+  const roots = ROOTS.decode(bytes);
+  const { TrustDomain, RootPEMs, ExportedPartition } = roots;
+  const known = view.peerings.trustBundle(peering.Name);
+  const isKnown =
+    known?.TrustDomain === TrustDomain &&
+    known.ExportedPartition === ExportedPartition &&
+    [known.RootPEMs, peering.PeerCAPems].every((pems) => sameCertificates(pems, RootPEMs));
+  if (isKnown) return [];
+  const isValid = RootPEMs.length > 0 && RootPEMs.every((pem) => new X509Certificate(pem).ca);
+  if (!isValid || !/^[\w.-]+$/.test(TrustDomain) || !/^[\w-]*$/.test(ExportedPartition)) {
+    throw refused("the trust bundle has no certificate authority, or an invalid name");
+  }
+  // The datacenters of a federation share their roots. With other ones, the peer could issue the certificates of local services.
+  const own = view.ca.publicRoots();
+  const isOwn = (pem: string): boolean =>
+    own.Roots?.some(({ RootCert }) => RootCert.trim() === pem.trim()) === true;
+  if (foldCase(TrustDomain) === own.TrustDomain && !RootPEMs.every(isOwn)) {
+    throw refused(
+      "the peer has the trust domain of this cluster, but other certificate authorities",
+    );
+  }
+  const Bundle = { ...TrustBundle.zero, ...roots, PeerName: peering.Name };
+  return [{ type: "TrustBundleWrite", body: { Bundle } }];
+}
+
+function importAddresses(peering: Peering, addresses: readonly string[]): Command[] {
+  if (!dialsPeer(peering) || addresses.length === 0) throw refused("unexpected server addresses");
+  for (const address of addresses) parseAddress(address);
+  if (sameRecord(addresses.toSorted(), peering.PeerServerAddresses.toSorted())) return [];
+  const Peering = { ...peering, State: PEERING_STATE.undefined, PeerServerAddresses: addresses };
+  return [{ type: "PeeringWrite", body: { Peering, Secrets: undefined } }];
+}

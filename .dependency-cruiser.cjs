@@ -83,7 +83,17 @@ const MODULES = {
     ...BASE,
   ],
   "server/login": ["acl", "http-client", "model", "go", "model/filter", ...BASE],
-  "server/ca": ["server/state", "connect/ca", "connect/csr", "model", "go", ...BASE],
+  "server/ca": [
+    "server/state",
+    "discover",
+    "http-client",
+    "tls",
+    "connect/ca",
+    "connect/csr",
+    "model",
+    "go",
+    ...BASE,
+  ],
   "server/endpoints": [
     "server/access",
     "server/ca",

@@ -64,7 +64,7 @@ test.each<[hcl: string, error: string, files?: Readonly<Record<string, string>>]
   ],
   [
     'server = true connect { ca_provider = "vault" }',
-    'connect.ca_provider "vault" is not supported',
+    "connect.ca_config: error configuring provider: must provide a Vault token",
   ],
   [
     'server = true connect { ca_config { leaf_cert_ttl = "1m" } }',

@@ -32,7 +32,8 @@ export async function validateStart(platform: Platform, config: RuntimeConfig): 
     const { validateAutoConfig } = await import("../server/index.ts");
     await validateAutoConfig(config);
   }
-  if (config.server && Object.keys(config.connect.caConfig).length > 0) {
+  const { caProvider, caConfig } = config.connect;
+  if (config.server && (caProvider !== "consul" || Object.keys(caConfig).length > 0)) {
     const { validateCaConfig } = await import("../server/index.ts");
     await validateCaConfig(config);
   }

@@ -64,7 +64,37 @@ test.each([
   expect(config.connect.caConfig).toEqual({ [name]: "1" });
 });
 
-test.each(["vault", "aws-pca"])("refuses connect.ca_provider %s", async (provider) => {
+test("connect.ca_config has the settings of Vault only for this provider", async () => {
+  const block = `ca_config { address = "a" token = "t" namespace = "n" root_pki_path = "r" root_pki_namespace = "rn"
+    intermediate_pki_path = "i" intermediate_pki_namespace = "in" ca_file = "f" ca_path = "p" cert_file = "c" key_file = "k"
+    tls_server_name = "s" tls_skip_verify = true auth_method { type = "jwt" params = { role = "x" } } }`;
+  const { config, warnings } = await load(
+    "-server",
+    `-hcl=connect { ca_provider = "vault" ${block} }`,
+  );
+  expect(warnings).toEqual([]);
+  expect(config.connect.caProvider).toBe("vault");
+  expect(config.connect.caConfig).toEqual({
+    Address: "a",
+    Token: "t",
+    Namespace: "n",
+    RootPKIPath: "r",
+    RootPKINamespace: "rn",
+    IntermediatePKIPath: "i",
+    IntermediatePKINamespace: "in",
+    CAFile: "f",
+    CAPath: "p",
+    CertFile: "c",
+    KeyFile: "k",
+    TLSServerName: "s",
+    TLSSkipVerify: true,
+    AuthMethod: { type: "jwt", params: { role: "x" } },
+  });
+  expect((await load("-server", `-hcl=connect { ${block} }`)).warnings).toHaveLength(14);
+});
+
+test("refuses connect.ca_provider aws-pca", async () => {
+  const provider = "aws-pca";
   await expect(load("-server", `-hcl=connect { ca_provider = "${provider}" }`)).rejects.toThrow(
     `connect.ca_provider "${provider}" is not supported`,
   );

@@ -2,22 +2,14 @@
 import type { RuntimeConfig } from "./runtime-config.ts";
 import { isPlainMap, type Settings } from "./settings.ts";
 
-/** The settings of `connect.ca_config`, by their names in the API. Files can also have them in snake_case. */
-const API_NAMES = [
-  "ClusterID",
-  "CSRMaxConcurrent",
-  "CSRMaxPerSecond",
-  "DisableCrossSigning",
-  "IntermediateCertTTL",
-  "LeafCertTTL",
-  "PrivateKey",
-  "PrivateKeyBits",
-  "PrivateKeyType",
-  "RootCert",
-  "RootCertTTL",
-  "RotationPeriod",
-  "SkipValidate",
-];
+const COMMON_NAMES = `ClusterID CSRMaxConcurrent CSRMaxPerSecond IntermediateCertTTL LeafCertTTL PrivateKeyBits PrivateKeyType
+  RootCertTTL RotationPeriod SkipValidate`;
+/** The settings of `connect.ca_config` by provider, with their names in the API. Files can also have them in snake_case. */
+const API_NAMES: Readonly<Record<string, string>> = {
+  consul: `${COMMON_NAMES} DisableCrossSigning PrivateKey RootCert`,
+  vault: `${COMMON_NAMES} Address Token AuthMethod Namespace RootPKIPath RootPKINamespace IntermediatePKIPath
+    IntermediatePKINamespace CAFile CAPath CertFile KeyFile TLSServerName TLSSkipVerify`,
+};
 
 export function deriveConnect(settings: Settings, warnings: string[]): RuntimeConfig["connect"] {
   const signsClientAgents = settings.flag("server") && settings.flag("auto_encrypt.allow_tls");
@@ -27,23 +19,30 @@ export function deriveConnect(settings: Settings, warnings: string[]): RuntimeCo
     signsClientAgents ||
     settings.flag("auto_config.authorization.enabled");
   const isEnabled = isRequested || isEnabledByDefault(settings);
+  const caProvider = settings.text("connect.ca_provider") || "consul";
   return {
     isEnabled,
     isRequested,
     signsClientAgents,
-    caConfig: deriveCaConfig(settings, warnings),
+    caProvider,
+    caConfig: deriveCaConfig(settings, caProvider, warnings),
   };
 }
 
-function deriveCaConfig(settings: Settings, warnings: string[]): Record<string, unknown> {
+function deriveCaConfig(
+  settings: Settings,
+  provider: string,
+  warnings: string[],
+): Record<string, unknown> {
   const block = settings.get("connect.ca_config");
+  const names = Object.hasOwn(API_NAMES, provider) ? API_NAMES[provider]?.split(/\s+/) : [];
   const entries = Object.entries(isPlainMap(block) ? block : {}).map(([given, value]) => {
-    const name = API_NAMES.find(
+    const name = names?.find(
       (one) => one.toLowerCase() === given.toLowerCase().replaceAll("_", ""),
     );
     if (name === undefined) {
       warnings.push(
-        `connect.ca_config.${given} has no effect in this version: the built-in provider has no such setting`,
+        `connect.ca_config.${given} has no effect in this version: the provider ${provider} has no such setting`,
       );
     }
     return [name ?? given, value] as const;

@@ -1,6 +1,8 @@
 /** Hides the secrets of the configuration where clients and readers of the log can see it. */
 
-const SECRET = /key|token|secret|password/i;
+/** The second part has the other credentials of logins to Vault. */
+const SECRET =
+  /key|token|secret|password|^(?:jwt|role_id|pkcs7|signature|identity|iam_request_headers)$/i;
 /** Headers of checks and of watch handlers. */
 const HEADERS = /^headers?$/i;
 /** The body of a request can have any format. */

@@ -412,7 +412,7 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "connect.enabled":
       "Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`.",
     "connect.ca_provider":
-      "Only `consul`, the built-in certificate authority. The agent does not start with another one.",
+      "The certificate authority of a new cluster: the built-in `consul`, or `vault` for Vault and OpenBao.",
     "connect.ca_config":
       "Settings of the certificate authority of a new cluster, such as `leaf_cert_ttl`. Later changes need the API.",
   },

@@ -38,10 +38,9 @@ const REFUSED: Readonly<Record<string, readonly string[]>> = {
 /** Keys in blocks that have no effect, by reason. The table has the reasons of all others. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
   "Consul ignores it too": ["service.proxy.expose.port"],
-  "only the providers vault and aws-pca use it, which are refused": below(
+  "only the provider aws-pca uses it, which is refused": below(
     "connect.ca_config",
-    `address token root_pki_path root_pki_namespace intermediate_pki_path intermediate_pki_namespace
-     ca_file ca_path cert_file key_file tls_server_name tls_skip_verify existing_arn delete_on_exit`,
+    "existing_arn delete_on_exit",
   ),
 };
 

@@ -351,6 +351,8 @@ export interface RuntimeConfig {
     readonly isRequested: boolean;
     /** Whether this server issues certificates to client agents without one. */
     readonly signsClientAgents: boolean;
+    /** Provider of the certificate authority of a new cluster. */
+    readonly caProvider: string;
     /** Settings of the certificate authority of a new cluster, by their names in the API. */
     readonly caConfig: Readonly<Record<string, unknown>>;
   };

@@ -123,9 +123,9 @@ const RULES: readonly Rule[] = [
       : `limits.request_limits.mode: invalid mode ${goQuote(mode)}, must be disabled, permissive or enforcing`,
   (_, settings) => {
     const provider = settings.text("connect.ca_provider");
-    if (provider === "" || provider === "consul") return undefined;
-    return provider === "vault" || provider === "aws-pca"
-      ? `connect.ca_provider ${goQuote(provider)} is not supported: only the built-in provider "consul" issues certificates`
+    if (["", "consul", "vault"].includes(provider)) return undefined;
+    return provider === "aws-pca"
+      ? `connect.ca_provider ${goQuote(provider)} is not supported: use "consul" or "vault"`
       : `${provider} is not a valid CA provider`;
   },
   ({ ui: { contentPath: path } }) => {

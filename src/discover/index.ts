@@ -1,9 +1,20 @@
 /**
- * Finds the addresses of other agents through the APIs of clouds. Loaded only if `retry_join` contains `provider=…`, or if
- * backups are in a bucket.
+ * Finds the addresses of other agents through the APIs of clouds. Loaded only if `retry_join` contains `provider=…`, if
+ * backups are in a bucket, or for a login to Vault with the identity of the machine.
  */
 export { awsEndpoint, findAwsCredentials, findAwsRegion } from "./aws-credentials.ts";
 export { signAwsRequest } from "./aws-signature.ts";
-export { readPages, requestBytes, type Cloud, type CloudRequest } from "./cloud.ts";
+export {
+  readPages,
+  requestBytes,
+  requestJson,
+  requestMetadata,
+  requiredAt,
+  textAt,
+  withQuery,
+  type Cloud,
+  type CloudRequest,
+} from "./cloud.ts";
+export { findGoogleToken, readGceMetadata } from "./gce-credentials.ts";
 export { discover, parseDiscovery } from "./providers.ts";
 export { elementsAt, parseXml, xmlText } from "./xml.ts";

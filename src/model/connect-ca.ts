@@ -55,7 +55,7 @@ export type CaRoots = Static<typeof CaRoots>;
 export const CaConfiguration = struct(
   "CAConfiguration",
   {
-    Provider: text({ description: 'Must be "consul"' }),
+    Provider: text({ description: '"consul" or "vault"' }),
     Config: map(any(), { description: "Settings, such as LeafCertTTL" }),
     State: map(text()),
     ForceWithoutCrossSigning: bool(),

@@ -4,7 +4,8 @@ import type { Duplex } from "node:stream";
 import { afterEach, expect, test } from "vitest";
 import { DisposableScope, hostPort, noLogger, type Network } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
-import { createCertificateRequest } from "../connect/csr/index.ts";
+import { issueLeaf, readSigner } from "../connect/ca/index.ts";
+import { parseSpiffeId } from "../connect/csr/index.ts";
 import { ConnectionDispatcher, ipAddress } from "../rpc/index.ts";
 import { authorityUnderTest, TRUST_DOMAIN } from "../server/ca/testkit.ts";
 import {
@@ -132,11 +133,19 @@ test.each(RPC_CONNECTIONS)(
 
 test("client agents can connect with certificates of the mesh, but not as servers; services cannot connect", async () => {
   const { authority, store } = authorityUnderTest(undefined, { platform: nodePlatform() });
-  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const connectAs = async (path: string): Promise<string> => {
-    const uris = [`spiffe://${TRUST_DOMAIN}/${path}`];
-    const csr = createCertificateRequest({ commonName: "x", uris }, privateKey);
-    const { CertPEM: cert } = await authority.sign(csr, () => {});
+  const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  await authority.initialize();
+  const { RootCert = "", PrivateKey = "" } = store.view().ca.providerStates()[0] ?? {};
+  const connectAs = async (path: string, trustDomain = TRUST_DOMAIN): Promise<string> => {
+    const id = parseSpiffeId(`spiffe://${trustDomain}/${path}`);
+    const request = { publicKey, dnsNames: [], ipAddresses: [] };
+    const issue = {
+      id,
+      serialNumber: 1,
+      nowMs: nodePlatform().clock.wallMs(),
+      lifetimeMs: 3_600_000,
+    };
+    const cert = issueLeaf(readSigner(RootCert, PrivateKey), request, issue);
     const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
     const { network } = nodePlatform();
     const stream = await network.connect(ipAddress(address), { signal });
@@ -152,15 +161,22 @@ test("client agents can connect with certificates of the mesh, but not as server
       new Promise<string>((resolve) => secured.on("close", () => resolve("closed"))),
     ]);
   };
-  const { tls, address } = await serveRpc(["server", incoming]);
+  const { tls, address: first } = await serveRpc(["server", incoming]);
+  let address = first;
   const client = "agent/client/dc/dc1/id/n1";
   expect(await connectAs(client)).toBe("closed");
   tls.trustClientAgents({
     trustDomain: TRUST_DOMAIN,
-    authorities: store.view().ca.roots()[0]?.RootCert ?? "",
+    authorities: RootCert,
   });
   expect(await connectAs(client)).toBe("hello client");
   expect(await connectAs("ns/default/dc/dc1/svc/web")).toBe("closed");
+
+  // Vault keeps the trust domain of the request. Without verify_server_hostname, any other certificate is that of a server.
+  const unverified = await serveRpc(["server", incoming]);
+  unverified.tls.trustClientAgents({ trustDomain: TRUST_DOMAIN, authorities: RootCert });
+  address = unverified.address;
+  expect(await connectAs(client, "unknown")).toBe("hello client");
 });
 
 test("verifies the name of a server in another datacenter", async () => {

@@ -324,6 +324,8 @@ export class TlsConfigurator {
   /** Whether a client has a certificate of the mesh whose URI has this path. */
   #isOfMesh({ clientNames }: AcceptedTls, path = ""): boolean {
     if (this.#mesh === undefined) return false;
+    // Vault keeps the trust domain of a request, and a new client agent does not know the right one.
+    if (/spiffe:\/\/[^/]*\/agent\/client\//.test(clientNames)) return true;
     return clientNames.includes(`spiffe://${this.#mesh.trustDomain}/${path}`);
   }
 

@@ -72,7 +72,11 @@ test("auto_encrypt.dns_san and auto_encrypt.ip_san: names in the certificate req
   const hcl = 'auto_encrypt { tls = true dns_san = ["web1.example"] ip_san = ["10.0.0.7", "zz"] }';
   const argv = ["-data-dir=/d", "-bind=10.0.0.2", "-node=Web_1", `-hcl=${hcl}`];
   const { config } = await loadConfig({ platform: simPlatform({ seed: 1 }), argv });
-  const { publicKey: _, ...names } = readCertificateRequest(createAgentRequest(config).request);
+  const {
+    publicKey: _,
+    pem: _pem,
+    ...names
+  } = readCertificateRequest(createAgentRequest(config).request);
   expect(names).toEqual({
     commonName: "",
     uris: ["spiffe://unknown/agent/client/dc/dc1/id/Web_1"],

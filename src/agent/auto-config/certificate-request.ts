@@ -6,7 +6,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { parseIp } from "../../go/index.ts";
 import type { Logger } from "../../platform/index.ts";
 
-/** The servers replace it by their own. */
+/** The built-in CA replaces it by its own. */
 const UNKNOWN_TRUST_DOMAIN = "unknown";
 
 export interface AgentCertificateRequest {

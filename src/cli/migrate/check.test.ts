@@ -201,7 +201,7 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
     record(0, { Node: "n", Service: { ID: "a", Service: "a", Later: true } }),
     "difference unknown-fields: Register: Later",
   ],
-  [record(15, { Provider: "vault" }), "blocker ca-provider: provider vault"],
+  [record(15, { Provider: "aws-pca" }), "blocker ca-provider: provider aws-pca"],
   [record(27, { Name: "m", Type: "aws-iam" }), "blocker auth-methods: m (aws-iam)"],
   [
     record(19, { ID: "a", Name: "p", Rules: 'key "a" { policy = "all" }' }),

@@ -127,8 +127,9 @@ const BLOCKERS: readonly Row[] = [
   ],
   [
     "ca-provider",
-    'Only the built-in CA is implemented. Change to it with "consul connect ca set-config".',
-    ({ snapshot: { caProvider } }) => (caProvider === "consul" ? [] : [`provider ${caProvider}`]),
+    'Only the built-in CA and Vault are implemented. Change to one with "consul connect ca set-config".',
+    ({ snapshot: { caProvider } }) =>
+      ["consul", "vault"].includes(caProvider) ? [] : [`provider ${caProvider}`],
   ],
   [
     "auth-methods",

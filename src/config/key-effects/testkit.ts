@@ -149,7 +149,8 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...below(
       "connect.ca_config",
       `private_key private_key_type private_key_bits root_cert root_cert_ttl intermediate_cert_ttl leaf_cert_ttl
-       csr_max_per_second csr_max_concurrent`,
+       csr_max_per_second csr_max_concurrent address token root_pki_path root_pki_namespace intermediate_pki_path
+       intermediate_pki_namespace ca_file ca_path cert_file key_file tls_server_name tls_skip_verify`,
     ),
   ],
   "src/agent/audit-log.test.ts": below(

@@ -75,9 +75,10 @@ export function authorityName(
   role: "pri" | "sec",
   random: Pick<Random, "bytes">,
   trustDomain: string,
+  provider = "consul",
 ): string {
   const id = Array.from(random.bytes(8), (byte) => (byte % 36).toString(36)).join("");
-  return `${role}-${id}.consul.ca.${trustDomain.slice(0, 8)}.consul`;
+  return `${role}-${id}.${provider}.ca.${trustDomain.slice(0, 8)}.consul`;
 }
 
 const AUTHORITY = {
@@ -122,19 +123,16 @@ export function issueIntermediate(
   );
 }
 
-export interface IssuedLeaf {
-  /** PEM */
-  readonly certificate: string;
-  readonly notBeforeMs: number;
-  readonly notAfterMs: number;
-}
-
 /** Issues the certificate of a service, agent or gateway. Its subject is empty. */
 export function issueLeaf(
   signer: Signer,
-  { publicKey, dnsNames, ipAddresses }: CertificateRequest,
+  {
+    publicKey,
+    dnsNames,
+    ipAddresses,
+  }: Pick<CertificateRequest, "publicKey" | "dnsNames" | "ipAddresses">,
   { id, lifetimeMs, ...issue }: Issue & { id: SpiffeId; lifetimeMs: number },
-): IssuedLeaf {
+): string {
   const content: CertificateContent = {
     ...issuedNow(issue, signer, lifetimeMs),
     subject: [],
@@ -146,8 +144,7 @@ export function issueLeaf(
     ipAddresses,
     uris: [spiffeUri(id)],
   };
-  const { notBeforeMs, notAfterMs } = content;
-  return { certificate: issueCertificate(content, signer), notBeforeMs, notAfterMs };
+  return issueCertificate(content, signer);
 }
 
 /** Signs a new root with the previous one: services that do not know the new one yet accept its certificates. */

@@ -23,7 +23,7 @@ const bytesOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*-----|\
 
 test("reads the request of a Consul client agent", () => {
   const pem = readFileSync(new URL("testdata/agent-web1.csr.pem", import.meta.url), "utf8");
-  const { publicKey, ...names } = readCertificateRequest(pem);
+  const { publicKey, pem: _pem, ...names } = readCertificateRequest(pem);
   expect(names).toEqual({
     commonName: "web1.agnt.unknown.consul",
     uris: ["spiffe://unknown/agent/client/dc/dc1/id/web1"],
@@ -38,7 +38,7 @@ test.each([
   ["EC P-521", generateKeyPairSync("ec", { namedCurve: "P-521" }).privateKey],
   ["RSA 2048", generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey],
 ])("reads its own request with a key of type %s", (_, key) => {
-  const { publicKey, ...names } = readCertificateRequest(request(key));
+  const { publicKey, pem: _pem, ...names } = readCertificateRequest(request(key));
   expect(names).toEqual({
     commonName: "web.svc.default.11111111.consul",
     uris: [URI],

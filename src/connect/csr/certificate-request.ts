@@ -21,6 +21,8 @@ export interface CertificateRequest extends AlternativeNames {
   /** "" if the subject has none. */
   readonly commonName: string;
   readonly publicKey: KeyObject;
+  /** The request without the text around it, in which another program could find another request. */
+  readonly pem: string;
 }
 
 /** A request with an RSA key of 4096 bits and a few names has about 2 KB. */
@@ -65,7 +67,7 @@ export function createCertificateRequest(
     uris,
     dnsNames = [],
     ipAddresses = [],
-  }: Pick<CertificateRequest, "uris"> & Partial<Omit<CertificateRequest, "publicKey">>,
+  }: Pick<CertificateRequest, "uris"> & Partial<Omit<CertificateRequest, "publicKey" | "pem">>,
   privateKey: KeyObject,
 ): string {
   const publicKey = createPublicKey(privateKey);
@@ -152,7 +154,8 @@ function readRequest(bytes: Uint8Array): CertificateRequest {
   if (unusedBits !== 0 || !verify(found?.hash, info.encoded, publicKey, Uint8Array.from(signed))) {
     throw refused("x509: the certificate request is not signed with its own key");
   }
-  return { commonName: readCommonName(subject), publicKey, ...readNames(attributes) };
+  const pem = toPem("CERTIFICATE REQUEST", bytes);
+  return { pem, commonName: readCommonName(subject), publicKey, ...readNames(attributes) };
 }
 
 /** Checks the algorithm first: OpenSSL can need seconds to parse a key that defines its own curve. */

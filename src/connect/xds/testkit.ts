@@ -53,7 +53,7 @@ export class Mesh {
   leaf(service: string): ProxySnapshot["leaf"] {
     const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const request = { commonName: "", uris: [], dnsNames: [], ipAddresses: [], publicKey };
-    const { certificate } = issueLeaf(readSigner(this.#root, this.#rootKey), request, {
+    const certificate = issueLeaf(readSigner(this.#root, this.#rootKey), request, {
       id: { kind: "service", trustDomain: TRUST_DOMAIN, datacenter: "dc1", service },
       serialNumber: 2,
       lifetimeMs: HOUR_MS,

@@ -100,7 +100,7 @@ test("a secondary datacenter signs with the intermediate of Consul 1.16, which h
 });
 
 describe.each([
-  ["of another provider", { Provider: "vault" }, 'CA provider "vault" is not supported'],
+  ["of another provider", { Provider: "aws-pca" }, 'CA provider "aws-pca" is not supported'],
   ["whose key is lost", {}, "the servers lack the private key of the active CA root"],
 ])("a root %s", (_, change, error) => {
   async function withoutKey() {

@@ -6,7 +6,7 @@
  *   provider state  the private key and its certificate, under an ID that depends on the settings
  *   roots           the certificates that services trust; one is active
  *
- * The key of the active root has exactly one ID: that of Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
+ * Vault has no provider state. The built-in key of the active root has exactly one ID: that of Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
  */
 import { readRoot, readSigner, type Signer } from "../../connect/ca/index.ts";
 import { trustDomainOf } from "../../connect/csr/index.ts";
@@ -33,32 +33,24 @@ import {
 } from "./ca-settings.ts";
 
 export interface AuthorityStateOptions {
-  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly platform: Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
   readonly logger: Logger;
   readonly store: Store;
   readonly isPrimary: boolean;
   /** Returns whether a server of Consul 1.8 can become the leader. */
   readonly hasLegacyServers: () => boolean;
+  /** The provider of a new cluster. */
+  readonly initialProvider: string;
   /** The settings of a new cluster, by their names in the API. */
   readonly initialConfig: NonNullable<CaConfiguration["Config"]>;
   /** Returns the result of the command. @throws {RollcallError} the store's error */
   readonly apply: (command: Command) => Promise<unknown>;
 }
 
-export type DatacenterOptions = Pick<AuthorityStateOptions, "platform" | "logger">;
+export type DatacenterOptions = Pick<AuthorityStateOptions, "platform" | "logger" | "isPrimary">;
 
 /** The settings that an operator can change. */
 export type NewConfiguration = Omit<CaConfiguration, "CreateIndex" | "ClusterID">;
-
-/** The duties that differ between the primary datacenter and the others. */
-export interface DatacenterAuthority {
-  /** Creates what the replicated state lacks. */
-  create(): Promise<void>;
-  /** Does what is due, and resolves when there may be more, or when the signal aborts. */
-  maintain(signal: AbortSignal): Promise<void>;
-  /** Stores a valid configuration, with another key if it requires one. @throws {RollcallError} `request/refused` */
-  configure(configuration: CaConfiguration): Promise<void>;
-}
 
 export class AuthorityState {
   readonly #options: AuthorityStateOptions;
@@ -88,7 +80,7 @@ export class AuthorityState {
   }
 
   /** The key that belongs to the active root, under any ID. Undefined if there is none, or if another provider has it. */
-  get provider(): CaProviderState | undefined {
+  get key(): CaProviderState | undefined {
     const { activeRoot } = this;
     if (activeRoot === undefined || this.configuration.Provider !== "consul") return undefined;
     const matching = this.#options.store
@@ -103,15 +95,11 @@ export class AuthorityState {
     const id = this.providerId(this.settings);
     return matching.find(({ ID }) => ID === id) ?? matching[0];
   }
-  get signer(): Signer {
-    const signing = this.provider && signingOf(this.provider);
-    if (signing === undefined) throw uninitialized();
-    return signing.signer;
-  }
   /** Whether every possible leader finds the key. */
   get isComplete(): boolean {
-    const { provider } = this;
-    return provider !== undefined && provider.ID === this.providerId(this.settings);
+    if (this.activeRoot === undefined) return false;
+    if (this.configuration.Provider === "vault") return true;
+    return this.key?.ID === this.providerId(this.settings);
   }
 
   providerId(settings: CaSettings): string {
@@ -126,40 +114,36 @@ export class AuthorityState {
     return result;
   }
 
-  /** Returns whether these settings need another key than the current ones. */
-  needsOtherKey(settings: CaSettings): boolean {
-    if (this.provider === undefined) return true;
-    return providerIdOf(settings, true) !== providerIdOf(this.settings, true);
+  /** Returns the key, unless these settings need another one. */
+  keyFor(settings: CaSettings): CaProviderState | undefined {
+    const { key } = this;
+    if (key === undefined) return undefined;
+    return providerIdOf(settings, true) === providerIdOf(this.settings, true) ? key : undefined;
   }
 
   /** Moves the key to the ID that the settings and the servers require. */
-  async moveProvider(): Promise<void> {
-    const { provider } = this;
-    if (provider === undefined) return;
+  async moveKey(): Promise<void> {
+    const { key } = this;
+    if (key === undefined) return;
     const { configuration } = this;
     const Config = withExplicitKey(configuration.Config);
     if (Config !== configuration.Config) await this.setConfiguration({ ...configuration, Config });
     const ID = this.providerId(this.settings);
-    if (provider.ID === ID) return;
-    await this.setProvider({ ...provider, ID });
-    await this.deleteProvider(provider);
+    if (key.ID === ID) return;
+    await this.setKey({ ...key, ID });
+    await this.deleteKey(key);
   }
 
   /** Returns the configuration, which the first leader creates. @param clusterId "": a new one */
   async createConfiguration(clusterId: string): Promise<CaConfiguration> {
-    const { platform, store, initialConfig } = this.#options;
+    const { platform, store, initialProvider, initialConfig } = this.#options;
     const known = store.view().ca.configuration();
-    if (known !== undefined) {
-      if (known.Provider === "consul") return known;
-      throw refused(
-        `CA provider "${known.Provider}" is not supported: let a Consul server lead, or change the provider to "consul"`,
-      );
-    }
+    if (known !== undefined) return known;
     const { ClusterID, ...Config } = { ...DEFAULT_CA_CONFIG, ...initialConfig };
     validateCaSettings(Config);
     const configured = typeof ClusterID === "string" ? ClusterID : "";
     await this.setConfiguration({
-      Provider: "consul",
+      Provider: initialProvider,
       Config: withExplicitKey(Config),
       State: null,
       ForceWithoutCrossSigning: false,
@@ -175,24 +159,31 @@ export class AuthorityState {
     await this.#options.apply(caCommand.setConfiguration(configuration));
   }
 
-  async setProvider(provider: Partial<CaProviderState>): Promise<CaProviderState> {
-    const state = { ...ZERO_PROVIDER_STATE, ...provider };
+  async setKey(key: Partial<CaProviderState>): Promise<CaProviderState> {
+    const state = { ...ZERO_PROVIDER_STATE, ...key };
     await this.#options.apply(caCommand.setProviderState(state));
     return state;
   }
-  async deleteProvider(provider: CaProviderState): Promise<void> {
-    await this.#options.apply(caCommand.deleteProviderState(provider));
+  async deleteKey(key: CaProviderState): Promise<void> {
+    await this.#options.apply(caCommand.deleteProviderState(key));
   }
 
-  /** @param replace returns the new roots; the current ones: changes nothing */
-  async replaceRoots(replace: (roots: readonly CaRoot[]) => readonly CaRoot[]): Promise<void> {
-    const { store, apply } = this.#options;
+  /** Stores the roots if they differ from the current ones. @param next is stored with them */
+  async setRoots(roots: readonly CaRoot[], next?: CaConfiguration): Promise<void> {
+    const { store, apply, hasLegacyServers } = this.#options;
     const index = store.indexes.index(indexRow.caRoots);
-    const { roots } = this;
-    const next = replace(roots);
-    if (next === roots) return;
-    const isApplied = await apply(caCommand.setRoots(next, index));
-    if (isApplied !== true) throw refused("could not atomically update roots and config");
+    const hasChanged = !isEqual(roots, this.roots);
+    // Consul 1.8 and 1.16 give the configuration different indexes if one command has both.
+    const isAtomic = hasChanged && next !== undefined && !hasLegacyServers();
+    if (hasChanged) {
+      const { ModifyIndex } = this.configuration;
+      const command = isAtomic
+        ? caCommand.setRootsAndConfiguration(roots, index, { ...next, ModifyIndex })
+        : caCommand.setRoots(roots, index);
+      const isApplied = await apply(command);
+      if (isApplied !== true) throw refused("could not atomically update roots and config");
+    }
+    if (next !== undefined && !isAtomic) await this.setConfiguration({ ...next, ModifyIndex: 0 });
   }
 
   async nextSerial(): Promise<number> {
@@ -204,7 +195,21 @@ export class AuthorityState {
   }
 }
 
-const settingsOf = oncePer(({ Config }: CaConfiguration) => parseCaSettings(Config));
+/** @throws {RollcallError} `request/refused` if the key cannot sign */
+export function signerOf(key: CaProviderState | undefined): Signer {
+  const signing = key && signingOf(key);
+  if (signing === undefined) throw uninitialized();
+  return signing.signer;
+}
+
+/** Whether two lists have the same roots, with the same intermediates. */
+function isEqual(a: readonly CaRoot[], b: readonly CaRoot[]): boolean {
+  const keyOf = ({ ID, Active, SigningKeyID, IntermediateCerts }: CaRoot): string =>
+    [ID, Active, SigningKeyID, ...(IntermediateCerts ?? [])].join();
+  return a.map(keyOf).toSorted().join() === b.map(keyOf).toSorted().join();
+}
+
+export const settingsOf = oncePer(({ Config }: CaConfiguration) => parseCaSettings(Config));
 
 /** Returns undefined for a state that cannot sign: Consul stores a new key before it has its certificate. */
 const signingOf = oncePer(({ IntermediateCert, RootCert, PrivateKey }: CaProviderState) => {

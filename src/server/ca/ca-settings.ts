@@ -1,4 +1,4 @@
-/** The settings of the built-in certificate authority (`connect.ca_config`), with Consul's names, defaults and error texts. */
+/** The settings of all providers and of the built-in one (`connect.ca_config`), with Consul's names, defaults and error texts. */
 import type { KeySettings } from "../../connect/ca/index.ts";
 import { refused } from "../../errors/index.ts";
 import { formatDuration, HOUR, MILLISECOND, parseBool, parseDuration } from "../../go/index.ts";
@@ -20,7 +20,7 @@ export interface CaSettings {
   readonly canCrossSign: boolean;
 }
 
-type Config = CaConfiguration["Config"];
+export type Config = CaConfiguration["Config"];
 
 /** The settings that a new cluster stores. */
 export const DEFAULT_CA_CONFIG: NonNullable<Config> = {
@@ -92,23 +92,24 @@ function faultOfLifetimes(config: Config): string | undefined {
   return `Intermediate Cert TTL must be greater or equal than 3 * LeafCertTTL (>=${formatDuration(3 * leafNs)}).`;
 }
 
-const invalid = (text: string) => refused(`error configuring provider: ${text}`);
-const undecodable = (name: string) => invalid(`error decoding config: invalid value of '${name}'`);
+export const invalid = (text: string) => refused(`error configuring provider: ${text}`);
+export const undecodable = (name: string) =>
+  invalid(`error decoding config: invalid value of '${name}'`);
 
 /** Consul ignores the case of names. */
-function valueIn(config: Config, name: string): unknown {
+export function valueIn(config: Config, name: string): unknown {
   const isName = ([given]: readonly [string, unknown]): boolean =>
     given.toLowerCase() === name.toLowerCase();
   return config?.[name] ?? Object.entries(config ?? {}).find(isName)?.[1];
 }
 
-function textIn(config: Config, name: string): string {
+export function textIn(config: Config, name: string): string {
   const value = valueIn(config, name) ?? "";
   if (typeof value !== "string") throw undecodable(name);
   return value;
 }
 
-function flagIn(config: Config, name: string): boolean {
+export function flagIn(config: Config, name: string): boolean {
   const value = valueIn(config, name);
   const flag = typeof value === "string" && value !== "" ? parseBool(value).value : Boolean(value);
   if (flag === undefined) throw undecodable(name);

@@ -319,7 +319,10 @@ describe("a rotation", () => {
 
   test.each([
     [{ Provider: "zz" }, 'could not initialize provider: unknown CA provider "zz"'],
-    [{ Provider: "vault" }, 'unknown CA provider "vault": only "consul" is supported'],
+    [
+      { Provider: "aws-pca" },
+      'unknown CA provider "aws-pca": only "consul" and "vault" are supported',
+    ],
     [{ Config: { RootCertTTL: "100h" } }, "root cert TTL is set and is not greater"],
     [{ Config: { RootCert: "junk" } }, "must provide a private key when providing a root cert"],
     [{ State: { a: "b" } }, "CA Provider State is read-only"],

@@ -1,6 +1,6 @@
-/** The built-in certificate authority (CA) of the service mesh: checks requests, and signs certificates. Only the leader does. */
+/** The certificate authority (CA) of the service mesh: checks requests, and signs certificates. Only the leader does. */
+import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { authorityName, issueIntermediate, issueLeaf } from "../../connect/ca/index.ts";
 import {
   authorityUri,
   parseSpiffeId,
@@ -17,16 +17,19 @@ import {
   type CaConfiguration,
   type IssuedCertificate,
 } from "../../model/index.ts";
+import { parseValidity } from "../../tls/index.ts";
 import {
   AuthorityState,
   type AuthorityStateOptions,
-  type DatacenterAuthority,
   type NewConfiguration,
 } from "./authority-state.ts";
-import { validateCaSettings, withExplicitKey } from "./ca-settings.ts";
+import type { DatacenterAuthority } from "./ca-provider.ts";
+import { CaProviders, validateProvider } from "./ca-providers.ts";
+import { withExplicitKey } from "./ca-settings.ts";
 import { IntermediateAuthority, type PrimaryAuthority } from "./intermediate-authority.ts";
 import { RootAuthority } from "./root-authority.ts";
 import { SigningLimiter } from "./signing-limiter.ts";
+import { validateVaultChange } from "./vault-settings.ts";
 
 export interface CertificateAuthorityOptions extends Omit<AuthorityStateOptions, "isPrimary"> {
   readonly datacenter: string;
@@ -39,37 +42,37 @@ export interface CertificateAuthorityOptions extends Omit<AuthorityStateOptions,
 export class CertificateAuthority {
   readonly #options: CertificateAuthorityOptions;
   readonly #state: AuthorityState;
+  readonly #providers: CaProviders;
   readonly #ofDatacenter: DatacenterAuthority;
   readonly #limiter: SigningLimiter;
-  #creating: Promise<void> | undefined;
+  #updating: Promise<void> | undefined;
 
   constructor(options: CertificateAuthorityOptions) {
     const { primary, platform } = options;
     this.#options = options;
-    this.#state = new AuthorityState({ ...options, isPrimary: primary === undefined });
+    const own = { ...options, isPrimary: primary === undefined };
+    this.#state = new AuthorityState(own);
+    this.#providers = new CaProviders(own, this.#state);
     this.#ofDatacenter =
       primary === undefined
-        ? new RootAuthority(options, this.#state)
-        : new IntermediateAuthority(options, this.#state, primary);
+        ? new RootAuthority(own, this.#state, this.#providers)
+        : new IntermediateAuthority(own, this.#state, this.#providers, primary);
     this.#limiter = new SigningLimiter(platform.clock);
   }
 
   /** Creates what the replicated state lacks: nothing, if another leader has done it. */
   initialize(): Promise<void> {
     if (this.#state.isComplete) return Promise.resolve();
-    this.#creating ??= this.#state
-      .exclusively(async () => {
-        await this.#state.moveProvider();
-        if (!this.#state.isComplete) await this.#ofDatacenter.create();
-      })
-      .finally(() => (this.#creating = undefined));
-    return this.#creating;
+    return this.#update(() => !this.#state.isComplete);
   }
 
   /** Maintains the authority until the signal aborts. @throws if that fails: the caller should call it again */
   async maintain(signal: AbortSignal): Promise<void> {
+    this.#providers.lead(signal);
     while (!signal.aborted) {
       await this.initialize();
+      // Starts the renewal of its token.
+      this.#providers.current();
       await this.#ofDatacenter.maintain(signal);
     }
   }
@@ -80,60 +83,36 @@ export class CertificateAuthority {
    * @throws {RollcallError} `request/refused`, `request/rate-limited`, the error of `authorize`
    */
   async sign(csr: string, authorize: (id: SpiffeId) => void): Promise<IssuedCertificate> {
-    const { platform, datacenter } = this.#options;
     const request = readCertificateRequest(csr);
     await this.initialize();
     const id = this.#identify(request);
     authorize(id);
-    const { settings } = this.#state;
-    return this.#limiter.run(settings, async () => {
-      const serialNumber = await this.#state.nextSerial();
-      const { certificate, notBeforeMs, notAfterMs } = issueLeaf(this.#state.signer, request, {
-        id,
-        serialNumber,
-        lifetimeMs: settings.leafLifetimeMs,
-        nowMs: platform.clock.wallMs(),
+    return this.#limiter.run(this.#state.settings, async () => {
+      // A rotation may have started while the request waited.
+      await this.initialize();
+      const { isExternal } = this.#providers.current();
+      const issued = await this.#signLeaf(request, id).catch(async (error: unknown) => {
+        if (!isExternal) throw error;
+        // Waits for a running rotation, and repairs what has changed at the provider.
+        await this.#update(() => true).catch(() => Promise.reject(error as Error));
+        return this.#signLeaf(request, id);
       });
-      const index = await this.#state.nextLeafIndex(datacenter);
-      return {
-        ...ZERO_ISSUED_CERTIFICATE,
-        SerialNumber: hexSerial(serialNumber),
-        CertPEM: [certificate, ...(this.#state.activeRoot?.IntermediateCerts ?? [])]
-          .map((pem) => `${pem.trimEnd()}\n`)
-          .join(""),
-        ...namesOf(id),
-        ValidAfter: timeAt(notBeforeMs),
-        ValidBefore: timeAt(notAfterMs),
-        CreateIndex: index,
-        ModifyIndex: index,
-      };
+      const index = await this.#state.nextLeafIndex(this.#options.datacenter);
+      return { ...issued, CreateIndex: index, ModifyIndex: index };
     });
   }
 
   /** Signs the authority of a secondary datacenter. @returns its certificate in PEM format */
   async signIntermediate(csr: string): Promise<string> {
-    const { platform, primary } = this.#options;
     const request = readCertificateRequest(csr);
-    if (primary !== undefined) throw refused("not the primary datacenter");
+    if (this.#options.primary !== undefined) throw refused("not the primary datacenter");
     await this.initialize();
     const expected = authorityUri(this.#state.trustDomain);
     if (request.uris.length !== 1 || request.uris[0]?.toLowerCase() !== expected.toLowerCase()) {
       throw refused(`the certificate request of an intermediate CA must have the name ${expected}`);
     }
-    const { settings, trustDomain } = this.#state;
-    // The requests of Consul 1.16 have no subject, but an authority needs one (RFC 5280 §4.1.2.6).
-    const commonName = request.commonName || authorityName("sec", platform.random, trustDomain);
-    return this.#limiter.run(settings, async () =>
-      issueIntermediate(
-        this.#state.signer,
-        { ...request, commonName },
-        {
-          serialNumber: await this.#state.nextSerial(),
-          nowMs: platform.clock.wallMs(),
-          lifetimeMs: settings.intermediateLifetimeMs,
-        },
-      ),
-    );
+    const sign = () => this.#providers.current().signIntermediate(request);
+    return this.#limiter.run(this.#state.settings, sign);
   }
 
   /**
@@ -141,23 +120,65 @@ export class CertificateAuthority {
    * @throws {RollcallError} `request/refused`
    */
   async configure(given: NewConfiguration): Promise<void> {
-    // A new configuration can also repair an authority that cannot sign.
+    const { store, initialConfig } = this.#options;
+    // A new configuration can also repair an authority that cannot sign, or that could not be created.
     await this.initialize().catch((error: unknown) => {
-      if (this.#state.activeRoot === undefined) throw error;
+      if (store.view().ca.configuration() === undefined) throw error;
     });
     await this.#state.exclusively(async () => {
       const { configuration: current, isComplete } = this.#state;
       const next = nextConfiguration(current, given);
-      if (isComplete && isDeepStrictEqual({ ...next.Config }, { ...current.Config })) return;
+      const isSame =
+        next.Provider === current.Provider &&
+        isDeepStrictEqual({ ...next.Config }, { ...current.Config });
+      // A forced configuration replaces a root that Vault has lost.
+      if (isComplete && isSame && !(next.Provider === "vault" && next.ForceWithoutCrossSigning))
+        return;
       if (given.ModifyIndex !== 0 && given.ModifyIndex !== current.ModifyIndex)
         throw refused("ModifyIndex did not match existing");
+      if (next.Provider === "vault") validateVaultChange(next.Config, current, initialConfig);
       await this.#ofDatacenter.configure(next);
     });
   }
 
+  /** Concurrent callers share one update. @param isNeeded is called after the earlier changes */
+  #update(isNeeded: () => boolean): Promise<void> {
+    this.#updating ??= this.#state
+      .exclusively(async () => {
+        await this.#state.moveKey();
+        if (isNeeded()) await this.#ofDatacenter.update();
+      })
+      .finally(() => (this.#updating = undefined));
+    return this.#updating;
+  }
+
+  async #signLeaf(request: CertificateRequest, id: SpiffeId): Promise<IssuedCertificate> {
+    const chain = this.#state.activeRoot?.IntermediateCerts ?? [];
+    const provider = this.#providers.current();
+    const pem = await provider.signLeaf(request, id);
+    const leaf = new X509Certificate(pem);
+    const signing = chain.at(-1);
+    if (provider.isExternal && !(signing && leaf.checkIssued(new X509Certificate(signing)))) {
+      throw refused(
+        "the CA provider signed with an unknown intermediate: each datacenter needs its own IntermediatePKIPath",
+      );
+    }
+    // Vault copies the subject of a request, and TLS clients can accept its common name.
+    const commonNames = (leaf.subject || "").split("\n").filter((line) => line.startsWith("CN="));
+    this.#refuseServerNames(commonNames.map((line) => line.slice("CN=".length)));
+    return {
+      ...ZERO_ISSUED_CERTIFICATE,
+      SerialNumber: leaf.serialNumber.toLowerCase().replace(/(..)(?!$)/g, "$1:"),
+      CertPEM: [pem, ...chain].map((part) => `${part.trimEnd()}\n`).join(""),
+      ...namesOf(id, provider.isExternal ? request.uris[0] : undefined),
+      ValidAfter: timeAt(parseValidity(leaf.validFrom)),
+      ValidBefore: timeAt(parseValidity(leaf.validTo)),
+    };
+  }
+
   /** @throws {RollcallError} `request/refused` for names that a certificate must not have */
   #identify({ uris, dnsNames }: CertificateRequest): SpiffeId {
-    const { datacenter, domain } = this.#options;
+    const { datacenter } = this.#options;
     const [uri, ...others] = uris;
     if (uri === undefined || others.length > 0) {
       throw refused(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
@@ -175,11 +196,13 @@ export class CertificateAuthority {
         `SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${datacenter}`,
       );
     }
-    const serverName = dnsNames.find((name) => mayNameServer(name, domain));
-    if (serverName !== undefined) {
-      throw refused(`CSR must not have the name of a server: ${serverName}`);
-    }
+    this.#refuseServerNames(dnsNames);
     return { ...id, trustDomain };
+  }
+
+  #refuseServerNames(names: readonly string[]): void {
+    const name = names.find((one) => mayNameServer(one, this.#options.domain));
+    if (name !== undefined) throw refused(`CSR must not have the name of a server: ${name}`);
   }
 }
 
@@ -192,23 +215,17 @@ function nextConfiguration(current: CaConfiguration, given: NewConfiguration): C
   ) {
     throw refused("CA Provider State is read-only");
   }
-  if (Provider !== "consul") {
-    throw refused(
-      `could not initialize provider: unknown CA provider "${Provider}": only "consul" is supported`,
-    );
-  }
   // Operators see a placeholder instead of the private key.
   const settings =
     given.Config?.["PrivateKey"] === REDACTED_SECRET
       ? { ...given.Config, PrivateKey: current.Config?.["PrivateKey"] ?? "" }
       : given.Config;
-  validateCaSettings(settings);
+  validateProvider({ Provider, Config: settings });
   const Config = withExplicitKey(settings);
   return { ...current, Provider, Config, State: null, ForceWithoutCrossSigning, ModifyIndex };
 }
 
-function namesOf(id: SpiffeId): Partial<IssuedCertificate> {
-  const uri = spiffeUri(id);
+function namesOf(id: SpiffeId, uri = spiffeUri(id)): Partial<IssuedCertificate> {
   if (id.kind === "service") return { Service: id.service, ServiceURI: uri };
   if (id.kind === "agent") return { Agent: id.node, AgentURI: uri };
   return id.kind === "server" ? { ServerURI: uri } : { Kind: id.kind, KindURI: uri };
@@ -230,10 +247,4 @@ export function mayNameServer(name: string, domain: string): boolean {
   const [server, datacenter] = labels.slice(-end.length - 2);
   if (!isInDomain || labels.length < end.length + 2) return false;
   return server === "server" || (mayBe(server, "server") && datacenter !== "ingress");
-}
-
-/** Returns hexadecimal pairs with colons. */
-function hexSerial(serialNumber: number): string {
-  const digits = serialNumber.toString(16);
-  return (digits.length % 2 === 0 ? digits : `0${digits}`).replace(/(..)(?!$)/g, "$1:");
 }

@@ -1,167 +1,134 @@
 /** The authority of the primary datacenter: creates the root certificate, and rotates it when the configuration requires it. */
-import type { KeyObject } from "node:crypto";
-import {
-  authorityName,
-  createAuthorityKey,
-  crossSignRoot,
-  issueRoot,
-  readAuthorityCertificate,
-  readRoot,
-  readSigner,
-  type Signer,
-} from "../../connect/ca/index.ts";
-import { NO_SUPPORTED_KEY, readPrivateKey, trustDomainOf } from "../../connect/csr/index.ts";
-import { refused } from "../../errors/index.ts";
+import { readRoot } from "../../connect/ca/index.ts";
+import { readCertificateRequest } from "../../connect/csr/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import { timeAt, wallMsOf } from "../../go/index.ts";
-import {
-  providerIdOf,
-  ZERO_CA_ROOT,
-  type CaConfiguration,
-  type CaProviderState,
-  type CaRoot,
-} from "../../model/index.ts";
+import { ZERO_CA_ROOT, type CaConfiguration, type CaRoot } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
-import type { AuthorityState, DatacenterAuthority, DatacenterOptions } from "./authority-state.ts";
-import { parseCaSettings } from "./ca-settings.ts";
+import { settingsOf, type AuthorityState, type DatacenterOptions } from "./authority-state.ts";
+import type { CaProvider, DatacenterAuthority } from "./ca-provider.ts";
+import type { CaProviders } from "./ca-providers.ts";
+import { withIntermediate, withoutUnusable } from "./intermediates.ts";
 
-/** Time between searches for expired roots. */
+/** Time between searches for expired roots, and for an intermediate to renew. */
 const PERIOD_MS = 60 * 60 * 1000;
-const NO_KEY =
-  "the servers lack the private key of the active CA root: restore a snapshot, or set the CA configuration with ForceWithoutCrossSigning";
+const FORCE =
+  "Set ForceWithoutCrossSigning: connections can then fail until all services have new certificates";
 
 export class RootAuthority implements DatacenterAuthority {
   readonly #options: DatacenterOptions;
   readonly #state: AuthorityState;
+  readonly #providers: CaProviders;
 
-  constructor(options: DatacenterOptions, state: AuthorityState) {
+  constructor(options: DatacenterOptions, state: AuthorityState, providers: CaProviders) {
     this.#options = options;
     this.#state = state;
+    this.#providers = providers;
   }
 
-  async create(): Promise<void> {
+  async update(): Promise<void> {
+    const { logger } = this.#options;
     const state = this.#state;
     const configuration = await state.createConfiguration("");
-    if (state.activeRoot === undefined) {
-      const provider = await this.#createProvider(configuration, state.providerId(state.settings));
-      await this.#activate(provider, configuration, undefined);
-      const { logger } = this.#options;
-      logger.info("initialized primary datacenter CA with provider", { provider: "consul" });
+    const provider = this.#providers.current();
+    const { activeRoot } = state;
+    const found = await provider.findRoot();
+    if (found === undefined && activeRoot !== undefined) {
+      const lack = provider.isExternal ? "the CA provider lacks" : "the servers lack";
+      throw refused(
+        `${lack} the private key of the active CA root: restore a snapshot, or set the CA configuration with ForceWithoutCrossSigning`,
+      );
     }
-    if (state.provider === undefined) throw refused(NO_KEY);
+    const root = this.#recordOf(found ?? (await provider.createRoot()), provider);
+    await state.setRoots(await this.#rootsWith(root, provider, configuration));
+    const fields = { provider: configuration.Provider };
+    if (activeRoot === undefined)
+      logger.info("initialized primary datacenter CA with provider", fields);
+    else if (activeRoot.ID !== root.ID)
+      logger.warn("the CA provider has another root; activated it without cross-signing", fields);
   }
 
   async maintain(signal: AbortSignal): Promise<void> {
-    await this.#state.exclusively(() => this.#removeExpiredRoots());
+    await this.#state.exclusively(() => this.update());
     await pause(this.#options.platform.clock, PERIOD_MS, signal);
   }
 
   async configure(next: CaConfiguration): Promise<void> {
-    const { logger } = this.#options;
     const state = this.#state;
-    const settings = parseCaSettings(next.Config);
-    if (!state.needsOtherKey(settings)) {
-      await state.setConfiguration(next);
-      logger.info("CA provider config updated");
-      return;
-    }
-    const previous = state.provider;
-    const isForced = next.ForceWithoutCrossSigning;
-    if (!isForced && (previous === undefined || !state.settings.canCrossSign)) {
-      throw refused(
-        "The current CA Provider does not support cross-signing. Set ForceWithoutCrossSigning: connections can then fail until all services have new certificates",
-      );
-    }
-    const signer = isForced ? undefined : state.signer;
-    // The ID of Consul 1.8 can be that of the previous key, which must stay until the root is replaced.
-    const provider = await this.#createProvider(next, providerIdOf(settings, true));
-    await this.#activate(provider, next, signer);
-    await state.setConfiguration({ ...next, ModifyIndex: 0 });
-    if (previous !== undefined && previous.ID !== provider.ID) await state.deleteProvider(previous);
-    await state.moveProvider();
-    logger.info("CA rotated to new root under provider", { provider: next.Provider });
-  }
-
-  /** Removes the roots whose certificates have all expired. */
-  async #removeExpiredRoots(): Promise<void> {
-    const { platform, logger } = this.#options;
-    const endMs = platform.clock.wallMs() - 2 * this.#state.settings.leafLifetimeMs;
-    const isNeeded = ({ Active, RotatedOutAt }: CaRoot): boolean =>
-      Active || RotatedOutAt === undefined || wallMsOf(RotatedOutAt) > endMs;
-    await this.#state.replaceRoots((roots) => {
-      const needed = roots.filter(isNeeded);
-      if (needed.length === roots.length) return roots;
-      logger.info("removing expired CA roots", { count: roots.length - needed.length });
-      return needed;
+    const { activeRoot } = state;
+    await this.#providers.change(next, async (provider, previous) => {
+      const isRotation = (pem: string | undefined): boolean =>
+        activeRoot !== undefined && (pem === undefined || readRoot(pem).id !== activeRoot.ID);
+      const found = await provider.findRoot();
+      const signer =
+        isRotation(found) && !next.ForceWithoutCrossSigning ? crossSignerOf(previous) : undefined;
+      const pem = found ?? (await provider.createRoot());
+      let root = this.#recordOf(pem, provider);
+      // Comes first: the new intermediate can replace that of the previous provider.
+      if (signer !== undefined && isRotation(pem)) {
+        const crossSigned = await signer.crossSign(pem).catch((error: unknown) => {
+          throw refused(`cannot cross-sign the new root: ${messageOf(error)}. ${FORCE}`);
+        });
+        root = { ...root, IntermediateCerts: [crossSigned] };
+      }
+      await state.setRoots(await this.#rootsWith(root, provider, next), next);
     });
+    const { logger } = this.#options;
+    if (state.activeRoot?.ID === activeRoot?.ID) logger.info("CA provider config updated");
+    else logger.info("CA rotated to new root under provider", { provider: next.Provider });
   }
 
-  /** Stores the operator's key and root, or creates them. */
-  async #createProvider(
-    { ClusterID = "", Config }: CaConfiguration,
-    ID: string,
-  ): Promise<CaProviderState> {
-    const { platform } = this.#options;
-    const settings = parseCaSettings(Config);
-    const PrivateKey = settings.privateKey || (await createAuthorityKey(settings.key));
-    const privateKey = parsePrivateKey(PrivateKey);
-    if (settings.rootCert !== "") {
-      readSigner(settings.rootCert, PrivateKey);
-      return this.#state.setProvider({ ID, PrivateKey, RootCert: settings.rootCert });
-    }
-    const trustDomain = trustDomainOf(ClusterID);
-    // As in Consul, serial numbers start near the index of the first provider state.
-    await this.#state.setProvider({ ID });
-    const issue = {
-      commonName: authorityName("pri", platform.random, trustDomain),
-      trustDomain,
-      serialNumber: await this.#state.nextSerial(),
-      nowMs: platform.clock.wallMs(),
-    };
-    const RootCert = issueRoot(privateKey, issue, settings.rootLifetimeMs);
-    return this.#state.setProvider({ ID, PrivateKey, RootCert });
-  }
-
-  /** Makes a root the active one. @param previous signs it too, for services that do not know it yet */
-  async #activate(
-    { RootCert }: CaProviderState,
-    { ClusterID = "" }: CaConfiguration,
-    previous: Signer | undefined,
-  ): Promise<void> {
-    const nowMs = this.#options.platform.clock.wallMs();
-    const { id: ID, serialNumber, keyId, key, notBeforeMs, notAfterMs } = readRoot(RootCert);
-    if (this.#state.activeRoot?.ID === ID) return;
-    const certificate = readAuthorityCertificate(RootCert);
-    const crossSigned = previous && [
-      crossSignRoot(certificate, previous, { serialNumber: await this.#state.nextSerial(), nowMs }),
-    ];
-    const root: CaRoot = {
+  /** Returns the record of a root as the active one. */
+  #recordOf(pem: string, { rootName }: CaProvider): CaRoot {
+    const { id: ID, serialNumber, keyId, key, notBeforeMs, notAfterMs } = readRoot(pem);
+    const { activeRoot, configuration } = this.#state;
+    if (activeRoot?.ID === ID) return { ...activeRoot, SigningKeyID: keyId };
+    return {
       ...ZERO_CA_ROOT,
       ID,
-      Name: "Consul CA Primary Cert",
+      Name: rootName,
       SerialNumber: serialNumber,
       SigningKeyID: keyId,
-      ExternalTrustDomain: ClusterID,
+      ExternalTrustDomain: configuration.ClusterID ?? "",
       NotBefore: timeAt(notBeforeMs),
       NotAfter: timeAt(notAfterMs),
-      RootCert: RootCert.endsWith("\n") ? RootCert : `${RootCert}\n`,
-      IntermediateCerts: crossSigned ?? null,
+      RootCert: pem.endsWith("\n") ? pem : `${pem}\n`,
+      IntermediateCerts: null,
       Active: true,
       PrivateKeyType: key.type,
       PrivateKeyBits: key.bits,
     };
-    await this.#state.replaceRoots((roots) => [
-      ...roots
-        .filter((other) => other.ID !== ID)
-        .map((other) =>
-          other.Active ? { ...other, Active: false, RotatedOutAt: timeAt(nowMs) } : other,
-        ),
-      root,
-    ]);
+  }
+
+  /** Returns the active root with the intermediate that the provider needs, and the roots whose certificates can still be valid. */
+  async #rootsWith(
+    root: CaRoot,
+    provider: CaProvider,
+    configuration: CaConfiguration,
+  ): Promise<readonly CaRoot[]> {
+    const { platform, logger } = this.#options;
+    const { roots, settings } = this.#state;
+    const nowMs = platform.clock.wallMs();
+    const sign = (csr: string) => provider.signIntermediate(readCertificateRequest(csr));
+    const active = provider.isExternal
+      ? await withIntermediate(root, provider, { key: settingsOf(configuration).key, nowMs, sign })
+      : root;
+    const others = roots
+      .filter(({ ID }) => ID !== root.ID)
+      .map((other) =>
+        other.Active ? { ...other, Active: false, RotatedOutAt: timeAt(nowMs) } : other,
+      );
+    const endMs = nowMs - 2 * settings.leafLifetimeMs;
+    const needed = others.filter(
+      ({ RotatedOutAt }) => RotatedOutAt === undefined || wallMsOf(RotatedOutAt) > endMs,
+    );
+    const count = others.length - needed.length;
+    if (count > 0) logger.info("removing expired CA roots", { count });
+    return withoutUnusable([...needed, active], nowMs);
   }
 }
 
-function parsePrivateKey(pem: string): KeyObject {
-  const key = readPrivateKey(pem);
-  if (key !== undefined) return key;
-  throw refused(`error configuring provider: error parsing private key: ${NO_SUPPORTED_KEY}`);
+function crossSignerOf(previous: CaProvider | undefined): CaProvider {
+  if (previous?.canCrossSign === true) return previous;
+  throw refused(`The current CA Provider does not support cross-signing. ${FORCE}`);
 }

@@ -25,6 +25,7 @@ export function authorityUnderTest(
     domain: "consul.",
     primary: undefined,
     hasLegacyServers: () => false,
+    initialProvider: "consul",
     // Consul stores unknown settings too.
     initialConfig: { ClusterID: CLUSTER_ID, Comment: "needs-permission" },
     apply: async (command) => {

@@ -57,6 +57,7 @@ export function createCaContext(
           domain: config.dnsDomain,
           primary,
           hasLegacyServers: () => !gates.isOpen("ID of the CA's key"),
+          initialProvider: config.connect.caProvider,
           initialConfig: config.connect.caConfig,
           apply: async (command) => valueOf(await writes.apply(command)),
         }),
@@ -77,9 +78,9 @@ export function createCaContext(
 
 /** @throws {RollcallError} `config/invalid` if the certificate authority cannot be created with `connect.ca_config` */
 export async function validateCaConfig({ connect }: RuntimeConfig): Promise<void> {
-  const { validateCaSettings } = await import("../ca/index.ts");
+  const { validateProvider } = await import("../ca/index.ts");
   try {
-    validateCaSettings(connect.caConfig);
+    validateProvider({ Provider: connect.caProvider, Config: connect.caConfig });
   } catch (error) {
     throw new RollcallError("config/invalid", `connect.ca_config: ${messageOf(error)}`);
   }

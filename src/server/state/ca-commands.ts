@@ -35,6 +35,12 @@ export const caCommand = {
   /** Replaces all roots, unless they have changed since `Index`. */
   setRoots: (Roots: readonly CaRoot[], Index: number): Command =>
     request({ ...PLAIN, Op: "set-roots", Roots, Index }),
+  /** As `setRoots`. The `ModifyIndex` of the configuration must be current. */
+  setRootsAndConfiguration: (
+    Roots: readonly CaRoot[],
+    Index: number,
+    Config: CaConfiguration,
+  ): Command => request({ ...PLAIN, Op: "set-roots-config", Roots, Index, Config }),
   /** The result is the next serial number of certificates. */
   incrementSerial: (): Command => request({ ...PLAIN, Op: "increment-provider-serial" }),
   /** The result is the index of an issued certificate. */

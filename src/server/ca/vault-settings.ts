@@ -1,0 +1,162 @@
+/** The settings of the provider "vault", with Consul's names and error texts (Consul docs: "Vault as a Service Mesh Certificate Authority"). */
+import { posix } from "node:path";
+import { refused } from "../../errors/index.ts";
+import { parseUrl } from "../../http-client/index.ts";
+import type { CaConfiguration } from "../../model/index.ts";
+import {
+  flagIn,
+  invalid,
+  parseCaSettings,
+  textIn,
+  undecodable,
+  valueIn,
+  type Config,
+} from "./ca-settings.ts";
+import { filesOf, validateLogin, type AuthMethod } from "./vault-login.ts";
+
+/** A PKI secrets engine. */
+export interface Mount {
+  /** Without slashes at its ends. */
+  readonly path: string;
+  readonly namespace: string;
+}
+
+export interface VaultSettings {
+  /** Without a final slash. */
+  readonly address: string;
+  /** "" with an auth method. */
+  readonly token: string;
+  readonly authMethod: AuthMethod | undefined;
+  /** Of the token. */
+  readonly namespace: string;
+  readonly root: Mount;
+  readonly intermediate: Mount;
+  readonly tls: Readonly<
+    Record<"caFile" | "caPath" | "certFile" | "keyFile" | "serverName", string>
+  >;
+  readonly skipsVerify: boolean;
+}
+
+/** The environment variables that Vault's client reads in Consul, by the setting that they are the default of. */
+const VARIABLES: Readonly<Record<string, string>> = {
+  Namespace: "VAULT_NAMESPACE",
+  CAFile: "VAULT_CACERT",
+  CAPath: "VAULT_CAPATH",
+  CertFile: "VAULT_CLIENT_CERT",
+  KeyFile: "VAULT_CLIENT_KEY",
+  TLSServerName: "VAULT_TLS_SERVER_NAME",
+  TLSSkipVerify: "VAULT_SKIP_VERIFY",
+};
+
+/** Kubernetes and Docker put the secrets of a container here. */
+const SECRETS_DIRECTORY = /^(?:\/var)?\/run\/secrets\//;
+
+/** @throws {RollcallError} `request/refused` */
+export function parseVaultSettings(
+  given: Config,
+  env: (name: string) => string | undefined = () => undefined,
+): VaultSettings {
+  const config = { ...given };
+  for (const [name, variable] of Object.entries(VARIABLES)) {
+    const isReplaced = name === "CAFile" && textIn(given, "CAPath") !== "";
+    config[name] = valueIn(given, name) || (isReplaced ? "" : (env(variable) ?? ""));
+  }
+  const namespace = textIn(config, "Namespace");
+  const mountOf = (name: string): Mount => ({
+    path: trimSlashes(textIn(config, `${name}PKIPath`)),
+    namespace: textIn(config, `${name}PKINamespace`) || namespace,
+  });
+  return {
+    address: textIn(config, "Address").replace(/\/$/, ""),
+    token: textIn(config, "Token"),
+    authMethod: authMethodIn(config),
+    namespace,
+    root: mountOf("Root"),
+    intermediate: mountOf("Intermediate"),
+    tls: {
+      caFile: textIn(config, "CAFile"),
+      caPath: textIn(config, "CAPath"),
+      certFile: textIn(config, "CertFile"),
+      keyFile: textIn(config, "KeyFile"),
+      serverName: textIn(config, "TLSServerName"),
+    },
+    skipsVerify: flagIn(config, "TLSSkipVerify"),
+  };
+}
+
+/** Checks new settings. @throws {RollcallError} `request/refused` */
+export function validateVaultSettings(config: Config): void {
+  const { address, token, authMethod, root, intermediate, tls } = parseVaultSettings(config);
+  const isUrl = /^https?:\/\/./.test(address) && parseUrl(address).kind !== "invalid";
+  const faults = [
+    [
+      token === "" && authMethod === undefined,
+      "must provide a Vault token or configure a Vault auth method",
+    ],
+    [
+      token !== "" && authMethod !== undefined,
+      "only one of Vault token or Vault auth method can be provided, but not both",
+    ],
+    [!/^[!-~]*$/.test(token), "Token must not contain spaces or line breaks"],
+    [root.path === "", "must provide a valid path to a root PKI backend"],
+    [intermediate.path === "", "must provide a valid path for the intermediate PKI backend"],
+    [isSameMount(root, intermediate), "RootPKIPath and IntermediatePKIPath must differ"],
+    [!isUrl, "Address must be the URL of Vault, such as https://vault.example.com:8200"],
+    [
+      (tls.certFile === "") !== (tls.keyFile === ""),
+      "both client cert and client key must be provided",
+    ],
+  ] as const;
+  const [, fault] = faults.find(([isFound]) => isFound) ?? [];
+  if (fault !== undefined) throw invalid(fault);
+  if (authMethod !== undefined) validateLogin(authMethod);
+}
+
+/**
+ * Checks settings from the API against the earlier ones.
+ * @param ofFiles `connect.ca_config` of this server
+ * @throws {RollcallError} `request/refused`
+ */
+export function validateVaultChange(next: Config, current: CaConfiguration, ofFiles: Config): void {
+  const previous = current.Provider === "vault" ? current.Config : null;
+  const filesIn = (config: Config): readonly string[] => filesOf(authMethodIn(config));
+  const known = [...filesIn(previous), ...filesIn(ofFiles)];
+  // Otherwise `operator:write` could send any file of the leader to any address.
+  const file = filesIn(next).find(
+    (path) => !known.includes(path) && !SECRETS_DIRECTORY.test(posix.normalize(path)),
+  );
+  if (file !== undefined) {
+    throw invalid(
+      `a login cannot read ${file}: move it below /run/secrets, or name it in connect.ca_config of the servers`,
+    );
+  }
+  if (!isSameMount(parseVaultSettings(previous).root, parseVaultSettings(next).root)) return;
+  const [before, after] = [parseCaSettings(previous).key, parseCaSettings(next).key];
+  const hasOtherType = before.type !== "ec" && before.type !== after.type;
+  if (!hasOtherType && (before.bits === 256 || before.bits === after.bits)) return;
+  throw refused(
+    `new configuration is incompatible with previous configuration: cannot update the PrivateKey${hasOtherType ? "Type" : "Bits"} field without changing RootPKIPath`,
+  );
+}
+
+const isSameMount = (a: Mount, b: Mount): boolean =>
+  a.path === b.path && trimSlashes(a.namespace) === trimSlashes(b.namespace);
+
+/** Consul stores the names of a file as they are, and accepts them in the API too. */
+function authMethodIn(config: Config): AuthMethod | undefined {
+  const block = blockIn(config, "AuthMethod") ?? blockIn(config, "auth_method");
+  if (block === null) return undefined;
+  const type = textIn(block, "Type");
+  const mountPath = textIn(block, "MountPath") || textIn(block, "mount_path") || type;
+  return { type, mountPath: trimSlashes(mountPath), params: blockIn(block, "Params") ?? {} };
+}
+
+/** HCL writes a block as a list of one object. */
+function blockIn(config: Config, name: string): Config {
+  const value = valueIn(config, name) ?? null;
+  const block: unknown = Array.isArray(value) && value.length === 1 ? value[0] : value;
+  if (typeof block !== "object" || Array.isArray(block)) throw undecodable(name);
+  return block as Config;
+}
+
+const trimSlashes = (path: string): string => path.split("/").filter(Boolean).join("/");

@@ -3,6 +3,11 @@ import type { KnownServer } from "../../rpc/index.ts";
 import { expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import {
+  checkConfiguration,
+  nextConfiguration,
+  type Configuration,
+} from "../../raft/configuration.ts";
 import type { Change } from "../../raft/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
@@ -40,11 +45,14 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
   expect(changes).toEqual(removed.map((id) => ({ kind: "remove", id })));
 });
 
-test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[]]>([
-  ["a failed one at the same address", [server("old", "b", "failed")], ["old"]],
-  ["a reaped one at the same address", [], ["old"]],
-  ["none, if the previous one moved", [server("old", "c")], []],
-])("a new server replaces %s", async (_, pool, removed) => {
+const REMOVAL: Change = { kind: "remove", id: "old" };
+const MOVE: Change = { kind: "addNonvoter", id: "old", address: "c" };
+
+test.each<[what: string, pool: readonly KnownServer[], first: Change]>([
+  ["a failed one at the same address", [server("old", "b", "failed")], REMOVAL],
+  ["a reaped one at the same address", [], REMOVAL],
+  ["none, if the previous one moved", [server("old", "c")], MOVE],
+])("a new server replaces %s", async (_, pool, first) => {
   const changes: Change[] = [];
   const consensus: Partial<Consensus> = {
     isLeader: true,
@@ -64,10 +72,42 @@ test.each<[what: string, pool: readonly KnownServer[], removed: readonly string[
     servers: () => [server("own", "a"), ...pool, added],
   });
   await reconciler.reconcile(added);
-  expect(changes).toEqual([
-    ...removed.map((id) => ({ kind: "remove", id })),
-    { kind: "addNonvoter", id: "new", address: "b" },
-  ]);
+  expect(changes).toEqual([first, { kind: "addNonvoter", id: "new", address: "b" }]);
+});
+
+test.each([
+  ["two", [2, 1, 3]],
+  ["three", [2, 3, 1]],
+  ["three, in the other direction,", [3, 1, 2]],
+])("%s servers exchange their addresses, and keep their votes", async (_, hosts) => {
+  const peersAt = (all: readonly number[]) =>
+    all.map((host, at) => ({
+      id: `s${at}`,
+      address: `10.0.0.${host}:8300`,
+      suffrage: "voter" as const,
+    }));
+  let configuration: Configuration = { servers: peersAt([1, 2, 3]) };
+  const consensus: Partial<Consensus> = {
+    isLeader: true,
+    get members() {
+      return configuration.servers.map(({ id, address }) => ({ id, address, isVoter: true }));
+    },
+    change: async (change) => {
+      const next = nextConfiguration(configuration, change);
+      if (checkConfiguration(next) === undefined) configuration = next;
+    },
+  };
+  const pool = peersAt(hosts).map(({ id, address }) => server(id, address));
+  using reconciler = new RaftPeerReconciler({
+    clock: simPlatform({ seed: 1 }).clock,
+    logger: noLogger,
+    consensus: consensus as Consensus,
+    ownId: "s0",
+    featureMissingOn: () => undefined,
+    servers: () => pool,
+  });
+  for (const one of pool) await reconciler.reconcile(one);
+  expect(configuration.servers).toEqual(peersAt(hosts));
 });
 
 test("does not add a server that would stop at the records of the state", async () => {

@@ -85,14 +85,25 @@ export class RaftPeerReconciler implements Disposable {
       if (other.address !== address) continue;
       if (other.id === id) return;
       // The previous server at this address is gone, unless the pool knows it at another address.
-      const hasMoved = servers().some((one) => one.id === other.id && one.address !== address);
-      if (!hasMoved) {
+      const moved = servers().find((one) => one.id === other.id && one.address !== address);
+      if (moved === undefined) {
         logger.info("removed server with duplicate address", { address });
         await consensus.change({ kind: "remove", id: other.id });
-      }
+      } else await this.#move(moved);
     }
     logger.info("adding raft peer", { name, id, address });
     await consensus.change({ kind: "addNonvoter", id, address });
+  }
+
+  /**
+   * Frees the previous address of a peer, since no two peers can have the same one. If servers have exchanged their addresses, its
+   * new one is taken too: then it has port 0 until it is reconciled itself. Raft connects to the address in the pool meanwhile.
+   */
+  async #move({ id, address }: KnownServer): Promise<void> {
+    const { consensus } = this.#options;
+    const isTaken = consensus.members.some((member) => member.address === address);
+    const free = isTaken ? address.replace(/\d+$/, "0") : address;
+    await consensus.change({ kind: "addNonvoter", id, address: free });
   }
 
   async #remove({ id, name }: KnownServer): Promise<void> {

@@ -9,7 +9,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createCertificateRequest } from "../src/connect/csr/index.ts";
-import { encodeName } from "../src/dns/index.ts";
 import { pemOf, signJwt } from "../src/server/login/testkit.ts";
 import { pem, testFile } from "../src/tls/testkit.ts";
 import { CONSUL_1_16 } from "./consul-1.16.ts";
@@ -36,7 +35,7 @@ const bearerOf = (sub: string): string =>
 describe.each([
   { name: "Rollcall", program: ROLLCALL, network: "127.0.61" },
   { name: "Consul 1.16", program: CONSUL_1_16, network: "127.0.62" },
-])("$name", ({ program, network }) =>
+])("$name", ({ program, network }) => {
   describe.skipIf(program === undefined)("servers", () => {
     const POD = `${network}.9`;
     let [leader, follower] = [`${network}.1`, `${network}.2`];
@@ -189,7 +188,14 @@ describe.each([
       ["UDP", 2],
     ])("resolves a name like over %s", async (_, protocol) => {
       const header = [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
-      const message = Buffer.from([...header, ...encodeName("db.service.consul"), 0, 1, 0, 1]);
+      const message = Buffer.from([
+        ...header,
+        ...Buffer.from("\x02db\x07service\x06consul\0"),
+        0,
+        1,
+        0,
+        1,
+      ]);
       const { message: reply } = await client.call<{ message: Buffer }>("Query", {
         message,
         protocol,
@@ -279,5 +285,5 @@ describe.each([
       void http(leader, "/v1/agent/leave", { method: "PUT" }).catch(() => {});
       await expect.poll(lan, POLL).toEqual([follower]);
     }, 120_000);
-  }),
-);
+  });
+});

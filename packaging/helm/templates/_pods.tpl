@@ -1,0 +1,158 @@
+{{/* The parts that servers, clients and the job share. `role` is "server", "client" or "tokens"; `root` is the chart's context. */}}
+
+{{- define "rollcall.secret" -}}
+{{ .Values.existingSecret | default .Release.Name }}
+{{- end }}
+
+{{- define "rollcall.labels" -}}
+app.kubernetes.io/name: rollcall
+app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
+app.kubernetes.io/component: {{ .role }}
+{{- end }}
+
+{{/* The fields of a pod that the profile "restricted" of the Pod Security Standards needs. */}}
+{{- define "rollcall.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 100
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
+{{- define "rollcall.container" -}}
+image: {{ .Values.image | default (print "rollcall:" .Chart.AppVersion) | quote }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/* Variables from the Secret; `keys` maps their names to its keys. */}}
+{{- define "rollcall.secretVariables" -}}
+{{- range $name, $key := .keys }}
+- name: {{ $name }}
+  valueFrom:
+    secretKeyRef: { name: {{ include "rollcall.secret" $.root | quote }}, key: {{ $key }} }
+{{- end }}
+{{- end }}
+
+{{/* Variables that connect commands to the agent of this `role` at `host`. */}}
+{{- define "rollcall.commandVariables" -}}
+- { name: CONSUL_HTTP_ADDR, value: "https://{{ .host }}:8501" }
+- { name: CONSUL_CACERT, value: /consul/tls/ca.crt }
+- { name: CONSUL_TLS_SERVER_NAME, value: "{{ .role }}.{{ .root.Values.datacenter }}.{{ .root.Values.domain }}" }
+{{- end }}
+
+{{/* The configuration of an agent. Kubernetes replaces $(NAME) with the value of a variable. */}}
+{{- define "rollcall.config" -}}
+{{- $values := .root.Values -}}
+datacenter: {{ $values.datacenter | quote }}
+domain: {{ $values.domain | quote }}
+node_name: $(NODE_NAME)
+bind_addr: $(POD_IP)
+client_addr: $(POD_IP) 127.0.0.1
+ports: { http: -1, https: 8501, grpc_tls: 8503 }
+retry_join: [{{ .root.Release.Name }}-server.{{ .root.Release.Namespace }}.svc]
+retry_interval: 2s
+encrypt: $(GOSSIP_KEY)
+connect: { enabled: true }
+tls:
+  defaults:
+    ca_file: /consul/tls/ca.crt
+    cert_file: /consul/tls/{{ .role }}.crt
+    key_file: /consul/tls/{{ .role }}.key
+    verify_outgoing: true
+  internal_rpc: { verify_incoming: true, verify_server_hostname: true }
+acl:
+  enabled: true
+  default_policy: deny
+  tokens:
+    agent: $(AGENT_TOKEN)
+    dns: $(DNS_TOKEN)
+{{- if eq .role "server" }}
+    initial_management: $(MANAGEMENT_TOKEN)
+server: true
+bootstrap_expect: {{ $values.servers.replicas }}
+{{- /* A server whose pod is being replaced keeps its vote. */}}
+autopilot: { min_quorum: {{ $values.servers.replicas }} }
+ui_config: { enabled: true }
+{{- end }}
+{{- end }}
+
+{{/* The pod template of an agent; `values` are those of its role. */}}
+{{- define "rollcall.agent" -}}
+{{- $isServer := eq .role "server" }}
+{{- $keys := dict "GOSSIP_KEY" "gossip-key" "AGENT_TOKEN" "agent-token" "DNS_TOKEN" "dns-token" }}
+{{- if $isServer }}{{ $_ := set $keys "MANAGEMENT_TOKEN" "management-token" }}{{ end -}}
+metadata:
+  labels: {{- include "rollcall.labels" . | nindent 4 }}
+  annotations: {{ toJson .values.podAnnotations }}
+spec:
+  {{- include "rollcall.pod" .root | nindent 2 }}
+  nodeSelector: {{ toJson .values.nodeSelector }}
+  tolerations: {{ toJson .values.tolerations }}
+  {{- if $isServer }}
+  topologySpreadConstraints:
+    {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+    - topologyKey: {{ . }}
+      maxSkew: 1
+      whenUnsatisfiable: ScheduleAnyway
+      labelSelector:
+        matchLabels: {{- include "rollcall.labels" $ | nindent 10 }}
+    {{- end }}
+  {{- end }}
+  containers:
+    - name: rollcall
+      {{- include "rollcall.container" .root | nindent 6 }}
+      args: [agent]
+      env:
+        - name: POD_IP
+          valueFrom: { fieldRef: { fieldPath: status.podIP } }
+        - name: NODE_NAME
+          valueFrom: { fieldRef: { fieldPath: {{ ternary "metadata.name" "spec.nodeName" $isServer }} } }
+        {{- include "rollcall.secretVariables" (dict "root" .root "keys" $keys) | indent 8 }}
+        {{- include "rollcall.commandVariables" (dict "root" .root "role" .role "host" "127.0.0.1") | nindent 8 }}
+        - name: CONSUL_LOCAL_CONFIG
+          value: {{ mergeOverwrite (include "rollcall.config" . | fromYaml) .values.config | toJson | quote }}
+      ports:
+        - { name: https, containerPort: 8501 }
+        - { name: grpc, containerPort: 8503 }
+        - { name: dns-tcp, containerPort: 8600 }
+        - { name: dns-udp, containerPort: 8600, protocol: UDP }
+      {{- /* The path / needs neither a token nor a leader. A server can need minutes to read its log; the other probes start after this one. */}}
+      startupProbe:
+        httpGet: { scheme: HTTPS, port: https, path: / }
+        periodSeconds: 2
+        failureThreshold: 300
+      livenessProbe:
+        httpGet: { scheme: HTTPS, port: https, path: / }
+        timeoutSeconds: 10
+        failureThreshold: 6
+      {{- /* The response has status 200 also without a leader. */}}
+      readinessProbe:
+        exec:
+          command: [sh, -c, "curl -fsSk https://127.0.0.1:8501/v1/status/leader | grep -q :"]
+        periodSeconds: 3
+        timeoutSeconds: 3
+      resources: {{ toJson .values.resources }}
+      volumeMounts:
+        - { name: data, mountPath: /consul/data }
+        - { name: tls, mountPath: /consul/tls, readOnly: true }
+  volumes:
+    - name: tls
+      secret:
+        secretName: {{ include "rollcall.secret" .root | quote }}
+        defaultMode: 0440
+        items:
+          {{- range list "ca.crt" (print .role ".crt") (print .role ".key") }}
+          - { key: {{ . }}, path: {{ . }} }
+          {{- end }}
+    {{- if not $isServer }}
+    - { name: data, emptyDir: {} }
+    {{- end }}
+{{- end }}

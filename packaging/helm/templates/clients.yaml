@@ -1,0 +1,27 @@
+{{- if .Values.clients.enabled }}
+{{- $client := dict "root" . "role" "client" "values" .Values.clients -}}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: {{ .Release.Name }}-client
+  labels: {{- include "rollcall.labels" $client | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "rollcall.labels" $client | nindent 6 }}
+  template: {{- include "rollcall.agent" $client | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-client
+  labels: {{- include "rollcall.labels" $client | nindent 4 }}
+spec:
+  # A service must update its checks at the agent that has its registration.
+  internalTrafficPolicy: Local
+  # An agent without a leader still accepts registrations, and answers from its cache.
+  publishNotReadyAddresses: true
+  selector: {{- include "rollcall.labels" $client | nindent 4 }}
+  ports:
+    - { name: https, port: 8501 }
+    - { name: grpc, port: 8503 }
+{{- end }}

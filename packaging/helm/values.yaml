@@ -1,0 +1,41 @@
+# docs/kubernetes.md explains the installation.
+
+# The image of the release, in a registry that the cluster can reach. Default: rollcall:VERSION.
+image: ""
+imagePullSecrets: []
+
+datacenter: dc1
+domain: consul
+
+# An existing Secret with the certificates, tokens and gossip key. Default: the chart creates one at the first installation.
+existingSecret: ""
+
+servers:
+  replicas: 3
+  storage: 10Gi
+  # Default: the default class of the cluster.
+  storageClassName: ""
+  # An agent derives its memory budget and storage quota from the memory limit.
+  resources:
+    requests: { cpu: 250m, memory: 1Gi }
+    limits: { memory: 1Gi }
+  # Keys of docs/configuration.md. They override those of the chart.
+  config: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# A client agent on each node. Pods reach the one of their own node at the Service NAME-client.
+clients:
+  enabled: false
+  resources:
+    requests: { cpu: 50m, memory: 128Mi }
+    limits: { memory: 512Mi }
+  config: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+dns:
+  # A fixed address for the Service NAME-dns, to which CoreDNS can forward the domain.
+  clusterIP: ""

@@ -21,13 +21,6 @@ interface GrpcServicesOptions {
 }
 
 export async function loadGrpcServices(
-  setup: ServerSetup,
-  parts: GrpcServicesOptions,
-): Promise<readonly GrpcService[]> {
-  return [...(await loadDataplaneServices(setup, parts))];
-}
-
-async function loadDataplaneServices(
   { platform: { clock, scheduler }, logger, meter, memory, config, lookup }: ServerSetup,
   { raft, instances, ...parts }: GrpcServicesOptions,
 ): Promise<readonly GrpcService[]> {

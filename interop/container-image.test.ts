@@ -61,6 +61,7 @@ describe.skipIf(error !== undefined)(`the container image${error ? ` (${error})`
       "wget -qO- localhost:8500/v1/agent/self | jq -r .Config.NodeName": "container",
       "nslookup -type=a consul.service.consul 127.0.0.1:8600 | tail -n 2": "Address: 127.0.0.1",
       "cp /etc/group /tmp/a; sed -n s/consul:x://p /tmp/a": "1000:",
+      "cat /proc/$(pidof consul)/comm": "consul",
       "su-exec consul id": "uid=100(consul) gid=1000(consul)",
       "su-exec 7:8 id": "uid=7 gid=8",
       "ping -c 1 127.0.0.1": "1 received",

@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { writeSync } from "node:fs";
+import { writeFileSync, writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type Child, type ChildEnd, type ChildRequest, type CliHost } from "./cli/index.ts";
@@ -170,6 +170,16 @@ async function startChild({ argv, env, stdin, isSupervised }: ChildRequest): Pro
   };
 }
 
+/** Node names its process "MainThread", which `pkill -HUP consul` does not find. `process.title` would replace the arguments too. */
+function nameProcess(): void {
+  try {
+    writeFileSync("/proc/self/comm", host.isCalledAsConsul === true ? "consul" : "rollcall");
+  } catch {
+    // The machine has no /proc.
+  }
+}
+
+if (process.platform === "linux") nameProcess();
 keepAdaptingHeap();
 
 // Streams convert text for the Windows console.

@@ -1,15 +1,14 @@
-/** A Fastify service that registers itself, and finds the service `prices` for each request. */
+/** A Fastify service that registers itself, and calls the service `prices` by its name. */
 import { Client } from "@rollcall/client";
 import Fastify from "fastify";
 
 const PORT = 3000;
 const client = new Client();
+const fetch = client.serviceFetch();
 const app = Fastify();
 
-app.get("/order/:item", async ({ params: { item } }, reply) => {
-  const prices = await client.resolve("prices");
-  if (prices === undefined) return reply.code(503).send({ error: "prices is not available" });
-  const response = await fetch(`http://${prices.host}:${prices.port}/price/${item}`);
+app.get("/order/:item", async ({ params: { item } }) => {
+  const response = await fetch(`http://prices/price/${encodeURIComponent(item)}`);
   return { ordered: await response.json() };
 });
 

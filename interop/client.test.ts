@@ -271,14 +271,14 @@ describe.each(Object.entries(ADDRESSES))("%s", (program, host) => {
     await next(watch);
     failure = "database is gone";
     const [failing] = await next(watch);
-    const heartbeat = failing?.Checks?.find(({ CheckID }) => CheckID === "kept:heartbeat");
+    const heartbeat = failing?.Checks?.find(({ CheckID }) => CheckID === "kept-1:heartbeat");
     expect(heartbeat).toMatchObject({ Status: "critical", Output: failure });
     failure = "";
     await next(watch);
     expect(await client.resolve("kept")).toMatchObject({ port: 1 });
     // An agent that restarts without its data directory loses the registration in the same way.
     const empty = next(watch);
-    await client.agent.deregister("kept");
+    await client.agent.deregister("kept-1");
     expect(await empty).toEqual([]);
     expect(await next(watch)).toHaveLength(1);
     await registration.deregister();

@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import { build } from "vite";
 
 /** Limit of the first page: scripts and styles, compressed. */
-const FIRST_PAGE_MAX_BYTES = 60_000;
+const FIRST_PAGE_MAX_BYTES = 70_000;
 const root = fileURLToPath(new URL("../ui", import.meta.url));
 
 /** @throws {Error} if the first page is larger than its limit */

@@ -1,5 +1,7 @@
 /** The client: an object for each part of the HTTP API, and registrations, locks and elections that use them. */
 import type { Endpoints, ServiceDefinition } from "./endpoints.ts";
+import { registerGrpcResolver, type GrpcLibrary } from "./grpc-resolver.ts";
+import { LiveConfig, type LiveConfigOptions, type StandardSchema } from "./live-config.ts";
 import {
   acquireLock,
   runElection,
@@ -10,20 +12,25 @@ import {
 import { Registration, type RegistrationOptions } from "./registration.ts";
 import type { CallRequest, Endpoint } from "./request.ts";
 import { resolveService, type Instance } from "./resolve.ts";
+import { Resolver, type ResolverOptions } from "./resolver.ts";
 import { Acl } from "./resources/acl.ts";
 import { Agent } from "./resources/agent.ts";
 import { Catalog } from "./resources/catalog.ts";
+import { Config } from "./resources/config.ts";
 import { Coordinates } from "./resources/coordinate.ts";
 import { Events } from "./resources/event.ts";
 import { Health, type InstanceOptions } from "./resources/health.ts";
+import { Intentions } from "./resources/intention.ts";
 import { Kv } from "./resources/kv.ts";
 import { Operator } from "./resources/operator.ts";
+import { Peerings } from "./resources/peering.ts";
 import { Queries } from "./resources/query.ts";
 import { Sessions } from "./resources/session.ts";
 import { Snapshots } from "./resources/snapshot.ts";
 import { Status } from "./resources/status.ts";
 import { runTxn, type Operation, type TxnOutcome } from "./resources/txn.ts";
 import { systemRuntime, type Runtime } from "./runtime.ts";
+import { createServiceFetch, type ServiceFetch } from "./service-fetch.ts";
 import { createTlsFetch, isTrue, readTlsEnvironment, type TlsOptions } from "./tls.ts";
 import { Transport, type Answer } from "./transport.ts";
 import { watch, type Watch, type Watchable, type WatchOptions } from "./watch.ts";
@@ -57,11 +64,14 @@ export class Client {
   readonly acl: Acl;
   readonly agent: Agent;
   readonly catalog: Catalog;
+  readonly config: Config;
   readonly coordinate: Coordinates;
   readonly event: Events;
   readonly health: Health;
+  readonly intention: Intentions;
   readonly kv: Kv;
   readonly operator: Operator;
+  readonly peering: Peerings;
   readonly query: Queries;
   readonly session: Sessions;
   readonly snapshot: Snapshots;
@@ -78,6 +88,7 @@ export class Client {
       : undefined;
     const transport = new Transport({
       runtime: tls === undefined ? runtime : { ...runtime, fetch: createTlsFetch(tls) },
+      serviceFetch: (url, init) => runtime.fetch(url, init),
       address,
       token: options.token ?? runtime.env("CONSUL_HTTP_TOKEN") ?? "",
       datacenter: options.datacenter,
@@ -88,11 +99,14 @@ export class Client {
     this.acl = new Acl(transport);
     this.agent = new Agent(transport);
     this.catalog = new Catalog(transport);
+    this.config = new Config(transport);
     this.coordinate = new Coordinates(transport);
     this.event = new Events(transport);
     this.health = new Health(transport);
+    this.intention = new Intentions(transport);
     this.kv = new Kv(transport);
     this.operator = new Operator(transport);
+    this.peering = new Peerings(transport);
     this.query = new Queries(transport);
     this.session = new Sessions(transport);
     this.snapshot = new Snapshots(transport);
@@ -130,7 +144,7 @@ export class Client {
     return runTxn(this.#transport, operations, options);
   }
 
-  /** Registers a service with a TTL check, and updates the check until the registration is disposed or the program exits. */
+  /** Registers a service with a TTL check, and updates the check until the registration is disposed or the program exits. The default ID is `NAME-PORT`. */
   register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
     return Registration.start(this.#transport.runtime, this.agent, service, options);
   }
@@ -138,6 +152,46 @@ export class Client {
   /** Returns an instance that is not critical, selected at random by weight, or undefined if there is none. */
   resolve(service: string, options: InstanceOptions = {}): Promise<Instance | undefined> {
     return resolveService(this.health, () => this.#transport.runtime.random(), service, options);
+  }
+
+  /** Like `resolve`, for many requests: follows a watch, and keeps the last instances while the agent is down. */
+  resolver(service: string, options: ResolverOptions = {}): Resolver {
+    return new Resolver(this.#transport, this.health, service, options);
+  }
+
+  /**
+   * Returns a `fetch` that sends a request for `http://NAME/…` to an instance of this service. After a network error it tries another
+   * one, if the request is idempotent or was not sent. Other URLs are fetched as usual.
+   *
+   *     const fetch = client.serviceFetch();
+   *     await fetch("http://prices/item/1");
+   */
+  serviceFetch(options: ResolverOptions = {}): ServiceFetch {
+    return createServiceFetch(this.#transport, (service) => this.resolver(service, options));
+  }
+
+  /**
+   * Lets the channels of `@grpc/grpc-js` use targets such as `rollcall:///prices`.
+   * @param grpc the library: `import * as grpc from "@grpc/grpc-js"`
+   */
+  registerGrpcResolver(
+    grpc: GrpcLibrary,
+    { scheme = "rollcall", ...options }: ResolverOptions & { readonly scheme?: string } = {},
+  ): void {
+    registerGrpcResolver(grpc, scheme, (service) => this.resolver(service, options));
+  }
+
+  /**
+   * Returns the keys below a prefix as an object that follows their changes. Folders become objects, and values are read as JSON if they
+   * are that, otherwise as text. An invalid update leaves the last valid object in place.
+   * @throws {InvalidConfigError} if the keys are invalid at the start
+   */
+  liveConfig<T>(
+    prefix: string,
+    schema: StandardSchema<T>,
+    options: LiveConfigOptions = {},
+  ): Promise<LiveConfig<T>> {
+    return LiveConfig.start(this.#transport, this.kv, { prefix, schema }, options);
   }
 
   /** Waits until the lock of the key is free, and acquires it. */

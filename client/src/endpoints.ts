@@ -875,6 +875,15 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
   };
+  /** List the names of the services that are exported to a peer. */
+  "GET /v1/internal/ui/exported-services": {
+    readonly query: ReadQuery & {
+      /** Name of the peer */
+      readonly peer?: string;
+    };
+    readonly body: undefined;
+    readonly answer: readonly ServiceSummary[] | null;
+  };
   /** Set further addresses at which transparent proxies reach a service. */
   "PUT /v1/internal/service-virtual-ip": {
     readonly query: {};
@@ -886,6 +895,24 @@ export interface Endpoints {
     readonly query: ReadQuery;
     readonly body: undefined;
     readonly answer: CatalogOverview;
+  };
+  /** List what each datacenter has reported for WAN federation through mesh gateways. */
+  "GET /v1/internal/federation-states": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly FederationState[] | null;
+  };
+  /** List the mesh gateways that the datacenters have reported. */
+  "GET /v1/internal/federation-states/mesh-gateways": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: Readonly<Record<string, readonly CheckServiceNode[] | null>> | null;
+  };
+  /** Get what a datacenter has reported. */
+  "GET /v1/internal/federation-state/:datacenter": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: FederationStateResponse;
   };
   /** Save a snapshot of the state of the servers. */
   "GET /v1/snapshot": {
@@ -1395,6 +1422,48 @@ export interface Endpoints {
     };
     readonly body: undefined;
     readonly answer: IssuedCert;
+  };
+  /** List the peerings. */
+  "GET /v1/peerings": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly Peering[] | null;
+  };
+  /** Get a peering. */
+  "GET /v1/peering/:name": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: Peering;
+  };
+  /** Delete a peering. */
+  "DELETE /v1/peering/:name": {
+    readonly query: DcQuery;
+    readonly body: undefined;
+    readonly answer: unknown;
+  };
+  /** Create the token with which another cluster establishes a peering. */
+  "POST /v1/peering/token": {
+    readonly query: DcQuery;
+    readonly body: PeeringGenerateTokenRequest;
+    readonly answer: PeeringGenerateTokenResponse;
+  };
+  /** Establish a peering with the token of another cluster. */
+  "POST /v1/peering/establish": {
+    readonly query: DcQuery;
+    readonly body: PeeringEstablishRequest;
+    readonly answer: PeeringEstablishResponse;
+  };
+  /** List the exported services and their peers, with wildcards resolved. */
+  "GET /v1/exported-services": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly ResolvedExportedService[] | null;
+  };
+  /** List the services of which peers have sent instances. */
+  "GET /v1/imported-services": {
+    readonly query: ReadQuery;
+    readonly body: undefined;
+    readonly answer: readonly ImportedService[] | null;
   };
   /** Get a profile of this agent for `go tool pprof`. */
   "GET /debug/pprof/:profile": {
@@ -2187,7 +2256,7 @@ export interface BoundAPIGatewayListener {
 }
 
 export interface CAConfiguration {
-  /** Must be "consul" */
+  /** "consul" or "vault" */
   readonly Provider: string;
   /** Settings, such as LeafCertTTL */
   readonly Config: Readonly<Record<string, unknown>> | null;
@@ -2198,7 +2267,7 @@ export interface CAConfiguration {
 }
 
 export interface CAConfigurationInput {
-  /** Must be "consul" */
+  /** "consul" or "vault" */
   readonly Provider?: string;
   /** Settings, such as LeafCertTTL */
   readonly Config?: Readonly<Record<string, unknown>>;
@@ -2636,6 +2705,20 @@ export interface FailingCheck {
   readonly Since?: string | null;
 }
 
+export interface FederationState {
+  readonly Datacenter: string;
+  readonly MeshGateways?: readonly CheckServiceNode[] | null;
+  readonly UpdatedAt: string;
+  /** Its `ModifyIndex` in the primary datacenter */
+  readonly PrimaryModifyIndex: number;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+export interface FederationStateResponse {
+  readonly State: FederationState;
+}
+
 export interface FileSystemCertificateConfigEntry {
   readonly Kind: string;
   readonly Name: string;
@@ -2939,6 +3022,11 @@ export interface HealthSummary {
   readonly Passing: number;
   readonly Warning: number;
   readonly Critical: number;
+}
+
+export interface ImportedService {
+  readonly Service: string;
+  readonly SourcePeer: string;
 }
 
 export interface IndexedCARoots {
@@ -3586,8 +3674,68 @@ export interface PeeredServiceName {
   readonly ServiceName: ServiceName;
 }
 
+export interface Peering {
+  readonly ID: string;
+  readonly Name: string;
+  readonly DeletedAt?: string | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** PENDING, ESTABLISHING, ACTIVE, FAILING, DELETING or TERMINATED */
+  readonly State: string;
+  /** ID of the peering in the cluster that is dialed */
+  readonly PeerID?: string;
+  readonly PeerCAPems?: readonly string[] | null;
+  readonly PeerServerName?: string;
+  readonly PeerServerAddresses?: readonly string[] | null;
+  readonly StreamStatus: PeeringStreamStatus;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+  readonly Remote: PeeringRemoteInfo;
+}
+
+export interface PeeringEstablishRequest {
+  /** Name of the other cluster in this one: a label of DNS */
+  readonly PeerName?: string;
+  /** Only in Consul Enterprise */
+  readonly Partition?: string;
+  readonly Meta?: Readonly<Record<string, string>>;
+  readonly PeeringToken?: string;
+}
+
+export interface PeeringEstablishResponse {
+
+}
+
+export interface PeeringGenerateTokenRequest {
+  /** Name of the other cluster in this one: a label of DNS */
+  readonly PeerName?: string;
+  /** Only in Consul Enterprise */
+  readonly Partition?: string;
+  readonly Meta?: Readonly<Record<string, string>>;
+  /** Addresses that the peer dials instead of those of the servers, as host:port */
+  readonly ServerExternalAddresses?: readonly string[];
+}
+
+export interface PeeringGenerateTokenResponse {
+  /** Contains a secret that the peer can use once */
+  readonly PeeringToken: string;
+}
+
 export interface PeeringMeshConfig {
   readonly PeerThroughMeshGateways: boolean;
+}
+
+export interface PeeringRemoteInfo {
+  readonly Partition: string;
+  readonly Datacenter: string;
+  readonly Locality?: Locality | null;
+}
+
+export interface PeeringStreamStatus {
+  readonly ImportedServices: readonly string[] | null;
+  readonly ExportedServices: readonly string[] | null;
+  readonly LastHeartbeat: string | null;
+  readonly LastReceive: string | null;
+  readonly LastSend: string | null;
 }
 
 export interface PreparedQuery {
@@ -3811,6 +3959,15 @@ export interface RequestNormalizationMeshConfig {
   readonly MergeSlashes?: boolean;
   readonly PathWithEscapedSlashesAction?: string;
   readonly HeadersWithUnderscoresAction?: string;
+}
+
+export interface ResolvedConsumers {
+  readonly Peers?: readonly string[] | null;
+}
+
+export interface ResolvedExportedService {
+  readonly Service: string;
+  readonly Consumers: ResolvedConsumers;
 }
 
 export interface ResourceReference {

@@ -29,3 +29,33 @@ export class NoAnswerError extends Error {
     this.reason = reason;
   }
 }
+
+/** A service has no instance that is not critical, or the token may not read any. */
+export class NoInstanceError extends Error {
+  override readonly name = "NoInstanceError";
+  readonly service: string;
+
+  constructor(service: string) {
+    super(`the service ${service} has no healthy instance that the token may read`);
+    this.service = service;
+  }
+}
+
+/** The keys of a live configuration do not match its schema. */
+export class InvalidConfigError extends Error {
+  override readonly name = "InvalidConfigError";
+  /** Each begins with its key. */
+  readonly issues: readonly string[];
+
+  constructor(issues: readonly string[]) {
+    super(`invalid configuration: ${issues.join("; ")}`);
+    this.issues = issues;
+  }
+}
+
+/** Returns undefined instead of an error with status 404. */
+export const unlessMissing = <T>(call: Promise<T>): Promise<T | undefined> =>
+  call.catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  });

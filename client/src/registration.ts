@@ -45,10 +45,11 @@ export class Registration implements AsyncDisposable {
   ) {
     this.#runtime = runtime;
     this.#agent = agent;
-    this.#service = service;
     this.#options = options;
     this.#ttl = options.ttl ?? DEFAULT_TTL;
-    this.serviceId = service.ID || service.Name || "";
+    // Several programs on one machine can register the same name.
+    this.serviceId = service.ID || [service.Name, service.Port].filter(Boolean).join("-");
+    this.#service = { ...service, ID: this.serviceId };
     this.#removeExitHandler = runtime.onExit(() => this[Symbol.asyncDispose]());
   }
 

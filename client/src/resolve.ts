@@ -17,27 +17,32 @@ export async function resolveService(
   options: InstanceOptions,
 ): Promise<Instance | undefined> {
   const entries = await health.service(name, { consistency: "stale", ...options });
-  const entry = selectByWeight(entries, random());
-  if (entry === undefined) return undefined;
-  const { Service, Node } = entry;
-  return { host: Service?.Address || Node?.Address || "", port: Service?.Port ?? 0, entry };
+  return selectByWeight(usableInstances(entries), random());
 }
+
+/** Returns those that are not critical. */
+export const usableInstances = (entries: readonly CheckServiceNode[]): readonly Instance[] =>
+  entries
+    .filter((entry) => statusOf(entry) !== "critical")
+    .map((entry) => {
+      const { Service, Node } = entry;
+      return { host: Service?.Address || Node?.Address || "", port: Service?.Port ?? 0, entry };
+    });
 
 /** @param random in [0, 1) */
-function selectByWeight(
-  entries: readonly CheckServiceNode[],
+export function selectByWeight(
+  instances: readonly Instance[],
   random: number,
-): CheckServiceNode | undefined {
-  const usable = entries.filter((entry) => statusOf(entry) !== "critical");
-  const weights = usable.map(weightOf);
+): Instance | undefined {
+  const weights = instances.map(weightOf);
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   // Instances with weight 0 are used only if all weights are 0.
-  if (total === 0) return usable[Math.floor(random * usable.length)];
+  if (total === 0) return instances[Math.floor(random * instances.length)];
   let remaining = random * total;
-  return usable.find((_, at) => (remaining -= weights[at] ?? 0) < 0);
+  return instances.find((_, at) => (remaining -= weights[at] ?? 0) < 0);
 }
 
-function weightOf(entry: CheckServiceNode): number {
+export function weightOf({ entry }: Instance): number {
   const weights = entry.Service?.Weights;
   if (weights === undefined) return 1;
   return statusOf(entry) === "passing" ? weights.Passing : weights.Warning;

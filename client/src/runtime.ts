@@ -16,6 +16,8 @@ export interface Runtime {
   after(delayMs: number, fire: () => void): Timer;
   /** Returns an environment variable; undefined in browsers. */
   env(name: string): string | undefined;
+  /** Reports a problem for which the program has no listener. */
+  warn?(message: string): void;
   /** Calls `handler` before the program exits by itself or by SIGINT, SIGTERM or SIGHUP. Returns a function to remove it. */
   onExit(handler: () => Promise<void>): () => void;
 }
@@ -45,6 +47,7 @@ export const systemRuntime: Runtime = {
     };
   },
   env: (name) => process?.env?.[name],
+  warn: (message) => console.warn(`@rollcall/client: ${message}`),
   onExit,
 };
 

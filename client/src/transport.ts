@@ -4,6 +4,7 @@ import type { Endpoints } from "./endpoints.ts";
 import { ApiError, NoAnswerError } from "./errors.ts";
 import { bodyOf, urlOf, type AnyRequest, type CallRequest, type Endpoint } from "./request.ts";
 import { pause, type Runtime } from "./runtime.ts";
+import { inSpan } from "./tracing.ts";
 
 export interface Answer<T> {
   readonly value: T;
@@ -23,6 +24,8 @@ export interface Answer<T> {
 
 export interface TransportOptions {
   readonly runtime: Runtime;
+  /** Sends requests to services: without the certificates for the agent. */
+  readonly serviceFetch: Runtime["fetch"];
   /** For example `http://127.0.0.1:8500`. */
   readonly address: string;
   readonly token: string;
@@ -75,10 +78,16 @@ const WAIT_JITTER = 1 / 16;
 
 export class Transport {
   readonly runtime: Runtime;
+  readonly serviceFetch: Runtime["fetch"];
+  readonly timeoutMs: number;
+  readonly attempts: number;
   readonly #options: TransportOptions;
 
   constructor(options: TransportOptions) {
     this.runtime = options.runtime;
+    this.serviceFetch = options.serviceFetch;
+    this.timeoutMs = options.timeoutMs;
+    this.attempts = options.attempts;
     this.#options = options;
   }
 
@@ -89,7 +98,19 @@ export class Transport {
   async call<E extends Endpoint>(
     endpoint: E,
     request: CallRequest<E>,
-    attempts = this.#options.attempts,
+    attempts = this.attempts,
+  ): Promise<Answer<Endpoints[E]["answer"]>> {
+    const run = () => this.#call(endpoint, request, attempts);
+    // The duration of a blocking query says nothing. The URL can contain secrets.
+    if ((request as AnyRequest).index !== undefined) return run();
+    const [method = "", template = ""] = endpoint.split(" ");
+    return inSpan(endpoint, { "http.request.method": method, "url.template": template }, run);
+  }
+
+  async #call<E extends Endpoint>(
+    endpoint: E,
+    request: CallRequest<E>,
+    attempts: number,
   ): Promise<Answer<Endpoints[E]["answer"]>> {
     return this.#withTimeout(endpoint, request, async (signal, onFailure) => {
       for (let attempt = 1; ; attempt += 1) {
@@ -151,7 +172,7 @@ export class Transport {
     request: AnyRequest,
     act: (signal: AbortSignal, onFailure: (error: Error) => void) => Promise<T>,
   ): Promise<T> {
-    const { signal, timeoutMs = this.#options.timeoutMs, index } = request;
+    const { signal, timeoutMs = this.timeoutMs, index } = request;
     signal?.throwIfAborted();
     const isLock = endpoint === "PUT /v1/kv/:key" && request.wait !== undefined;
     const waitMs = index === undefined && !isLock ? 0 : durationMs(waitOf(request));
@@ -212,9 +233,15 @@ function toCallError(error: unknown, endpoint: Endpoint, address: string): Error
     : cause?.message || cause?.code || (error as Error).message;
   return new NoAnswerError(`no answer from ${address}: ${detail}`, {
     endpoint,
-    reason: NOT_SENT_CODES.has(cause?.code ?? "") ? "unreachable" : "broken",
+    reason: wasNotSent(error) ? "unreachable" : "broken",
     cause: error,
   });
+}
+
+/** Returns whether `fetch` has failed before it sent the request. */
+export function wasNotSent(failure: unknown): boolean {
+  const { cause } = failure as { readonly cause?: { readonly code?: string } };
+  return NOT_SENT_CODES.has(cause?.code ?? "");
 }
 
 function shouldRetry(failure: Error, endpoint: Endpoint): boolean {

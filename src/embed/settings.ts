@@ -81,7 +81,7 @@ export interface Settings {
     readonly https?: number;
     /** Port from which Envoys get their configuration, without TLS, usually 8502. An agent with a certificate must also set `ports.grpc_tls`. Default: -1 (disabled), 8502 with `-dev` and no certificate. Default: -1. */
     readonly grpc?: number;
-    /** The same with TLS. Servers with a certificate use 8503 unless it is set. Default: -1. */
+    /** The same with TLS. Peers dial it too. Servers use 8503 unless it is set, if they have a certificate or accept peers. Default: -1. */
     readonly grpc_tls?: number;
     /** LAN gossip port, TCP and UDP. Default: 8301. */
     readonly serf_lan?: number;
@@ -130,6 +130,10 @@ export interface Settings {
   readonly reconnect_timeout_wan?: string;
   /** Time until other agents remove this client after it failed. 0s: their `reconnect_timeout`. Default: "0s". */
   readonly advertise_reconnect_timeout?: string;
+  /** Mesh gateways of the primary datacenter, as `host:port` or with `provider=`, through which a secondary one joins it. */
+  readonly primary_gateways?: readonly string[];
+  /** Time after which providers are asked again for `primary_gateways`. Default: "30s". */
+  readonly primary_gateways_interval?: string;
   /** Gossip encryption key: 16, 24 or 32 bytes in Base64, from `rollcall keygen`. */
   readonly encrypt?: string;
   /** Rejects unencrypted gossip. Set to false only while you roll out encryption. Default: true. */
@@ -1380,10 +1384,16 @@ export interface Settings {
   readonly connect?: {
     /** Servers issue certificates for services. Set it on all servers. Default: true in the primary datacenter, unless `api_compatibility` is `1.8`. Default: false. */
     readonly enabled?: boolean;
-    /** Only `consul`, the built-in certificate authority. The agent does not start with another one. Default: "consul". */
+    /** The certificate authority of a new cluster: the built-in `consul`, or `vault` for Vault and OpenBao. Default: "consul". */
     readonly ca_provider?: string;
     /** Settings of the certificate authority of a new cluster, such as `leaf_cert_ttl`. Later changes need the API. */
     readonly ca_config?: Readonly<Record<string, unknown>>;
+    /** Reaches the servers of other datacenters only through mesh gateways. Default: false. */
+    readonly enable_mesh_gateway_wan_federation?: boolean;
+  };
+  readonly peering?: {
+    /** Allows peerings with other clusters. Without it, servers keep stored peerings, but open no streams. Default: true. */
+    readonly enabled?: boolean;
   };
   readonly segment?: string;
   readonly segments?: readonly Readonly<Record<string, unknown>>[];

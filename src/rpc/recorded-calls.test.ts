@@ -27,7 +27,7 @@ test("finds all recordings", () => {
   expect({ requests, methods, supported: SUPPORTED.length }).toEqual({
     requests: 151,
     methods: 110,
-    supported: 140,
+    supported: 144,
   });
 });
 

@@ -1,0 +1,139 @@
+/** The keys below a prefix as an object that a schema has validated, and that follows their changes. */
+import { InvalidConfigError } from "./errors.ts";
+import { Follower, Listeners } from "./follower.ts";
+import type { Kv, KvEntry } from "./resources/kv.ts";
+import type { CallOptions } from "./request.ts";
+import type { Transport } from "./transport.ts";
+import type { WatchOptions } from "./watch.ts";
+
+/** A schema of Zod, Valibot, ArkType or another library that implements https://standardschema.dev. */
+export interface StandardSchema<T> {
+  readonly "~standard": {
+    readonly validate: (value: unknown) => Validation<T> | Promise<Validation<T>>;
+  };
+}
+type Validation<T> =
+  | Readonly<{ value: T; issues?: undefined }>
+  | Readonly<{ issues: readonly Readonly<{ message: string; path?: Path | undefined }>[] }>;
+type Path = readonly (PropertyKey | Readonly<{ key: PropertyKey }>)[];
+
+/** `onFailure` also gets an `InvalidConfigError` for each invalid update. Default: a warning on the console for these. */
+export type LiveConfigOptions = CallOptions & WatchOptions & { readonly dc?: string };
+
+export class LiveConfig<T> implements AsyncDisposable {
+  readonly #follower: Follower<readonly KvEntry[]>;
+  readonly #listeners = new Listeners<T>();
+  #value: T | undefined;
+  #error: InvalidConfigError | undefined;
+
+  private constructor(
+    { runtime, timeoutMs }: Transport,
+    kv: Kv,
+    { folder, schema }: { readonly folder: string; readonly schema: StandardSchema<T> },
+    options: LiveConfigOptions,
+  ) {
+    let hasValue = false;
+    const warn = (error: Error): void => {
+      if (hasValue && error instanceof InvalidConfigError) runtime.warn?.(error.message);
+    };
+    this.#follower = new Follower({
+      runtime,
+      timeoutMs: options.timeoutMs ?? timeoutMs,
+      signal: options.signal,
+      onFailure: options.onFailure ?? warn,
+      open: (own) => kv.watchTree(folder, { ...options, ...own }),
+      onState: async (entries) => {
+        const conflicts: string[] = [];
+        const rows = entries.map((entry) => [entry.Key.slice(folder.length), entry] as const);
+        const result = await schema["~standard"].validate(objectOf(rows, conflicts));
+        const issues = (result.issues ?? []).map(
+          ({ path = [], message }) => `${folder}${textOf(path)}: ${message}`,
+        );
+        this.#error = undefined;
+        if (result.issues !== undefined || conflicts.length > 0) {
+          throw (this.#error = new InvalidConfigError([...conflicts, ...issues]));
+        }
+        hasValue = true;
+        this.#listeners.notify((this.#value = result.value));
+      },
+    });
+  }
+
+  /** @throws {InvalidConfigError | ApiError | NoAnswerError} if there is no valid first value */
+  static async start<T>(
+    transport: Transport,
+    kv: Kv,
+    { prefix, schema }: { readonly prefix: string; readonly schema: StandardSchema<T> },
+    options: LiveConfigOptions,
+  ): Promise<LiveConfig<T>> {
+    const folder = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
+    const config = new LiveConfig(transport, kv, { folder, schema }, options);
+    try {
+      await config.#follower.ready();
+    } catch (error) {
+      config.close();
+      throw error;
+    }
+    return config;
+  }
+
+  /** The last valid one. A change replaces the object. */
+  get value(): T {
+    return this.#value as T;
+  }
+
+  /** Why the current keys are not used; undefined if they are. */
+  get error(): InvalidConfigError | undefined {
+    return this.#error;
+  }
+
+  /** Calls the listener with each new valid value. @returns a function that ends this */
+  subscribe(listener: (value: T) => void): () => void {
+    return this.#listeners.add(listener);
+  }
+
+  /** Ends the watch, which keeps a program running. */
+  close(): void {
+    this.#follower.close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+}
+
+const textOf = (path: Path): string =>
+  path.map((step) => String(typeof step === "object" ? step.key : step)).join("/");
+
+type Row = readonly [path: string, entry: KvEntry];
+
+/** Returns an object with a field for each key and for each folder. @param conflicts receives the keys that are both */
+function objectOf(rows: readonly Row[], conflicts: string[]): object {
+  const values = new Map<string, KvEntry>();
+  const folders = new Map<string, Row[]>();
+  for (const [path, entry] of rows) {
+    const slash = path.indexOf("/");
+    const name = slash < 0 ? path : path.slice(0, slash);
+    // A key that ends with a slash only marks a folder.
+    if (path === "") continue;
+    if (slash < 0) values.set(name, entry);
+    else if (!folders.has(name)) folders.set(name, [[path.slice(slash + 1), entry]]);
+    else folders.get(name)?.push([path.slice(slash + 1), entry]);
+  }
+  for (const [name, { Key }] of values) {
+    if (folders.has(name)) conflicts.push(`${Key}: is a key and a folder`);
+  }
+  return Object.fromEntries([
+    ...[...values].map(([name, entry]) => [name, valueOf(entry)] as const),
+    ...[...folders].map(([name, inner]) => [name, objectOf(inner, conflicts)] as const),
+  ]);
+}
+
+/** JSON if it is that, otherwise text. */
+function valueOf(entry: KvEntry): unknown {
+  try {
+    return entry.json();
+  } catch {
+    return entry.text();
+  }
+}

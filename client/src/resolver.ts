@@ -1,0 +1,100 @@
+/** Keeps the instances of a service in memory, so that a program can select one for each request, also while the agent is down. */
+import type { CheckServiceNode } from "./endpoints.ts";
+import { Follower, Listeners } from "./follower.ts";
+import { selectByWeight, usableInstances, type Instance } from "./resolve.ts";
+import type { Health, InstanceOptions } from "./resources/health.ts";
+import type { Timer } from "./runtime.ts";
+import type { Transport } from "./transport.ts";
+import type { WatchOptions } from "./watch.ts";
+
+export type ResolverOptions = InstanceOptions & WatchOptions;
+
+/** For so long after a failure, an instance is selected only if all have failed. Its check has noticed by then. */
+const AVOID_MS = 15_000;
+/** An agent that has just started may not know any instance yet. For so long after a lost connection, the last ones remain. */
+const EMPTY_DELAY_MS = 10_000;
+
+const addressOf = ({ host, port }: Instance): string => `${port} ${host}`;
+
+export class Resolver implements AsyncDisposable {
+  readonly #transport: Transport;
+  readonly #follower: Follower<readonly CheckServiceNode[]>;
+  readonly #listeners = new Listeners<readonly Instance[]>();
+  /** By address, the oldest failure first. */
+  readonly #failedAtMs = new Map<string, number>();
+  #instances: readonly Instance[] = [];
+  #lostAtMs = -Infinity;
+  #emptying: Timer | undefined;
+
+  constructor(transport: Transport, health: Health, service: string, options: ResolverOptions) {
+    this.#transport = transport;
+    const { runtime } = transport;
+    this.#follower = new Follower({
+      runtime,
+      timeoutMs: options.timeoutMs ?? transport.timeoutMs,
+      signal: options.signal,
+      open: (own) => health.watch(service, { consistency: "stale", ...options, ...own }),
+      onState: (entries) => this.#update(usableInstances(entries)),
+      onFailure: (error) => {
+        this.#lostAtMs = runtime.nowMs();
+        options.onFailure?.(error);
+      },
+    });
+  }
+
+  /**
+   * Returns the instances that are not critical. Waits only for the first response of the agent.
+   * @throws {ApiError | NoAnswerError} if there has been none
+   */
+  async instances(signal?: AbortSignal): Promise<readonly Instance[]> {
+    await this.#follower.ready(signal);
+    return this.#instances;
+  }
+
+  /** Selects one of `instances` at random by weight, and avoids those that have just failed. Returns undefined if there is none. */
+  async pick(signal?: AbortSignal): Promise<Instance | undefined> {
+    const instances = await this.instances(signal);
+    const { runtime } = this.#transport;
+    const failed = this.#failedAtMs;
+    for (const [address, atMs] of failed) {
+      if (atMs + AVOID_MS <= runtime.nowMs()) failed.delete(address);
+    }
+    const others = instances.filter((instance) => !failed.has(addressOf(instance)));
+    if (others.length > 0) return selectByWeight(others, runtime.random());
+    const order = [...failed.keys()];
+    return instances.toSorted(
+      (a, b) => order.indexOf(addressOf(a)) - order.indexOf(addressOf(b)),
+    )[0];
+  }
+
+  /** Reports that a request to the instance has failed. */
+  markFailed(instance: Instance): void {
+    this.#failedAtMs.delete(addressOf(instance));
+    this.#failedAtMs.set(addressOf(instance), this.#transport.runtime.nowMs());
+  }
+
+  /** Calls the listener after each change of the instances. @returns a function that ends this */
+  subscribe(listener: (instances: readonly Instance[]) => void): () => void {
+    return this.#listeners.add(listener);
+  }
+
+  /** Ends the watch, which keeps a program running. */
+  close(): void {
+    this.#emptying?.cancel();
+    this.#follower.close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  #update(instances: readonly Instance[]): void {
+    const { runtime } = this.#transport;
+    this.#emptying?.cancel();
+    const isSuspect = runtime.nowMs() < this.#lostAtMs + EMPTY_DELAY_MS;
+    const replace = (): void => this.#listeners.notify((this.#instances = instances));
+    if (instances.length > 0 || this.#instances.length === 0 || !isSuspect) return replace();
+    this.#emptying = runtime.after(EMPTY_DELAY_MS, replace);
+    this.#emptying.unref();
+  }
+}

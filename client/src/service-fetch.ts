@@ -1,0 +1,91 @@
+/** `fetch` with the names of services as hosts: `http://prices/item/1`. */
+import { NoInstanceError } from "./errors.ts";
+import type { Instance } from "./resolve.ts";
+import type { Resolver } from "./resolver.ts";
+import { inSpan, injectTrace } from "./tracing.ts";
+import { wasNotSent, type Transport } from "./transport.ts";
+
+/** Like the global function. It has a resolver for each service that it has called. */
+export interface ServiceFetch extends AsyncDisposable {
+  (input: string | URL | Request, init?: RequestInit): Promise<Response>;
+  /** Ends the watches, which keep a program running. */
+  close(): void;
+}
+
+/** RFC 9110 §9.2.2 */
+const IDEMPOTENT = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
+
+/** A name without a dot, or a name of the DNS interface. */
+function serviceOf({ hostname, port }: URL): string | undefined {
+  const [, name] = /^([\w-]+)(?:\.service\.consul)?$/.exec(hostname) ?? [];
+  return port === "" && hostname !== "localhost" ? name : undefined;
+}
+
+export function createServiceFetch(
+  transport: Transport,
+  createResolver: (service: string) => Resolver,
+): ServiceFetch {
+  const resolvers = new Map<string, Resolver>();
+  const serviceFetch = async (input: string | URL | Request, init: RequestInit = {}) => {
+    const request = new Request(input, init);
+    const service = serviceOf(new URL(request.url));
+    if (service === undefined)
+      return transport.serviceFetch(request.url, await initOf(request, init));
+    const resolver = resolvers.get(service) ?? createResolver(service);
+    resolvers.set(service, resolver);
+    const attributes = { "http.request.method": request.method, "peer.service": service };
+    return inSpan(`${request.method} ${service}`, attributes, async () =>
+      send(transport, { service, resolver }, request.url, await initOf(request, init)),
+    );
+  };
+  const close = (): void => {
+    for (const resolver of resolvers.values()) resolver.close();
+    resolvers.clear();
+  };
+  return Object.assign(serviceFetch, { close, [Symbol.asyncDispose]: async () => close() });
+}
+
+/** Returns options that can be sent repeatedly, unless the caller has given a stream as the body. */
+async function initOf(request: Request, given: RequestInit): Promise<RequestInit> {
+  const { method, redirect, signal } = request;
+  const headers = new Headers(request.headers);
+  const isStream =
+    given.body !== null && typeof given.body === "object" && Symbol.asyncIterator in given.body;
+  const body = isStream || request.body === null ? request.body : await request.arrayBuffer();
+  // The request of Node follows the caller's signal only for as long as it is referenced.
+  return { ...given, method, headers, redirect, body, signal: given.signal ?? signal };
+}
+
+async function send(
+  transport: Transport,
+  { service, resolver }: { readonly service: string; readonly resolver: Resolver },
+  url: string,
+  init: RequestInit,
+): Promise<Response> {
+  const signal = init.signal ?? undefined;
+  injectTrace(init.headers as Headers);
+  let sentCount = 0;
+  for (let attempt = 1; ; attempt += 1) {
+    const instance = await resolver.pick(signal);
+    if (instance === undefined) throw new NoInstanceError(service);
+    try {
+      return await transport.serviceFetch(urlAt(instance, url), init);
+    } catch (error) {
+      if (!signal?.aborted || (error as Error).name === "TimeoutError")
+        resolver.markFailed(instance);
+      if (signal?.aborted || init.body instanceof ReadableStream) throw error;
+      if (!wasNotSent(error)) {
+        // A request that ends the instance that gets it must not end all of them.
+        sentCount += 1;
+        if (!IDEMPOTENT.has(init.method ?? "") || sentCount >= transport.attempts) throw error;
+      }
+      const { length } = await resolver.instances(signal);
+      if (attempt >= Math.max(length, transport.attempts)) throw error;
+    }
+  }
+}
+
+function urlAt({ host, port }: Instance, url: string): string {
+  const { protocol, pathname, search } = new URL(url);
+  return `${protocol}//${host.includes(":") ? `[${host}]` : host}:${port}${pathname}${search}`;
+}

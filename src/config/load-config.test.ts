@@ -45,7 +45,7 @@ test("loads defaults for a server with a data directory", async () => {
       http: 8500,
       https: -1,
       grpc: -1,
-      grpcTls: -1,
+      grpcTls: 8503,
       serfLan: 8301,
       serfWan: 8302,
       server: 8300,

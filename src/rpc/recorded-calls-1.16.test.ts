@@ -41,6 +41,7 @@ const SKIPPED_FIELDS = [
   /^(?!Internal\.Service).* args\.ServiceKind$/,
   /^(?!Catalog\.NodeServiceList|\w+\.ServiceNodes).* args\.MergeCentralConfig$/,
   /^(Catalog\.(GatewayServices|VirtualIPForService)|Internal\.(Gateway|IntentionUpstreams|ServiceGateways)\w*) args\.(Connect|Ingress|NodeMetaFilters|Service(Address|Kind|Tags?)|Source|TagFilter)$/,
+  /^Internal\.ExportedServicesForPeer args\.(Source|UseServiceKind)$/,
   /^(Operator\.Usage|Catalog\.ServiceList) args\.(NodeMetaFilters|Source)$/,
   /^Internal\.AssignManualServiceVIPs args\.(?!(Datacenter|Token|Service|ManualVIPs)$)/,
   // Only Consul Enterprise sets it.

@@ -244,17 +244,9 @@ describe("a snapshot file", () => {
     expect(stdout).toMatch(/^The snapshot has 97 records\.\n\nSteps:/);
   });
 
-  test("with features that Rollcall lacks is blocked", async () => {
+  test("with a peering and an API gateway is not blocked", async () => {
     const { stdout } = await run(read("../../server/state/testdata/consul-1.16/peering.snap"));
-    expect(stdout).toMatchInlineSnapshot(`
-      "The snapshot has 193 records.
-
-      Blocks the move:
-        * These settings of the service mesh are not implemented. Remove them.
-
-      The move is blocked.
-      "
-    `);
+    expect(stdout).toMatch(/^The snapshot has 193 records\.\n\nSteps:.*Nothing blocks the move/s);
   });
 
   test("of Consul 1.8 with records of every type has no unknown field", async () => {

@@ -2,6 +2,7 @@
 import { compileDiscoveryChain, relatedServices } from "../../connect/discovery-chain/index.ts";
 import { compareKeys } from "../../go/index.ts";
 import {
+  CONNECT_NATIVE,
   CONSUL_SERVICE,
   foldCase,
   isActivePeering,
@@ -37,7 +38,11 @@ const sortedExportable = (names: Iterable<string>): readonly string[] =>
   [...new Set(names)].filter(isExportable).toSorted(compareKeys);
 
 const expand = (view: ReadView, names: ReadonlySet<string>): readonly string[] =>
-  sortedExportable(names.has(ALL) ? [...names, ...view.serviceNames("")] : names);
+  sortedExportable(
+    names.has(ALL)
+      ? [...names, ...view.serviceNames(""), ...view.serviceNames(CONNECT_NATIVE)]
+      : names,
+  );
 
 const chainNames = ({ configEntries }: ReadView): readonly string[] =>
   (["service-router", "service-splitter", "service-resolver"] as const).flatMap((kind) =>

@@ -11,6 +11,7 @@ const SIMULATIONS = [
   "sim/hostile-weaknesses.test.ts",
   "sim/mixed-versions.test.ts",
   "sim/mutants.test.ts",
+  "sim/peering.test.ts",
   "sim/cluster-run.test.ts",
   "src/**/*.sim.test.ts",
 ];

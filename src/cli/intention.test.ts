@@ -66,5 +66,7 @@ test.each([
   const files = { "peer.json": JSON.stringify({ ...STORED[0], SourcePeer: "eu" }) };
   const result = await runScripted({ args: ["intention", ...args], files });
   expect(result).toMatchObject({ exitCode, requests: [] });
-  expect(result.stderr).toMatch(/Enterprise|peering|SourcePeer field is not supported/);
+  expect(result.stderr).toMatch(
+    /Enterprise|cannot specify a peer|SourcePeer field is not supported/,
+  );
 });

@@ -1,12 +1,14 @@
-/** The intentions as proxies enforce them: without sources outside of this cluster, and with `deny` where a restriction is not supported. */
+/** The intentions as proxies enforce them: without sources in other namespaces and partitions, and with `deny` where a restriction is not supported. */
 import { foldedNamesOf, type Intention, type JwtRequirement } from "./intention.ts";
 import { isLocalScope } from "./local-scope.ts";
 import { oncePer } from "./repeated-inputs.ts";
 import { unknownFieldsOf } from "./unknown-fields.ts";
 
 /** Whether the source is a service of this cluster. A service of a peer can have the name of a local one. */
-export const hasLocalSource = ({ SourceNS, SourcePartition, SourcePeer }: Intention): boolean =>
-  SourcePeer === "" &&
+export const hasLocalSource = (one: Intention): boolean =>
+  one.SourcePeer === "" && hasDefaultScope(one);
+
+const hasDefaultScope = ({ SourceNS, SourcePartition }: Intention): boolean =>
   isLocalScope("partition", SourcePartition) &&
   (SourceNS === "*" || isLocalScope("namespace", SourceNS));
 
@@ -39,16 +41,16 @@ export const enforceableIntention = oncePer((one: Intention): Intention =>
 );
 
 /**
- * Returns the intentions for local sources, in the same order. Consul accepts sources whose names differ only in case, which are
- * one source here: it is allowed only if all of them allow it. The result keeps the requirements for JWTs.
+ * Returns the intentions for local sources and for those of peers, in the same order. Consul accepts sources whose names differ only in
+ * case, which are one source here: it is allowed only if all of them allow it. The result keeps the requirements for JWTs.
  */
 export const enforceableIntentions = oncePer(
   (intentions: readonly Intention[]): readonly Intention[] => {
     const byNames = new Map<string, Intention>();
     for (const given of intentions) {
-      if (!hasLocalSource(given)) continue;
+      if (!hasDefaultScope(given)) continue;
       const { source, destination } = foldedNamesOf(given);
-      const key = `${given.Precedence} ${source.length} ${source}${destination}`;
+      const key = `${given.Precedence} ${source.length} ${destination.length} ${source}${destination}${given.SourcePeer}`;
       const one = unknownRestrictionsOf(given).length === 0 ? given : denying(given);
       const twin = byNames.get(key);
       if (twin === undefined) byNames.set(key, one);

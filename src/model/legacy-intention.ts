@@ -1,6 +1,10 @@
 /** Intentions as Consul 1.8 has them: each has an ID and an action, and all sources are local. */
 import { blake2b256 } from "./blake2b.ts";
-import { enforceableIntention, enforceableIntentions } from "./enforceable-intentions.ts";
+import {
+  enforceableIntention,
+  enforceableIntentions,
+  hasLocalSource,
+} from "./enforceable-intentions.ts";
 import { foldedNamesOf, Intention, withIntentionHash } from "./intention.ts";
 import { encodeKeyText } from "../go/index.ts";
 import { oncePer } from "./repeated-inputs.ts";
@@ -54,7 +58,7 @@ export const toLegacyIntention = oncePer((one: Intention): Intention => {
 
 /** Omits the sources of peers, which Consul 1.8 would take for local services. */
 export const toLegacyIntentions = (intentions: readonly Intention[]): readonly Intention[] =>
-  enforceableIntentions(intentions).map(toLegacyIntention);
+  enforceableIntentions(intentions).filter(hasLocalSource).map(toLegacyIntention);
 
 /** Removes the action that an intention with permissions has for Consul 1.8. */
 export const fromLegacyIntention = oncePer((one: Intention): Intention =>

@@ -85,7 +85,6 @@ export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefine
   if (extension !== undefined) return `EnvoyExtensions ${extension.Name}`;
   const isOther = (name: string): boolean => name !== "" && name !== "default";
   for (const upstream of proxy.Upstreams ?? []) {
-    if (upstream.DestinationPeer !== "") return "DestinationPeer";
     if (upstream.DestinationPort !== "") return "DestinationPort";
     if (isOther(upstream.DestinationPartition)) return "DestinationPartition";
     if (isOther(upstream.DestinationNamespace)) return "DestinationNamespace";

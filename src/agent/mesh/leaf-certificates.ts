@@ -6,7 +6,7 @@
  */
 import { generateKeyPair } from "node:crypto";
 import { promisify } from "node:util";
-import { createCertificateRequest, spiffeUri, type ServiceId } from "../../connect/csr/index.ts";
+import { createCertificateRequest, spiffeUri } from "../../connect/csr/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
@@ -36,6 +36,8 @@ export interface LeafCertificatesOptions {
 }
 export interface LeafRequest extends BlockingOptions {
   readonly service: string;
+  /** Requests the identity of the datacenter's mesh gateways, instead of that of `service`. */
+  readonly isMeshGateway?: boolean;
   readonly token: string;
   /** Names for clients outside of the mesh. */
   readonly dnsNames?: readonly string[];
@@ -101,8 +103,8 @@ export class LeafCertificates implements Disposable {
     this.#subscription[Symbol.dispose]();
   }
 
-  #entryOf({ token, service, dnsNames = [] }: LeafRequest): Entry {
-    const key = JSON.stringify([token, service, dnsNames]);
+  #entryOf({ token, service, dnsNames = [], isMeshGateway }: LeafRequest): Entry {
+    const key = JSON.stringify([token, service, dnsNames, isMeshGateway]);
     if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
     const known = this.#entries.get(key);
     if (known !== undefined) return known;
@@ -164,11 +166,12 @@ export class LeafCertificates implements Disposable {
     return this.#issue(request).finally(() => addCount(-1));
   }
 
-  async #issue({ service, token, dnsNames = [] }: LeafRequest): Promise<Leaf> {
+  async #issue({ service, token, dnsNames = [], isMeshGateway }: LeafRequest): Promise<Leaf> {
     const { platform, datacenter, roots } = this.#options;
     const { TrustDomain: trustDomain, ActiveRootID: rootId } = (await roots.get()).value;
     if (rootId === "") throw refused("internal error: CA root is nil");
-    const id: ServiceId = { kind: "service", trustDomain, datacenter, service };
+    const kind = isMeshGateway === true ? "mesh-gateway" : "service";
+    const id = { kind, trustDomain, datacenter, service } as const;
     const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
     const CSR = createCertificateRequest({ uris: [spiffeUri(id)], dnsNames }, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };

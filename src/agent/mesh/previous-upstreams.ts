@@ -13,6 +13,7 @@ const keyOf = (one: Upstream): string =>
     JSON.stringify([
       one.DestinationType,
       one.DestinationName,
+      one.DestinationPeer,
       one.Datacenter,
       one.LocalBindAddress,
       one.LocalBindPort,
@@ -27,7 +28,8 @@ export class PreviousUpstreams implements Disposable {
 
   constructor({ upstreams, dialed = [] }: Pick<ProxySnapshot, "upstreams" | "dialed">) {
     this.#upstreams = [...upstreams, ...dialed.map(({ upstream }) => upstream)];
-    this.#dialed = new Map(dialed.map((one) => [one.upstream.upstream.DestinationName, one]));
+    const local = dialed.filter(({ upstream }) => upstream.upstream.DestinationPeer === "");
+    this.#dialed = new Map(local.map((one) => [one.upstream.upstream.DestinationName, one]));
   }
 
   /** Returns the last chain and instances of an upstream; undefined if it had none. */

@@ -72,7 +72,7 @@ test.each([
 
 test.each<[string, Partial<NodeService["Proxy"]>]>([
   ["EnvoyExtensions builtin/wasm", { EnvoyExtensions: [{ Name: "builtin/wasm" }] }],
-  ...["DestinationPeer", "DestinationPort", "DestinationPartition", "DestinationNamespace"].map(
+  ...["DestinationPort", "DestinationPartition", "DestinationNamespace"].map(
     (field): [string, object] => [
       field,
       { Upstreams: [upstreamTo("db", 1, { [field]: "other" })] },

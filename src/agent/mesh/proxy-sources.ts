@@ -93,7 +93,7 @@ export function readServiceNames(
 
 export const leafSource = (
   options: SourceOptions,
-  request: Pick<LeafRequest, "service" | "token" | "dnsNames">,
+  request: Pick<LeafRequest, "service" | "token" | "dnsNames" | "isMeshGateway">,
 ): Source<IssuedCertificate> => ({
   follow: (emit, signal) =>
     repeat(options, { name: "certificate", token: request.token }, signal, async (minIndex) => {
@@ -115,26 +115,37 @@ export const rootsSource = ({ roots }: SourceOptions): Source<CaRoots> => ({
   },
 });
 
-const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
-const OLD_SERVER_RETRY_MS = 60_000;
+const MISSING_FEATURE_RETRY_MS = 60_000;
 
-/** The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none. */
-export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> => ({
+/** A required query that servers without its feature refuse with `errorText`. Its result is `empty` then. */
+export const optionalSource = <M extends QueryName>(
+  options: SourceOptions,
+  method: M,
+  args: Methods[M]["args"],
+  errorText: string,
+  empty: ValueOf<M>,
+): Source<ValueOf<M>> => ({
   follow: (emit, signal) =>
-    repeat(options, { name: "mesh" }, signal, async (MinQueryIndex) => {
+    repeat(options, { name: method, token: args.Token }, signal, async (MinQueryIndex) => {
       try {
-        const query = { ...MESH, MinQueryIndex };
-        const { value, meta } = await options.delegate.call("ConfigEntry.Get", query, { signal });
+        const answer = await options.delegate.call(method, { ...args, MinQueryIndex }, { signal });
+        const { value, meta } = answer as Answer<ValueOf<M>>;
         if (meta.Index !== MinQueryIndex) emit(value);
         return meta.Index < MinQueryIndex ? 0 : meta.Index;
       } catch (error) {
-        if (!messageOf(error).includes("invalid config entry kind")) throw error;
-        emit({ Entry: null });
-        await pause(options.clock, OLD_SERVER_RETRY_MS, signal);
+        if (!messageOf(error).includes(errorText)) throw error;
+        emit(empty);
+        await pause(options.clock, MISSING_FEATURE_RETRY_MS, signal);
         return 0;
       }
     }),
 });
+
+const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
+
+/** The settings of the whole mesh. Servers of Consul 1.8 do not know them, so that there are none. */
+export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> =>
+  optionalSource(options, "ConfigEntry.Get", MESH, "invalid config entry kind", { Entry: null });
 
 /**
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value stays in use.

@@ -7,7 +7,10 @@ import {
 import type { DialedService, UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import {
+  DEFAULT_SERVICE,
+  VIRTUAL_IP_TAG,
   virtualIpFor,
+  virtualIpOf,
   type CheckServiceNode,
   type NodeService,
   type Upstream,
@@ -15,6 +18,7 @@ import {
 import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { readRequiredQuery, readServiceNames } from "./proxy-sources.ts";
 import {
+  readImportedProxies,
   readProxies,
   readUpstream,
   upstreamNamed,
@@ -50,8 +54,10 @@ export function readDialedServices(
   if (listed === undefined) return undefined;
   // The wildcard of a terminating gateway has a virtual IP too.
   const permitted = listed.map(({ Name }) => Name).filter((name) => name !== "*");
-  if (permitted.length > limits.transparentProxyMaxServices) {
-    const text = `intentions permit ${permitted.length} services: deny some, or raise limits.transparent_proxy_max_services`;
+  const imported = readImportedNames(context, Token, read);
+  const count = permitted.length + imported.length;
+  if (count > limits.transparentProxyMaxServices) {
+    const text = `intentions and peers permit ${count} services: deny some, or raise limits.transparent_proxy_max_services`;
     context.refuse(new LimitError("transparent_proxy_services", text));
     return [];
   }
@@ -61,6 +67,7 @@ export function readDialedServices(
       .filter(
         ({ upstream }) => isService(upstream) && ["", datacenter].includes(upstream.Datacenter),
       )
+      .filter(({ upstream }) => upstream.DestinationPeer === "")
       .map((one) => [one.upstream.DestinationName, one]),
   );
   // The list lacks the service itself.
@@ -77,31 +84,82 @@ export function readDialedServices(
   const inMesh = others.filter(
     (name) => !registeredNames.has(name) || instancesOf(name).length > 0,
   );
-  const upstreams = withSettings(context, { proxy, Token }, inMesh, read);
+  const upstreams = withSettings(
+    context,
+    { proxy, Token },
+    [...inMesh.map(upstreamNamed), ...imported],
+    read,
+  );
   if (upstreams === undefined) return undefined;
+  const ofPeers = new Map(registered.map((one) => [keyOf(one.upstream), one]));
   const implicit = upstreams.flatMap(
     (upstream) =>
-      readUpstream(context, upstream, Token, read) ?? context.previous.reuse(upstream) ?? [],
+      (upstream.DestinationPeer === "" ? undefined : ofPeers.get(keyOf(upstream))) ??
+      readUpstream(context, upstream, Token, read) ??
+      context.previous.reuse(upstream) ??
+      [],
   );
-  return [...explicit.values(), ...implicit].map((upstream) => ({
-    upstream,
-    instances: instancesOf(upstream.upstream.DestinationName),
+  return [...explicit.values(), ...implicit].map((upstream) => {
+    const { DestinationName: Service, DestinationPeer: Peer } = upstream.upstream;
+    if (Peer === "") return { upstream, instances: instancesOf(Service) };
+    const proxies = readImportedProxies(context, { Service, Peer }, Token, read) ?? [];
+    return { upstream, instances: proxies.slice(0, 1).map(withOnlyVirtualIp) };
+  });
+}
+
+const keyOf = ({ DestinationPeer, DestinationName }: Upstream): string =>
+  JSON.stringify([DestinationPeer, DestinationName]);
+
+/** Returns an upstream for each imported service of the mesh; none until they are known. */
+function readImportedNames(
+  context: SnapshotContext,
+  Token: string,
+  read: Read,
+): readonly Upstream[] {
+  if (!context.config().peeringEnabled) return [];
+  const result = readRequiredQuery(
+    context,
+    "Internal.PeeredUpstreams",
+    { ...DEFAULT_QUERY, Token },
+    read,
+  );
+  return (result?.Services ?? []).map(({ Peer, ServiceName }) => ({
+    ...upstreamNamed(ServiceName.Name),
+    DestinationPeer: Peer,
   }));
 }
 
-/** Returns an upstream for each name, with the settings of config entries; undefined until they are known. */
+/** The local servers assign that address. With the other ones, a peer could receive the connections to any address. */
+const withOnlyVirtualIp = ({ Node, Service }: CheckServiceNode): CheckServiceNode => ({
+  Node,
+  Service: {
+    ...DEFAULT_SERVICE,
+    TaggedAddresses: { [VIRTUAL_IP_TAG]: { Address: virtualIpOf(Service) ?? "", Port: 0 } },
+  },
+  Checks: null,
+});
+
+/** Returns the upstreams with the settings of config entries; undefined until they are known. */
 function withSettings(
   context: SnapshotContext,
   { proxy, Token }: { readonly proxy: NodeService; readonly Token: string },
-  names: readonly string[],
+  upstreams: readonly Upstream[],
   read: Read,
 ): readonly Upstream[] | undefined {
-  const parts = Array.from({ length: Math.ceil(names.length / UPSTREAMS_PER_QUERY) }, (_, at) => {
-    const part = names.slice(at * UPSTREAMS_PER_QUERY, (at + 1) * UPSTREAMS_PER_QUERY);
-    const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams: part.map(upstreamNamed) } };
-    const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(service) };
-    const settings = readRequiredQuery(context, "ConfigEntry.ResolveServiceConfig", request, read);
-    return settings && mergeServiceConfig(service, settings).Proxy.Upstreams;
-  });
+  const parts = Array.from(
+    { length: Math.ceil(upstreams.length / UPSTREAMS_PER_QUERY) },
+    (_, at) => {
+      const part = upstreams.slice(at * UPSTREAMS_PER_QUERY, (at + 1) * UPSTREAMS_PER_QUERY);
+      const service = { ...proxy, Proxy: { ...proxy.Proxy, Upstreams: part } };
+      const request = { ...DEFAULT_QUERY, Token, ...serviceConfigRequest(service) };
+      const settings = readRequiredQuery(
+        context,
+        "ConfigEntry.ResolveServiceConfig",
+        request,
+        read,
+      );
+      return settings && mergeServiceConfig(service, settings).Proxy.Upstreams;
+    },
+  );
   return parts.includes(undefined) ? undefined : parts.flatMap((part) => part ?? []);
 }

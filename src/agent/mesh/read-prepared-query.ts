@@ -1,9 +1,8 @@
 /** Reads the instances of an upstream that is a prepared query. It has no discovery chain: config entries do not apply. */
-import { numberIn, type UpstreamSnapshot } from "../../connect/xds/index.ts";
+import type { UpstreamSnapshot } from "../../connect/xds/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { MILLISECOND, SECOND } from "../../go/index.ts";
 import { memoryUpTo } from "../../limits/index.ts";
-import { DiscoveryChain, DiscoveryTarget, zeroValue } from "../../model/index.ts";
+import type { DiscoveryTarget } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import {
   DEFAULT_QUERY,
@@ -11,15 +10,19 @@ import {
   type PreparedQueryResult,
 } from "../../rpc/index.ts";
 import { repeat, type SourceOptions } from "./proxy-sources.ts";
-import { protocolIn } from "./read-upstream.ts";
+import {
+  protocolIn,
+  readPeeredTarget,
+  upstreamWith,
+  type SnapshotContext,
+} from "./read-upstream.ts";
+import { ONLY_TARGET, singleTargetChain } from "./single-target-chain.ts";
 import type { Dependencies, Source } from "./shared-sources.ts";
 
 /** As in Consul. The result of a prepared query cannot be watched. */
 const REPEAT_MS = 10_000;
-const DEFAULT_TIMEOUT_MS = 5000;
-const TARGET = "query";
 
-type Result = Pick<PreparedQueryResult, "Service" | "Nodes" | "Datacenter">;
+type Result = Pick<PreparedQueryResult, "Service" | "Nodes" | "Datacenter" | "PeerName">;
 /** The result of a query that does not exist: it can be created later. */
 const NONE: Result = { Service: "", Nodes: [], Datacenter: "" };
 
@@ -49,12 +52,12 @@ const resultSource = (options: SourceOptions, query: PreparedQueryExecution): So
 
 /** Returns undefined until the query has a result. */
 export function readPreparedQuery(
-  context: SourceOptions,
+  context: SnapshotContext,
   upstream: UpstreamSnapshot["upstream"],
   { Token, trustDomain, datacenter }: Record<"Token" | "trustDomain" | "datacenter", string>,
   read: Dependencies["read"],
 ): UpstreamSnapshot | undefined {
-  const { Config, Datacenter, DestinationName: QueryIDOrName } = upstream;
+  const { Config, Datacenter, DestinationName: QueryIDOrName, MeshGateway } = upstream;
   const query = {
     ...DEFAULT_QUERY,
     Token,
@@ -68,41 +71,20 @@ export function readPreparedQuery(
   const result = read(JSON.stringify(["prepared-query", query]), resultSource(context, query));
   if (result === undefined) return undefined;
   const name = `${QueryIDOrName}.default.${Datacenter || datacenter}.query.${trustDomain}`;
-  const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? DEFAULT_TIMEOUT_MS;
-  const chain: DiscoveryChain = {
-    ...zeroValue(DiscoveryChain),
-    ServiceName: QueryIDOrName,
-    Namespace: "default",
-    Datacenter: Datacenter || datacenter,
-    Protocol: protocolIn(Config) || "tcp",
-    StartNode: TARGET,
-    Nodes: {
-      [TARGET]: {
-        Type: "resolver",
-        Name: QueryIDOrName,
-        Routes: null,
-        Splits: null,
-        LoadBalancer: null,
-        Resolver: {
-          Default: true,
-          ConnectTimeout: Number.isFinite(timeoutMs) ? timeoutMs * MILLISECOND : 5 * SECOND,
-          RequestTimeout: 0,
-          Target: TARGET,
-          Failover: null,
-        },
-      },
-    },
-    Targets: {
-      [TARGET]: {
-        ...zeroValue(DiscoveryTarget),
-        ID: TARGET,
-        Service: result.Service,
-        Namespace: "default",
-        Datacenter: result.Datacenter || datacenter,
-        SNI: name,
-        Name: name,
-      },
-    },
-  };
-  return { upstream, chain, instances: new Map([[TARGET, result.Nodes]]) };
+  const { Service, PeerName: Peer = "", Nodes } = result;
+  const place =
+    Peer === "" ? { Datacenter: result.Datacenter || datacenter } : { Peer, MeshGateway };
+  const single = singleTargetChain(upstream, datacenter, {
+    Service,
+    SNI: name,
+    Name: name,
+    ...place,
+  });
+  const chain = { ...single, Protocol: protocolIn(Config) || "tcp" };
+  const target = chain.Targets?.[ONLY_TARGET] as DiscoveryTarget;
+  const reached =
+    Peer === ""
+      ? { target, instances: Nodes }
+      : readPeeredTarget(context, target, Nodes, Token, read);
+  return reached && upstreamWith(upstream, chain, [reached]);
 }

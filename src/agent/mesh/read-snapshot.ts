@@ -9,10 +9,12 @@ import { tokenOf } from "../local/registration-context.ts";
 import { leafSource, meshSource, readRequiredQuery, rootsSource } from "./proxy-sources.ts";
 import { readApiGateway } from "./read-api-gateway.ts";
 import { readDialedServices } from "./read-dialed-services.ts";
+import { withPeers } from "./read-gateway-peers.ts";
 import { readIngress } from "./read-ingress.ts";
 import { readMeshGateway } from "./read-mesh-gateway.ts";
 import { readPreparedQuery } from "./read-prepared-query.ts";
 import { readTerminating } from "./read-terminating.ts";
+import { readClientBundles } from "./read-trust-bundles.ts";
 import { readUpstream, type Read, type SnapshotContext } from "./read-upstream.ts";
 import {
   extensionsOf,
@@ -51,10 +53,16 @@ export function readSnapshot(
     const request = { service: name, token: Token, dnsNames };
     const known = readIdentity(context, request, read);
     const settings = readSettings(name, identity);
+    const ofService = { ServiceName: name, Kind: "", Token };
+    const hasClients = isSidecar || identity !== undefined;
+    const trustBundles = hasClients
+      ? readClientBundles(context, ofService, known?.trustDomain, read)
+      : [];
     if (known === undefined || settings === undefined) return undefined;
     const extensions = extensionsOf(service, settings);
     const own = {
       ...known,
+      trustBundles,
       extensions,
       isPermissive: isPermissive(service, settings, known),
       maxRequestHeadersKb: settings.maxRequestHeadersKb,
@@ -94,7 +102,7 @@ export function readSnapshot(
   const gatewayUpstreams = ingress.listeners.flatMap(({ services }) =>
     services.map(({ upstream }) => upstream),
   );
-  return {
+  const snapshot = {
     ...proxy,
     upstreams: [...upstreams, ...gatewayUpstreams],
     ingress: ingress.listeners,
@@ -107,6 +115,7 @@ export function readSnapshot(
         ? readMeshGateway(context, Token, proxy.trustDomain, read, exposesServers(service))
         : [],
   };
+  return service.Kind === "mesh-gateway" ? withPeers(context, snapshot, Token, read) : snapshot;
 }
 
 /** Reads what a service needs to accept connections: its certificate and its intentions. */

@@ -10,8 +10,11 @@ import {
   type DiscoveryTarget,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Methods } from "../../rpc/index.ts";
+import { peeredTarget, type ReachedTarget } from "./peered-target.ts";
 import type { PreviousUpstreams } from "./previous-upstreams.ts";
 import { readQuery, type SourceOptions } from "./proxy-sources.ts";
+import { readTrustBundle } from "./read-trust-bundles.ts";
+import { ONLY_TARGET, singleTargetChain } from "./single-target-chain.ts";
 import type { Dependencies } from "./shared-sources.ts";
 import { isForeignTarget } from "./unsupported-restrictions.ts";
 
@@ -31,6 +34,7 @@ export interface SnapshotContext extends SourceOptions {
     | "dnsDomain"
     | "enableCentralServiceConfig"
     | "limits"
+    | "peeringEnabled"
     | "tokens"
   >;
 }
@@ -66,7 +70,15 @@ export function readUpstream(
   Token: string,
   read: Read,
 ): UpstreamSnapshot | undefined {
-  const { Config, Datacenter, DestinationName, MeshGateway } = upstream;
+  const { Config, Datacenter, DestinationName, DestinationPeer: Peer, MeshGateway } = upstream;
+  if (Peer !== "") {
+    const target = { Service: DestinationName, Peer, MeshGateway };
+    const chain = singleTargetChain(upstream, context.config().datacenter, target);
+    const found = readTargets(context, upstream, chain, Token, read);
+    // The peer decides about the protocol.
+    const Protocol = found?.peered?.get(ONLY_TARGET)?.protocol ?? "";
+    return found && { ...found, chain: { ...found.chain, Protocol } };
+  }
   const timeoutMs = numberIn(Config, "connect_timeout_ms") ?? 0;
   const request = {
     Token,
@@ -77,17 +89,78 @@ export function readUpstream(
     OverrideMeshGateway: MeshGateway,
   };
   const chain = readChain(context, request, read);
-  if (chain === undefined) return undefined;
-  const instances = new Map<string, readonly CheckServiceNode[]>();
-  for (const target of Object.values(chain.Targets ?? {})) {
-    const found = isForeignTarget(target)
-      ? NO_INSTANCES
-      : readInstances(context, target, Token, read);
-    if (found !== undefined) instances.set(target.ID, found);
+  return chain && readTargets(context, upstream, chain, Token, read);
+}
+
+/** Reads the instances of all targets of a chain. Returns undefined until they are known. */
+export function readTargets(
+  context: SnapshotContext,
+  upstream: Upstream,
+  chain: DiscoveryChain,
+  Token: string,
+  read: Read,
+): UpstreamSnapshot | undefined {
+  const targets = Object.values(chain.Targets ?? {});
+  const known = targets.flatMap((target) => readTarget(context, target, Token, read) ?? []);
+  return known.length === targets.length ? upstreamWith(upstream, chain, known) : undefined;
+}
+
+export function upstreamWith(
+  upstream: Upstream,
+  chain: DiscoveryChain,
+  targets: readonly ReachedTarget[],
+): UpstreamSnapshot {
+  const instances = new Map(targets.map((one) => [one.target.ID, one.instances]));
+  const peered = new Map(
+    targets.flatMap((one) => (one.peered ? [[one.target.ID, one.peered]] : [])),
+  );
+  if (peered.size === 0) return { upstream, chain, instances };
+  const Targets = Object.fromEntries(targets.map(({ target }) => [target.ID, target]));
+  return { upstream, chain: { ...chain, Targets }, instances, peered };
+}
+
+function readTarget(
+  context: SnapshotContext,
+  target: DiscoveryTarget,
+  Token: string,
+  read: Read,
+): ReachedTarget | undefined {
+  if (isForeignTarget(target)) return { target, instances: NO_INSTANCES };
+  if (target.Peer !== "") {
+    const proxies = readImportedProxies(context, target, Token, read);
+    return readPeeredTarget(context, target, proxies, Token, read);
   }
-  return instances.size === Object.keys(chain.Targets ?? {}).length
-    ? { upstream, chain, instances }
-    : undefined;
+  const instances = readInstances(context, target, Token, read);
+  return instances && { target, instances };
+}
+
+/** Returns the mesh gateways through which a peer exports a service. */
+export function readImportedProxies(
+  context: SnapshotContext,
+  { Service: ServiceName, Peer: PeerName }: Pick<DiscoveryTarget, "Service" | "Peer">,
+  Token: string,
+  read: Read,
+): readonly CheckServiceNode[] | undefined {
+  const request = { ...INSTANCES, Token, ServiceName, PeerName };
+  return readQuery(context, "Health.ConnectNodes", request, read)?.Nodes;
+}
+
+/** Connections to a peer always pass its mesh gateways. In the mode `local`, they first pass the own ones. */
+export function readPeeredTarget(
+  context: SnapshotContext,
+  target: DiscoveryTarget,
+  proxies: readonly CheckServiceNode[] | undefined,
+  Token: string,
+  read: Read,
+): ReachedTarget | undefined {
+  const bundle = readTrustBundle(context, target.Peer, Token, read);
+  const isLocal = target.MeshGateway.Mode === "local";
+  const gateways = isLocal ? readGateways(context, context.config().datacenter, Token, read) : [];
+  if (bundle === undefined || proxies === undefined || gateways === undefined) return undefined;
+  return peeredTarget(target, bundle, proxies, (valid) => {
+    if (!isLocal) return valid;
+    return hasHealthy(valid) ? withoutWanAddresses(gateways) : [];
+  });
 }
 
 /** Returns the protocol in the settings of an upstream; "" if they have none. */

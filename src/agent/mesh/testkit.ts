@@ -133,6 +133,7 @@ export async function agentWith(
     refusals,
     filters,
     register,
+    apply: servers.apply.bind(servers),
     addService,
     memory,
     exceeded,

@@ -9,11 +9,17 @@ import {
   startTestServer,
   type LoggedLine,
 } from "../../http/testkit.ts";
-import { CaRoots, DEFAULT_SERVICE, zeroValue, type NodeService } from "../../model/index.ts";
+import {
+  CaRoots,
+  DEFAULT_SERVICE,
+  DiscoveryTarget,
+  zeroValue,
+  type NodeService,
+} from "../../model/index.ts";
 import { any, codecOf, MsgpackReader, type AnyValue } from "../../msgpack/index.ts";
 import { pause, type Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { DEFAULT_QUERY, type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
+import { type Delegate, type MethodName, type Methods } from "../../rpc/index.ts";
 import { METHODS } from "../../rpc/methods/table.ts";
 import { agentWith, SETTLE_MS } from "./testkit.ts";
 import { withRestrictionLog } from "./unsupported-restrictions.ts";
@@ -183,17 +189,11 @@ test("reads the settings of local upstreams from the list of Consul 1.16", () =>
 test("logs each restriction once a minute", async () => {
   const { clock } = simPlatform({ seed: 1 });
   const lines: LoggedLine[] = [];
-  const servers = withRecordings({} as Delegate, () => clock);
+  const target = { ...zeroValue(DiscoveryTarget), ID: "db.default.east.dc1", Partition: "east" };
+  const servers = { call: async () => ({ value: { Chain: { Targets: { target } } } }) };
   const delegate = withRestrictionLog(servers, clock, recordingLogger(lines));
-  for (const key of [...Object.keys(RECORDED), ...Object.keys(RECORDED)]) {
-    const [method, Name] = key.split(" ");
-    await delegate.call(method as "ConfigEntry.Get", {
-      ...DEFAULT_QUERY,
-      Kind: "",
-      Name: Name ?? "",
-    });
-  }
+  for (const Name of ["db", "db"]) await delegate.call("DiscoveryChain.Get", { Name } as never);
   expect(lines.map(({ fields }) => Object.values(fields).join(": "))).toEqual([
-    "upstream db.default.default.external.east: Peer, Partition or Namespace",
+    "upstream db.default.east.dc1: Partition or Namespace",
   ]);
 });

@@ -12,11 +12,9 @@ import {
 import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
 
-/** Whether the instances are in a peer, a partition or a namespace. The local service with the same name is another service. */
+/** Whether the instances are in another partition or namespace. The local service with the same name is another service. */
 export const isForeignTarget = (target: DiscoveryTarget): boolean =>
-  !isLocalScope("namespace", target.Namespace) ||
-  !isLocalScope("partition", target.Partition) ||
-  target.Peer !== "";
+  !isLocalScope("namespace", target.Namespace) || !isLocalScope("partition", target.Partition);
 
 type Describe<M extends MethodName> = (
   reply: Methods[M]["reply"],
@@ -36,7 +34,7 @@ const RESTRICTIONS: { readonly [M in MethodName]?: Describe<M> } = {
   "DiscoveryChain.Get": ({ value }) =>
     Object.values(value.Chain?.Targets ?? {})
       .filter(isForeignTarget)
-      .map(({ ID }) => [`upstream ${ID}`, "Peer, Partition or Namespace"]),
+      .map(({ ID }) => [`upstream ${ID}`, "Partition or Namespace"]),
   "ConfigEntry.Get": ({ value: { Entry } }) => {
     const part = Entry && OF_API_GATEWAYS.test(Entry.Kind) && unsupportedPartOf(Entry);
     return part ? [[`the listeners of ${Entry.Kind} ${Entry.Name}`, part]] : [];

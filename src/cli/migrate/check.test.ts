@@ -211,8 +211,8 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [proxyOnClient({}), "difference envoy: 1 proxy"],
   [proxyOnClient({ Kind: "api-gateway" }), "difference envoy: 1 proxy"],
   [
-    proxyOnClient({ Proxy: { Upstreams: [{ DestinationPeer: "x" }] } }),
-    "blocker mesh-settings: p on c1 (DestinationPeer)",
+    proxyOnClient({ Proxy: { Upstreams: [{ DestinationPort: "x" }] } }),
+    "blocker mesh-settings: p on c1 (DestinationPort)",
     "difference envoy: 1 proxy",
   ],
 ];

@@ -169,10 +169,12 @@ test.each([
     resolver({ PrioritizeByLocality: { Mode: "failover" } }),
     "does not support PrioritizeByLocality",
   ],
-  [resolver({ Failover: { "*": { Targets: [{ Peer: "eu" }] } } }), "Peer (cluster peering)"],
-  [upstreams({ Overrides: [{ Name: "a", Peer: "eu" }] }), "Peer (cluster peering)"],
+  [resolver({ Redirect: { Peer: "eu" } }), "Redirect.Peer defined without Redirect.Service"],
+  [
+    resolver({ Failover: { "*": { Targets: [{ Peer: "eu", Datacenter: "dc2" }] } } }),
+    "Targets[0]: Peer cannot be set with Datacenter",
+  ],
   [routed({ Partition: "a" }), "Partitions are a Consul Enterprise feature"],
-  [{ Kind: "mesh", Peering: { PeerThroughMeshGateways: true } }, "does not support Peering"],
 ])("refuses what proxies would not apply: %j", (entry, text) => {
   expect(new EntryList().put(entry).body).toContain(text);
 });

@@ -36,14 +36,28 @@ function validateRedirect(entry: ServiceResolver): string | undefined {
   const { Name, Redirect, Failover } = entry;
   if (Redirect === null) return undefined;
   if (Object.keys(Failover ?? {}).length > 0) return "Redirect and Failover cannot both be set";
-  const { Service, ServiceSubset, Namespace, Datacenter } = Redirect;
+  const { Service, ServiceSubset, Namespace, Datacenter, Peer } = Redirect;
+  const conflict = conflictWithPeer(Redirect, "Redirect.");
+  if (conflict !== undefined) return conflict;
   if (Service === Name && !hasSubset(entry, ServiceSubset) && Service !== "") {
     return `Redirect.ServiceSubset "${ServiceSubset}" is not a valid subset of "${Service}"`;
   }
   if (Service !== "") return undefined;
   if (ServiceSubset !== "") return "Redirect.ServiceSubset defined without Redirect.Service";
   if (Namespace !== "") return "Redirect.Namespace defined without Redirect.Service";
+  if (Peer !== "") return "Redirect.Peer defined without Redirect.Service";
   return Datacenter === "" ? "Redirect is empty" : undefined;
+}
+
+/** A peer exports a service as a whole, from one datacenter. @param path precedes the names of fields in the error */
+function conflictWithPeer(
+  target: Readonly<Record<"Peer" | "ServiceSubset" | "Partition" | "Datacenter", string>>,
+  path = "",
+): string | undefined {
+  if (target.Peer === "") return undefined;
+  if (target.ServiceSubset !== "") return `${path}Peer cannot be set with ${path}ServiceSubset`;
+  if (target.Partition !== "") return `${path}Partition cannot be set with ${path}Peer`;
+  return target.Datacenter === "" ? undefined : `${path}Peer cannot be set with ${path}Datacenter`;
 }
 
 function validateFailover(entry: ServiceResolver): string | undefined {
@@ -75,6 +89,8 @@ function validateTargets(entry: ServiceResolver, subset: string): string | undef
   if (ServiceSubset !== "") return ": Targets cannot be set with ServiceSubset";
   if (Service !== "") return ": Targets cannot be set with Service";
   for (const [i, target] of (Targets ?? []).entries()) {
+    const conflict = conflictWithPeer(target);
+    if (conflict !== undefined) return `.Targets[${i}]: ${conflict}`;
     const isOwn = target.Service === "" || target.Service === entry.Name;
     if (isOwn && !hasSubset(entry, target.ServiceSubset)) {
       return `.Targets[${i}]: ServiceSubset "${target.ServiceSubset}" is not a valid subset of "${entry.Name}"`;

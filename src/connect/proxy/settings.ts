@@ -65,6 +65,9 @@ export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
   if (Proxy.EnvoyExtensions?.length || Proxy.MutualTLSMode === "permissive") {
     throw new Error("EnvoyExtensions and MutualTLSMode permissive need Envoy as the proxy");
   }
+  if (Proxy.Upstreams?.some(({ DestinationPeer }) => DestinationPeer !== "")) {
+    throw new Error("DestinationPeer is not supported by the built-in proxy: run Envoy instead");
+  }
   const config = Proxy.Config ?? {};
   const port = numberOf(config["bind_port"]) ?? Port;
   const localPort = Proxy.LocalServicePort;

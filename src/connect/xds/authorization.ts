@@ -6,23 +6,25 @@
  */
 import { createHash } from "node:crypto";
 import { LIMITS, memoryUpTo } from "../../limits/index.ts";
-import { spiffeUri } from "../csr/index.ts";
 import { foldCase, oncePer, requiresJwt } from "../../model/index.ts";
 import { measurePermissions } from "../intentions/index.ts";
 import { jwtRules } from "./jwt-filter.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
-import { escapeRegex, headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
+import { headerMatcher, methodMatcher, regexMatcher } from "./matchers.ts";
+import { originOf, principalOf, WILDCARD } from "./principals.ts";
 import type { HttpPermission, ProxySnapshot, SourceIntention } from "./proxy-snapshot.ts";
 
 const FILTERS = {
   tcp: "envoy.extensions.filters.network.rbac.v3.RBAC",
   http: "envoy.extensions.filters.http.rbac.v3.RBAC",
 } as const;
-const WILDCARD = "*";
 /** The memory of the rule for one source, without its name and permissions. */
 const SOURCE_BYTES = 1024;
 
-export type Access = Pick<ProxySnapshot, "intentions" | "isAllowedByDefault" | "trustDomain">;
+export type Access = Pick<
+  ProxySnapshot,
+  "intentions" | "isAllowedByDefault" | "trustDomain" | "trustBundles"
+>;
 
 /** Names a filter and the resource with its configuration. */
 const nameOf = (layer: keyof typeof FILTERS, identity?: string): string =>
@@ -42,14 +44,22 @@ export function authorizationConfig(
   access: Access & Pick<ProxySnapshot, "identity">,
 ): TypedMessage {
   const policies = Object.fromEntries(
-    decidingIntentions(access).flatMap((intention, index, all) => {
-      const permission = permissionOf(intention, layer, access.isAllowedByDefault);
-      if (permission === undefined) return [];
-      const earlier = intention.SourceName === WILDCARD ? all.slice(0, index) : [];
-      const others = earlier.map(({ SourceName }) => SourceName);
-      const principal = principalOf(intention.SourceName, others, access.trustDomain);
-      return [[`intention-${index}`, { permissions: [permission], principals: [principal] }]];
-    }),
+    [...intentionsByOrigin(access)].flatMap(([origin, all]) =>
+      all.flatMap((intention, index) => {
+        const permission = permissionOf(intention, layer, access.isAllowedByDefault);
+        if (permission === undefined) return [];
+        const earlier = intention.SourceName === WILDCARD ? all.slice(0, index) : [];
+        const except = earlier.map(({ SourceName }) => SourceName);
+        const principal = principalOf(
+          { origin, name: intention.SourceName, except },
+          layer,
+          access,
+        );
+        const name =
+          origin === access.trustDomain ? `intention-${index}` : `intention-${index}-${origin}`;
+        return [[name, { permissions: [permission], principals: [principal] }]];
+      }),
+    ),
   );
   const stats = layer === "tcp" ? { stat_prefix: "connect_authz" } : {};
   return typed("envoy.config.core.v3.TypedExtensionConfig", {
@@ -86,10 +96,23 @@ export const denyingPermissions = <T extends Pick<Access, "intentions">>(access:
   ),
 });
 
-/** Returns one intention for each named source, and at last one for all others. Denies those that do not fit. */
-function decidingIntentions(access: Access): readonly SourceIntention[] {
+/** Returns the deciding intentions for this cluster, and for each peer that may connect. A local `*` does not apply to peers. */
+function intentionsByOrigin(access: Access): ReadonlyMap<string, readonly SourceIntention[]> {
+  const peers = new Map([[access.trustDomain, [""]]]);
+  for (const bundle of access.trustBundles ?? []) {
+    peers.set(originOf(bundle), [
+      ...(peers.get(originOf(bundle)) ?? []),
+      foldCase(bundle.PeerName),
+    ]);
+  }
+  return new Map([...peers].map(([origin, names]) => [origin, decidingIntentions(access, names)]));
+}
+
+/** Returns one intention for each named source of these peers, and at last one for all others. Denies those that do not fit. */
+function decidingIntentions(access: Access, peers: readonly string[]): readonly SourceIntention[] {
   const bySource = new Map<string, SourceIntention>();
   for (const intention of access.intentions.slice(0, countFitting(access.intentions))) {
+    if (!peers.includes(foldCase(intention.SourcePeer ?? ""))) continue;
     const source = foldCase(intention.SourceName);
     if (!bySource.has(source)) bySource.set(source, intention);
     // It applies to everything that is left.
@@ -98,30 +121,6 @@ function decidingIntentions(access: Access): readonly SourceIntention[] {
   const Action = access.isAllowedByDefault && !hasTooManyRules(access) ? "allow" : "deny";
   return [...bySource.values(), { SourceName: WILDCARD, Action }];
 }
-
-/** Matches the SPIFFE ID of a service in any datacenter. @param others sources to which `*` does not apply */
-function principalOf(source: string, others: readonly string[], trustDomain: string): Message {
-  if (source !== WILDCARD) {
-    const id = { kind: "service", trustDomain, datacenter: "", service: source } as const;
-    const [, name = ""] = spiffeUri(id).split("/svc/");
-    return serviceMatcher(escapeRegex(name), trustDomain);
-  }
-  const all = serviceMatcher("[^/]+", trustDomain);
-  if (others.length === 0) return all;
-  const not = others.map((other) => ({ not_id: principalOf(other, [], trustDomain) }));
-  return { and_ids: { ids: [all, ...not] } };
-}
-
-/** Names of services are equal if they differ only in case. */
-const serviceMatcher = (nameRegex: string, trustDomain: string): Message => ({
-  authenticated: {
-    principal_name: {
-      safe_regex: regexMatcher(
-        `spiffe://${escapeRegex(trustDomain)}/ns/default/dc/[^/]+/svc/(?i:${nameRegex})`,
-      ),
-    },
-  },
-});
 
 /** Returns which requests an intention allows; undefined for none. Connections without HTTP have no permissions, and no tokens. */
 function permissionOf(
@@ -182,14 +181,22 @@ export function nextGeneration(previous: Generation | undefined, access: Access)
   if (previous !== undefined && !losesAccess(previous.access, access)) {
     return { id: previous.id, access };
   }
-  const content = JSON.stringify([decidingIntentions(access), access.isAllowedByDefault]);
+  const content = JSON.stringify([[...intentionsByOrigin(access)], access.isAllowedByDefault]);
   return { id: createHash("sha256").update(content).digest("hex").slice(0, 8), access };
 }
 
 function losesAccess(before: Access, after: Access): boolean {
-  const hasSameDefault = before.isAllowedByDefault === after.isAllowedByDefault;
-  if (hasSameDefault && before.intentions === after.intentions) return false;
-  const [old, current] = [accessBySource(before), accessBySource(after)];
+  const parts = ["intentions", "isAllowedByDefault", "trustBundles"] as const;
+  if (parts.every((part) => before[part] === after[part])) return false;
+  const current = intentionsByOrigin(after);
+  return [...intentionsByOrigin(before)].some(([origin, old]) =>
+    losesAccessOfOrigin(accessBySource(old), accessBySource(current.get(origin) ?? [])),
+  );
+}
+
+type AccessBySource = ReadonlyMap<string, string>;
+
+function losesAccessOfOrigin(old: AccessBySource, current: AccessBySource): boolean {
   const [oldRest, currentRest] = [old.get(WILDCARD), current.get(WILDCARD)];
   return [...old.keys(), ...current.keys()].some((source) => {
     const next = current.get(source) ?? currentRest;
@@ -200,8 +207,8 @@ function losesAccess(before: Access, after: Access): boolean {
   });
 }
 
-const accessBySource = (access: Access): ReadonlyMap<string, string> =>
-  new Map(decidingIntentions(access).map((one) => [foldCase(one.SourceName), accessOf(one)]));
+const accessBySource = (intentions: readonly SourceIntention[]): AccessBySource =>
+  new Map(intentions.map((one) => [foldCase(one.SourceName), accessOf(one)]));
 
 function accessOf({ Action, Permissions, JWT = null }: SourceIntention): string {
   if (!Permissions?.length && Action !== "allow") return "none";

@@ -1,7 +1,12 @@
 /** Clusters: to which instances a proxy connects, and how. */
 import { spiffeUri } from "../csr/index.ts";
 import { ipVersion } from "../../go/index.ts";
-import { oncePer, type DiscoveryNode, type DiscoveryTarget } from "../../model/index.ts";
+import {
+  oncePer,
+  type DiscoveryNode,
+  type DiscoveryTarget,
+  type ServiceAddress,
+} from "../../model/index.ts";
 import { parseTyped, typed, type Message, type TypedMessage } from "./messages.ts";
 import {
   settingsIn,
@@ -88,7 +93,8 @@ function targetCluster(
 ): TypedMessage {
   const { upstream, chain } = snapshot;
   const { Config } = upstream;
-  const identity = { sni: target.SNI, uri: uriMatcher(proxy.trustDomain, target) };
+  const peered = snapshot.peered?.get(target.ID);
+  const identity = { sni: target.SNI, uri: uriMatcher(proxy.trustDomain, target), peered };
   const tls = clientTls(proxy, identity);
   const custom = customCluster(snapshot);
   if (custom !== undefined) return { ...custom, transportSocket: tls };
@@ -96,17 +102,33 @@ function targetCluster(
   return typed(CLUSTER, {
     name,
     alt_stat_name: name,
-    type: "EDS",
-    eds_cluster_config: { eds_config: ADS },
+    ...discoveryOf(name, peered?.hosts),
     connect_timeout: milliseconds(timeout),
     circuit_breakers: circuitBreakers(Config),
-    outlier_detection: outlierDetection(Config),
+    // The health of a peer's gateways is not that of its service, so only errors can start a failover.
+    outlier_detection: {
+      ...(peered && resolver.Failover && { max_ejection_percent: 100 }),
+      ...outlierDetection(Config),
+    },
     // With too few healthy instances, requests would also go to the others.
     common_lb_config: { healthy_panic_threshold: { value: 0 } },
     ...balancing(resolver.LoadBalancer),
     transport_socket: tls,
     ...protocolOptions(chain.Protocol),
   });
+}
+
+/** Returns how a cluster finds its instances. @param hosts the result of `namedHosts` */
+export function discoveryOf(name: string, hosts: readonly ServiceAddress[] | undefined): Message {
+  if (hosts === undefined) return { type: "EDS", eds_cluster_config: { eds_config: ADS } };
+  const lb_endpoints = hosts.map(({ Address, Port }) => ({
+    endpoint: { address: socketAddress(Address, Port) },
+  }));
+  return {
+    type: "STRICT_DNS",
+    dns_lookup_family: "V4_PREFERRED",
+    load_assignment: { cluster_name: name, endpoints: [{ lb_endpoints }] },
+  };
 }
 
 const uriMatcher = (trustDomain: string, target: DiscoveryTarget): Message => {

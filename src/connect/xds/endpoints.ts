@@ -1,6 +1,11 @@
 /** Endpoints: the instances of a cluster, with their health and their shares of the traffic. */
-import { PORT_MAX } from "../../go/index.ts";
-import { instanceAddress, type CheckServiceNode, type DiscoveryTarget } from "../../model/index.ts";
+import { ipVersion, PORT_MAX } from "../../go/index.ts";
+import {
+  instanceAddress,
+  type CheckServiceNode,
+  type DiscoveryTarget,
+  type ServiceAddress,
+} from "../../model/index.ts";
 import { socketAddress, targetClusters } from "./clusters.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ProxySnapshot, UpstreamSnapshot } from "./proxy-snapshot.ts";
@@ -40,4 +45,22 @@ export function endpointOf(
     health_status: isHealthy && hasPort ? "HEALTHY" : "UNHEALTHY",
     load_balancing_weight: Math.min(Math.max(weight, WEIGHT.min), WEIGHT.max),
   };
+}
+
+const HOST_NAME = /^[\w.-]{1,253}$/;
+
+/**
+ * Returns the valid addresses of the healthy instances in another network, if one has a name instead of an IP address. Envoy resolves
+ * names only in a cluster, and refuses endpoints with them.
+ */
+export function namedHosts(
+  instances: readonly CheckServiceNode[],
+): readonly ServiceAddress[] | undefined {
+  const hostOf = ({ Node, Service }: CheckServiceNode) => instanceAddress(Node, Service, true);
+  if (instances.every((one) => ipVersion(hostOf(one).Address) !== 0)) return undefined;
+  return instances
+    .filter(({ Checks }) => (Checks ?? []).every(({ Status }) => Status !== "critical"))
+    .map(hostOf)
+    .filter(({ Address }) => ipVersion(Address) !== 0 || HOST_NAME.test(Address))
+    .filter(({ Port }) => Port > 0 && Port <= PORT_MAX);
 }

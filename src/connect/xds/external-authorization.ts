@@ -180,7 +180,9 @@ function localCluster(uri: string, protocol: string, connect_timeout: string): T
 
 /** Returns the cluster of the last route, and of its largest split: the filter can use only one. */
 function upstreamCluster(proxy: ProxySnapshot, service: string): string | undefined {
-  const found = allUpstreams(proxy).find(({ upstream }) => upstream.DestinationName === service);
+  const found = allUpstreams(proxy).find(
+    ({ upstream }) => upstream.DestinationName === service && upstream.DestinationPeer === "",
+  );
   if (found === undefined) return undefined;
   const { Nodes, StartNode } = found.chain;
   const routed = Nodes?.[StartNode]?.Routes?.at(-1)?.NextNode ?? StartNode;

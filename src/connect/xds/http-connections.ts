@@ -3,6 +3,7 @@ import { REQUEST_HEADERS_MAX_KB } from "../config-entries/index.ts";
 import { authorizationFilter } from "./authorization.ts";
 import { jwtFilters } from "./jwt-filter.ts";
 import { typed, type Message } from "./messages.ts";
+import { CLIENT_CERTIFICATE_HEADER } from "./principals.ts";
 import { numberIn } from "./proxy-settings.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 import { ADS } from "./tls-sockets.ts";
@@ -19,6 +20,8 @@ export interface HttpConnections {
   readonly isFromMesh?: boolean;
   /** Whether paths are normalized before they are matched. Default: `isFromMesh`. */
   readonly isNormalized?: boolean;
+  /** Whether the clients are proxies of a peer. Their identity replaces the one that they claim in the header. */
+  readonly isFromPeer?: boolean;
   /** Whether intentions decide by path. */
   readonly hasPermissions?: boolean;
   /** Whether the service must not see the certificate of its client. */
@@ -33,8 +36,11 @@ export interface HttpConnections {
 }
 
 export const httpConnections = (options: HttpConnections): Message => {
-  const { routes, isFromMesh = false, protocol, proxy } = options;
+  const { routes, isFromMesh = false, isFromPeer = false, protocol, proxy } = options;
   const showsCertificate = isFromMesh && options.hidesClientCertificate !== true;
+  // Intentions for peers need the header, so the routes remove it after the authorization.
+  const hidesLater = isFromMesh && !showsCertificate && Boolean(proxy?.trustBundles?.length);
+  const removal = hidesLater ? { request_headers_to_remove: [CLIENT_CERTIFICATE_HEADER] } : {};
   const filter = (name: string, type: string, config: Message = {}): Message => ({
     name: `envoy.filters.http.${name}`,
     typed_config: typed(`${HTTP}.${name}.v3.${type}`, config),
@@ -45,7 +51,7 @@ export const httpConnections = (options: HttpConnections): Message => {
       stat_prefix: options.statPrefix,
       ...(typeof routes === "string"
         ? { rds: { route_config_name: routes, config_source: ADS } }
-        : { route_config: routes }),
+        : { route_config: { ...routes, ...removal } }),
       http_filters: [
         ...(isFromMesh && proxy ? jwtFilters(proxy) : []),
         ...(isFromMesh ? [authorizationFilter("http", options.identity)] : []),
@@ -65,9 +71,10 @@ export const httpConnections = (options: HttpConnections): Message => {
       // Otherwise, `//admin` would pass a refusal of `/admin`. Some services need such paths, so that this is not the default.
       ...(options.hasPermissions === true ? { merge_slashes: true } : {}),
       ...options.log,
-      ...(showsCertificate
+      ...(hidesLater ? { forward_client_cert_details: "FORWARD_ONLY" } : {}),
+      ...(showsCertificate || isFromPeer
         ? {
-            forward_client_cert_details: "APPEND_FORWARD",
+            forward_client_cert_details: isFromPeer ? "SANITIZE_SET" : "APPEND_FORWARD",
             set_current_client_cert_details: {
               subject: true,
               cert: true,

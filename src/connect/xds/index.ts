@@ -25,6 +25,7 @@ export {
   type Translate,
 } from "./proxy-resources.ts";
 export type { Steps } from "./encode-in-steps.ts";
+export { namedHosts } from "./endpoints.ts";
 export { numberIn } from "./proxy-settings.ts";
 export { faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
@@ -32,9 +33,12 @@ export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {
   DialedDestination,
   DialedService,
+  ExportedService,
   GatewayDestination,
   IngressListener,
   LinkedService,
+  PeerBundle,
+  PeeredTarget,
   ProxySnapshot,
   SourceIntention,
   UpstreamSnapshot,

@@ -129,7 +129,8 @@ export const tcpProxy = (statPrefix: string, cluster: string, log: Message = {})
 
 /** Names an upstream in listeners and routes. */
 export function upstreamName(upstream: Upstream): string {
-  const { DestinationName, DestinationType, Datacenter } = upstream;
+  const { DestinationName, DestinationType, DestinationPeer, Datacenter } = upstream;
+  if (DestinationPeer !== "") return `${DestinationName}?peer=${DestinationPeer}`;
   const name =
     DestinationType === "prepared_query" ? `prepared_query:${DestinationName}` : DestinationName;
   return Datacenter === "" ? name : `${name}?dc=${Datacenter}`;
@@ -156,7 +157,10 @@ export function upstreamListener(proxy: ProxySnapshot, snapshot: UpstreamSnapsho
 export function upstreamFilter(proxy: ProxySnapshot, snapshot: UpstreamSnapshot): Message {
   const { upstream, chain } = snapshot;
   const name = upstreamName(upstream);
-  const statPrefix = `upstream.${name}.default.default.${chain.Datacenter}`;
+  const statPrefix =
+    upstream.DestinationPeer === ""
+      ? `upstream.${name}.default.default.${chain.Datacenter}`
+      : `upstream_peered.${upstream.DestinationName}.default.${upstream.DestinationPeer}`;
   const log = accessLog(proxy);
   if (isHttpLike(chain.Protocol)) {
     return httpConnections({

@@ -3,18 +3,20 @@
  * datacenter and the service: `[subset.]service.default.dc.internal.trust-domain`.
  */
 import { accessLog } from "./access-logs.ts";
-import { CLUSTER } from "./clusters.ts";
-import { endpointOf } from "./endpoints.ts";
+import { CLUSTER, discoveryOf } from "./clusters.ts";
+import { endpointOf, namedHosts } from "./endpoints.ts";
+import { exportResources } from "./exported-services.ts";
 import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { tcpProxy } from "./listeners.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
 import type { ResourceMessages } from "./proxy-resources.ts";
 import type { GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
-import { ADS } from "./tls-sockets.ts";
 
 export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {
   const { destinations = [], datacenter } = gateway;
-  const remote = destinations.filter((one) => one.datacenter !== datacenter);
+  const exports = exportResources(gateway);
+  const all = [...destinations, ...exports.destinations];
+  const remote = destinations.filter((one) => ![datacenter, ""].includes(one.datacenter));
   const chains = remote.map(({ name }): Message => ({
     filter_chain_match: { server_names: [`*.${name}`] },
     filters: [tcpProxy(`mesh_gateway_remote.${name}`, name, accessLog(gateway))],
@@ -22,12 +24,12 @@ export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {
   // The name is that of the cluster.
   const local = { filters: [SNI_CLUSTER, tcpProxy("mesh_gateway_local", "", accessLog(gateway))] };
   return {
-    cluster: destinations.map((one) => clusterOf(gateway, one)),
-    endpoints: destinations.map((one) => endpointsOf(one, datacenter)),
-    secret: [],
+    cluster: [...all.map((one) => clusterOf(gateway, one)), ...exports.cluster],
+    endpoints: [...all.map((one) => endpointsOf(one, datacenter)), ...exports.endpoints],
+    secret: exports.secret,
     extension: [],
-    listener: gatewayListeners(gateway, { filter_chains: [...chains, local] }),
-    routes: [],
+    listener: gatewayListeners(gateway, { filter_chains: [...exports.chains, ...chains, local] }),
+    routes: exports.routes,
   };
 }
 
@@ -38,12 +40,11 @@ const SNI_CLUSTER: Message = {
 
 const clusterOf = (
   gateway: ProxySnapshot,
-  { name, datacenter }: GatewayDestination,
+  { name, datacenter, instances }: GatewayDestination,
 ): TypedMessage =>
   typed(CLUSTER, {
     name,
-    type: "EDS",
-    eds_cluster_config: { eds_config: ADS },
+    ...discoveryOf(name, datacenter === gateway.datacenter ? undefined : namedHosts(instances)),
     ...gatewayConnections(gateway, datacenter !== gateway.datacenter),
     outlier_detection: {},
   });

@@ -168,7 +168,14 @@ export function* encodeOwnResources(
 ): Steps<ResourceSet> {
   const { identities, service } = proxy;
   const own = yield* encodeResources({
-    ...resourcesOf({ ...proxy, upstreams: [], ingress: [], linked: [], destinations: [] }),
+    ...resourcesOf({
+      ...proxy,
+      upstreams: [],
+      ingress: [],
+      linked: [],
+      destinations: [],
+      exported: [],
+    }),
     ...(identities && {
       secret: identities.flatMap(secretsOf),
       extension: identities.flatMap(authorizationConfigs),
@@ -185,7 +192,7 @@ export function* encodeOwnResources(
 export function differsOnlyInInstances(one: ProxySnapshot, other: ProxySnapshot): boolean {
   const withoutInstances = (proxy: ProxySnapshot): object => ({
     ...proxy,
-    upstreams: proxy.upstreams.map(({ upstream, chain }) => [upstream, chain]),
+    upstreams: proxy.upstreams.map(({ upstream, chain, peered }) => [upstream, chain, peered]),
   });
   const isSidecar = one.service.Kind === "connect-proxy" && one.dialed === undefined;
   // An extension can change endpoints.

@@ -14,8 +14,10 @@ import type {
   JwtRequirement,
   Mesh,
   NodeService,
+  ServiceAddress,
   ServiceResolver,
   TerminatingGateway,
+  TrustBundle,
 } from "../../model/index.ts";
 
 export interface ProxySnapshot {
@@ -28,6 +30,8 @@ export interface ProxySnapshot {
   readonly leaf: Pick<IssuedCertificate, "CertPEM" | "PrivateKeyPEM">;
   /** Intentions that can apply to connections to the service. The first one that matches decides. */
   readonly intentions: readonly SourceIntention[];
+  /** Of the peers that may connect. */
+  readonly trustBundles?: readonly PeerBundle[];
   /** Whether connections are allowed to which no intention applies. */
   readonly isAllowedByDefault: boolean;
   /** Changes when open connections must be closed; see `authorization.ts`. */
@@ -54,6 +58,8 @@ export interface ProxySnapshot {
   readonly identities?: readonly ProxySnapshot[];
   /** Only of mesh gateways. */
   readonly destinations?: readonly GatewayDestination[];
+  /** Only of mesh gateways. Their services are also in `upstreams`. */
+  readonly exported?: readonly ExportedService[];
   /** Only of ingress gateways. Their services are also in `upstreams`. */
   readonly ingress?: readonly IngressListener[];
   /** Only of API gateways. The services of their routes are in `upstreams`, if they are known. */
@@ -74,6 +80,29 @@ export interface DialedDestination {
   readonly protocol: string;
   /** The terminating gateways that lead to the addresses. */
   readonly gateways: readonly CheckServiceNode[];
+}
+
+/** The certificate authorities of a peer. */
+export type PeerBundle = Pick<
+  TrustBundle,
+  "PeerName" | "TrustDomain" | "ExportedPartition" | "RootPEMs"
+>;
+
+/** A service that peers reach through a mesh gateway. */
+export interface ExportedService {
+  readonly peers: readonly string[];
+  readonly upstream: UpstreamSnapshot;
+}
+
+/** How a proxy connects to a target in a peer. */
+export interface PeeredTarget {
+  readonly roots: readonly string[];
+  /** The certificate of the server must have one of these SPIFFE IDs. */
+  readonly ids: readonly string[];
+  /** That of the service in the peer. */
+  readonly protocol: string;
+  /** See `namedHosts`. */
+  readonly hosts: readonly ServiceAddress[] | undefined;
 }
 
 /** A service that a transparent proxy reaches at one of its addresses. */
@@ -106,6 +135,7 @@ export interface GatewayDestination {
   readonly name: string;
   /** "" for another datacenter. */
   readonly service: string;
+  /** "" for a peer. */
   readonly datacenter: string;
   readonly instances: readonly CheckServiceNode[];
   readonly onlyPassing: boolean;
@@ -136,10 +166,13 @@ export interface UpstreamSnapshot {
   readonly chain: DiscoveryChain;
   /** By ID of the chain's targets, also those that are not healthy. */
   readonly instances: ReadonlyMap<string, readonly CheckServiceNode[]>;
+  /** By ID of the targets in peers. */
+  readonly peered?: ReadonlyMap<string, PeeredTarget>;
 }
 
 /** The decision of an intention for one source. */
 export type SourceIntention = Pick<Intention, "SourceName" | "Action"> & {
+  readonly SourcePeer?: string;
   /** Decide instead of `Action` about HTTP requests. The first one that matches applies. */
   readonly Permissions?: readonly Permission[] | null;
   /** Each request of the source needs a token. */

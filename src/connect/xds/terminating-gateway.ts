@@ -17,6 +17,7 @@ import { authorizationConfig, authorizationFilter, hasPermissions } from "./auth
 import { CLUSTER, protocolOptions } from "./clusters.ts";
 import { addressesOf } from "./destinations.ts";
 import { endpointOf } from "./endpoints.ts";
+import { exportedName } from "./exported-services.ts";
 import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
@@ -105,7 +106,7 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
   const routes = { virtual_hosts: [{ name: identity, domains: ["*"], routes: [route] }] };
   return {
     name: `${target.Name}-${proxy.generation}`,
-    filter_chain_match: { server_names: [target.SNI] },
+    filter_chain_match: { server_names: [target.SNI, ...namesForPeers({ proxy, chain, target })] },
     transport_socket: serverTls(proxy),
     filters:
       layerOf(chain) === "http"
@@ -126,6 +127,18 @@ function filterChainOf({ proxy, chain, target, resolver, settings }: Linked): Me
             tcpProxy(statPrefix, target.Name, accessLog(proxy)),
           ],
   };
+}
+
+/** Mesh gateways pass the TCP connections of peers on with the name under which the service is exported. */
+function namesForPeers({
+  proxy,
+  chain,
+  target,
+}: Pick<Linked, "proxy" | "chain" | "target">): readonly string[] {
+  const start = chain.Targets?.[chain.Nodes?.[chain.StartNode]?.Resolver?.Target ?? ""];
+  if (start?.Name !== target.Name) return [];
+  const peers = (proxy.trustBundles ?? []).map(({ PeerName }) => PeerName);
+  return peers.map((peer) => exportedName(chain.ServiceName, peer, proxy.trustDomain));
 }
 
 function clusterOf(linked: Linked): TypedMessage {

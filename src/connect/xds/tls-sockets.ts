@@ -5,7 +5,7 @@
 import { oncePer, type GatewayTlsConfig } from "../../model/index.ts";
 import { ENVOY_CIPHER_SUITES } from "../config-entries/index.ts";
 import { typed, type Message, type TypedMessage } from "./messages.ts";
-import type { LinkedService, ProxySnapshot } from "./proxy-snapshot.ts";
+import type { LinkedService, PeerBundle, PeeredTarget, ProxySnapshot } from "./proxy-snapshot.ts";
 
 export const ADS = { ads: {}, resource_api_version: "V3" } as const;
 
@@ -18,7 +18,7 @@ export const tlsSocket = (context: TypedMessage): Message => ({
   typed_config: context,
 });
 
-type Identity = Pick<ProxySnapshot, "identity">;
+type Identity = Pick<ProxySnapshot, "identity" | "trustBundles">;
 
 const leafName = ({ identity }: Identity): string =>
   identity === undefined ? "leaf" : `leaf:${identity}`;
@@ -28,7 +28,7 @@ export const secretsOf = ({
   leaf,
   roots,
   ...proxy
-}: Pick<ProxySnapshot, "leaf" | "roots"> & Identity): TypedMessage[] => [
+}: Pick<ProxySnapshot, "leaf" | "roots" | "trustDomain"> & Identity): TypedMessage[] => [
   typed(SECRET, {
     name: leafName(proxy),
     tls_certificate: {
@@ -40,7 +40,36 @@ export const secretsOf = ({
     name: "roots",
     validation_context: { trusted_ca: { inline_string: roots.join("\n") } },
   }),
+  ...(proxy.trustBundles?.length
+    ? [
+        trustSecret(clientRootsName(proxy), [
+          ...proxy.trustBundles,
+          { TrustDomain: proxy.trustDomain, RootPEMs: roots },
+        ]),
+      ]
+    : []),
 ];
+
+/** Names the authorities of clients. Those of peers are not valid for upstreams. */
+const clientRootsName = ({ identity = "", trustBundles }: Identity): string =>
+  trustBundles?.length ? `client-roots:${identity}` : "roots";
+
+/** Accepts a certificate only from the authorities of its own trust domain. Of several bundles for a domain, the last one applies. */
+export function trustSecret(
+  name: string,
+  bundles: readonly Pick<PeerBundle, "TrustDomain" | "RootPEMs">[],
+): TypedMessage {
+  const byDomain = new Map(bundles.map((one) => [one.TrustDomain, one.RootPEMs.join("\n")]));
+  const trust_domains = [...byDomain].map(([domain, inline_string]) => ({
+    name: domain,
+    trust_bundle: { inline_string },
+  }));
+  const custom_validator_config = {
+    name: "envoy.tls.cert_validator.spiffe",
+    typed_config: typed(`${TLS}.SPIFFECertValidatorConfig`, { trust_domains }),
+  };
+  return typed(SECRET, { name, validation_context: { custom_validator_config } });
+}
 
 type TlsConfig = NonNullable<NonNullable<ProxySnapshot["mesh"]>["TLS"]>["Incoming"];
 
@@ -66,14 +95,17 @@ function tlsParameters(config: TlsConfig | undefined): Message {
   return Object.keys(parameters).length === 0 ? {} : { tls_params: parameters };
 }
 
-/** Accepts clients with a certificate of the mesh. */
-export const serverTls = (proxy: Pick<ProxySnapshot, "mesh"> & Identity): Message =>
+/** Accepts clients with a certificate of the mesh, or of a peer. @param roots names the secret with their authorities */
+export const serverTls = (
+  proxy: Pick<ProxySnapshot, "mesh"> & Identity,
+  roots = clientRootsName(proxy),
+): Message =>
   tlsSocket(
     typed(`${TLS}.DownstreamTlsContext`, {
       common_tls_context: {
         ...tlsParameters(proxy.mesh?.TLS?.Incoming),
         tls_certificate_sds_secret_configs: [secretConfig(leafName(proxy))],
-        validation_context_sds_secret_config: secretConfig("roots"),
+        validation_context_sds_secret_config: secretConfig(roots),
       },
       require_client_certificate: true,
     }),
@@ -117,26 +149,39 @@ export interface ServerIdentity {
   readonly sni: string;
   /** Matches the URI in the server's certificate. */
   readonly uri: Message;
+  /** Replaces `uri` and the local authorities. */
+  readonly peered?: PeeredTarget | undefined;
+}
+
+const matchingUris = (matchers: readonly Message[]): Message => ({
+  match_typed_subject_alt_names: matchers.map((matcher) => ({ san_type: "URI", matcher })),
+});
+
+function validationOf({ uri, peered }: ServerIdentity): Message {
+  if (peered?.ids.length) {
+    const trusted_ca = { inline_string: peered.roots.join("\n") };
+    const names = matchingUris(peered.ids.map((exact) => ({ exact })));
+    return { validation_context: { trusted_ca, ...names } };
+  }
+  // The `uri` of a target in a peer has no datacenter, and so matches no certificate.
+  return {
+    combined_validation_context: {
+      default_validation_context: matchingUris([uri]),
+      validation_context_sds_secret_config: secretConfig("roots"),
+    },
+  };
 }
 
 /** Accepts only servers with the identity of the requested service. */
-export const clientTls = (
-  { mesh }: Pick<ProxySnapshot, "mesh">,
-  { sni, uri }: ServerIdentity,
-): Message =>
+export const clientTls = ({ mesh }: Pick<ProxySnapshot, "mesh">, server: ServerIdentity): Message =>
   tlsSocket(
     typed(`${TLS}.UpstreamTlsContext`, {
       common_tls_context: {
         ...tlsParameters(mesh?.TLS?.Outgoing),
         tls_certificate_sds_secret_configs: [secretConfig("leaf")],
-        combined_validation_context: {
-          default_validation_context: {
-            match_typed_subject_alt_names: [{ san_type: "URI", matcher: uri }],
-          },
-          validation_context_sds_secret_config: secretConfig("roots"),
-        },
+        ...validationOf(server),
       },
-      sni,
+      sni: server.sni,
     }),
   );
 

@@ -4,6 +4,7 @@ import {
   GatewayService,
   HealthCheck,
   list,
+  map,
   Node,
   NodeService,
   PeeredServiceName,
@@ -14,7 +15,14 @@ import {
   type Static,
 } from "../../model/index.ts";
 import { CATALOG } from "./catalog.ts";
-import { listAnswer, query, queryArgs, type CallSameServer } from "./method.ts";
+import {
+  answer,
+  listAnswer,
+  PLAIN_QUERY_ARGS,
+  query,
+  queryArgs,
+  type CallSameServer,
+} from "./method.ts";
 import type { QueryOptions } from "./query.ts";
 
 type NameQuery = QueryOptions & { readonly ServiceName: string };
@@ -34,6 +42,10 @@ const upstreams = query<NameQuery, { readonly Services: readonly Static<typeof S
   reply: listAnswer("Services", ServiceName),
   fallback: noServices,
 });
+
+type NamesByPeer = {
+  readonly Services: Readonly<Record<string, readonly Static<typeof ServiceName>[] | null>>;
+};
 
 /** An instance behind a gateway; only `GatewayService` if the service has none. */
 const GatewayInstance = struct("ServiceInfo", {
@@ -56,6 +68,18 @@ export const MESH_TOPOLOGY = {
     args: queryArgs({}),
     reply: listAnswer("Services", PeeredServiceName),
     fallback: noServices,
+  }),
+  /** The services that each peer reaches through mesh gateways. */
+  "Internal.ExportedPeeredServices": query<QueryOptions, NamesByPeer>({
+    args: PLAIN_QUERY_ARGS,
+    reply: answer(
+      { Services: map(list(ServiceName)) },
+      { toWire: (value) => value, fromWire: ({ Services }) => ({ Services: Services ?? {} }) },
+    ),
+    fallback: async (call, args) => ({
+      ...(await noServices(call, args)),
+      value: { Services: {} },
+    }),
   }),
   /** The instances of the gateways of one kind that lead to a service. */
   "Internal.ServiceGateways": query<

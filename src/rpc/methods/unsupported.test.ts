@@ -25,12 +25,12 @@ async function replyTo(name: string, args: object): Promise<Uint8Array> {
   return writer.finish();
 }
 
-test.each([
-  ["Catalog.ServiceList", {}, { ...META, Services: [{ Name: "consul" }] }],
-  ["Internal.ExportedPeeredServices", {}, { ...META, Services: {} }],
-])("replies to %s of %o", async (name, args, expected) => {
-  expect(decodeToJson(await replyTo(name, args))).toEqual(expected);
-});
+test.each([["Catalog.ServiceList", {}, { ...META, Services: [{ Name: "consul" }] }]])(
+  "replies to %s of %o",
+  async (name, args, expected) => {
+    expect(decodeToJson(await replyTo(name, args))).toEqual(expected);
+  },
+);
 
 test.each([
   ["ACL.Apply", "ACL support disabled"],

@@ -142,6 +142,8 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   const Services = [{ Name: MARK, Consumers: [{ Peer: "eu" }] }];
   const exports = JSON.stringify({ Kind: "exported-services", Name: "default", Services });
   apply(configEntryCommand("upsert", decodeConfigEntry(exports)));
+  // Mesh gateways serve only the exported services that are in the mesh.
+  apply(configEntryCommand("upsert", { ...resolver, Name: MARK }));
   return { ...acl, denied: SecretID };
 }
 
@@ -327,6 +329,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Peering.TrustBundleListByService": { ServiceName: "web", Kind: "mesh-gateway" },
   "Peering.ExportedServices": {},
   "Peering.ImportedServices": {},
+  "Internal.ExportedPeeredServices": {},
   "Internal.ExportedServicesForPeer": { PeerName: "eu" },
   "ConnectCA.Roots": {},
   "ConnectCA.Sign": { CSR: requestFor({ uris: [serviceUri("web")] }) },
@@ -498,7 +501,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     ConfigEntry.Apply: service "x" write
     ConfigEntry.Delete: service "web" write
     ConfigEntry.Get: service "web" read
-    ConfigEntry.List: service "web" read
+    ConfigEntry.List: service "needs-permission" read; service "web" read
     ConfigEntry.ListAll: service "needs-permission" read; service "p" read; service "web" read
     ConfigEntry.ResolveServiceConfig: service "web" read
     DiscoveryChain.Get: service "web" read
@@ -520,6 +523,7 @@ test("a recording contains the smallest policy for each method", { tags: "slow" 
     Peering.TrustBundleListByService: service "web" write
     Peering.ExportedServices: mesh = "read"
     Peering.ImportedServices: mesh = "read"
+    Internal.ExportedPeeredServices: service "needs-permission" read
     Internal.ExportedServicesForPeer: mesh = "write"
     ConnectCA.Sign: service "web" write
     ConnectCA.SignIntermediate: operator = "write"

@@ -256,6 +256,14 @@ export const internalAccess: AccessRules<"Internal"> = {
   },
   "Internal.ExportedServicesForPeer": (caller) =>
     caller.authorizer.allows("mesh", "", "write") ? undefined : readableNames(caller),
+  "Internal.ExportedPeeredServices": (caller) =>
+    filterValue(caller, ({ Services }) => {
+      const byPeer = entriesOf(Services).map(
+        ([peer, names]) =>
+          [peer, (names ?? []).filter(({ Name }) => canReadService(caller, Name))] as const,
+      );
+      return { Services: Object.fromEntries(byPeer.filter(([, names]) => names.length > 0)) };
+    }),
   "Internal.ServiceGateways": (caller, { ServiceName }) => {
     requireAccess(caller, "service", ServiceName, "read");
     return filterValue(caller, ({ Nodes }) => ({ Nodes: filterNodes(caller, Nodes) }));

@@ -4,6 +4,7 @@ import { CONSUL_SERVICE, foldCase } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { indexRow, type IndexView, type ReadView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { exportsIndex, exportsOf } from "./exported-services.ts";
 import {
   destinationNames,
   gatewayIndex,
@@ -81,6 +82,19 @@ export const topologyHandlers = {
     caOf(context);
     return peeredUpstreams(context, args, signal);
   },
+  "Internal.ExportedPeeredServices": (context, args, signal) =>
+    queryHandler(() => ({
+      cacheKey: cacheKeyOf("Internal.ExportedPeeredServices"),
+      evaluate: (view) => {
+        const byPeer = view.peerings.all().flatMap(({ Name: peer }) => {
+          const { chains } = exportsOf(view, peer, context.datacenter);
+          const names = chains.map(({ ServiceName: Name }) => ({ Name }));
+          return names.length === 0 ? [] : [[peer, names] as const];
+        });
+        return { Services: Object.fromEntries(byPeer) };
+      },
+      index: exportsIndex,
+    }))(context, args, signal),
   "Internal.ServiceGateways": queryHandler(
     ({ ServiceName, ServiceKind: kind }: Methods["Internal.ServiceGateways"]["args"]) => ({
       cacheKey: cacheKeyOf("Internal.ServiceGateways", ServiceName, kind),

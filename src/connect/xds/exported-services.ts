@@ -1,0 +1,83 @@
+/**
+ * The part of a mesh gateway that accepts the connections of peers to exported services. It passes TCP on without decrypting it. For
+ * HTTP it ends TLS, applies the discovery chain, and tells the sidecar the identity of the client.
+ */
+import { isHttpLike } from "../discovery-chain/index.ts";
+import { accessLog } from "./access-logs.ts";
+import { targetClusters, upstreamClusters } from "./clusters.ts";
+import { upstreamEndpoints } from "./endpoints.ts";
+import { httpConnections } from "./http-connections.ts";
+import { tcpProxy } from "./listeners.ts";
+import type { Message } from "./messages.ts";
+import type { ResourceMessages } from "./proxy-resources.ts";
+import type { ExportedService, GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
+import { routeConfiguration, virtualHost } from "./routes.ts";
+import { secretsOf, serverTls, trustSecret } from "./tls-sockets.ts";
+
+/** Returns the name that the proxies of a peer request in their TLS handshake. */
+export const exportedName = (service: string, peer: string, trustDomain: string): string =>
+  `${service}.default.default.${peer}.external.${trustDomain}`;
+
+interface ExportResources extends Omit<ResourceMessages, "listener" | "extension"> {
+  readonly chains: readonly Message[];
+  /** The targets of the services without HTTP. */
+  readonly destinations: readonly GatewayDestination[];
+}
+
+const isHttp = ({ upstream }: ExportedService): boolean => isHttpLike(upstream.chain.Protocol);
+const secretNameOf = (peer: string): string => `peer:${peer}`;
+
+export function exportResources(gateway: ProxySnapshot): ExportResources {
+  const { exported = [], trustBundles = [] } = gateway;
+  const upstreams = exported.filter(isHttp).map(({ upstream }) => upstream);
+  const ofPeers = trustBundles.map((one) => trustSecret(secretNameOf(one.PeerName), [one]));
+  return {
+    chains: exported.flatMap((one) => one.peers.map((peer) => chainOf(gateway, one, peer))),
+    destinations: exported.filter((one) => !isHttp(one)).flatMap(destinationsOf),
+    cluster: upstreams.flatMap((one) => upstreamClusters(gateway, one)),
+    endpoints: upstreams.flatMap((one) => upstreamEndpoints(gateway, one)),
+    secret:
+      ofPeers.length === 0 ? [] : [...secretsOf({ ...gateway, trustBundles: [] }), ...ofPeers],
+    routes: upstreams.map((one) => {
+      const name = one.chain.ServiceName;
+      return routeConfiguration(name, [virtualHost(name, one)]);
+    }),
+  };
+}
+
+const destinationsOf = ({ upstream }: ExportedService): readonly GatewayDestination[] =>
+  targetClusters(upstream).map(({ name, target }) => ({
+    name,
+    service: target.Service,
+    datacenter: target.Datacenter,
+    instances: upstream.instances.get(target.ID) ?? [],
+    onlyPassing: target.Subset.OnlyPassing,
+  }));
+
+/** Each peer has its own chain, which trusts only its authorities. */
+function chainOf(gateway: ProxySnapshot, service: ExportedService, peer: string): Message {
+  const { ServiceName, Datacenter, Protocol: protocol } = service.upstream.chain;
+  const statPrefix = `mesh_gateway_local_peered.${ServiceName}.default.default.${Datacenter}`;
+  const log = accessLog(gateway);
+  const filter_chain_match = {
+    server_names: [exportedName(ServiceName, peer, gateway.trustDomain)],
+  };
+  if (!isHttp(service)) {
+    const cluster = targetClusters(service.upstream)[0]?.name ?? "";
+    return { filter_chain_match, filters: [tcpProxy(statPrefix, cluster, log)] };
+  }
+  return {
+    filter_chain_match,
+    transport_socket: serverTls(gateway, secretNameOf(peer)),
+    filters: [
+      httpConnections({
+        statPrefix,
+        protocol,
+        routes: ServiceName,
+        isFromPeer: true,
+        proxy: gateway,
+        log,
+      }),
+    ],
+  };
+}

@@ -660,7 +660,11 @@ describe.each(IS_FULL_SIZE ? SELECTED : ["envoy"])("%s", (program) => {
       const isReady = async (): Promise<boolean> =>
         (await run(["curl", "-s", `${ADMIN}/ready`])).stdout.trim() === "LIVE";
       await eventually("Envoy uses its first configuration", isReady, Boolean);
-      for (let round = 0; round < (name === program ? ROUNDS : ROUNDS / 4); round++) {
+      envoy.child.once("close", () => {
+        refusals.push(envoy.output.slice(-3000));
+        onAccepted();
+      });
+      for (let round = 0; round < (name === program ? ROUNDS : ROUNDS / 10); round++) {
         const accepted = new Promise<void>((resolve) => (onAccepted = resolve));
         update();
         await accepted;

@@ -17,9 +17,9 @@ const LIMIT_MS = 120_000;
 
 const NAMESPACES = ["--net", "--mount", "--pid"];
 const UNSHARE = ["unshare", ...NAMESPACES, "--fork", "--kill-child", "--mount-proc", "sh", "-ec"];
-/** The new `/sys` has no cgroups. Plugins of CNI write to `/run` and `/var/lib`. */
+/** The new `/sys` has no cgroups. Plugins of CNI write to `/run` and `/var/lib/cni`. */
 const SETUP = `
-mount -t sysfs none /sys; mount -t tmpfs none /run; mount -t tmpfs none /var/lib
+mount -t sysfs none /sys; mount -t tmpfs none /run; mkdir -p /var/lib/cni; mount -t tmpfs none /var/lib/cni
 ip link set lo up; ip link add eth0 type bridge; ip address add ${ADDRESS}/24 dev eth0; ip link set eth0 up`;
 
 const CERTIFICATE_FLAGS = Object.entries({ cacert: "ca", cert: "certificate", key: "key" }).flatMap(

@@ -6,6 +6,7 @@ import { withoutSecrets, type LoadedConfig, type RuntimeConfig } from "../config
 import { formatDuration, MILLISECOND, SECOND } from "../go/index.ts";
 import { BUILD_DATE } from "../model/index.ts";
 import { hostPort } from "../platform/index.ts";
+import { LEGACY_KEYS, legacySettings } from "./legacy-debug-config.ts";
 
 /** Consul's internal name, and the configuration key. */
 const FROM_KEYS = `
@@ -122,38 +123,6 @@ UseStreamingBackend use_streaming_backend
 XDSUpdateRateLimit xds.update_max_per_second
 `;
 
-/** The same for the names that only Consul 1.8 has. */
-const LEGACY_KEYS = `
-ACLAgentMasterToken acl.tokens.agent_master
-ACLAgentToken acl.tokens.agent
-ACLDefaultPolicy acl.default_policy
-ACLDisabledTTL acl.disabled_ttl
-ACLDownPolicy acl.down_policy
-ACLEnableTokenPersistence acl.enable_token_persistence
-ACLMasterToken acl.tokens.master
-ACLPolicyTTL acl.policy_ttl
-ACLReplicationToken acl.tokens.replication
-ACLRoleTTL acl.role_ttl
-ACLToken acl.tokens.default
-ACLTokenTTL acl.token_ttl
-CAFile ca_file
-CAPath ca_path
-CertFile cert_file
-EncryptVerifyIncoming encrypt_verify_incoming
-EncryptVerifyOutgoing encrypt_verify_outgoing
-KeyFile key_file
-NonVotingServer non_voting_server
-StartJoinAddrsLAN start_join
-StartJoinAddrsWAN start_join_wan
-TLSPreferServerCipherSuites tls_prefer_server_cipher_suites
-UIContentPath ui_content_path
-UIDir ui_dir
-VerifyIncoming verify_incoming
-VerifyIncomingHTTPS verify_incoming_https
-VerifyIncomingRPC verify_incoming_rpc
-VerifyServerHostname verify_server_hostname
-`;
-
 type Values = ReturnType<LoadedConfig["debugConfig"]>;
 
 function readKeys(table: string, values: Values): object {
@@ -198,7 +167,9 @@ export function effectiveConfig({
   const all = {
     ...FIXED,
     ...readKeys(FROM_KEYS, values),
-    ...(isCurrent(config) ? laterSettings(config, values) : legacySettings(config, values)),
+    ...(isCurrent(config)
+      ? laterSettings(config, values)
+      : { ...readKeys(LEGACY_KEYS, values), ...legacySettings(config, values) }),
     ...identity(config, nodeId, version),
     ...addresses(config),
     ...limits(config),
@@ -310,15 +281,6 @@ const tlsSettings = (settings: RuntimeConfig["tls"]["grpc"]): object => ({
   VerifyIncoming: settings.verifyIncoming,
   VerifyOutgoing: false,
   VerifyServerHostname: false,
-});
-
-const legacySettings = (config: RuntimeConfig, values: Values): object => ({
-  ...readKeys(LEGACY_KEYS, values),
-  ACLDatacenter: config.primaryDatacenter,
-  EnableUI: config.ui.isEnabled,
-  TLSCipherSuites: String(values.tls_cipher_suites).split(",").filter(Boolean),
-  TLSMinVersion: values.tls_min_version || "tls12",
-  VerifyOutgoing: config.tls.rpc.verifyOutgoing,
 });
 
 function identity(config: RuntimeConfig, nodeId: string, version: string): object {

@@ -149,6 +149,7 @@ const MODULES = {
   ],
   "server/peering": ["grpc", "server/grpc", "server/endpoints", "server/state", "connect/csr", "connect/discovery-chain", "rpc", "config", "model", "go", ...BASE],
   server: [
+    "tls",
     "connect/api-gateway",
     "server/peering",
     "connect/config-entries",

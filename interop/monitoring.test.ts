@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Certificates } from "./certificates.ts";
 import { waitForLeader, ServerFleet } from "./server-fleet.ts";
 import { eventually, http, Program, run } from "./testkit.ts";
 
@@ -28,8 +29,10 @@ const alerts = [
 const directory = mkdtempSync(join(tmpdir(), "rollcall-monitoring-"));
 const telemetry =
   '-hcl=telemetry {\n prometheus_retention_time = "60s"\n disable_hostname = true\n}';
+const certificates = new Certificates();
 const fleet = new ServerFleet([
   "-bootstrap-expect=3",
+  `-hcl=connect { enabled = true } backup { path = "${directory}" } ${certificates.ca} ${certificates.files("server")}`,
   telemetry,
   ...ADDRESSES.map((address) => `-retry-join=${address}`),
 ]);
@@ -51,8 +54,10 @@ const DNS_QUERY = `const { Resolver } = require("dns").promises;
   const dns = new Resolver(); dns.setServers([process.argv[1]]); dns.resolve4("consul.service.consul")`;
 
 beforeAll(async () => {
+  await certificates.createCa();
+  await certificates.create("server");
   for (const [i, address] of ADDRESSES.entries()) {
-    fleet.start({ name: `s${i + 1}`, address, implementation: "rollcall" });
+    fleet.start({ name: `s${i + 1}`, address, implementation: "rollcall-1.16" });
   }
   const targets = ADDRESSES.map((address) => `"${address}:8500"`).join();
   const config = join(directory, "prometheus.yml");
@@ -82,6 +87,7 @@ afterAll(async () => {
   await load?.catch(() => {});
   await prometheus?.kill("SIGKILL");
   await fleet[Symbol.asyncDispose]();
+  certificates[Symbol.dispose]();
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -103,6 +109,51 @@ test.each([...queries, ...alerts])("%s: %s", async (_, expr) => {
     expr,
     () => queryPrometheus(expr),
     (values) => values.length > 0,
+    50_000,
+  );
+});
+
+test.each([
+  [
+    "kvs.apply is measured only by the leader",
+    "(consul_kvs_apply_count > 0) and consul_server_isLeader == 1",
+    1,
+  ],
+  ["all servers report the health of the cluster", "consul_autopilot_healthy == 1", 3],
+  [
+    "the leader was a candidate",
+    "(consul_raft_state_candidate > 0) and consul_server_isLeader == 1",
+    1,
+  ],
+  ["the log has an age", "consul_raft_leader_oldestLogAge > 0", 1],
+  [
+    "the event loop is partly busy",
+    'consul_raft_thread_main_saturation{quantile="0.5"} > 0 <= 1',
+    3,
+  ],
+  [
+    "commands take a part of the time",
+    'consul_raft_thread_fsm_saturation{quantile="0.9"} > 0 < 1',
+    3,
+  ],
+  [
+    "the collector pauses",
+    "consul_runtime_total_gc_pause_ns > 0 and consul_runtime_gc_pause_ns_count > 0",
+    3,
+  ],
+  ["writes to the log are measured", "consul_raft_boltdb_writeCapacity_sum > 0", 3],
+  ["requests are measured by path", 'consul_api_http_count{method="PUT",path="v1_kv_"} > 0', 3],
+  ["the root is valid for 10 years", "consul_mesh_active_root_ca_expiry / 86400 > 3649 <= 3650", 3],
+  [
+    "the data is counted",
+    'consul_state_nodes{datacenter="dc1"} == 3 and consul_members_servers == 3 and consul_state_kv_entries == 1',
+    3,
+  ],
+])("%s", async (_, expr, count) => {
+  await eventually(
+    expr,
+    () => queryPrometheus(expr),
+    ({ length }) => length === count,
     50_000,
   );
 });

@@ -10,7 +10,7 @@ groups:
           summary: The cluster has no leader; writes fail
           description: "Run `rollcall operator raft list-peers -stale` on any server to find the failed servers. If they are permanently lost, read docs/recovery.md."
       - alert: RollcallNoFailureTolerance
-        expr: max(consul_autopilot_failure_tolerance) < 1
+        expr: min(consul_autopilot_failure_tolerance) < 1
         for: 5m
         labels: { severity: page }
         annotations:
@@ -22,6 +22,45 @@ groups:
         annotations:
           summary: A server has other data than the rest
           description: "`rollcall operator verify` names the server. Start it with an empty data directory, then run the command again."
+      - alert: RollcallServerStateUnverified
+        expr: max(consul_verify_unknown) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: The last verification could not compare the data of a server
+          description: "`rollcall operator verify` names the server and the reason."
+      - alert: RollcallBackupFails
+        expr: max(consul_backup_failed) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: The leader cannot save or verify its backup
+          description: The log of the leader has the error (docs/backups.md).
+      - alert: RollcallBackupTooOld
+        expr: max(consul_backup_age / consul_backup_interval) > 3
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: The newest backup is older than three times `backup.interval`
+          description: The log of the leader has the error (docs/backups.md).
+      - alert: RollcallAgentCertificateExpires
+        expr: min by (instance) (consul_agent_tls_cert_expiry / 86400) < 14
+        labels: { severity: ticket }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 14 days"
+          description: Replace it, and reload the agent (docs/certificates.md).
+      - alert: RollcallMeshRootExpires
+        expr: min(consul_mesh_active_root_ca_expiry / 86400) < 30
+        labels: { severity: ticket }
+        annotations:
+          summary: The root certificate of the service mesh expires within 30 days
+          description: Replace the root (docs/service-certificates.md).
+      - alert: RollcallMeshIntermediateExpires
+        expr: min(consul_mesh_active_signing_ca_expiry / 86400) < 4
+        labels: { severity: page }
+        annotations:
+          summary: The certificate that signs for the service mesh expires within 4 days
+          description: The leader renews it after half of its lifetime. Its log says why Vault or the primary datacenter refuses.
       - alert: RollcallStorageNearlyFull
         expr: max(consul_state_size_bytes / consul_state_quota_bytes) > 0.8
         labels: { severity: page }

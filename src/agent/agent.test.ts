@@ -85,7 +85,7 @@ test("a reload applies telemetry.prefix_filter", async () => {
     );
   const argv = ["-dev", "-bind=127.0.0.1", "-config-file=/etc/a.hcl"];
   const readConfig = () => loadConfig({ argv, platform });
-  await filter('"-consul.http"');
+  await filter('"-consul.api.http"');
   const agent = await startAgent({
     platform,
     logger: noLogger,
@@ -105,11 +105,11 @@ test("a reload applies telemetry.prefix_filter", async () => {
   };
   try {
     await metrics();
-    expect(await metrics()).not.toContain("consul.http.");
+    expect(await metrics()).not.toContain("consul.api.http");
     await filter('"-consul.client"');
     await agent.reload();
     await metrics();
-    expect(await metrics()).toContain("consul.http.GET.v1.agent.metrics");
+    expect(await metrics()).toContain("v1_agent_metrics");
   } finally {
     await agent[Symbol.asyncDispose]();
   }

@@ -25,7 +25,7 @@ import type { AutoConfig, CertificateRenewal, NewClientOptions } from "./auto-co
 import type { CaRootsCache } from "./mesh/ca-roots.ts";
 import { checkDnsAccess } from "./dns-access.ts";
 import { startGrpcListeners } from "./mesh/grpc-listeners.ts";
-import { readGauges } from "./gauges.ts";
+import { CollectorMetrics, readGauges } from "./gauges.ts";
 import type { PoolName } from "./pools/gossip-pool.ts";
 import { recordLastSeen, validateLastSeen } from "./last-seen.ts";
 import { restoreRegistrations } from "./local/load-registrations.ts";
@@ -43,7 +43,7 @@ import { RpcRate } from "./rpc-rate.ts";
 import { watchConfig } from "./config-watcher.ts";
 import { sendCoordinates } from "./send-coordinates.ts";
 import { CertificateMonitor, loadTls, TlsConfigurator, tlsWarnings } from "../tls/index.ts";
-import { dumpMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
+import { dumpMetrics, keyMetrics, metricsNaming, sendMetrics } from "./telemetry/index.ts";
 import { withNewToken, withPersistedTokens } from "./tokens.ts";
 import { validateStart } from "./validate-start.ts";
 import { Watches } from "./watches/index.ts";
@@ -164,7 +164,10 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   const checkTls = (): TlsOptions => tls.checkOptions();
   const registrations = createRegistrations({ ...core, state, store, memberCount, checkTls });
   setGauges(() => [
-    ...readGauges(platform, pools, role, consulVersionOf(config.http.apiCompatibility)),
+    ...readGauges(platform, pools, role, {
+      version: consulVersionOf(config.http.apiCompatibility),
+      datacenter: config.datacenter,
+    }),
     ...memory.gauges(),
     ...expiryGauges(platform, tls),
     { name: "agent.sync.refused", value: registrations.antiEntropy.refusedCount },
@@ -364,11 +367,13 @@ function startMetrics(
   const { telemetry } = loaded.config;
   // There are no gauges until the pools and the role have started, which can take longer than the first interval.
   let readGauges = (): readonly Gauge[] => [];
-  const metrics = new Metrics({
+  const metrics: Metrics = new Metrics({
     clock: platform.clock,
-    readGauges: () => readGauges(),
+    readGauges: () => [...readGauges(), ...collector.readGauges()],
+    declared: keyMetrics(loaded.config.server),
     naming: metricsNaming(telemetry, platform.host.hostname),
   });
+  const collector = scope.use(new CollectorMetrics(platform, metrics));
   scope.use(platform.scheduler.reportTo(metrics));
   scope.use(sendMetrics({ platform, logger, metrics, config: telemetry }));
   return { metrics, setGauges: (read) => void (readGauges = read) };

@@ -4,7 +4,14 @@ import type { LoadedConfig, ReceivedSettings, RuntimeConfig, TokenSlots } from "
 import { cachingDelegate } from "../dns/index.ts";
 import type { HttpContext } from "../http/index.ts";
 import type { MemoryBudget } from "../limits/index.ts";
-import type { DisposableScope, Metrics, LineLogger, Logger, Platform } from "../platform/index.ts";
+import {
+  timeCall,
+  type DisposableScope,
+  type Metrics,
+  type LineLogger,
+  type Logger,
+  type Platform,
+} from "../platform/index.ts";
 import { AgentCache, type Delegate } from "../rpc/index.ts";
 import type { ServerRules } from "../server/index.ts";
 import { withMaxStale, withMetrics, withToken } from "./delegate-decorators.ts";
@@ -91,7 +98,7 @@ type DerivedKeys =
 
 export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   const { role, platform, metrics, config } = parts;
-  const measured = parts.rpcRate.limitDelegate(withMetrics(role.delegate, platform.clock, metrics));
+  const measured = parts.rpcRate.limitDelegate(withMetrics(role.delegate, metrics));
   const tokenlessDelegate = withRestrictionLog(
     withMaxStale(measured),
     platform.clock,
@@ -101,7 +108,8 @@ export function createCore(parts: Omit<Core, DerivedKeys>): Core {
   // This agent's own server requires no token without access control.
   const withOwnToken = (slot: keyof TokenSlots, delegate = tokenlessDelegate): Delegate =>
     server && !acl.enabled ? delegate : withToken(delegate, () => config().tokens[slot]);
-  const permissions = role.permissions && withRecoveryToken(role.permissions, config);
+  const permissions =
+    role.permissions && withRecoveryToken(timedPermissions(parts, role.permissions), config);
   const cache = parts.scope.use(
     new AgentCache({
       memory: parts.memory,
@@ -142,3 +150,16 @@ export function createMeshCertificates({
 }
 
 export type MeshCertificates = ReturnType<typeof createMeshCertificates>;
+
+/** A server measures its own. */
+function timedPermissions(
+  { role, platform, metrics }: Pick<Core, "role" | "platform" | "metrics">,
+  source: PermissionSource,
+): PermissionSource {
+  if (role.kind === "server") return source;
+  return {
+    recorder: source.recorder,
+    resolve: (secret) =>
+      timeCall(platform.clock, metrics, "acl.ResolveToken", () => source.resolve(secret)),
+  };
+}

@@ -10,7 +10,7 @@ import { withMetrics } from "./delegate-decorators.ts";
 function underTest(delegate: Delegate) {
   const { clock } = simPlatform({ seed: 1 });
   const metrics = new Metrics({ clock, readGauges: () => [] });
-  return { metrics, delegate: withMetrics(delegate, clock, metrics) };
+  return { metrics, delegate: withMetrics(delegate, metrics) };
 }
 const query = (ServiceName: string, ServiceTags: readonly string[] = []) => ({
   ...DEFAULT_QUERY,

@@ -1,5 +1,5 @@
 /** Delegates that add metrics, a token or a limit of staleness to another delegate's calls. */
-import type { Clock, Labels, Meter } from "../platform/index.ts";
+import type { Labels, Meter } from "../platform/index.ts";
 import type {
   Answer,
   Delegate,
@@ -8,20 +8,6 @@ import type {
   QueryOptions,
   ServiceQuery,
 } from "../rpc/index.ts";
-
-/** Calls whose duration is measured, with the metric's name. */
-const TIMED: Partial<Readonly<Record<MethodName, string>>> = {
-  "Catalog.Register": "catalog.register",
-  "Catalog.Deregister": "catalog.deregister",
-  "KVS.Apply": "kvs.apply",
-  "PreparedQuery.Apply": "prepared-query.apply",
-  "PreparedQuery.Execute": "prepared-query.execute",
-  "PreparedQuery.Explain": "prepared-query.explain",
-  "Session.Apply": "session.apply",
-  "Session.Renew": "session.renew",
-  "Txn.Apply": "txn.apply",
-  "Txn.Read": "txn.read",
-};
 
 interface Lookup<M extends MethodName> {
   readonly name: string;
@@ -43,16 +29,13 @@ const LOOKUPS: { readonly [M in MethodName]?: Lookup<M> } = {
   "Health.ServiceNodes": { name: "health.service", count: (value) => value.Nodes.length },
 };
 
-/** Counts and times the calls, under Consul's names. */
-export function withMetrics(delegate: Delegate, clock: Clock, meter: Meter): Delegate {
+/** Counts the calls, under Consul's names. */
+export function withMetrics(delegate: Delegate, meter: Meter): Delegate {
   const countFailure = (): void => meter.count("client.rpc.failed");
   const emptyLookups = new EmptyLookups();
   return {
     call(method, args, options) {
       meter.count("client.rpc");
-      const name = TIMED[method];
-      // Read before the call: a local server can respond synchronously.
-      const startedAt = name === undefined ? 0 : clock.now();
       const reply = delegate.call(method, args, options);
       const lookup = LOOKUPS[method];
       if (lookup !== undefined) {
@@ -65,15 +48,7 @@ export function withMetrics(delegate: Delegate, clock: Clock, meter: Meter): Del
         }, countFailure);
         return reply;
       }
-      if (name === undefined) {
-        void reply.catch(countFailure);
-        return reply;
-      }
-      const recordDuration = (): void => meter.sample(name, clock.now() - startedAt);
-      void reply.then(recordDuration, () => {
-        countFailure();
-        recordDuration();
-      });
+      void reply.catch(countFailure);
       return reply;
     },
   };

@@ -1,5 +1,6 @@
 /** The gauges of an agent: its process, its memberships, and on a server those of server/gauges.ts. */
-import { PRIORITIES, type Gauge, type Platform } from "../platform/index.ts";
+import { MILLISECOND } from "../go/index.ts";
+import { PRIORITIES, type Gauge, type Meter, type Platform } from "../platform/index.ts";
 import type { Pools } from "./pools/pools.ts";
 import type { Role } from "./role.ts";
 
@@ -8,7 +9,7 @@ export function readGauges(
   { host, scheduler }: Platform,
   { lan }: Pools,
   role: Role,
-  version: string,
+  { version, datacenter }: Readonly<Record<"version" | "datacenter", string>>,
 ): readonly Gauge[] {
   const usage = host.usage();
   return [
@@ -29,6 +30,48 @@ export function readGauges(
         ["version", version],
       ],
     },
-    ...(role.kind === "server" ? role.gauges : []),
+    ...(role.kind === "server" ? [...role.gauges, ...memberGauges(lan, datacenter)] : []),
   ];
+}
+
+function memberGauges(lan: Pools["lan"], datacenter: string): readonly Gauge[] {
+  const alive = lan.members().filter(({ status }) => status === "alive");
+  const serverCount = alive.filter(({ tags }) => tags["role"] === "consul").length;
+  const labels = [["datacenter", datacenter]] as const;
+  return [
+    { name: "members.servers", value: serverCount, labels },
+    { name: "members.clients", value: alive.length - serverCount, labels },
+  ];
+}
+
+/** Measures the pauses of the garbage collector from the first report on, so that only an agent with monitoring pays for it. */
+export class CollectorMetrics implements Disposable {
+  readonly #subscribe: () => Disposable;
+  #subscription: Disposable | undefined;
+  #totalNs = 0;
+  #count = 0;
+
+  constructor({ host }: Platform, meter: Meter) {
+    this.#subscribe = () =>
+      host.onCollection((pauseMs) => {
+        const pauseNs = Math.round(pauseMs * MILLISECOND);
+        this.#totalNs += pauseNs;
+        this.#count += 1;
+        meter.sample("runtime.gc_pause_ns", pauseNs);
+      });
+  }
+
+  readGauges(): readonly Gauge[] {
+    this.#subscription ??= this.#subscribe();
+    return [
+      { name: "runtime.total_gc_pause_ns", value: this.#totalNs },
+      { name: "runtime.total_gc_runs", value: this.#count },
+    ];
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription?.[Symbol.dispose]();
+    // A later report must not subscribe again.
+    this.#subscription = { [Symbol.dispose]: () => {} };
+  }
 }

@@ -18,6 +18,8 @@ async function reportOf(os: string, program: string, run: SimProgram) {
     zoneOffsetMinutes: () => 0,
     heapBytes: () => 0,
     collectGarbage: () => {},
+    onCollection: () => platform.host.onCollection(),
+    loopBusyMs: () => 0,
     usage: () => platform.host.usage(),
   };
   using check = start({ ...platform, host }, { OSService: "-web", Timeout: 2 * SECOND });

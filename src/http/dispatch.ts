@@ -168,7 +168,11 @@ export class Dispatcher {
       await this.#handleWriteError(error, logged, options);
     }
     const timer = route.timers.get(exchange.method);
-    if (timer !== undefined) this.#context.meter.sample(timer, clock.now() - startedAt);
+    if (timer !== undefined) {
+      const tookMs = clock.now() - startedAt;
+      this.#context.meter.sample("api.http", tookMs, timer.labels);
+      if (options.generation === "1.8") this.#context.meter.sample(timer.legacyName, tookMs);
+    }
     if (settings.logsRequests) {
       const latency = formatDuration((clock.now() - startedAt) * MILLISECOND);
       this.#logger.debug("Request finished", { ...logFields(logged), latency });

@@ -4,6 +4,7 @@
  */
 import type { TSchema } from "../model/index.ts";
 import type { AclAccess, AclResource } from "../acl/index.ts";
+import type { Labels } from "../platform/index.ts";
 import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
 
@@ -80,8 +81,8 @@ export interface Route {
   readonly parameter: string | undefined;
   /** Value of the Allow header. */
   readonly allow: string;
-  /** Names of the request duration metrics, by method. */
-  readonly timers: ReadonlyMap<string, string>;
+  /** By method: the labels of the metric `api.http`, and the name of the metric in Consul 1.8. */
+  readonly timers: ReadonlyMap<string, { readonly labels: Labels; readonly legacyName: string }>;
   /** Replaces the default responses to OPTIONS and to methods that the route does not have. */
   readonly otherMethods: OtherMethods | undefined;
 }
@@ -99,6 +100,14 @@ export function defineRoute(
   const colon = path.indexOf(":");
   const methods = new Map(Object.entries(operations));
   const name = path.slice(1).replace(/:.*/, "_").replaceAll("/", ".");
+  const label = path.slice(1).replace(/:.*/, "").replaceAll("/", "_");
+  const timerOf = (method: string) => ({
+    labels: [
+      ["method", method],
+      ["path", label],
+    ] as const,
+    legacyName: `http.${method}.${name}`,
+  });
   return {
     path,
     tag,
@@ -106,7 +115,7 @@ export function defineRoute(
     prefix: colon === -1 ? path : path.slice(0, colon),
     parameter: colon === -1 ? undefined : path.slice(colon + 1),
     allow: ["OPTIONS", ...methods.keys()].join(","),
-    timers: new Map([...methods.keys()].map((method) => [method, `http.${method}.${name}`])),
+    timers: new Map([...methods.keys()].map((method) => [method, timerOf(method)])),
     otherMethods,
   };
 }

@@ -5,9 +5,11 @@ export {
   intervalTimestamp,
   standardDeviation,
   noMeter,
+  timeCall,
 } from "./metrics/metrics.ts";
 export type {
   Aggregate,
+  DeclaredMetric,
   Gauge,
   Labels,
   MetricsInterval,

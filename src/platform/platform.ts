@@ -328,6 +328,10 @@ export interface Host {
   heapBytes(): number;
   /** Runs a full collection, which blocks the process. */
   collectGarbage(): void;
+  /** Reports each pause of the garbage collector, some time after it. */
+  onCollection(report: (pauseMs: number) => void): Disposable;
+  /** Returns the time for which the event loop has not been idle since the start. */
+  loopBusyMs(): number;
   usage(): HostUsage;
   env(name: string): string | undefined;
   /** Returns the offset of local time from UTC at that time, for display only. */

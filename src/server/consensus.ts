@@ -18,6 +18,8 @@ export interface RaftMember {
 
 export interface Consensus extends AsyncDisposable {
   readonly isLeader: boolean;
+  /** Whether this server is in an election, or in the pre-vote before it. */
+  readonly isCandidate?: boolean;
   /** The leader known to this server. */
   readonly leader: Peer | undefined;
   readonly term: number;

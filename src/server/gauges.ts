@@ -1,17 +1,22 @@
-/** The gauges of a server: its Raft log, its queries, and its state as the leader. */
-import { failureTolerance } from "../model/index.ts";
+/** The gauges of a server: its Raft log, its queries, its data, and its state as the leader. */
+import { X509Certificate } from "node:crypto";
+import type { RuntimeConfig } from "../config/index.ts";
+import { wallMsOf } from "../go/index.ts";
+import { failureTolerance, usageOf } from "../model/index.ts";
 import type { Gauge } from "../platform/index.ts";
+import { parseValidity } from "../tls/index.ts";
 import type { BackupSchedule } from "./backup/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { LeaderLoop } from "./leader/leader-loop.ts";
 import type { LeaderRoutines } from "./leader/leader-routines.ts";
 import type { ServerMetrics } from "./server-metrics.ts";
+import type { Store } from "./state/index.ts";
 import type { StorageQuota } from "./storage-quota.ts";
 import type { Verifier } from "./verify/index.ts";
 
 export interface GaugeSources {
-  readonly consensus: Pick<Consensus, "appliedIndex" | "lastIndex" | "isLeader">;
-  readonly metrics: Pick<ServerMetrics, "blockingQueryCount">;
+  readonly consensus: Pick<Consensus, "appliedIndex" | "lastIndex" | "isLeader" | "leader">;
+  readonly metrics: Pick<ServerMetrics, "blockingQueryCount" | "lastRestoreMs" | "oldestLogAgeMs">;
   readonly leaderLoop: Pick<LeaderLoop, "sessionTimerCount">;
   readonly routines: Pick<LeaderRoutines, "serverStates" | "replicationLagMs">;
   readonly backups: Pick<BackupSchedule, "gauges"> | undefined;
@@ -24,23 +29,88 @@ export function serverGauges(sources: GaugeSources): readonly Gauge[] {
   return [
     { name: "raft.applied_index", value: consensus.appliedIndex },
     { name: "raft.last_index", value: consensus.lastIndex },
+    { name: "raft.fsm.lastRestoreDuration", value: metrics.lastRestoreMs },
     { name: "server.isLeader", value: consensus.isLeader ? 1 : 0 },
     { name: "rpc.queries_blocking", value: metrics.blockingQueryCount },
     { name: "session_ttl.active", value: leaderLoop.sessionTimerCount },
     { name: "state.size_bytes", value: quota.usage.SizeBytes },
     { name: "state.quota_bytes", value: quota.usage.QuotaBytes },
+    ...autopilotGauges(sources),
     ...(consensus.isLeader ? leaderGauges(sources) : []),
   ];
 }
 
-function leaderGauges({ routines, backups, verifier }: GaugeSources): readonly Gauge[] {
+function leaderGauges({ routines, backups, verifier, metrics }: GaugeSources): readonly Gauge[] {
   const { serverStates: states, replicationLagMs: lagMs } = routines;
   return [
     ...(lagMs === undefined ? [] : [{ name: "replication.kv.lag", value: lagMs }]),
+    { name: "raft.leader.oldestLogAge", value: metrics.oldestLogAgeMs },
     ...(backups?.gauges ?? []),
     { name: "verify.different", value: states.filter(({ ID }) => verifier.isDifferent(ID)).length },
     { name: "verify.unknown", value: verifier.unverifiedCount },
-    { name: "autopilot.healthy", value: states.every(({ Healthy }) => Healthy) ? 1 : 0 },
+  ];
+}
+
+/** Only the leader checks the logs of the servers. On the others, a server is healthy if it is alive and there is a leader. */
+function autopilotGauges({
+  consensus: { isLeader, leader },
+  routines,
+}: GaugeSources): readonly Gauge[] {
+  const states = routines.serverStates.map((state) =>
+    isLeader ? state : { ...state, Healthy: leader !== undefined && state.SerfStatus === "alive" },
+  );
+  const isHealthy = states.length > 0 && states.every(({ Healthy }) => Healthy);
+  return [
+    { name: "autopilot.healthy", value: isHealthy ? 1 : 0 },
     { name: "autopilot.failure_tolerance", value: failureTolerance(states) },
   ];
+}
+
+type Datacenters = Pick<RuntimeConfig, "datacenter" | "primaryDatacenter">;
+
+export function stateGauges(store: Store, config: Datacenters, wallMs: number): readonly Gauge[] {
+  const view = store.view();
+  const usage = usageOf(view.nodeCount(), view.instanceGroups());
+  const labels = [["datacenter", config.datacenter]] as const;
+  return [
+    { name: "state.nodes", value: usage.Nodes, labels },
+    { name: "state.services", value: usage.Services, labels },
+    { name: "state.service_instances", value: usage.ServiceInstances, labels },
+    { name: "state.billable_service_instances", value: usage.BillableServiceInstances, labels },
+    { name: "state.kv_entries", value: view.keyCount(), labels },
+    ...Object.entries(usage.ConnectServiceInstances ?? {}).map(([kind, value]): Gauge => ({
+      name: "state.connect_instances",
+      value,
+      labels: [...labels, ["kind", kind]],
+    })),
+    ...caGauges(store, config, wallMs),
+  ];
+}
+
+function caGauges(
+  store: Store,
+  { datacenter, primaryDatacenter }: Datacenters,
+  wallMs: number,
+): readonly Gauge[] {
+  const { ca } = store.view();
+  const root = ca.roots().find(({ Active }) => Active);
+  if (root === undefined) return [];
+  const signsItself = datacenter === primaryDatacenter && ca.configuration()?.Provider !== "vault";
+  const intermediate = signsItself ? undefined : root.IntermediateCerts?.at(-1);
+  const rootEndMs = wallMsOf(root.NotAfter);
+  const signingEndMs = intermediate === undefined ? rootEndMs : endOf(intermediate);
+  const secondsUntil = (endMs: number): number => Math.floor((endMs - wallMs) / 1000);
+  return [
+    { name: "mesh.active-root-ca.expiry", value: secondsUntil(rootEndMs) },
+    { name: "mesh.active-signing-ca.expiry", value: secondsUntil(signingEndMs) },
+  ];
+}
+
+/** A damaged certificate counts as expired. */
+function endOf(pem: string): number {
+  try {
+    return parseValidity(new X509Certificate(pem).validTo);
+  } catch {
+    return 0;
+  }
 }

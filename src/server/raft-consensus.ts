@@ -73,6 +73,10 @@ export class RaftConsensus implements Consensus {
   get isLeader(): boolean {
     return this.#raft?.status.role === "leader";
   }
+  get isCandidate(): boolean {
+    const role = this.#raft?.status.role;
+    return role === "preCandidate" || role === "candidate";
+  }
   get leader(): Peer | undefined {
     return this.#raft?.leader();
   }

@@ -1,5 +1,6 @@
 /** Metrics of servers, with the names that Consul dashboards use. */
 import { readFileSync } from "node:fs";
+import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { testConfig } from "../config/testkit.ts";
 import { testMemory } from "../limits/testkit.ts";
@@ -10,7 +11,8 @@ import { simPlatform } from "../platform/sim/index.ts";
 import { decodeCommand, Store } from "./state/index.ts";
 import { recordedCommands } from "./state/testkit.ts";
 import { startCluster } from "../embed/testing/index.ts";
-import { timeCommands } from "./server-metrics.ts";
+import type { RaftStorage } from "./raft-storage.ts";
+import { ServerMetrics, timeCommands } from "./server-metrics.ts";
 import { startServer } from "./server.ts";
 import { NODE_ID, singleServerPool } from "./testkit.ts";
 import { TOMBSTONE_TTL_MS } from "./leader/tombstone-gc.ts";
@@ -87,6 +89,7 @@ test("measures the leader loop", async () => {
   expect(sessionCount()).toBe(0);
   const after = counts();
   expect(after).toMatchObject({
+    "kvs.apply": 2,
     "fsm.kvs set": 1,
     "fsm.kvs delete": 1,
     "fsm.session create": 1,
@@ -97,6 +100,25 @@ test("measures the leader loop", async () => {
   });
   expect(after["leader.reconcile"]).toBeGreaterThan(10);
   expect(after["raft.fsm.apply"]).toBe((before["raft.fsm.apply"] ?? 0) + 5);
+});
+
+test("measures the last restore, and the age of the first entry that the log still has", async () => {
+  const { clock, meter } = setup();
+  const metrics = new ServerMetrics({ clock, meter });
+  const restore = () => new Promise<void>((resolve) => clock.after(700, resolve));
+  const machine = metrics.timeRestores({ apply: () => {}, snapshot: () => [], restore });
+  await clock.until(machine.restore(Readable.from([])));
+  expect(metrics.lastRestoreMs).toBe(700);
+
+  const wal = { firstIndex: 1, append: async (entries: unknown) => void entries };
+  metrics.timeLogWrites({ wal } as unknown as RaftStorage);
+  for (const index of [1, 2, 3]) {
+    await wal.append([{ index }]);
+    await clock.run(60_000);
+  }
+  expect(metrics.oldestLogAgeMs).toBe(180_000);
+  wal.firstIndex = 3;
+  expect(metrics.oldestLogAgeMs).toBe(60_000);
 });
 
 test("measures Raft requests between servers", async () => {
@@ -130,6 +152,16 @@ test("measures Raft requests between servers", async () => {
   for (const what of ["heartbeat", "appendEntries.rpc", "appendEntries.logs", "installSnapshot"]) {
     expect(sums.get(`consul.raft.replication.${what}.${id}`), what).toBeGreaterThan(0);
   }
+  expect(sums.get("consul.raft.state.candidate")).toBeGreaterThan(0);
+  const gaugeOf = async (node: string, name: string) =>
+    (await cluster.client(node).agent.metrics()).Gauges?.find(
+      ({ Name }) => Name === `consul.${name}`,
+    )?.Value;
+  expect(await gaugeOf(leader, "raft.leader.oldestLogAge")).toBeGreaterThanOrEqual(35_000);
+  expect(await gaugeOf(restarted, "autopilot.healthy")).toBe(1);
+  for (const node of cluster.nodes) if (node !== restarted) cluster.kill(node);
+  await cluster.advance("30s");
+  expect(await gaugeOf(restarted, "autopilot.healthy")).toBe(0);
   // Their duration is 0 in a simulation.
   expect([...sums.keys()]).toEqual(
     expect.arrayContaining([

@@ -1,19 +1,43 @@
 /**
- * Metrics of a server, with Consul's names (Consul docs: "Telemetry") and those of hashicorp/raft 1.1.
+ * Metrics of a server, with Consul's names (Consul docs: "Telemetry") and those of hashicorp/raft.
  * `raft.commitTime` includes the time until the command is applied to this server's store.
  */
-import type { Clock, Labels, Meter } from "../platform/index.ts";
-import type { Delegate } from "../rpc/index.ts";
+import { timeCall, type Clock, type Labels, type Meter } from "../platform/index.ts";
+import type { Delegate, MethodName } from "../rpc/index.ts";
 import type { ApplyResult, Store } from "./state/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { RaftStorage } from "./raft-storage.ts";
 import type { Command, OpaqueRecord } from "../model/index.ts";
-import { isHeartbeat, type Peer, type Transport } from "../raft/index.ts";
+import { isHeartbeat, type Peer, type StateMachine, type Transport } from "../raft/index.ts";
+
+/** Calls whose duration the server that handles them measures, with the metric's name. */
+const TIMED: Partial<Readonly<Record<MethodName, string>>> = {
+  "Catalog.Register": "catalog.register",
+  "Catalog.Deregister": "catalog.deregister",
+  "KVS.Apply": "kvs.apply",
+  "PreparedQuery.Apply": "prepared-query.apply",
+  "PreparedQuery.Execute": "prepared-query.execute",
+  "PreparedQuery.Explain": "prepared-query.explain",
+  "Session.Apply": "session.apply",
+  "Session.Renew": "session.renew",
+  "Txn.Apply": "txn.apply",
+  "Txn.Read": "txn.read",
+};
+
+/** Precision of the age of the oldest log entry. */
+const APPEND_MARK_MS = 10_000;
+const SATURATION_MIN_MS = 1000;
 
 export class ServerMetrics {
   readonly #timing: Timing;
   #blockingCount = 0;
   #isLeader: boolean | undefined;
+  #lastRestoreMs = 0;
+  /** When some entries of the log were appended, oldest first. Entries do not have their time. */
+  #appendMarks: { readonly index: number; readonly at: number }[] = [];
+  #wal: RaftStorage["wal"] | undefined;
+  #fsmBusyMs = 0;
+  #lastSaturation: Readonly<Record<"at" | "loopBusyMs" | "fsmBusyMs", number>> | undefined;
 
   constructor(timing: Timing) {
     this.#timing = timing;
@@ -21,6 +45,55 @@ export class ServerMetrics {
 
   get blockingQueryCount(): number {
     return this.#blockingCount;
+  }
+
+  get lastRestoreMs(): number {
+    return this.#lastRestoreMs;
+  }
+
+  /** Entries from before the start of this server count as appended at the start. */
+  get oldestLogAgeMs(): number {
+    this.#removeOldMarks();
+    const [oldest] = this.#appendMarks;
+    return oldest === undefined ? 0 : this.#timing.clock.now() - oldest.at;
+  }
+
+  /**
+   * Records the shares of the time since the last call for which the event loop was busy, and for which it applied commands.
+   * Call it when metrics are reported.
+   */
+  sampleSaturation(loopBusyMs: number): void {
+    const { clock, meter } = this.#timing;
+    const now = { at: clock.now(), loopBusyMs, fsmBusyMs: this.#fsmBusyMs };
+    const last = (this.#lastSaturation ??= now);
+    const elapsedMs = now.at - last.at;
+    if (elapsedMs < SATURATION_MIN_MS) return;
+    meter.sample(
+      "raft.thread.main.saturation",
+      Math.min(1, (now.loopBusyMs - last.loopBusyMs) / elapsedMs),
+    );
+    meter.sample(
+      "raft.thread.fsm.saturation",
+      Math.min(1, (now.fsmBusyMs - last.fsmBusyMs) / elapsedMs),
+    );
+    this.#lastSaturation = now;
+  }
+
+  /** Measures how long it takes to read a snapshot, from the disk or from the leader. */
+  timeRestores<R>(machine: StateMachine<R>): StateMachine<R> {
+    const { clock } = this.#timing;
+    const timeRestore = async <T>(restoring: () => Promise<T>): Promise<T> => {
+      const startedAt = clock.now();
+      const result = await restoring();
+      this.#lastRestoreMs = clock.now() - startedAt;
+      return result;
+    };
+    const decode = machine.decode?.bind(machine);
+    return {
+      ...machine,
+      restore: (slices) => timeRestore(() => machine.restore(slices)),
+      ...(decode && { decode: (slices) => timeRestore(() => decode(slices)) }),
+    };
   }
 
   /** Measures commands that this server proposes. */
@@ -39,7 +112,9 @@ export class ServerMetrics {
     return (...args) => {
       const startedAt = clock.now();
       const result = apply(...args);
-      meter.sample("raft.fsm.apply", clock.now() - startedAt);
+      const tookMs = clock.now() - startedAt;
+      this.#fsmBusyMs += tookMs;
+      meter.sample("raft.fsm.apply", tookMs);
       return result;
     };
   }
@@ -48,14 +123,31 @@ export class ServerMetrics {
   timeLogWrites(storage: RaftStorage): RaftStorage {
     const { clock, meter } = this.#timing;
     const append = storage.wal.append.bind(storage.wal);
+    this.#wal = storage.wal;
+    this.#appendMarks = [{ index: 0, at: clock.now() }];
     storage.wal.append = async (entries) => {
       const startedAt = clock.now();
+      if (startedAt - (this.#appendMarks.at(-1)?.at ?? 0) >= APPEND_MARK_MS) {
+        this.#removeOldMarks();
+        this.#appendMarks.push({ index: entries[0]?.index ?? 0, at: startedAt });
+      }
       await append(entries);
+      const tookMs = clock.now() - startedAt;
       // Read after the write: a leader writes its first entry before it reports its election.
       const name = this.#isLeader ? "raft.leader.dispatchLog" : "raft.rpc.appendEntries.storeLogs";
-      meter.sample(name, clock.now() - startedAt);
+      meter.sample(name, tookMs);
+      // Dashboards have the names of Consul's default log store.
+      meter.sample("raft.boltdb.storeLogs", tookMs);
+      meter.sample("raft.boltdb.logsPerBatch", entries.length);
+      if (tookMs > 0) meter.sample("raft.boltdb.writeCapacity", (1000 * entries.length) / tookMs);
     };
     return storage;
+  }
+
+  /** Keeps the last mark before the first entry of the log, and all later ones. */
+  #removeOldMarks(): void {
+    const firstIndex = this.#wal?.firstIndex ?? 0;
+    while ((this.#appendMarks[1]?.index ?? Infinity) <= firstIndex) this.#appendMarks.shift();
   }
 
   /** Counts requests from other agents. */
@@ -72,14 +164,18 @@ export class ServerMetrics {
     };
   }
 
-  /** Counts queries that are answered from this server's store. */
+  /** Counts queries that are answered from this server's store, and measures the calls that it handles. */
   countQueries(delegate: Delegate): Delegate {
-    const { meter } = this.#timing;
+    const { clock, meter } = this.#timing;
     return {
       call: (method, args, options) => {
-        if (!("MinQueryIndex" in args)) return delegate.call(method, args, options);
+        const name = TIMED[method];
+        const reply =
+          name === undefined
+            ? delegate.call(method, args, options)
+            : timeCall(clock, meter, name, () => delegate.call(method, args, options));
+        if (!("MinQueryIndex" in args)) return reply;
         meter.count("rpc.query");
-        const reply = delegate.call(method, args, options);
         if (args.MinQueryIndex === 0) return reply;
         this.#blockingCount += 1;
         const ended = (): void => void (this.#blockingCount -= 1);
@@ -89,9 +185,13 @@ export class ServerMetrics {
     };
   }
 
-  /** Counts changes between leader and follower. */
+  /** Counts changes between leader and follower, and elections that this server starts. */
   countStateChanges(consensus: Consensus): Disposable {
+    let wasCandidate = false;
     const update = (): void => {
+      const { isCandidate = false } = consensus;
+      if (isCandidate && !wasCandidate) this.#timing.meter.count("raft.state.candidate");
+      wasCandidate = isCandidate;
       if (consensus.isLeader === this.#isLeader) return;
       this.#isLeader = consensus.isLeader;
       this.#timing.meter.count(this.#isLeader ? "raft.state.leader" : "raft.state.follower");

@@ -18,7 +18,7 @@ import type {
 import { catalogInstances, type CatalogInstances } from "./catalog-instances.ts";
 import type { Consensus } from "./consensus.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
-import { serverGauges } from "./gauges.ts";
+import { serverGauges, stateGauges } from "./gauges.ts";
 import { transferLeadershipAway, waitForRemoval } from "./leave.ts";
 import { RaftConsensus } from "./raft-consensus.ts";
 import { datacenterMaps } from "./routing/datacenter-router.ts";
@@ -183,7 +183,9 @@ async function start(setup: ServerSetup): Promise<Server> {
     permissions: parts.tokens,
     get gauges() {
       const sources = { consensus, metrics, leaderLoop, routines, backups, verifier, quota };
-      return [...serverGauges(sources), ...(parts.peering?.gauges() ?? [])];
+      metrics.sampleSaturation(platform.host.loopBusyMs());
+      const state = stateGauges(parts.store, config, platform.clock.wallMs());
+      return [...serverGauges(sources), ...state, ...(parts.peering?.gauges() ?? [])];
     },
     peerListener: parts.peering?.createListener({ delegate: parts.delegate, requestLimits }),
     serverStates: () => routines.serverStates,

@@ -1,1 +1,2 @@
 export { metricsNaming, sendMetrics, dumpMetrics } from "./telemetry.ts";
+export { keyMetrics } from "./key-metrics.ts";

@@ -11,10 +11,10 @@ export interface MetricDescription {
 
 /** One metric per line: name, kind, description. */
 const TABLE = `
-autopilot.failure_tolerance gauge Number of servers that can fail without losing the quorum. Leader only.
-autopilot.healthy gauge 1 if all servers are healthy, otherwise 0. Leader only.
+autopilot.failure_tolerance gauge Number of servers that can fail without losing the quorum.
+autopilot.healthy gauge 1 if all servers are healthy, otherwise 0. Only the leader compares their logs; other servers report whether all are alive and have a leader.
 server.isLeader gauge 1 on the leader, 0 on other servers. If the sum over all servers is 0, writes fail.
-raft.state.* counter Transitions of this server to \`leader\` or \`follower\`.
+raft.state.* counter Transitions of this server to \`leader\`, \`follower\` or \`candidate\`.
 raft.apply counter Commands appended to the Raft log by this server.
 raft.commitTime sample Time until a command is committed and applied, in ms.
 raft.fsm.apply sample Time to apply a log entry to the state, in ms.
@@ -26,6 +26,11 @@ raft.replication.appendEntries.rpc.* sample Time until a follower has stored new
 raft.replication.appendEntries.logs.* counter Log entries sent to a follower, by server ID. Leader only.
 raft.replication.installSnapshot.* sample Time until a follower has installed a snapshot, in ms, by server ID. Leader only.
 raft.rpc.* sample Time to process a Raft request of another server, in ms: \`processHeartbeat\`, \`appendEntries\` (\`storeLogs\`: the write to disk), \`requestVote\`, \`installSnapshot\`.
+raft.thread.*.saturation sample Share of the time since the last report, from 0 to 1, for which the event loop was busy (\`main\`), and for which it applied log entries (\`fsm\`).
+raft.fsm.lastRestoreDuration gauge Time that the last restore of a Raft snapshot took, in ms.
+raft.leader.oldestLogAge gauge Age of the oldest entry in the log, in ms; at most the time since the server started. Leader only.
+raft.boltdb.* sample Writes to the write-ahead log, under the names of Consul's log store: time in ms (\`storeLogs\`), entries (\`logsPerBatch\`), and entries a second at this speed (\`writeCapacity\`).
+raft.boltdb.freelistBytes gauge Always 0: the write-ahead log has no list of free pages. Prometheus format only.
 raft.applied_index gauge Index of the last log entry applied to this server's state.
 raft.last_index gauge Index of the last entry in this server's log.
 leader.* sample Duration of the leader's tasks, in ms: \`barrier\` (applying all earlier log entries), \`reconcile\` and \`reconcileMember\` (updating the catalog from the member list), \`reapTombstones\`.
@@ -40,9 +45,15 @@ rpc.cross-dc counter Requests sent to other datacenters. The label \`datacenter\
 limits.exceeded counter Refusals because of one of the [limits](limits.md). The label \`limit\` is its name.
 state.size_bytes gauge Estimated memory of the data of this server, in bytes.
 state.quota_bytes gauge Size of the data at which this server, as the leader, refuses to add more.
+state.* gauge Number of \`nodes\`, \`services\`, \`service_instances\`, \`billable_service_instances\`, \`kv_entries\`, and \`connect_instances\` by \`kind\`.
+members.* gauge Number of \`servers\` and \`clients\` that are alive in the LAN pool. Servers only.
+mesh.active-root-ca.expiry gauge Time until the root certificate of the mesh expires, in seconds.
+mesh.active-signing-ca.expiry gauge Time until the certificate that signs in this datacenter expires, in seconds.
+acl.ResolveToken sample Time to find the permissions of a token, in ms.
 verify.different gauge Number of servers whose state differed in the last verification. Leader only.
 verify.unknown gauge Number of servers that the last verification could not compare. Leader only.
 backup.age gauge Age of the newest verified backup, in ms. Leader only.
+backup.interval gauge Configured time between two backups, in ms. Leader only.
 backup.failed gauge 1 if the last backup failed, otherwise 0. Leader only.
 peering.healthy gauge 1 if the stream of a peering is connected and has no failed resource, otherwise 0, by \`peer_name\` and \`peer_id\`. Leader only.
 peering.exported_services gauge Number of services that are exported to a peer, with the same labels. Leader only.
@@ -54,6 +65,8 @@ process_* gauge Memory and start time of the process. Prometheus format only.
 process_cpu_seconds_total counter CPU time of the process, in seconds. Prometheus format only.
 runtime.alloc_bytes gauge Size of the used JavaScript heap, in bytes.
 runtime.sys_bytes gauge Resident memory of the process, in bytes.
+runtime.gc_pause_ns sample Pauses of the garbage collector, in ns. The measurement starts with the first report.
+runtime.total_gc_* gauge Sum (\`pause_ns\`) and number (\`runs\`) of these pauses.
 memory.used_bytes gauge Memory that the clients of this agent use, by \`pool\`, in bytes.
 memory.pool_bytes gauge Size of each \`pool\` of the memory budget, in bytes.
 version gauge Always 1. The label \`version\` has the Consul version that the agent reports.
@@ -62,19 +75,20 @@ dns.ptr_query sample Time to answer a reverse DNS query, in ms.
 memberlist.health.score gauge 0 if the agent is healthy. Higher if its own probes fail, which indicates an overloaded agent or network.
 agent.sync.refused gauge Services, checks and node data of this agent that the servers refuse to update, for example because a token has expired.
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
-http.* sample Time to answer an HTTP request, in ms, by method and endpoint.
+api.http sample Time to answer an HTTP request, in ms, by \`method\` and \`path\`.
+http.* sample The same, with method and endpoint in the name. Only if \`api_compatibility\` is \`1.8\`.
 client.rpc counter Requests that this agent sent to servers.
 client.rpc.exceeded counter Requests to servers that this agent refused because of \`limits.rpc_rate\`.
 client.rpc.failed counter Requests to servers that failed.
 client.api.* counter Requests to endpoints of the catalog and health API, by endpoint.
 client.api.success.* counter Successful requests to endpoints of the catalog and health API, by endpoint.
 client.rpc.error.* counter Failed requests to endpoints of the catalog and health API, by endpoint.
-catalog.register sample Time to register in the catalog, in ms.
-catalog.deregister sample Time to deregister from the catalog, in ms.
-kvs.apply sample Time to write a key, in ms.
-txn.* sample Time to run a transaction, in ms: \`apply\`, or \`read\` if it only reads.
-session.* sample Time to create or destroy (\`apply\`) or to renew (\`renew\`) a session, in ms.
-prepared-query.* sample Time of prepared query operations, in ms: \`apply\`, \`execute\`, \`explain\`.
+catalog.register sample Time to register in the catalog, in ms. Leader only.
+catalog.deregister sample Time to deregister from the catalog, in ms. Leader only.
+kvs.apply sample Time to write a key, in ms. Leader only.
+txn.* sample Time to run a transaction, in ms: \`apply\`, or \`read\` if it only reads. Servers only.
+session.* sample Time to create or destroy (\`apply\`) or to renew (\`renew\`) a session, in ms. Leader only.
+prepared-query.* sample Time of prepared query operations, in ms: \`apply\`, \`execute\`, \`explain\`. Servers only.
 catalog.*.query counter Catalog lookups of a service. The label \`service\` is its name.
 catalog.*.query-tags counter Catalog lookups of a service with tags. The labels are \`service\` and \`tag\`.
 catalog.*.not-found counter Catalog lookups that returned no instances, by \`service\`.

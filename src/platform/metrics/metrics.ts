@@ -67,6 +67,25 @@ export interface Meter {
 }
 export const noMeter: Meter = { count: () => {}, sample: () => {} };
 
+/** Measures the duration of a call, whose result can be a promise. */
+export function timeCall<T>(clock: Clock, meter: Meter, name: string, call: () => T): T {
+  const startedAt = clock.now();
+  const result = call();
+  if (result instanceof Promise) {
+    const record = (): void => meter.sample(name, clock.now() - startedAt);
+    void result.then(record, record);
+  } else meter.sample(name, clock.now() - startedAt);
+  return result;
+}
+
+/** A metric that exists before its first measurement. */
+export interface DeclaredMetric {
+  readonly kind: Measurement["kind"];
+  readonly name: string;
+  /** Of a gauge. */
+  readonly value: number;
+}
+
 /** A measurement under its published name. */
 export interface Measurement extends MetricId {
   readonly kind: "gauge" | "counter" | "sample";
@@ -90,11 +109,14 @@ export interface MetricsOptions {
   /** Called whenever metrics are read: gauges are not recorded. */
   readonly readGauges: () => readonly Gauge[];
   readonly naming?: MetricsNaming;
+  /** Only `total` has them. */
+  readonly declared?: readonly DeclaredMetric[];
 }
 
 export class Metrics implements Meter {
   readonly #clock: Clock;
   readonly #readGauges: MetricsOptions["readGauges"];
+  readonly #declared: readonly DeclaredMetric[];
   readonly #listeners: MeasurementListener[] = [];
   #naming: MetricsNaming;
   /** Published names by internal name; undefined for metrics that are filtered out. */
@@ -103,10 +125,11 @@ export class Metrics implements Meter {
   #last: Interval | undefined;
   readonly #sinceStart = new Interval(0, 0);
 
-  constructor({ clock, readGauges, naming = PLAIN }: MetricsOptions) {
+  constructor({ clock, readGauges, naming = PLAIN, declared = [] }: MetricsOptions) {
     this.#clock = clock;
     this.#readGauges = readGauges;
     this.#naming = naming;
+    this.#declared = declared;
     this.#current = this.#startInterval();
   }
 
@@ -148,7 +171,27 @@ export class Metrics implements Meter {
       ...sample,
       values: [...(last?.samples.valuesOf(sample) ?? []), ...current.samples.valuesOf(sample)],
     }));
-    return { ...total, samples };
+    return {
+      ...total,
+      gauges: [...total.gauges, ...this.#missing("gauge", total.gauges)].toSorted(byName),
+      counters: [...total.counters, ...this.#missing("counter", total.counters)].toSorted(byName),
+      samples: [...samples, ...this.#missing("sample", samples)].toSorted(byName),
+    };
+  }
+
+  /** Returns the declared metrics of a kind that are not among the measured ones. */
+  #missing(
+    kind: Measurement["kind"],
+    measured: readonly Pick<Gauge, "name">[],
+  ): (Gauge & SampleAggregate)[] {
+    const names = new Set(measured.map(({ name }) => name));
+    return this.#declared.flatMap((metric) => {
+      if (metric.kind !== kind) return [];
+      const name =
+        kind === "gauge" ? this.#gaugeName(metric.name) : this.#publishedName(metric.name);
+      if (name === undefined || names.has(name)) return [];
+      return { ...emptyAggregate(name, NO_LABELS), value: metric.value };
+    });
   }
 
   #measure(kind: "counter" | "sample", internalName: string, value: number, labels: Labels): void {
@@ -172,12 +215,18 @@ export class Metrics implements Meter {
   }
 
   #gauges(): Gauge[] {
-    const { prefix, gaugeHost, allows } = this.#naming;
-    const before = [prefix, gaugeHost].filter((part) => part !== "");
     return this.#readGauges()
-      .map((gauge) => ({ ...gauge, name: [...before, gauge.name].join(".") }))
-      .filter(({ name }) => allows(name))
+      .flatMap((gauge) => {
+        const name = this.#gaugeName(gauge.name);
+        return name === undefined ? [] : { ...gauge, name };
+      })
       .toSorted(byName);
+  }
+
+  #gaugeName(internalName: string): string | undefined {
+    const { prefix, gaugeHost, allows } = this.#naming;
+    const name = [prefix, gaugeHost, internalName].filter((part) => part !== "").join(".");
+    return allows(name) ? name : undefined;
   }
 
   #snapshotOf(interval: Interval): MetricsInterval {
@@ -234,6 +283,19 @@ interface RunningAggregate extends MetricId {
   readonly values: number[];
 }
 
+function emptyAggregate(name: string, labels: Labels): RunningAggregate {
+  return {
+    name,
+    labels,
+    count: 0,
+    sum: 0,
+    sumOfSquares: 0,
+    min: Infinity,
+    max: -Infinity,
+    values: [],
+  };
+}
+
 /** A node of the tree of metrics: the aggregate of its path, and the children with further labels. */
 interface TreeNode {
   running?: RunningAggregate;
@@ -284,16 +346,7 @@ class Aggregates {
       at.next.set(part, next);
       at = next;
     }
-    at.running = {
-      name,
-      labels,
-      count: 0,
-      sum: 0,
-      sumOfSquares: 0,
-      min: Infinity,
-      max: -Infinity,
-      values: [],
-    };
+    at.running = emptyAggregate(name, labels);
     all.push(at.running);
     return at.running;
   }

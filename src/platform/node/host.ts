@@ -100,6 +100,15 @@ function collectGarbage(): void {
   gc();
 }
 
+function onCollection(report: (pauseMs: number) => void): Disposable {
+  const { PerformanceObserver } = process.getBuiltinModule("node:perf_hooks");
+  const observer = new PerformanceObserver((list) => {
+    for (const { duration } of list.getEntries()) report(duration);
+  });
+  observer.observe({ type: "gc" });
+  return { [Symbol.dispose]: () => observer.disconnect() };
+}
+
 export function nodeHost(): Host {
   return {
     hostname: hostname(),
@@ -113,6 +122,9 @@ export function nodeHost(): Host {
     usage,
     heapBytes,
     collectGarbage,
+    onCollection,
+    loopBusyMs: () =>
+      process.getBuiltinModule("node:perf_hooks").performance.eventLoopUtilization().active,
     env: (name) => process.env[name],
     zoneOffsetMinutes: (wallMs) => -new Date(wallMs).getTimezoneOffset(),
   };

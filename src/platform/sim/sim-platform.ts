@@ -86,6 +86,14 @@ export class SimHost implements Host {
 
   collectGarbage(): void {}
 
+  onCollection(): Disposable {
+    return { [Symbol.dispose]: () => {} };
+  }
+
+  loopBusyMs(): number {
+    return 0;
+  }
+
   usage(): HostUsage {
     return {
       uptimeS: 3600,

@@ -25,11 +25,12 @@ import {
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
-import type { Clock } from "../../platform/index.ts";
+import { noMeter, timeCall, type Clock, type Meter } from "../../platform/index.ts";
 import { indexRow, type CachedResult, type ReadView, type Store } from "../state/index.ts";
 
 export interface TokenResolverOptions {
   readonly clock: Clock;
+  readonly meter?: Meter;
   readonly memory: MemoryBudget;
   readonly store: Store;
   readonly datacenter: string;
@@ -111,6 +112,12 @@ export class TokenResolver implements PermissionSource {
    * @throws {RollcallError} `request/forbidden`: `ACL not found`
    */
   resolve(secret: string): ResolvedToken | Promise<ResolvedToken> {
+    const { clock, meter = noMeter } = this.#options;
+    return timeCall(clock, meter, "acl.ResolveToken", () => this.resolveUnmeasured(secret));
+  }
+
+  /** As `resolve`, for repeated DNS lookups: the measurement takes longer than the work. */
+  resolveUnmeasured(secret: string): ResolvedToken | Promise<ResolvedToken> {
     const { primary } = this.#options;
     if (primary !== undefined && !this.hasTokens) {
       return this.#isOfServers(secret) ? SERVERS : primary.resolve(secret);

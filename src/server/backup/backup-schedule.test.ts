@@ -115,7 +115,10 @@ test("a backup that is damaged while it is written is noticed, deleted and repea
   expect(await filesOn(platform)).toEqual([]);
   expect(schedule.status).toMatchObject({ Healthy: false, Newest: "" });
   expect(schedule.status.LastError).toMatch(/^cannot verify the new backup dc1-.*: failed to /);
-  expect(schedule.gauges).toEqual([{ name: "backup.failed", value: 1 }]);
+  expect(schedule.gauges).toMatchObject([
+    { name: "backup.interval" },
+    { name: "backup.failed", value: 1 },
+  ]);
   isDamaging = false;
   await platform.clock.run(5 * MINUTE_MS);
   await eventually(platform, () => schedule.status.Healthy, true);

@@ -78,6 +78,7 @@ export class BackupSchedule {
     const ageMs = this.#ageMs;
     return [
       ...(ageMs === undefined ? [] : [{ name: "backup.age", value: ageMs }]),
+      { name: "backup.interval", value: this.#options.intervalMs },
       { name: "backup.failed", value: this.#lastError === "" ? 0 : 1 },
     ];
   }

@@ -55,6 +55,6 @@ export class RepeatedAnswers {
 
   #callerOf(args: object): KnownAnswer["caller"] {
     const { Token = "" } = args as { readonly Token?: string };
-    return this.#context.acl?.tokens.resolve(Token);
+    return this.#context.acl?.tokens.resolveUnmeasured(Token);
   }
 }

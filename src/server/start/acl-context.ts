@@ -71,6 +71,7 @@ export function createAclContext(
   return {
     tokens: new TokenResolver({
       ...resolving,
+      meter: setup.meter,
       memory: setup.memory,
       catchUp: (secret) => tokenCatchUp.waitFor(secret),
     }),

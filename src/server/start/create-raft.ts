@@ -40,7 +40,7 @@ export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnA
         transport: timeTransport(transport, { clock: platform.clock, meter }),
         entriesOf: fsm.entriesOf,
         stateMachine: {
-          ...fsm.stateMachine,
+          ...metrics.timeRestores(fsm.stateMachine),
           apply: metrics.timeFsmApply((entry) => fsm.stateMachine.apply(entry)),
         },
         settings: config.raft,

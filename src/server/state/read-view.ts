@@ -183,6 +183,11 @@ export class ReadView extends IndexView {
     return this.#tables.nodes.rows.values();
   }
 
+  /** Records no dependency. */
+  keyCount(): number {
+    return this.#tables.kv.size;
+  }
+
   nodeCount(): number {
     this.#dependencies.add(dependency.row(indexRow.nodes));
     return this.#tables.nodes.size;

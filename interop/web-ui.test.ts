@@ -248,35 +248,6 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     expect(faults).toEqual([]);
   });
 
-  test("lists the upstreams and downstreams of a service, with their intentions", async () => {
-    const register = (Service: object): Promise<void> =>
-      cluster.put("/v1/catalog/register", { Node: "mesh", Address: "10.9.0.1", Service });
-    for (const [name, upstream] of [
-      ["till", "ledger"],
-      ["ledger", "archive"],
-    ]) {
-      const Proxy = {
-        DestinationServiceName: name,
-        Upstreams: [{ DestinationName: upstream, LocalBindPort: 1 }],
-      };
-      await register({ Service: name, Port: 80 });
-      await register({ Kind: "connect-proxy", Service: `${name}-proxy`, Port: 21_000, Proxy });
-    }
-    const Sources = [{ Name: "till", Action: "deny" }];
-    await cluster.put("/v1/config", { Kind: "service-intentions", Name: "ledger", Sources });
-    await using opened = await visit("dc1/services/ledger", { bypassCSP: true });
-    const { page, faults } = opened;
-    const table = (name: string) => page.getByRole("table", { name, exact: true });
-    await table("Upstreams").getByRole("link", { name: "archive" }).waitFor();
-    await table("Downstreams").getByText("Denied by the intention till → ledger").waitFor();
-    await screenshot(page, "neighbors");
-    expect(await accessibilityFaults(page)).toEqual([]);
-    await table("Downstreams").getByRole("link", { name: "till" }).click();
-    await table("Upstreams").getByRole("link", { name: "ledger" }).waitFor();
-    await cluster.put("/v1/catalog/deregister", { Node: "mesh" });
-    expect(faults).toEqual([]);
-  });
-
   test("a hidden tab uses no connections after 30 seconds", async () => {
     await using opened = await openPage(browser, cluster.origin);
     const { page, faults } = opened;

@@ -17,9 +17,10 @@ export async function buildUi() {
     logLevel: "warn",
     build: { write: false, target: "es2022", modulePreload: { polyfill: false } },
   });
+  const first = filesOfFirstPage(output);
   const compressed = output.map((file) => {
     const bytes = gzipSync(file.type === "chunk" ? file.code : file.source, { level: 9 });
-    return { name: file.fileName, bytes, isFirst: file.type !== "chunk" || file.isEntry };
+    return { name: file.fileName, bytes, isFirst: first.has(file.fileName) };
   });
   const firstBytes = compressed
     .filter(({ isFirst }) => isFirst)
@@ -34,4 +35,17 @@ export async function buildUi() {
     files: JSON.stringify(files),
     moduleIds: output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : [])),
   };
+}
+
+/** Returns the names of the start page, the entry, the chunks that it imports statically, and their styles. */
+function filesOfFirstPage(output) {
+  const byName = new Map(output.map((file) => [file.fileName, file]));
+  const entries = output.filter((file) => file.isEntry).map((file) => file.fileName);
+  const names = new Set(["index.html", ...entries]);
+  // The loop also visits the names that it adds.
+  for (const name of names) {
+    const { imports = [], viteMetadata } = byName.get(name);
+    for (const imported of [...imports, ...(viteMetadata?.importedCss ?? [])]) names.add(imported);
+  }
+  return names;
 }

@@ -1,6 +1,6 @@
 /** The entry point: starts what runs as long as the tab, and shows the page of the address bar. */
-import { render, type ComponentType } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { render } from "preact";
+import { useEffect } from "preact/hooks";
 import { effect } from "@preact/signals";
 import { observeVisibility } from "./browser.ts";
 import { catalog, loadDatacenters, startCatalog } from "./catalog.ts";
@@ -18,7 +18,8 @@ import { ServicePage } from "./pages/service.tsx";
 import { ServicesPage } from "./pages/services.tsx";
 import { SettingsPage } from "./pages/settings.tsx";
 import { Frame } from "./parts/frame.tsx";
-import { Loading, Notice } from "./parts/states.tsx";
+import { lazy } from "./parts/lazy.tsx";
+import { Notice } from "./parts/states.tsx";
 import { applyPreferences } from "./preferences.ts";
 import { observeChanges } from "./recent-changes.ts";
 import type { Page } from "./routes.ts";
@@ -32,40 +33,6 @@ const IntentionsPage = lazy(
   "Intentions",
   async () => (await import("./pages/intentions.tsx")).IntentionsPage,
 );
-
-/** Returns a page whose code is loaded when it is first opened, so that the first page stays small. */
-function lazy<P extends object>(
-  title: string,
-  load: () => Promise<ComponentType<P>>,
-): (props: P) => preact.JSX.Element {
-  let loaded: ComponentType<P> | undefined;
-  return function LazyPage(props) {
-    const [error, setError] = useState("");
-    const [, repaint] = useState(0);
-    useEffect(() => {
-      if (loaded !== undefined) return;
-      load().then(
-        (page) => {
-          loaded = page;
-          repaint((n) => n + 1);
-        },
-        () => setError("Its code cannot be loaded. After an update of the agent, reload the page."),
-      );
-    }, []);
-    if (loaded !== undefined) {
-      const Page = loaded;
-      return <Page {...props} />;
-    }
-    if (error === "") return <Loading title={title} />;
-    return (
-      <Notice title={`${title} cannot be shown`} text={error}>
-        <button type="button" onClick={() => location.reload()}>
-          Reload
-        </button>
-      </Notice>
-    );
-  };
-}
 
 function App() {
   const current = page.value;

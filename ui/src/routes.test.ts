@@ -37,7 +37,7 @@ test.each([
   ["dc1", "dc1/services"],
   ["dc1/acls", "dc1/acls/tokens"],
   ["_default/~team/dc1/services/web/intentions/create", "dc1/services/web/intentions"],
-  ["dc1/services/web/topology", "dc1/services/web"],
+  ["dc1/services/web/upstreams", "dc1/services/web/topology"],
   ["dc1/services/web/instances/n1/web-1/health-checks", "dc1/services/web/instances/n1/web-1"],
 ])("the path %s of Consul's UI leads to %s", (path, expected) => {
   expect(pathOf(pageOf(path, "dc1"))).toBe(expected);

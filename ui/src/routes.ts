@@ -8,9 +8,17 @@ export interface InstanceKey {
   readonly node: string;
   readonly id: string;
 }
+/** The page of a service shows its instances if it has no tab. */
+export type ServiceTab = "topology" | "routing";
 export type Page =
   | Readonly<{ name: "services"; dc: string }>
-  | Readonly<{ name: "service"; dc: string; service: string; instance?: InstanceKey }>
+  | Readonly<{
+      name: "service";
+      dc: string;
+      service: string;
+      instance?: InstanceKey;
+      tab?: ServiceTab;
+    }>
   | Readonly<{ name: "lookup"; dc: string; service: string }>
   | Readonly<{ name: "nodes"; dc: string }>
   | Readonly<{ name: "node"; dc: string; node: string }>
@@ -27,7 +35,13 @@ export type Page =
   | Readonly<{ name: "settings"; dc: string }>
   | Readonly<{ name: "missing"; dc: string; path: string; note: string }>;
 
-const SERVICE_TABS = new Set(["instances", "tags", "topology", "routing", "upstreams", "services"]);
+/** Our tab for each of Consul's. Those of its gateways are `upstreams` and `services`. */
+const SERVICE_TABS = new Map<string, ServiceTab>([
+  ["topology", "topology"],
+  ["upstreams", "topology"],
+  ["services", "topology"],
+  ["routing", "routing"],
+]);
 const NOTES: Readonly<Record<string, string>> = {
   peers: "This UI does not show peerings. Use `rollcall peering list`.",
 };
@@ -50,7 +64,9 @@ export function pageOf(path: string, localDc: string): Page {
       const [node = "", id = ""] = rest;
       return { name: "service", dc, service: name, instance: { node, id } };
     }
-    if (tab === "" || SERVICE_TABS.has(tab)) return { name: "service", dc, service: name };
+    if (["", "instances", "tags"].includes(tab)) return { name: "service", dc, service: name };
+    const known = SERVICE_TABS.get(tab);
+    if (known !== undefined) return { name: "service", dc, service: name, tab: known };
   }
   if (section === "nodes")
     return name === "" ? { name: "nodes", dc } : { name: "node", dc, node: name };
@@ -90,7 +106,8 @@ export function pathOf(page: Page): string {
       return `${dc}/services`;
     case "service": {
       const path = `${dc}/services/${encodeURIComponent(page.service)}`;
-      const { instance } = page;
+      const { instance, tab } = page;
+      if (tab !== undefined) return `${path}/${tab}`;
       if (instance === undefined) return path;
       return `${path}/instances/${encodeURIComponent(instance.node)}/${encodeURIComponent(instance.id)}`;
     }

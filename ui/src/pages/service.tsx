@@ -1,5 +1,6 @@
 /** A service: its instances, what the failing ones have in common, and the actions for one instance. */
 import type { CheckServiceNode } from "@rollcall/client";
+import type { ComponentType } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { wallMs } from "../browser.ts";
@@ -19,16 +20,31 @@ import { CopyButton } from "../parts/copy-button.tsx";
 import { Fields } from "../parts/fields.tsx";
 import { useHeldOrder } from "../parts/held-order.ts";
 import { InstanceActions } from "../parts/instance-actions.tsx";
-import { MeshNeighbors } from "../parts/mesh-neighbors.tsx";
+import { lazy } from "../parts/lazy.tsx";
 import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
-import type { InstanceKey, Page } from "../routes.ts";
+import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
 import { isMaintenanceCheck, STATUS_WORDS } from "../status.ts";
 import { timeOfDay } from "../time.ts";
 import { LookupPage } from "./lookup.tsx";
 
+type TabContent = ComponentType<{ readonly service: string; readonly dc: string }>;
+const tabOf = (tab: ServiceTab, title: string, load: () => Promise<TabContent>) => ({
+  tab,
+  title,
+  Content: lazy(title, load, { isTab: true }),
+});
+/** The tabs after that of the instances. */
+const TABS = [
+  tabOf(
+    "topology",
+    "Topology",
+    async () => (await import("../parts/mesh-neighbors.tsx")).MeshNeighbors,
+  ),
+];
+
 export function ServicePage({ page }: { readonly page: Extract<Page, { name: "service" }> }) {
-  const { dc, service, instance } = page;
+  const { dc, service, instance, tab } = page;
   const { value, error } = useLive<readonly CheckServiceNode[]>(
     `${dc} ${service}`,
     async (options) => {
@@ -49,10 +65,11 @@ export function ServicePage({ page }: { readonly page: Extract<Page, { name: "se
     );
   }
   if (value.length > 0 && hadInstances !== service) setHadInstances(service);
-  if (value.length === 0 && hadInstances !== service) {
+  // A service without instances can have routes and downstreams.
+  if (value.length === 0 && hadInstances !== service && tab === undefined) {
     return <LookupPage page={{ name: "lookup", dc, service }} />;
   }
-  return <Instances service={service} dc={dc} records={value} opened={instance} />;
+  return <Instances service={service} dc={dc} records={value} opened={instance} tab={tab} />;
 }
 
 interface InstancesProps {
@@ -61,15 +78,17 @@ interface InstancesProps {
   readonly records: readonly CheckServiceNode[];
   /** The instance of the URL. */
   readonly opened: InstanceKey | undefined;
+  readonly tab: ServiceTab | undefined;
 }
 
-function Instances({ service, dc, records, opened }: InstancesProps) {
+function Instances({ service, dc, records, opened, tab }: InstancesProps) {
   const instances = records.map(instanceOf).toSorted(compareInstances);
   const held = useHeldOrder(instances, ({ key }) => key, service);
   const gone = useGone(instances);
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const openedKey = opened && instanceKey(opened.node, opened.id);
   const common = commonTraitText(instances);
+  const Content = TABS.find((one) => one.tab === tab)?.Content;
   return (
     <>
       <nav class="crumbs" aria-label="Path">
@@ -98,7 +117,25 @@ function Instances({ service, dc, records, opened }: InstancesProps) {
         />
       </div>
       {common !== "" && <p class="finding">{common}</p>}
-      <div {...held.handlers}>
+      <nav class="tabs" aria-label="Views of the service">
+        <a
+          href={hrefOf({ name: "service", dc, service })}
+          aria-current={Content === undefined ? "page" : undefined}
+        >
+          Instances <small>{instances.length}</small>
+        </a>
+        {TABS.map((one) => (
+          <a
+            key={one.tab}
+            href={hrefOf({ name: "service", dc, service, tab: one.tab })}
+            aria-current={one.tab === tab ? "page" : undefined}
+          >
+            {one.title}
+          </a>
+        ))}
+      </nav>
+      {Content !== undefined && <Content service={service} dc={dc} />}
+      <div {...held.handlers} hidden={Content !== undefined}>
         {held.movedCount > 0 && (
           <button type="button" class="moved" onClick={held.sortAgain}>
             {held.movedCount} rows moved: sort again
@@ -118,9 +155,8 @@ function Instances({ service, dc, records, opened }: InstancesProps) {
             />
           ))}
         </div>
+        <GoneInstances gone={gone} />
       </div>
-      <GoneInstances gone={gone} />
-      <MeshNeighbors service={service} dc={dc} />
     </>
   );
 }

@@ -1,0 +1,43 @@
+/** Pages and tabs whose code is not part of the first page. */
+import type { ComponentType } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { Loading, Notice } from "./states.tsx";
+
+/**
+ * Returns a page whose code is loaded when it is first opened, so that the first page stays small.
+ *
+ * @param isTab whether it is below the heading of another page
+ */
+export function lazy<P extends object>(
+  title: string,
+  load: () => Promise<ComponentType<P>>,
+  { isTab = false } = {},
+): (props: P) => preact.JSX.Element | null {
+  let loaded: ComponentType<P> | undefined;
+  return function LazyPage(props) {
+    const [error, setError] = useState("");
+    const [, repaint] = useState(0);
+    useEffect(() => {
+      if (loaded !== undefined) return;
+      load().then(
+        (page) => {
+          loaded = page;
+          repaint((n) => n + 1);
+        },
+        () => setError("Its code cannot be loaded. After an update of the agent, reload the page."),
+      );
+    }, []);
+    if (loaded !== undefined) {
+      const Page = loaded;
+      return <Page {...props} />;
+    }
+    if (error === "") return isTab ? null : <Loading title={title} />;
+    return (
+      <Notice title={`${title} cannot be shown`} text={error}>
+        <button type="button" onClick={() => location.reload()}>
+          Reload
+        </button>
+      </Notice>
+    );
+  };
+}

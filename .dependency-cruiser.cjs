@@ -237,6 +237,7 @@ const MODULES = {
     "connect/config-entries",
     "connect/intentions",
     "connect/proxy",
+    "connect/xds",
     "config",
     "model",
     "go",

@@ -67,7 +67,6 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /DestinationPeer="x" .*Upstreams\.\*\.Config: missing/,
       /PeerName="x" .* status: .* → 400 /,
     ],
-    commands: [/^config (write jwt|read -kind=jwt)/],
   },
   {
     difference: "Leaders report federation states only if servers federate through mesh gateways",

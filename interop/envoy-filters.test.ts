@@ -1,6 +1,6 @@
 /** Real Envoys with the filters that config entries add: JWT, extensions, the normalization of requests, and certificates by SDS. */
 import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
-import { createServer, get as httpGet, type Server } from "node:http";
+import { createServer, get as httpGet } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { get as httpsGet } from "node:https";
 import type { TLSSocket } from "node:tls";
@@ -59,7 +59,7 @@ function bearer(key: KeyObject, claims: object): { readonly authorization: strin
 describe.skipIf(!hasEnvoy)("Envoy", { timeout: 120_000 }, () => {
   let agent: Agent;
   const envoys: Program[] = [];
-  const servers: Pick<Server, "close">[] = [];
+  const servers: { close(): unknown }[] = [];
   const startEnvoy = (...flags: readonly string[]): void => {
     const own = [`-http-addr=${HOST}:8500`, `-admin-bind=${HOST}:${19_000 + envoys.length}`];
     const argv = [ROLLCALL, "connect", "envoy", ...own, ...flags, "--", "--concurrency", "1"];

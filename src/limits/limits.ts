@@ -227,7 +227,7 @@ export const LIMITS = {
     unit: "records",
     code: "request/too-large",
     reason:
-      "Records that wildcards repeat in one result: the services of a gateway, or the intentions that match several names.",
+      "Records that wildcards repeat in one result: the services of a gateway, or the intentions that match several names. Also the addresses that a transparent proxy repeats for each port of its destinations.",
   },
   merged_settings_size: {
     value: 128 * MIB,

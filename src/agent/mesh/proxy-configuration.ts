@@ -333,7 +333,7 @@ export class ProxyConfiguration implements Disposable {
     try {
       return yield* encode(snapshot);
     } catch (error) {
-      if (error instanceof LimitError && error.limit === "memory_mesh") throw error;
+      if (error instanceof LimitError && error.limit !== "envoy_json_values") throw error;
       // The proxy must still get new intentions and certificates.
       const { id: proxy, logger, limitLog } = this.#options;
       limitLog.report(error, proxy);

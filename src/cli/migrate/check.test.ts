@@ -194,6 +194,14 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
     "blocker mesh-settings: service-defaults a Later (a field of a later version of Consul)",
   ],
   [
+    entry({ Kind: "service-defaults", Name: "a", EnvoyExtensions: [{ Name: "builtin/lua" }] }),
+    "blocker mesh-settings: service-defaults a missing Script value",
+  ],
+  [
+    entry({ Kind: "service-intentions", Name: "a", JWT: { Providers: [{ Name: "idp" }] } }),
+    "difference jwt: a",
+  ],
+  [
     record(17, { SecretID: "s", Bound: "x", Empty: "" }),
     "blocker unknown-restrictions: ACLToken: Bound",
   ],

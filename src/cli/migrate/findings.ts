@@ -1,8 +1,9 @@
 /** The table of everything that `migrate check` looks for. To add a finding, add a row. */
 import { parsePolicy } from "../../acl/index.ts";
 import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
+import { faultOfEntry } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import { isAtLeast, unsupportedFieldOf } from "../../model/index.ts";
+import { isAtLeast, requiresJwt, unsupportedFieldOf } from "../../model/index.ts";
 import type { Cluster, ClusterAgent } from "./read-cluster.ts";
 import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
@@ -116,7 +117,7 @@ const BLOCKERS: readonly Row[] = [
     "These settings of the service mesh are not implemented. Remove them.",
     ({ snapshot }) => [
       ...snapshot.entries.flatMap((entry) => {
-        const part = unsupportedPartOf(entry)?.replace(`${entry.Kind} `, "");
+        const part = unsupportedPartOf(entry)?.replace(`${entry.Kind} `, "") ?? faultOfEntry(entry);
         return part === undefined ? [] : [`${entry.Kind} ${entry.Name} ${part}`];
       }),
       ...snapshot.proxies.flatMap(({ node, service: { ID, Proxy } }) => {
@@ -227,6 +228,20 @@ const DIFFERENCES: readonly Row[] = [
       );
       return counted(length, "proxy", "proxies");
     },
+  ],
+  [
+    "jwt",
+    "These intentions also require a JWT where Consul does not: for TCP, for the built-in proxy, and if the default policy allows connections.",
+    ({ snapshot }) =>
+      snapshot.entries
+        .filter(
+          (entry) =>
+            "Sources" in entry &&
+            [entry, ...(entry.Sources ?? []).flatMap((one) => one.Permissions ?? [])].some(
+              requiresJwt,
+            ),
+        )
+        .map(({ Name }) => Name),
   ],
   [
     "sessions",

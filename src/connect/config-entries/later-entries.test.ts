@@ -1,7 +1,7 @@
 /** Kinds and fields of config entries that Consul has since version 1.9. */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import { laterFieldOf } from "./later-fields.ts";
+import { laterFieldOf, newestFieldOf } from "./later-fields.ts";
 import { EntryList } from "./testkit.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
@@ -235,6 +235,17 @@ test.each([
   [resolver({ Failover: { "*": { Targets: [{ Service: "a" }] } } }), "Targets"],
 ])("finds what Consul 1.8 does not know in %j: %s", (entry, field) => {
   expect(laterFieldOf(decodeConfigEntry(JSON.stringify(entry)))).toBe(field);
+});
+
+test.each([
+  [{ ...HTTP, Destination: { Port: 1 }, MutualTLSMode: "permissive" }, undefined],
+  [{ ...HTTP, MaxRequestHeadersKB: 96 }, "MaxRequestHeadersKB"],
+  [upstreams({ Defaults: { PassiveHealthCheck: { Consecutive5xx: 0 } } }), "Consecutive5xx"],
+  [{ Kind: "mesh", ValidateClusters: true }, "ValidateClusters"],
+  [{ Kind: "mesh", HTTP: { Incoming: { RequestNormalization: {} } } }, "Incoming"],
+  [{ Kind: "jwt-provider", JSONWebKeySet: { Remote: { UseSNI: true } } }, "UseSNI"],
+])("finds what Consul 1.16 would drop from %j: %s", (entry, field) => {
+  expect(newestFieldOf(decodeConfigEntry(JSON.stringify(entry)))).toBe(field);
 });
 
 test.each([

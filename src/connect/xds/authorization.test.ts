@@ -41,3 +41,14 @@ test("matches a part of a header, in any case", () => {
   });
   expect(JSON.stringify(config)).toContain('"string_match":{"contains":"bot","ignore_case":true}');
 });
+
+test("denies the TCP connections of a source that needs a JWT, and closes its open ones", () => {
+  const allowed = { SourceName: "a", Action: "allow" } as const;
+  const access = { intentions: [allowed], isAllowedByDefault: false, trustDomain: "t" };
+  const JWT = { Providers: [{ Name: "login", VerifyClaims: null }] };
+  const restricted = { ...access, intentions: [{ ...allowed, JWT }] };
+  expect(JSON.stringify(authorizationConfig("tcp", access))).toContain("intention-0");
+  expect(JSON.stringify(authorizationConfig("tcp", restricted))).not.toContain("intention-0");
+  const first = nextGeneration(undefined, access);
+  expect(nextGeneration(first, restricted).id).not.toBe(first.id);
+});

@@ -75,15 +75,21 @@ export function requireValidExtensions(extensions: readonly EnvoyExtension[]): v
   if (errors.length > 0) throw refused(formatErrorList(errors));
 }
 
+/** Returns why no proxy can apply the extension. */
+export function faultOfExtension(one: EnvoyExtension): string | undefined {
+  const built = build(one);
+  return typeof built === "string" ? built.replace(/\s+/g, " ") : undefined;
+}
+
 /** Whether a proxy must pass no traffic without the extension. External authorization restricts access even if it is not required. */
 export const isMissingRestriction = (one: EnvoyExtension): boolean =>
-  (one.Required || one.Name === "builtin/ext-authz") && typeof build(one) === "string";
+  (one.Required || one.Name === "builtin/ext-authz") && faultOfExtension(one) !== undefined;
 
 /** Returns what keeps each extension of a proxy from working. */
 export const faultsOfExtensions = (proxy: ProxySnapshot): readonly string[] =>
   (proxy.extensions ?? []).flatMap((one) => {
     const built = build(one);
-    const fault = typeof built === "string" ? built : built.faultOf?.(proxy);
+    const fault = typeof built === "string" ? faultOfExtension(one) : built.faultOf?.(proxy);
     const result = isMissingRestriction(one) ? "; the proxy denies all traffic" : "";
     return fault === undefined ? [] : `${one.Name}: ${fault}${result}`;
   });

@@ -27,7 +27,7 @@ export {
 export type { Steps } from "./encode-in-steps.ts";
 export { namedHosts } from "./endpoints.ts";
 export { numberIn } from "./proxy-settings.ts";
-export { faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
+export { faultOfEntry, faultsOfSettings, withSharedSettings } from "./shared-settings.ts";
 export { terminatingResources } from "./terminating-gateway.ts";
 export { meshGatewayResources } from "./mesh-gateway.ts";
 export type {

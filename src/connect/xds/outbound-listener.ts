@@ -3,6 +3,7 @@
  * dialed selects the upstream (Consul docs: "Transparent Proxy").
  */
 import { ipText, parseIp } from "../../go/index.ts";
+import { LimitError, LIMITS } from "../../limits/index.ts";
 import {
   DEFAULT_OUTBOUND_PORT,
   isVirtualIp,
@@ -125,6 +126,7 @@ class FilterChains {
   /**
    * Returns all chains, with those of destinations. Envoy selects by the port first, and then tries no chain without a port. So each
    * port of a destination repeats the chains of the mesh.
+   * @throws {LimitError}
    */
   with(destinations: readonly DestinationChain[]): readonly Message[] {
     const byMatch = new Map<string, Message>();
@@ -139,7 +141,13 @@ class FilterChains {
       const key = JSON.stringify(filter_chain_match);
       if (!byMatch.has(key)) byMatch.set(key, { filter_chain_match, filters });
     }
-    const repeated = [...new Set(destinations.map(({ port }) => port))].flatMap((port) =>
+    const ports = [...new Set(destinations.map(({ port }) => port))];
+    if (ports.length * this.#all.length > LIMITS.repeated_mesh_records.value) {
+      const text =
+        "intentions permit the proxy too many services, and destinations with too many ports";
+      throw new LimitError("repeated_mesh_records", text);
+    }
+    const repeated = ports.flatMap((port) =>
       this.#all.map(({ filter_chain_match, filters }) => ({
         filter_chain_match: { ...filter_chain_match, destination_port: port },
         filters,

@@ -1,8 +1,9 @@
 /** The settings that apply to the resources of each kind of proxy: JWT providers, the validation of clusters, and extensions. */
-import { requiresJwt } from "../../model/index.ts";
+import { requiresJwt, type ConfigEntry } from "../../model/index.ts";
+import { extensionsOfEntry } from "../config-entries/index.ts";
 import { isHttpLike } from "../discovery-chain/index.ts";
 import { faultsOfDestinations } from "./destinations.ts";
-import { applyExtensions, faultsOfExtensions } from "./envoy-extensions.ts";
+import { applyExtensions, faultOfExtension, faultsOfExtensions } from "./envoy-extensions.ts";
 import { faultOfProvider, keySetClusters } from "./jwt-filter.ts";
 import type { Translate } from "./proxy-resources.ts";
 import { textIn } from "./proxy-settings.ts";
@@ -24,6 +25,12 @@ export const withSharedSettings =
 const providersOf = (proxy: ProxySnapshot) => [
   ...new Set([proxy, ...(proxy.identities ?? [])].flatMap((one) => one.jwtProviders ?? [])),
 ];
+
+/** Returns why proxies cannot apply a part of an entry that Consul has accepted. */
+export const faultOfEntry = (entry: ConfigEntry): string | undefined =>
+  "JSONWebKeySet" in entry
+    ? faultOfProvider(entry)
+    : extensionsOfEntry(entry).map(faultOfExtension).find(Boolean);
 
 /** Returns the settings that the proxy cannot apply, with the reason for each. */
 export function faultsOfSettings(proxy: ProxySnapshot): readonly string[] {

@@ -143,7 +143,7 @@ test("marks failed members critical and returning ones passing, and deregisters 
   expect(nodes()).toEqual([]);
 });
 
-test("keeps the fields that the node's agent registered", async () => {
+test("keeps the fields that the node's agent registered, and replaces its old address in them", async () => {
   const { change, store, log } = setup();
   await log.apply({
     type: "Register",
@@ -152,7 +152,7 @@ test("keeps the fields that the node's agent registered", async () => {
       ID: CLIENT["id"] ?? "",
       Node: "c1",
       Address: "10.0.0.9",
-      TaggedAddresses: { lan: "10.0.0.9" },
+      TaggedAddresses: { lan: "10.0.0.9", wan: "192.0.2.1" },
       NodeMeta: { rack: "7" },
       Service: null,
       Check: null,
@@ -164,6 +164,7 @@ test("keeps the fields that the node's agent registered", async () => {
   await change(member({ name: "c1" }));
   expect(store.view().node("c1")).toMatchObject({
     Address: "10.0.0.1",
+    TaggedAddresses: { lan: "10.0.0.1", wan: "192.0.2.1" },
     Meta: { rack: "7" },
     Locality: { Region: "eu", Zone: "eu-1" },
   });

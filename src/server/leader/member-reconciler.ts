@@ -204,7 +204,7 @@ export class MemberReconciler implements Disposable {
     logger.info("member joined, marking health alive", { member: name });
     await this.#register(member, {
       // Preserved, because only the node's own agent sets these fields.
-      TaggedAddresses: node?.TaggedAddresses ?? null,
+      TaggedAddresses: node === undefined ? null : taggedAddressesAt(node, address),
       NodeMeta: node === undefined ? initialMetaOf(member) : node.Meta,
       Locality: node?.Locality ?? null,
       Service: service ?? null,
@@ -262,6 +262,19 @@ export class MemberReconciler implements Disposable {
       body: { Datacenter, Node: name, ServiceID: "", CheckID: "" },
     });
   }
+}
+
+/**
+ * Returns the tagged addresses of a node that has this address now. DNS prefers them. The node's agent sets them too, but its write can
+ * come just before this one, and its next one a minute later.
+ */
+function taggedAddressesAt(
+  { Address, TaggedAddresses }: Node,
+  address: string,
+): Node["TaggedAddresses"] {
+  if (TaggedAddresses === null) return null;
+  const tagged = Object.entries(TaggedAddresses);
+  return Object.fromEntries(tagged.map(([tag, one]) => [tag, one === Address ? address : one]));
 }
 
 function hasId({ ID }: Node, { tags }: PoolMember): boolean {

@@ -34,7 +34,7 @@ const NO_BYTES = new Uint8Array(0);
 const DEFINITIONS = { ...METHODS, ...OPERATOR_ALIASES, ...UNSUPPORTED_METHODS };
 /** All methods that a server responds to. */
 const METHOD_NAMES = Object.entries(DEFINITIONS)
-  .filter(([, definition]) => !("wireName" in definition && definition.wireName !== undefined))
+  .filter(([name, one]) => name === "ConfigEntry.Apply" || !("wireName" in one && one.wireName))
   .map(([name]) => name);
 
 /** Every text in a write. Without ACLs every client can change all records, so the peer changes only its own. */

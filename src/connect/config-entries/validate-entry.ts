@@ -8,7 +8,7 @@ import {
 } from "../../model/index.ts";
 import { GLOBAL } from "../discovery-chain/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import { unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
+import { newestFieldOf, unsupportedPartOf, validateScopesAndRanges } from "./later-fields.ts";
 import {
   normalizeApiGateway,
   validateApiGateway,
@@ -82,13 +82,20 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
 /** The name of the only entry of the kind `mesh`. */
 const MESH = "mesh";
 
+const rulesOf = <E extends ConfigEntry>({ Kind }: E) =>
+  (RULES[Kind as ConfigEntryKind] ?? {}) as Rules<E>;
+
+/** Reports whether the entry, as servers store it, has something that Consul 1.16 does not know. */
+export const hasNewestFields = (entry: ConfigEntry): boolean =>
+  newestFieldOf(rulesOf(entry).normalize?.(entry) ?? entry) !== undefined;
+
 /**
  * Returns the entry as servers store it.
  *
  * @throws {RollcallError} `request/refused` with Consul's text; `request/bad` for another namespace
  */
 export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
-  const rules = (RULES[entry.Kind as ConfigEntryKind] ?? {}) as Rules<E>;
+  const rules = rulesOf(entry);
   const normalized = rules.normalize?.(entry) ?? entry;
   // Intentions that were read can be written back: sources of peers, and requirements for JWTs, allow no connection here.
   const isKept = entry.Kind === "service-intentions" && unknownFieldsOf(entry).length === 0;

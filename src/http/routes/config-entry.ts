@@ -1,5 +1,5 @@
 /** `/v1/config` and `/v1/discovery-chain` (Consul HTTP API, "Config", "Discovery Chain"). */
-import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import { decodeConfigEntry, hasNewestFields } from "../../connect/config-entries/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseUint } from "../../go/index.ts";
 import { checkJsonValues, LimitError } from "../../limits/index.ts";
@@ -68,6 +68,7 @@ async function putEntry(request: HttpRequest): Promise<HttpResponse> {
     Token: tokenOf(request),
     Op: query.has("cas") ? "upsert-cas" : "upsert",
     Entry: { ...entry, ModifyIndex },
+    ...(hasNewestFields(entry) && { hasNewestFields: true }),
   });
   return respond(writtenBody(isWritten));
 }

@@ -4,6 +4,7 @@
  * Consul encodes most of these structs as one msgpack raw that contains several values, since the kind of an entry decides
  * about its type.
  */
+import { messageOf, refused } from "../../errors/index.ts";
 import {
   any,
   bool,
@@ -44,10 +45,12 @@ import {
   queryArgs,
   unconvertedReply,
   type ArgsCodec,
+  type MethodAlias,
   type ReplyCodec,
 } from "./method.ts";
 import {
   datacenterOr,
+  DEFAULT_QUERY,
   fromMeta,
   toMeta,
   type Answer,
@@ -61,8 +64,10 @@ export interface ConfigEntryWrite<Op extends string> {
   readonly Token?: string;
   readonly Entry: ConfigEntry;
   readonly Op: Op;
+  /** Whether the entry has a field that Consul 1.16 would drop without an error. */
+  readonly hasNewestFields?: boolean;
 }
-type WireWrite = Required<ConfigEntryWrite<string>>;
+type WireWrite = Required<Omit<ConfigEntryWrite<string>, "hasNewestFields">>;
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
 
@@ -200,12 +205,62 @@ export interface DiscoveryChainQuery extends QueryOptions {
   readonly OverrideMeshGateway: Static<typeof MeshGatewayConfig>;
 }
 
+/** Older agents of Rollcall send `delete-cas` here. Consul would write the entry. */
+type EntryUpsert = ConfigEntryWrite<"upsert" | "upsert-cas" | "delete-cas">;
+const apply = method<EntryUpsert, boolean>({
+  routing: "leader",
+  args: writeArgs("upsert", "upsert-cas", "delete-cas"),
+  reply: unconvertedReply(msgpackCodec(bool())),
+});
+
+const get = query<EntryQuery, OneEntry>({
+  args: queryArgs({ Kind: text(), Name: text() }),
+  reply: rawAnswer<OneEntry, OneEntry & WireMeta>(
+    ENTRY,
+    ({ Entry }) => ({ Entry }),
+    ({ Entry }) => ({ Entry }),
+  ),
+});
+
+/** The name of `ConfigEntry.Apply` for an entry with `hasNewestFields`. Consul does not have it. */
+const APPLY_NEWEST = "ConfigEntry.ApplyNewest";
+
+export const CONFIG_ENTRY_ALIASES: Readonly<Record<string, MethodAlias<"ConfigEntry.Apply">>> = {
+  "ConfigEntry.Apply": { target: "ConfigEntry.Apply", args: apply.args, reply: apply.reply },
+  [APPLY_NEWEST]: {
+    target: "ConfigEntry.Apply",
+    args: {
+      ...apply.args,
+      fromWire: (wire) => ({ ...apply.args.fromWire(wire), hasNewestFields: true }),
+    },
+    reply: apply.reply,
+  },
+};
+
 export const CONFIG_ENTRY = {
-  /** Older agents of Rollcall send `delete-cas` here. Consul would write the entry. */
-  "ConfigEntry.Apply": method<ConfigEntryWrite<"upsert" | "upsert-cas" | "delete-cas">, boolean>({
-    routing: "leader",
-    args: writeArgs("upsert", "upsert-cas", "delete-cas"),
-    reply: unconvertedReply(msgpackCodec(bool())),
+  "ConfigEntry.Apply": method<EntryUpsert, boolean>({
+    ...apply,
+    wireName: ({ hasNewestFields }) => (hasNewestFields ? APPLY_NEWEST : "ConfigEntry.Apply"),
+    // Versions that know this kind also know most of these fields.
+    fallback: async (call, args) => {
+      const { Datacenter, Token = "" } = args;
+      const probe = {
+        ...DEFAULT_QUERY,
+        Datacenter,
+        Token,
+        Kind: "file-system-certificate",
+        Name: "",
+      };
+      await call("ConfigEntry.Get", get, probe).catch((error: unknown) => {
+        // Consul checks the kind before the permission, which the token can lack.
+        if (messageOf(error).includes("Permission denied")) return;
+        if (!messageOf(error).includes("invalid config entry kind")) throw error;
+        throw refused(
+          "A server runs a version of Consul that does not know all fields of this config entry. Replace the servers first.",
+        );
+      });
+      return call("ConfigEntry.Apply", apply, args);
+    },
   }),
   /** Servers of Consul 1.8 ignore the operation, and reply without `Deleted`. */
   "ConfigEntry.Delete": method<
@@ -218,14 +273,7 @@ export const CONFIG_ENTRY = {
       msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(nullableBool()) })),
     ),
   }),
-  "ConfigEntry.Get": query<EntryQuery, OneEntry>({
-    args: queryArgs({ Kind: text(), Name: text() }),
-    reply: rawAnswer<OneEntry, OneEntry & WireMeta>(
-      ENTRY,
-      ({ Entry }) => ({ Entry }),
-      ({ Entry }) => ({ Entry }),
-    ),
-  }),
+  "ConfigEntry.Get": get,
   "ConfigEntry.List": query<EntryQuery, EntriesOfKind>({
     args: queryArgs({ Kind: text(), Name: text() }),
     reply: rawAnswer<EntriesOfKind, EntriesOfKind & WireMeta>(

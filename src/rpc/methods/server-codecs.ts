@@ -3,6 +3,7 @@ import { refused } from "../../errors/index.ts";
 import { checkRequest } from "../../limits/index.ts";
 import { isScopeField, requireLocalScope } from "../../model/index.ts";
 import { MsgpackReader, type MsgpackWriter } from "../../msgpack/index.ts";
+import { CONFIG_ENTRY_ALIASES } from "./config-entry.ts";
 import { DERIVED_METHODS } from "./derived.ts";
 import type { Encoding, Method, MethodAlias, ServerMethod } from "./method.ts";
 import { isForNewClients } from "./new-client.ts";
@@ -30,7 +31,9 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
 }
 
 const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
-  ...Object.entries({ ...METHODS, ...OPERATOR_ALIASES } as Readonly<Record<string, Definition>>)
+  ...Object.entries({ ...METHODS, ...OPERATOR_ALIASES, ...CONFIG_ENTRY_ALIASES } as Readonly<
+    Record<string, Definition>
+  >)
     .filter(([, { wireName }]) => wireName === undefined)
     .map(([name, definition]) => [name, serverCodec(name, definition)] as const),
   ...Object.entries(DERIVED_METHODS).map(

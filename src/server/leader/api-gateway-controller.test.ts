@@ -1,9 +1,13 @@
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../connect/config-entries/index.ts";
+import type { FindEntry } from "../../connect/discovery-chain/index.ts";
 import { refused } from "../../errors/index.ts";
 import { recordOfEntry, unknownFieldsOf } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { endpointsUnderTest } from "../endpoints/testkit.ts";
+import { readArchive } from "../snapshot/index.ts";
+import { decodeSnapshot } from "../state/index.ts";
 import { controlApiGateways } from "./api-gateway-controller.ts";
 
 const FILES = { Kind: "file-system-certificate", Name: "files", Certificate: "c", PrivateKey: "k" };
@@ -42,7 +46,7 @@ function leader() {
       await platform.clock.run(1000);
     }
   };
-  const { find } = store.view().configEntries;
+  const find: FindEntry = (kind, name) => store.view().configEntries.find(kind, name);
   return {
     ...servers,
     log,
@@ -110,6 +114,19 @@ test("writes nothing after a change of the leader, or after it has stopped", asy
   }
   await write(route("cache"));
   expect(log.writeCount).toBe(3);
+});
+
+test("writes nothing when it follows a leader of Consul 1.16.4", async () => {
+  const { start, store, settle, log, services } = leader();
+  const archive = readFileSync(
+    new URL("../state/testdata/consul-1.16/peering.snap", import.meta.url),
+  );
+  const slices: Uint8Array[] = [];
+  await readArchive([archive], { write: async (slice) => void slices.push(slice.slice()) });
+  store.restore(await decodeSnapshot(slices));
+  using _controller = start();
+  await settle();
+  expect([services(), log.writeCount]).toEqual([["web"], 0]);
 });
 
 test("repeats a refused write", async () => {

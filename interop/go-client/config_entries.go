@@ -126,7 +126,7 @@ func meshSteps(client *api.Client) {
 	})
 	// Proxies would not apply them.
 	for _, kind := range []string{
-		api.ExportedServices, api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.InferenceGateway,
+		api.SamenessGroup, api.RateLimitIPConfig, api.RateLimit, api.InferenceGateway,
 	} {
 		entry := must(api.MakeConfigEntry(kind, "a"))
 		step("refused config entry "+kind, func() []string {

@@ -197,6 +197,7 @@ const MODULES = {
     "connect/api-gateway",
     "connect/config-entries",
     "connect/csr",
+    "connect/discovery-chain",
     "connect/proxy-config",
     "connect/xds",
     "grpc",

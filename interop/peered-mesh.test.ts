@@ -42,6 +42,11 @@ class Cluster implements AsyncDisposable {
     return this.#consul === undefined;
   }
 
+  /** Whether `db` is behind a terminating gateway, and `api` does not see certificates. */
+  get hasExtras(): boolean {
+    return this.isRollcall && this.name === "east";
+  }
+
   async send<T>(line: string, json?: object, token = ROOT): Promise<T> {
     const [method = "", path = ""] = line.split(" ");
     const options = { method, headers: { "X-Consul-Token": token }, body: JSON.stringify(json) };
@@ -68,7 +73,8 @@ class Cluster implements AsyncDisposable {
         ? await startAgentAt(host, flags)
         : new Program([this.#consul, "agent", "-dev", ...addresses, ...flags]),
     );
-    const mesh = { Peering: { PeerThroughMeshGateways: true } };
+    const HTTP = { SanitizeXForwardedClientCert: this.hasExtras };
+    const mesh = { HTTP, Peering: { PeerThroughMeshGateways: true } };
     await eventually("a leader", () => this.write("mesh", "", mesh), Boolean, LIMIT_MS);
     await this.write("service-defaults", "api", { Protocol: "http" });
     const Failover = { "*": { Targets: [{ Service: "db", Peer }] } };
@@ -77,12 +83,15 @@ class Cluster implements AsyncDisposable {
     const db = createServer((socket) =>
       socket.on("error", () => {}).once("data", () => socket.end(`db of ${name}`)),
     );
-    const api = createHttpServer((_, response) => response.end(`api of ${name}`));
+    const api = createHttpServer(({ headers }, response) => {
+      const isHidden = headers["x-forwarded-client-cert"] === undefined;
+      response.end(isHidden === this.hasExtras ? `api of ${name}` : "wrong header");
+    });
     db.listen(5000, host);
     api.listen(5001, host);
     this.#owned.push({ [Symbol.asyncDispose]: async () => void [db.close(), api.close()] });
     await this.#startGateway(wanPort);
-    await this.#startSidecar("db", 5000);
+    await (this.hasExtras ? this.#startTerminating("db", 5000) : this.#startSidecar("db", 5000));
     await this.#startSidecar("api", 5001);
     await this.#startSidecar("web", 5002, [
       { DestinationName: "db", DestinationPeer: Peer },
@@ -101,6 +110,14 @@ class Cluster implements AsyncDisposable {
     const gateway = { Kind: "mesh-gateway", Name: "gateway", Port: 8443, Checks: PASSING };
     const service = { ...gateway, ...(wanPort === undefined ? {} : named) };
     await this.#startEnvoy(service, "gateway", { Policies: [{ Name: "gateway" }] });
+  }
+
+  async #startTerminating(Name: string, Port: number): Promise<void> {
+    await this.send("PUT agent/service/register", { Name, Port, Address: this.host });
+    await this.write("terminating-gateway", "exit", { Services: [{ Name }] });
+    const gateway = { Kind: "terminating-gateway", Name: "exit", Port: 8444, Checks: PASSING };
+    const ServiceIdentities = ["exit", Name].map((ServiceName) => ({ ServiceName }));
+    await this.#startEnvoy(gateway, "exit", { ServiceIdentities });
   }
 
   #startSidecar(

@@ -185,7 +185,7 @@ export const LIMITS = {
     code: "request/too-large",
     key: "limits.transparent_proxy_max_services",
     reason:
-      "Services that intentions permit a transparent proxy to reach. Each needs two blocking queries. Beyond it, the proxy keeps its clusters and routes.",
+      "Services that intentions permit a transparent proxy to reach, and those of peers. Each needs two blocking queries. Beyond it, the proxy keeps its clusters and routes.",
   },
   xds_request_size: {
     value: 8 * MIB,

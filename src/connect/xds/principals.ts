@@ -18,7 +18,7 @@ export const originOf = ({ TrustDomain, ExportedPartition }: PeerBundle): string
     ? TrustDomain
     : `${TrustDomain}/ap/${ExportedPartition}`;
 
-export interface Source {
+interface Source {
   /** The local trust domain, or the result of `originOf`. */
   readonly origin: string;
   /** The name of a service in any datacenter, or `*`. */

@@ -1,5 +1,4 @@
 /** Catalog: nodes, services and datacenters. */
-import type { TUnsafe } from "typebox";
 import {
   entriesOf,
   bool,
@@ -18,6 +17,8 @@ import {
   ServiceNode,
   struct,
   text,
+  type Static,
+  type TSchema,
 } from "../../model/index.ts";
 import {
   answer,
@@ -30,7 +31,6 @@ import {
   requestArgs,
   TEXT_REPLY,
   type ArgsCodec,
-  type ReplyCodec,
 } from "./method.ts";
 import {
   DEFAULT_QUERY,
@@ -40,7 +40,6 @@ import {
   PEER_QUERY,
   selectedBy,
   toPeer,
-  type Answer,
   type Fields,
   type PeerQuery,
   NODE_QUERY,
@@ -103,17 +102,14 @@ export function peerQueryArgs<F extends Fields>(fields: F): ArgsCodec<PeerQuery 
 }
 
 /** The reply to a query of the catalog whose result is one list. */
-export function recordsAnswer<N extends string, R extends { readonly PeerName?: string }>(
-  name: N,
-  items: TUnsafe<R>,
-): ReplyCodec<Answer<{ readonly [K in N]: readonly R[] }>, PeerQuery> {
-  type Value = { readonly [K in N]: readonly R[] };
+export function recordsAnswer<N extends string, T extends TSchema>(name: N, items: T) {
+  type Value = { readonly [K in N]: readonly Static<T>[] };
   return answer(
     { [name]: list(items) },
     {
       toWire: (value: Value) => ({ [name]: value[name] }),
       fromWire: (wire, args: PeerQuery) =>
-        ({ [name]: selectedBy(args, wire[name] ?? null) }) as Value,
+        ({ [name]: selectedBy(args, wire[name] as readonly object[] | null) }) as Value,
     },
   );
 }

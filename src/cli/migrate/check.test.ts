@@ -210,6 +210,10 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
     "difference unknown-fields: Register: Later",
   ],
   [record(15, { Provider: "aws-pca" }), "blocker ca-provider: provider aws-pca"],
+  [
+    record(15, { Provider: "vault", Config: { auth_method: { type: "alicloud" } } }),
+    "blocker vault-login: alicloud",
+  ],
   [record(27, { Name: "m", Type: "aws-iam" }), "blocker auth-methods: m (aws-iam)"],
   [
     record(19, { ID: "a", Name: "p", Rules: 'key "a" { policy = "all" }' }),

@@ -129,8 +129,24 @@ const BLOCKERS: readonly Row[] = [
   [
     "ca-provider",
     'Only the built-in CA and Vault are implemented. Change to one with "consul connect ca set-config".',
-    ({ snapshot: { caProvider } }) =>
-      ["consul", "vault"].includes(caProvider) ? [] : [`provider ${caProvider}`],
+    ({ snapshot: { ca } }) =>
+      ["consul", "vault"].includes(ca.Provider) ? [] : [`provider ${ca.Provider}`],
+  ],
+  [
+    "vault-login",
+    "The CA cannot log in to Vault with this auth method. Give it a token or another auth method.",
+    ({ snapshot: { ca } }) => {
+      const method = ca.Config?.["AuthMethod"] ?? ca.Config?.["auth_method"] ?? {};
+      return Object.values(method).includes("alicloud") ? ["alicloud"] : [];
+    },
+  ],
+  [
+    "vault-with-1.8",
+    "With Vault as the CA, Rollcall can miss changes of its settings that these versions make. Upgrade to Consul 1.16 first.",
+    (facts) =>
+      facts.snapshot.ca.Provider === "vault"
+        ? versions((version) => isBetween(version, "1.8.0", "1.9.0"))(facts)
+        : [],
   ],
   [
     "auth-methods",

@@ -52,7 +52,7 @@ export class SnapshotInventory {
   readonly sessionNodes = new Set<string>();
   readonly policies: AclPolicy[] = [];
   readonly authMethods: AclAuthMethod[] = [];
-  caProvider = "consul";
+  ca: Pick<CaConfiguration, "Provider" | "Config"> = { Provider: "consul", Config: null };
 }
 
 /** @throws {RollcallError} if the archive is incomplete or a checksum is wrong */
@@ -105,7 +105,7 @@ function addRecord(inventory: SnapshotInventory, record: SnapshotRecord): void {
   else if (type === "Session") inventory.sessionNodes.add(read(Session).Node);
   else if (type === "ACLPolicy") inventory.policies.push(read(AclPolicy));
   else if (type === "ACLAuthMethod") inventory.authMethods.push(read(AclAuthMethod));
-  else if (type === "ConnectCAConfig") inventory.caProvider = read(CaConfiguration).Provider;
+  else if (type === "ConnectCAConfig") inventory.ca = read(CaConfiguration);
   else if (type === "ConfigEntry") {
     const entry = CONFIG_ENTRY_REQUEST.read(from)["Entry"] as OpaqueRecord &
       Record<"Kind" | "Name", string>;

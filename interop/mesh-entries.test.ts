@@ -32,16 +32,17 @@ import { eventually, Program, run, startAgentAt } from "./testkit.ts";
 
 const [ROLLCALL, CONSUL, ENVOY] = ["127.0.26.32", "127.0.26.33", "127.0.26.34"];
 const RECORDING = new URL("testdata/mesh-entries-1.16.json", import.meta.url);
+const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 const [PART = 1, PARTS = 1] = (process.env["PART"] ?? "1/1").split("/").map(Number);
 
 /** Returns the numbers of the sets. */
 const setsOf = (usual: number, full: number): readonly number[] =>
-  Array.from({ length: process.env["FULL_SIZE"] === "1" ? full : usual }, (_, at) => at).filter(
+  Array.from({ length: IS_FULL_SIZE ? full : usual }, (_, at) => at).filter(
     (at) => at % PARTS === PART - 1,
   );
 
-/** Reuses its connections: the full size sends 200,000 requests. */
-const connections = new HttpAgent({ keepAlive: true });
+/** The full size sends 200,000 requests, and reuses its connections. */
+const connections = new HttpAgent({ keepAlive: IS_FULL_SIZE });
 const http = (
   host: string,
   path: string,
@@ -184,13 +185,18 @@ describe("a server", () => {
     options,
     async () => {
       const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, "-log-level=err"];
-      await using _consul = new Program([CONSUL_1_16 ?? "", "agent", "-dev", ...flags]);
+      await using consul = new Program([CONSUL_1_16 ?? "", "agent", "-dev", ...flags]);
       const applyTheirs = await connect(CONSUL);
       const counts = { stored: 0, "refused with the same text": 0, "refused with another text": 0 };
       const lines: string[] = [];
       for (const set of sets) {
         const changes = changesOf(set);
-        const [ours, theirs] = await Promise.all([applyOurs(changes), applyTheirs(changes)]);
+        const [ours, theirs] = await Promise.all([
+          applyOurs(changes),
+          applyTheirs(changes).catch((cause: unknown) => {
+            throw new Error(`Consul fails in set ${set}: ${consul.output.slice(-3000)}`, { cause });
+          }),
+        ]);
         const differing = changes
           .map((change, at) => ({ ...change, ours: ours.errors[at], theirs: theirs.errors[at] }))
           .find((one) => (one.ours === "") !== (one.theirs === ""));

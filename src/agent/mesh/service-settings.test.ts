@@ -105,7 +105,8 @@ test.each([
   const Kind = "terminating-gateway";
   const { clusters } = await configure(
     { ...DEFAULT_SERVICE, Kind, ID: "exit", Service: "exit", Port: 8443 },
-    destination("bank", "bank.example"),
+    // Envoy would refuse names that differ only in case.
+    destination("bank", "bank.example", "BANK.example"),
     destination("shop", "shop.example"),
     { Kind, Name: "exit", Services: [{ Name }] },
   );

@@ -26,7 +26,7 @@ interface NamedAddress {
   readonly name: string;
 }
 
-/** Returns the addresses that Envoy can use. Of two with the same name, such as `a.b` and `a-b`, only the first is. */
+/** Returns the addresses that Envoy can use. Of two with the same name, such as `a.b` and `A-b`, it uses the first. */
 export function addressesOf(
   { datacenter, trustDomain }: ProxySnapshot,
   service: string,
@@ -36,9 +36,10 @@ export function addressesOf(
   for (const address of Addresses ?? []) {
     const label = address.replace(/[.:]/g, "-");
     const name = `destination.${label}.${service}.default.${datacenter}.internal.${trustDomain}`;
+    const key = label.toLowerCase();
     const isValid = ipVersion(address) !== 0 || DESTINATION_HOST.test(address);
-    if (isValid && Buffer.byteLength(name) <= SERVER_NAME_MAX_BYTES && !byName.has(name)) {
-      byName.set(name, { address, port, name });
+    if (isValid && Buffer.byteLength(name) <= SERVER_NAME_MAX_BYTES && !byName.has(key)) {
+      byName.set(key, { address, port, name });
     }
   }
   return [...byName.values()];

@@ -78,7 +78,10 @@ function importInstances(
     stored.delete(keyOf(instance));
     if (known && sameRecord(toInstanceMessage(known), toInstanceMessage(instance))) return [];
     const checkIds = new Set(instance.Checks?.map(({ CheckID }) => foldCase(CheckID)));
-    const removed = (known?.Checks ?? []).filter(({ CheckID }) => !checkIds.has(foldCase(CheckID)));
+    // The ID can have belonged to another service.
+    const removed = catalog
+      .checksOf(instance.Node.Node, instance.Service.ID)
+      .filter(({ CheckID }) => !checkIds.has(foldCase(CheckID)));
     return [
       register(peer, instance),
       ...removed.map(({ Node, CheckID }) => deregister(peer, { Node, CheckID })),

@@ -196,7 +196,22 @@ describe("a peering", slow, () => {
     expect(await west.imported("web", "east")).toHaveLength(2);
   });
 
-  test("needs no client certificate, and its connections can call nothing else", async () => {
+  test("deletes the check of an instance whose ID moves to another service", async () => {
+    const { clock, startPeered } = peeringWorld();
+    await using both = await startPeered();
+    const { east, west } = both;
+    await east.register("n1", { Service: "web", ID: "a" }, "critical");
+    await east.exportTo("west", "db", "web");
+    await clock.run(100);
+    await east.json("PUT", "txn", [
+      { Check: { Verb: "delete", Check: { Node: "n1", CheckID: "of-a" } } },
+      { Service: { Verb: "set", Node: "n1", Service: { Service: "db", ID: "a" } } },
+    ]);
+    await clock.run(100);
+    expect(await west.imported("db", "east")).toEqual(["n1/a:"]);
+  });
+
+  test("has connections that can call no other service", async () => {
     const { world, clock, start } = peeringWorld();
     await using east = await start("east");
     using peer = await clock.until(dialWithToken(world, await east.tokenFor("west")));

@@ -2,14 +2,17 @@
  * The two kinds of datacenters in `peering.ts`. One has complete agents. The other has the real state stores, peering code, TLS and gRPC,
  * but a model in place of Raft and gossip, and is much faster.
  */
+import { generateKeyPairSync } from "node:crypto";
 import { testConfig } from "../src/config/testkit.ts";
 import { decodeConfigEntry } from "../src/connect/config-entries/index.ts";
+import { createCertificateRequest, spiffeUri } from "../src/connect/csr/index.ts";
 import { RollcallError } from "../src/errors/index.ts";
 import { readStream, requestText } from "../src/http/testkit.ts";
 import { testMemory } from "../src/limits/testkit.ts";
 import {
   DeregisterRequest,
   jsonDecoder,
+  peeringServerName,
   RegisterRequest,
   type Command,
 } from "../src/model/index.ts";
@@ -28,9 +31,8 @@ import {
   type SimRandom,
 } from "../src/platform/sim/index.ts";
 import type { Delegate } from "../src/rpc/index.ts";
-import { CertificateAuthority } from "../src/server/ca/index.ts";
 import { authorityUnderTest } from "../src/server/ca/testkit.ts";
-import { valueOf } from "../src/server/endpoints/index.ts";
+import { valueOf, type CaContext } from "../src/server/endpoints/index.ts";
 import { createPeeringContext, type PeeringParts } from "../src/server/start/peering-context.ts";
 import { configEntryCommand, Store, type ApplyResult } from "../src/server/state/index.ts";
 import { loadTls, TlsConfigurator } from "../src/tls/index.ts";
@@ -139,40 +141,41 @@ export async function startAgents(options: SiteOptions): Promise<Site> {
 const TLS_FILES = await loadTls(simPlatform({ seed: 1 }).disk, testConfig.tls);
 const decodeRegistration = jsonDecoder(RegisterRequest, { unknown: "refuse" });
 const decodeDeregistration = jsonDecoder(DeregisterRequest, { unknown: "refuse" });
-const FOLLOWER_DELAY_MS = 20;
 /** After the commands that create the certificate authority. */
 const FIRST_INDEX = 100;
 
-const initialStates = new Map<string, Store>();
-
-/** Creates the certificate authority of a datacenter once for all seeds. */
-async function stateWithAuthority(datacenter: string): Promise<Store> {
-  const known = initialStates.get(datacenter);
-  if (known !== undefined) return known;
-  const platform = simPlatform({ seed: datacenter });
-  const { authority, store } = authorityUnderTest(new Store(), {
-    platform,
-    datacenter,
-    initialConfig: {},
-  });
+/** Returns the state with the certificate authority of a datacenter, and one certificate for all its servers. */
+async function createAuthority(datacenter: string) {
+  const options = { platform: simPlatform({ seed: datacenter }), datacenter, initialConfig: {} };
+  const { authority, store } = authorityUnderTest(new Store(), options);
   await authority.initialize();
-  initialStates.set(datacenter, store);
-  return store;
+  const trustDomain = store.view().ca.publicRoots().TrustDomain;
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const names = {
+    uris: [spiffeUri({ kind: "server", trustDomain, datacenter })],
+    dnsNames: [peeringServerName(datacenter, trustDomain)],
+  };
+  const issued = await authority.sign(createCertificateRequest(names, privateKey), () => {});
+  const key = privateKey.export({ type: "sec1", format: "pem" }).toString();
+  return { store, issued, key };
 }
+type Authority = Awaited<ReturnType<typeof createAuthority>>;
+
+/** All seeds share them: signing would take a third of the time. */
+const authorities = new Map<string, Authority>();
 
 interface ModelServer {
   readonly host: string;
   readonly store: Store;
   appliedCount: number;
   /** Undefined while the server is down. */
-  process?:
-    | { life: ProcessLifetime; peering: PeeringParts; authority: CertificateAuthority }
-    | undefined;
+  process?: { life: ProcessLifetime; peering: PeeringParts } | undefined;
 }
 
 /** Commands commit in order after a delay. When a leader fails, the first ones of those that wait can still commit. */
 export class ModelSite implements Site {
   readonly #options: SiteOptions;
+  readonly #authority: Authority;
   readonly #servers: readonly ModelServer[];
   readonly #log: ((store: Store, index: number) => ApplyResult | void)[] = [];
   #leader: ModelServer | undefined;
@@ -182,9 +185,14 @@ export class ModelSite implements Site {
   #waiting: { command: Command; settle: (result: ApplyResult | undefined) => void }[] = [];
 
   static async start(options: SiteOptions): Promise<Site> {
-    const site = new ModelSite(options);
-    const initial = await onThreads(options.world.clock, stateWithAuthority(options.name));
-    site.#log.push((store, lastIndex) => store.restore({ tables: initial.snapshot(), lastIndex }));
+    const { name, world } = options;
+    const authority =
+      authorities.get(name) ?? (await onThreads(world.clock, createAuthority(name)));
+    authorities.set(name, authority);
+    const site = new ModelSite(options, authority);
+    site.#log.push((store, lastIndex) =>
+      store.restore({ tables: authority.store.snapshot(), lastIndex }),
+    );
     for (const server of site.#servers) await site.#start(server);
     site.#elect();
     for (const Address of options.hosts) {
@@ -194,8 +202,9 @@ export class ModelSite implements Site {
     return site;
   }
 
-  private constructor(options: SiteOptions) {
+  private constructor(options: SiteOptions, authority: Authority) {
     this.#options = options;
+    this.#authority = authority;
     this.#servers = options.hosts.map((host) => ({
       host,
       store: options.newStore(),
@@ -263,7 +272,6 @@ export class ModelSite implements Site {
       sleep(world, random.between(0, 1000)).then(() => duty?.[Symbol.dispose]()),
     ]);
     this.#isolated = undefined;
-    this.#catchUp(former);
     if (isCrash) await this.#start(former);
   }
 
@@ -322,9 +330,6 @@ export class ModelSite implements Site {
 
   #commit(leader: ModelServer, entry: (store: Store, index: number) => ApplyResult | void) {
     this.#log.push(entry);
-    this.#options.world.clock.after(FOLLOWER_DELAY_MS, () => {
-      for (const server of this.#servers) if (server !== this.#isolated) this.#catchUp(server);
-    });
     return this.#catchUp(leader);
   }
 
@@ -346,17 +351,7 @@ export class ModelSite implements Site {
     const config = { ...testConfig, datacenter };
     const common = { platform, logger: noLogger, memory: testMemory(2 ** 28), config };
     const applyWithinQuota = (command: Command) => this.#propose(server, command);
-    const authority = new CertificateAuthority({
-      ...common,
-      store,
-      datacenter,
-      domain: "consul.",
-      primary: undefined,
-      hasLegacyServers: () => false,
-      initialConfig: {},
-      apply: async (command) => valueOf(await applyWithinQuota(command)),
-    });
-    const ca = { authority: async () => authority, created: () => authority.initialize() };
+    const ca = { created: async () => {} } as CaContext;
     const peering = createPeeringContext(
       { ...common, meter: noMeter, scope: new DisposableScope() },
       { store, ca, writes: { applyWithinQuota } },
@@ -365,20 +360,23 @@ export class ModelSite implements Site {
       delegate: { call: (method, args) => this.#callLeader(method, args) } as Delegate,
       requestLimits: { run: (_, call) => call() },
     });
+    const { issued, key } = this.#authority;
+    const certificate = () => listener.certificate().then(() => ({ cert: issued.CertPEM, key }));
     const tls = new TlsConfigurator({ ...common, loaded: TLS_FILES });
     await platform.network.listen({ host, port: 8503 }, (stream, peer) => {
+      // Followers apply the log only when a peer can notice it.
+      if (server !== this.#isolated) this.#catchUp(server);
       void tls
-        .acceptGrpc(stream, peer, listener)
+        .acceptGrpc(stream, peer, { ...listener, certificate })
         .then((secured) => secured && listener.accept(secured.stream, peer.host));
     });
-    server.process = { life, peering, authority };
+    server.process = { life, peering };
   }
 
   async #callLeader(method: string, args: object): Promise<unknown> {
     const leader = this.#leader?.process;
     if (leader === undefined) throw new RollcallError("raft/no-leader");
-    if (method === "ConnectCA.Sign")
-      return leader.authority.sign((args as { CSR: string }).CSR, () => {});
+    if (method === "ConnectCA.Sign") return this.#authority.issued;
     return (await leader.peering.load()).exchangeSecret(args as never);
   }
 }

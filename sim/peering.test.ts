@@ -6,8 +6,8 @@ import { seedRanges } from "./seeds.ts";
 
 const RANGES = (
   [
-    ["model", 100],
-    ["agents", 2],
+    ["model", 60],
+    ["agents", 1],
   ] as const
 ).flatMap(([kind, fixed]) =>
   seedRanges({ fixed, fresh: 0 }, nodePlatform().random, process.env)

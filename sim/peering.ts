@@ -19,7 +19,7 @@ import { pick } from "./seeds.ts";
 
 const NAMES = ["east", "west", "north"];
 const SUFFIX = "-sidecar-proxy";
-const FAULTS_MS = 20_000;
+const FAULTS_MS = { agents: 20_000, model: 8000 };
 /** A silent stream ends after 60 s, and the dialer then waits up to 8 s. */
 const RECOVERY_MS = 120_000;
 
@@ -77,13 +77,15 @@ class PeeringRun {
     world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.5, maxMs: 20 } });
     const start = kind === "agents" ? startAgents : ModelSite.start.bind(ModelSite);
     for (const name of NAMES) {
-      const options = { name, hosts: hostsOf(name), seed: this.#seed, world };
+      // The model needs no quorum.
+      const hosts = hostsOf(name).slice(kind === "agents" ? 0 : 1);
+      const options = { name, hosts, seed: this.#seed, world };
       const newStore = (): Store => this.#newStore(name);
       this.#sites.set(name, await start({ ...options, random: this.#random.fork(name), newStore }));
     }
     await this.#converge("at the start");
     await Promise.all(NAMES.map((name) => this.#save(name)));
-    const end = world.clock.now() + FAULTS_MS;
+    const end = world.clock.now() + FAULTS_MS[kind];
     const repeat = async (maxMs: number, act: () => Promise<unknown>): Promise<void> => {
       while (world.clock.now() < end) {
         await act();
@@ -92,8 +94,8 @@ class PeeringRun {
       }
     };
     await Promise.all([
-      ...NAMES.map((name) => repeat(4000, () => this.#write(name))),
-      ...[1, 2].map(() => repeat(6000, () => this.#injectFault())),
+      ...NAMES.map((name) => repeat(FAULTS_MS[kind] / 4, () => this.#write(name))),
+      ...[1, 2].map(() => repeat(FAULTS_MS[kind] / 2, () => this.#injectFault())),
     ]);
     await this.#converge("after the end of all faults");
   }

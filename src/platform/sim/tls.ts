@@ -176,8 +176,15 @@ function pathsToTrusted(
     .flatMap((issuer) => pathsToTrusted([...path, issuer], issuers, trusted));
 }
 
-const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): boolean =>
-  issuer.ca && certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+const verifiedIssuers = new WeakMap<X509Certificate, X509Certificate>();
+
+function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  if (verifiedIssuers.get(certificate) === issuer) return true;
+  const isValid =
+    issuer.ca && certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+  if (isValid) verifiedIssuers.set(certificate, issuer);
+  return isValid;
+}
 
 function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
   // oxlint-disable-next-line no-restricted-globals -- parses texts, and reads no clock

@@ -231,8 +231,8 @@ class PeeringRun {
       ServiceName: service,
       Node: pick(this.#random, ["n1", "n2"]),
     });
-    await reader.call(method, { ...args, PeerName: pick(this.#random, peersOf(name)) } as never);
-    const text = JSON.stringify(await reader.call(method, args as never));
+    await reader.call(method, { ...args, PeerName: pick(this.#random, peersOf(name)) });
+    const text = JSON.stringify(await reader.call(method, args));
     const marks = [
       ...peersOf(name).flatMap((peer) => [`"${prefixOf(peer)}`, `"${peer}"`]),
       "overall-check",

@@ -77,7 +77,7 @@ test("responds like the recording of Consul 1.16.4", () => {
 /** Structs that the client sends as query parameters, or within another struct. */
 const IN_OTHER_CASES = `ACLTemplatedPolicy ACLTokenFilterOptions ForceLeaveOpts IntentionCheck IntentionMatch KVPair KVTxnOp MembersOpts
   QueryOptions ServiceRegisterOpts UserEvent WriteOptions`;
-/** Structs of Consul Enterprise, of legacy ACLs, and of cluster peering: neither program has their endpoints, or only Consul. */
+/** Structs of Consul Enterprise, and of legacy ACLs: neither program has their endpoints. Those of peering are in `../peering.test.ts`. */
 const WITHOUT_ENDPOINT = `ACLEntry ACLOIDCAuthURLParams ACLOIDCCallbackParams Area AuditHashRequest Namespace Partition
   PeeringEstablishRequest PeeringGenerateTokenRequest UtilizationBundleRequest`;
 

@@ -1,7 +1,7 @@
 /** Peering: the peerings with other clusters. The code that changes them is loaded at its first use. */
 import { refused } from "../../errors/index.ts";
 import { foldCase, SIDECAR_SUFFIX, type Peering } from "../../model/index.ts";
-import type { Methods, QueryOptions } from "../../rpc/index.ts";
+import type { Methods } from "../../rpc/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { consumersByService, exportsIndex, exportsOf, peeringsOf } from "./exported-services.ts";
@@ -20,7 +20,7 @@ const read = queryHandler(({ Name }: NameQuery) => ({
   index: (indexes, value) => value.Peering?.ModifyIndex ?? indexes.index(indexRow.peerings),
 }));
 
-const list = queryHandler((_: QueryOptions) => ({
+const list = queryHandler(() => ({
   cacheKey: cacheKeyOf("Peering.List"),
   evaluate: (view) => ({ Peerings: view.peerings.all() }),
   index: (indexes) => indexes.index(indexRow.peerings),

@@ -163,6 +163,7 @@ test.each<Record<string, unknown>>([
         {
           destination_type: "service",
           destination_name: "queue",
+          destination_peer: "east",
           local_bind_socket_path: "/queue",
           local_bind_socket_mode: "0600",
         },

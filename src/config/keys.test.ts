@@ -31,7 +31,7 @@ const REFUSED: Readonly<Record<string, readonly string[]>> = {
   "must be": below("audit.sink.*", "type format delivery_guarantee mode"),
   "is not supported": below(
     "service.proxy.upstreams",
-    "destination_peer destination_partition destination_namespace",
+    "destination_partition destination_namespace",
   ),
 };
 

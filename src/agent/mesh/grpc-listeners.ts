@@ -16,7 +16,7 @@ import type {
 } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-import { createPublicServer, type GrpcServer } from "../../grpc/index.ts";
+import type { GrpcServer } from "../../grpc/index.ts";
 import type { AnswerDns } from "../../server/index.ts";
 import type { Role } from "../role.ts";
 import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
@@ -88,10 +88,12 @@ async function loadServer(
   options: GrpcListenersOptions,
   scope: DisposableScope,
 ): Promise<GrpcServer> {
-  const [{ adsService, loadMessageTypes }, { ProxyConfigurations }] = await Promise.all([
-    import("../../connect/xds/index.ts"),
-    import("./proxy-configurations.ts"),
-  ]);
+  const [{ adsService, loadMessageTypes }, { ProxyConfigurations }, { createPublicServer }] =
+    await Promise.all([
+      import("../../connect/xds/index.ts"),
+      import("./proxy-configurations.ts"),
+      import("../../grpc/index.ts"),
+    ]);
   const { scheduler } = options.platform;
   await loadMessageTypes(() => scheduler.yield("bulk", "proxies"));
   const limitLog = new LimitLog(options);

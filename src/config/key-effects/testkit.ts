@@ -190,7 +190,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ),
     ...below(
       "service.proxy.upstreams",
-      `destination_type destination_name datacenter local_bind_address local_bind_port local_bind_socket_path
+      `destination_type destination_name destination_peer datacenter local_bind_address local_bind_port local_bind_socket_path
        local_bind_socket_mode config mesh_gateway.mode`,
     ),
   ],

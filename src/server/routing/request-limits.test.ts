@@ -12,7 +12,7 @@ test("the same methods as in Consul count as writes, and Rollcall's own writes",
     ACL.PolicyDelete ACL.PolicySet ACL.RoleDelete ACL.RoleSet ACL.TokenDelete ACL.TokenSet AutoEncrypt.Sign Catalog.Deregister
     Catalog.Register ConfigEntry.Apply ConfigEntry.Delete ConnectCA.ConfigurationSet ConnectCA.Sign ConnectCA.SignIntermediate
     Coordinate.Update Intention.Apply Internal.EventFire KVS.Apply PreparedQuery.Apply Session.Apply Session.Renew Txn.Apply
-    Peering.Delete Peering.Establish Peering.ExchangeSecret Peering.GenerateToken`;
+    FederationState.Apply Peering.Delete Peering.Establish Peering.ExchangeSecret Peering.GenerateToken`;
   const own = "ACL.OIDCCallback AgentTask.Request KVS.Acquire KVS.ApplyExpiring KVS.ApplyFenced";
   expect(namesOf("write")).toEqual(`${ofConsul} ${own}`.split(/\s+/).toSorted());
 });

@@ -46,6 +46,15 @@ const MODULES = {
   "connect/proxy-config": ["connect/discovery-chain", "model", "go", "errors"],
   "connect/intentions": ["model", "go", "errors"],
   "connect/proxy": ["connect/csr", "tls", "model", "go", ...BASE],
+  "connect/troubleshoot": [
+    "connect/api-gateway",
+    "connect/intentions",
+    "connect/proxy-config",
+    "acl",
+    "rpc",
+    "model",
+    "errors",
+  ],
   "connect/xds": [
     "connect/api-gateway",
     "grpc",
@@ -179,6 +188,7 @@ const MODULES = {
     ...BASE,
   ],
   http: [
+    "connect/troubleshoot",
     "connect/config-entries",
     "connect/csr",
     "connect/intentions",

@@ -237,6 +237,7 @@ const EXCLUDED = [
   "GET /v1/acl/templated-policies",
   "GET /v1/acl/templated-policy/name/:name",
   "POST /v1/acl/templated-policy/preview/:name",
+  "GET /v1/connect/troubleshoot",
   "GET /v1/acl/explain",
   "GET /v1/acl/explain/tokens",
   "PUT /v1/acl/record/:accessor",

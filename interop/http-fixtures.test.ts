@@ -212,6 +212,7 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["GET", "/v1/operator/usage"],
   ["GET", "/v1/internal/ui/changes"],
   ["GET", "/v1/internal/ui/summary"],
+  ["GET", "/v1/connect/troubleshoot?source=fx&destination=fx"],
   ["GET", "/v1/internal/ui/catalog-overview"],
   ["GET", "/v1/internal/ui/gateway-intentions/fx"],
   ["GET", "/v1/internal/ui/service-topology/fx"],

@@ -50,6 +50,7 @@ test.each([
   "secure init -existing",
   "services deregister -id=a",
   "snapshot save a",
+  "troubleshoot a b",
   "watch -type=nodes",
 ])("%s prints the reason", async (command) => {
   const responses = Array.from({ length: 5 }, () => ({ status: 403, body: "ACL not found" }));

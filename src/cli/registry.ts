@@ -466,6 +466,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Creates a certificate for a server, a client or commands",
     load: async () => (await import("./tls/cert-create.ts")).tlsCertCreate,
   },
+  troubleshoot: {
+    synopsis: "Tells why a service cannot reach another",
+    load: async () => (await import("./troubleshoot/services.ts")).troubleshootServices,
+  },
   "troubleshoot ports": {
     synopsis: "Tells which TCP ports of a server accept connections",
     load: async () => (await import("./troubleshoot/ports.ts")).troubleshootPorts,
@@ -695,14 +699,6 @@ export const GROUPS: Readonly<Record<string, Group>> = {
 
       $ rollcall services register -name=web -port=80
       $ rollcall services deregister -id=web`,
-  },
-  troubleshoot: {
-    synopsis: "Finds connection problems",
-    parameters: "[options]",
-    usage: `
-  Check from one machine whether it can reach a server:
-
-      $ rollcall troubleshoot ports -host=10.0.0.9`,
   },
   tls: {
     synopsis: "Creates certificates for encrypted connections between agents",

@@ -21,7 +21,7 @@ export const DC_PARAMETERS: Parameters = {
   dc: { description: "Datacenter to query; default: the agent's own", type: "text" },
   ...TOKEN_PARAMETERS,
 };
-const CONSISTENCY_PARAMETERS: Parameters = {
+export const CONSISTENCY_PARAMETERS: Parameters = {
   stale: { description: "Allow any server to respond, even with outdated data", type: "flag" },
   consistent: { description: "Have the leader confirm its leadership with a quorum", type: "flag" },
   leader: { description: "Use the default mode even if discovery_max_stale is set", type: "flag" },

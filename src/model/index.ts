@@ -59,6 +59,7 @@ export * as proto from "./protobuf.ts";
 export type { MessageType } from "./protobuf.ts";
 export { readFields, writeFields } from "./protobuf-wire.ts";
 export * from "./tagged-address.ts";
+export * from "./troubleshooting.ts";
 export * from "./txn.ts";
 export * from "./usage.ts";
 export * from "./user-event.ts";

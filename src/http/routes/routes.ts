@@ -33,6 +33,7 @@ import { queryRoutes } from "./query.ts";
 import { sessionRoutes } from "./session.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
+import { troubleshootRoute } from "./troubleshoot.ts";
 import { txnRoutes } from "./txn.ts";
 import { uiRoutes } from "./ui.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
@@ -71,6 +72,7 @@ const API_ROUTES: readonly Route[] = [
   ...configEntryRoutes,
   ...intentionRoutes,
   exactIntentionRoute,
+  troubleshootRoute,
   ...connectCaRoutes,
   ...peeringRoutes,
   ...debugPprofRoutes,

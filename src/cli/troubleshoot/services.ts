@@ -1,0 +1,66 @@
+/** `rollcall troubleshoot SOURCE DESTINATION`: tells why one service cannot reach another. */
+import { jsonDecoder, Troubleshooting, type TroubleshootingStep } from "../../model/index.ts";
+import { createApiClient } from "../api-client.ts";
+import { clientFlags, serverFlags } from "../client-flags.ts";
+import { formatCommandUsage } from "../command-usage.ts";
+import { prefixErrors, type Command } from "../command.ts";
+import { flag } from "../flags.ts";
+
+const decode = jsonDecoder(Troubleshooting, { unknown: "ignore" });
+
+/** 1 is an error. */
+const EXIT_CODES = { passed: 0, failed: 2, partial: 2, unknown: 3 } as const;
+
+export const troubleshootServices: Command = {
+  name: "troubleshoot",
+  usage: `
+Usage: rollcall troubleshoot <subcommand> [options]
+Usage: rollcall troubleshoot [options] SOURCE DESTINATION
+
+  Tells why a service of the mesh cannot reach another. It checks registration,
+  sidecar, certificate, intention, route and instances, and names the first step
+  that fails. The exit code is 0 if all steps pass, 2 if all or some requests
+  fail, and 3 if a step cannot be checked.
+
+      $ rollcall troubleshoot web api
+
+  If the source has the name of a subcommand, put -- before it.
+
+Subcommands:
+    ports        Tells which TCP ports of a server accept connections
+    proxy        Tells whether an Envoy can reach an upstream
+    upstreams    Lists the upstreams of an Envoy`,
+  flags: [
+    ...clientFlags,
+    ...serverFlags,
+    flag("text", "peer", "Peer of the destination. Default: that of the source's upstream."),
+  ],
+  async run(context) {
+    const { args, flags, stdout, stderr } = context;
+    const [source, destination] = args;
+    if (source === undefined || destination === undefined || args.length > 2) {
+      stderr(formatCommandUsage(troubleshootServices));
+      return 1;
+    }
+    using api = await createApiClient(context);
+    const query = Object.entries({ source, destination, peer: flags.text("peer") });
+    const { Status, Summary, Steps } = decode(
+      await prefixErrors(
+        "Failed to follow the request",
+        api.fetch("GET", "/v1/connect/troubleshoot", { query }),
+      ),
+    );
+    const lines = [`${Summary}.`, "", ...(Steps ?? []).flatMap(linesOf)];
+    // The output of a check must not control the terminal.
+    stdout(lines.map((line) => `${line.replace(/\p{Cc}/gu, " ").trimEnd()}\n`).join(""));
+    return EXIT_CODES[Status];
+  },
+};
+
+function linesOf({ Name, Status, Findings }: TroubleshootingStep): readonly string[] {
+  const head = `${Name.padEnd(14)}${Status.padEnd(9)}`;
+  const [first = "", ...others] = (Findings ?? []).flatMap(({ Text, Advice }) =>
+    Advice === "" ? [Text] : [Text, `-> ${Advice}`],
+  );
+  return [head + first, ...others.map((line) => " ".repeat(head.length) + line)];
+}

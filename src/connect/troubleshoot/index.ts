@@ -1,0 +1,110 @@
+/**
+ * Follows a request from one service to another through the state of the mesh, and names the first step that fails. It sends no
+ * request: it reads what the proxies get from the servers.
+ */
+import {
+  TROUBLESHOOTING_STEPS,
+  type Troubleshooting,
+  type TroubleshootingStep,
+  type TroubleshootingStepName,
+} from "../../model/index.ts";
+import type { Finding } from "./finding.ts";
+import { MeshReads, UnreadableError, type ReadContext } from "./mesh-reads.ts";
+import { readBranches, type Branch, type Question } from "./request-path.ts";
+import {
+  checkAuthority,
+  checkSourceProxies,
+  checkSourceRegistration,
+  checkSourceRoute,
+  type StepContext,
+} from "./source-steps.ts";
+import {
+  checkGateways,
+  checkInstances,
+  checkIntention,
+  checkProxies,
+  checkRegistration,
+  checkTrust,
+  type TargetCheck,
+} from "./target-steps.ts";
+
+interface Checks {
+  readonly ofSource?: (context: StepContext) => Promise<Finding>;
+  readonly ofTarget: TargetCheck;
+}
+const CHECKS: Readonly<Record<TroubleshootingStepName, Checks>> = {
+  registration: { ofSource: checkSourceRegistration, ofTarget: checkRegistration },
+  sidecar: { ofSource: checkSourceProxies, ofTarget: checkProxies },
+  certificate: { ofSource: checkAuthority, ofTarget: checkTrust },
+  intention: { ofTarget: checkIntention },
+  route: { ofSource: checkSourceRoute, ofTarget: checkGateways },
+  instances: { ofTarget: checkInstances },
+};
+
+const WORST_FIRST = ["failed", "partial", "unknown", "passed"] as const;
+const worstOf = (parts: readonly { readonly Status: string }[]): Finding["Status"] =>
+  WORST_FIRST.find((status) => parts.some(({ Status }) => Status === status)) ?? "unknown";
+
+/** @throws {RollcallError} if the servers of the datacenter cannot be read */
+export async function troubleshoot(
+  question: Question,
+  given: ReadContext & Pick<StepContext, "nowMs" | "isAllowedByDefault">,
+): Promise<Troubleshooting> {
+  const { nowMs, isAllowedByDefault } = given;
+  const context = { ...question, nowMs, isAllowedByDefault, reads: new MeshReads(given) };
+  const found = await readBranches(context.reads, question).catch(findingOf);
+  /** The branches whose requests have not failed yet. */
+  const open = new Set("Status" in found ? [] : found);
+  const Steps: TroubleshootingStep[] = [];
+  for (const Name of TROUBLESHOOTING_STEPS) {
+    if (Steps.some(({ Status }) => Status === "failed")) {
+      Steps.push({ Name, Status: "skipped", Findings: [] });
+      continue;
+    }
+    const { ofSource, ofTarget } = CHECKS[Name];
+    const own = ofSource === undefined ? [] : [await ofSource(context).catch(findingOf)];
+    const others = "Status" in found ? [found] : await checkBranches(context, open, ofTarget);
+    // Several subsets of one service have the same findings.
+    const Findings = [...new Map([...own, ...others].map((one) => [one.Text, one])).values()];
+    Steps.push({ Name, Status: worstOf(Findings), Findings });
+  }
+  return { ...summarize(question, Steps), Steps };
+}
+
+function findingOf(error: unknown): Finding {
+  if (error instanceof UnreadableError) return error.finding;
+  throw error;
+}
+
+/** Removes the branches that fail from `open`. While another one is left, only a part of the requests fails. */
+async function checkBranches(
+  context: StepContext,
+  open: Set<Branch>,
+  check: TargetCheck,
+): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  for (const branch of open) {
+    const finding = await check(context, branch).catch(findingOf);
+    if (finding !== undefined) findings.push(finding);
+    if (finding?.Status === "failed") open.delete(branch);
+  }
+  return findings.map((one) =>
+    one.Status === "failed" && open.size > 0 ? { ...one, Status: "partial" } : one,
+  );
+}
+
+function summarize(
+  { source, destination, peer }: Question,
+  steps: readonly TroubleshootingStep[],
+): Omit<Troubleshooting, "Steps"> {
+  const Status = worstOf(steps);
+  const Step = Status === "passed" ? "" : (steps.find((one) => one.Status === Status)?.Name ?? "");
+  const to = peer === "" ? destination : `${destination} at ${peer}`;
+  const summaries = {
+    passed: `Nothing in the mesh keeps ${source} from reaching ${to}`,
+    failed: `${source} cannot reach ${to}: the step "${Step}" fails`,
+    partial: `Only some requests of ${source} reach ${to}: see the step "${Step}"`,
+    unknown: `${source} may reach ${to}, but the step "${Step}" cannot be checked`,
+  };
+  return { Status, Step, Summary: summaries[Status] };
+}

@@ -1,0 +1,57 @@
+/** `/v1/connect/troubleshoot`: why one service cannot reach another. */
+import { allowsConnectionsByDefault } from "../../config/index.ts";
+import { Troubleshooting } from "../../model/index.ts";
+import { callerOf } from "../permission.ts";
+import { CONSISTENCY_PARAMETERS, DC_PARAMETERS, queryOptions } from "../query-options.ts";
+import { badRequest, type HttpRequest } from "../request.ts";
+import { jsonBody, respond, type HttpResponse } from "../response.ts";
+import { defineRoute } from "../route.ts";
+
+const answerBody = jsonBody(Troubleshooting);
+
+async function followRequest(request: HttpRequest): Promise<HttpResponse> {
+  const { query, config, context } = request;
+  const { authorizer } = await callerOf(request);
+  const [source, destination] = [query.get("source"), query.get("destination")];
+  if ([source, destination].some((name) => name === "" || name === "*")) {
+    throw badRequest("The parameters source and destination must each name one service");
+  }
+  const Datacenter = query.get("dc") || config.datacenter;
+  const { troubleshoot } = await import("../../connect/troubleshoot/index.ts");
+  const answer = await troubleshoot(
+    { source, destination, peer: query.get("peer") },
+    {
+      delegate: context.delegate,
+      options: { ...queryOptions(request), Datacenter, MinQueryIndex: 0, Filter: "" },
+      authorizer,
+      signal: request.disconnectSignal,
+      nowMs: context.platform.clock.wallMs(),
+      isAllowedByDefault: allowsConnectionsByDefault(config),
+    },
+  );
+  return respond(answerBody(answer));
+}
+
+export const troubleshootRoute = defineRoute("/v1/connect/troubleshoot", "Service mesh", {
+  GET: {
+    summary: "Find the first step at which requests from one service to another fail",
+    description:
+      "Reads with the caller's token: a step that it may not read is `unknown`. Consul does not have this endpoint, but it works with its servers.",
+    permission: "by-server",
+    query: {
+      ...DC_PARAMETERS,
+      ...CONSISTENCY_PARAMETERS,
+      source: {
+        description: "The service, ingress gateway or API gateway that sends",
+        type: "text",
+      },
+      destination: { description: "The service that the source calls", type: "text" },
+      peer: {
+        description: "Peer of the destination; default: that of the source's upstream",
+        type: "text",
+      },
+    },
+    responses: { 200: { description: "The steps", schema: Troubleshooting } },
+    handle: followRequest,
+  },
+});

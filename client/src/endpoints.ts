@@ -1380,6 +1380,19 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: boolean;
   };
+  /** Find the first step at which requests from one service to another fail. */
+  "GET /v1/connect/troubleshoot": {
+    readonly query: DcQuery & {
+      /** The service, ingress gateway or API gateway that sends */
+      readonly source?: string;
+      /** The service that the source calls */
+      readonly destination?: string;
+      /** Peer of the destination; default: that of the source's upstream */
+      readonly peer?: string;
+    };
+    readonly body: undefined;
+    readonly answer: Troubleshooting;
+  };
   /** List the root certificates that services trust. */
   "GET /v1/connect/ca/roots": {
     readonly query: ReadQuery & {
@@ -4597,6 +4610,32 @@ export interface TransparentProxyConfigInput {
 export interface TransparentProxyMeshConfig {
   /** Whether transparent proxies close connections to addresses outside of the mesh */
   readonly MeshDestinationsOnly: boolean;
+}
+
+export interface Troubleshooting {
+  /** `passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked) */
+  readonly Status: string;
+  /** The first step with that status; empty if all have passed */
+  readonly Step: string;
+  /** The answer in one sentence */
+  readonly Summary: string;
+  readonly Steps: readonly TroubleshootingStep[] | null;
+}
+
+export interface TroubleshootingFinding {
+  /** `passed`, `failed`, `partial` (only some requests pass) or `unknown` (cannot be checked) */
+  readonly Status: string;
+  readonly Text: string;
+  /** What to do; commands and settings are between backticks */
+  readonly Advice: string;
+}
+
+export interface TroubleshootingStep {
+  /** registration, sidecar, certificate, intention, route, instances */
+  readonly Name: string;
+  /** The worst of its findings; `skipped` after a failed step */
+  readonly Status: string;
+  readonly Findings: readonly TroubleshootingFinding[] | null;
 }
 
 export interface TxnError {

@@ -33,6 +33,10 @@ const IntentionsPage = lazy(
   "Intentions",
   async () => (await import("./pages/intentions.tsx")).IntentionsPage,
 );
+const TroubleshootPage = lazy(
+  "Troubleshooting",
+  async () => (await import("./pages/troubleshoot.tsx")).TroubleshootPage,
+);
 
 function App() {
   const current = page.value;
@@ -53,6 +57,8 @@ function contentOf(current: Page) {
       return <ServicePage key={`${current.dc}/${current.service}`} page={current} />;
     case "lookup":
       return <LookupPage page={current} />;
+    case "troubleshoot":
+      return <TroubleshootPage page={current} />;
     case "nodes":
       return <NodesPage />;
     case "node":
@@ -95,6 +101,8 @@ function titleOf(current: Page): string {
       return `${current.service} in ${dc}`;
     case "lookup":
       return `Lookup of ${current.service} in ${dc}`;
+    case "troubleshoot":
+      return `Requests of ${current.service} in ${dc}`;
     case "nodes":
       return `Nodes in ${dc}`;
     case "node":

@@ -20,6 +20,8 @@ export type Page =
       tab?: ServiceTab;
     }>
   | Readonly<{ name: "lookup"; dc: string; service: string }>
+  /** `service` is the source; the query string has the destination. */
+  | Readonly<{ name: "troubleshoot"; dc: string; service: string }>
   | Readonly<{ name: "nodes"; dc: string }>
   | Readonly<{ name: "node"; dc: string; node: string }>
   /** `path` is a folder if it is empty or ends with a slash. */
@@ -58,7 +60,7 @@ export function pageOf(path: string, localDc: string): Page {
   if (dc === "setting") return { name: "settings", dc: localDc };
   if (section === "" || (section === "services" && name === "")) return { name: "services", dc };
   if (section === "services") {
-    if (tab === "lookup") return { name: "lookup", dc, service: name };
+    if (tab === "lookup" || tab === "troubleshoot") return { name: tab, dc, service: name };
     if (tab === "intentions") return { name: "intentions", dc, service: name };
     if (tab === "instances" && rest.length >= 2) {
       const [node = "", id = ""] = rest;
@@ -112,7 +114,8 @@ export function pathOf(page: Page): string {
       return `${path}/instances/${encodeURIComponent(instance.node)}/${encodeURIComponent(instance.id)}`;
     }
     case "lookup":
-      return `${dc}/services/${encodeURIComponent(page.service)}/lookup`;
+    case "troubleshoot":
+      return `${dc}/services/${encodeURIComponent(page.service)}/${page.name}`;
     case "nodes":
       return `${dc}/nodes`;
     case "node":

@@ -38,7 +38,9 @@ export function ownChecks({ Service, Checks }: CheckServiceNode): readonly Healt
   if (Checks?.some((one) => one.CheckID === "serfHealth" && isCritical(one))) return [];
   return (Checks ?? []).filter(
     ({ ServiceID, Type, CheckID }) =>
-      ServiceID === Service.ID && Type !== "alias" && !CheckID.startsWith(SERVICE_MAINTENANCE_PREFIX),
+      ServiceID === Service.ID &&
+      Type !== "alias" &&
+      !CheckID.startsWith(SERVICE_MAINTENANCE_PREFIX),
   );
 }
 

@@ -41,6 +41,11 @@ const TABS = [
     "Topology",
     async () => (await import("../parts/mesh-neighbors.tsx")).MeshNeighbors,
   ),
+  tabOf(
+    "routing",
+    "Routing",
+    async () => (await import("../parts/routing-graph.tsx")).RoutingGraph,
+  ),
 ];
 
 export function ServicePage({ page }: { readonly page: Extract<Page, { name: "service" }> }) {
@@ -133,6 +138,9 @@ function Instances({ service, dc, records, opened, tab }: InstancesProps) {
             {one.title}
           </a>
         ))}
+        <a class="button ask" href={hrefOf({ name: "troubleshoot", dc, service })}>
+          Why can't it reach a service?
+        </a>
       </nav>
       {Content !== undefined && <Content service={service} dc={dc} />}
       <div {...held.handlers} hidden={Content !== undefined}>

@@ -31,7 +31,7 @@ const ENTRIES: readonly Entry[] = [
   {
     label: "Services",
     to: (dc) => ({ name: "services", dc }),
-    pages: ["services", "service", "lookup"],
+    pages: ["services", "service", "lookup", "troubleshoot"],
     problems: () => overview.value?.affectedCount ?? 0,
   },
   {

@@ -143,7 +143,7 @@ export function Notice({ title, text, children }: NoticeProps) {
 }
 
 /** Shows the parts of a text between backticks as code. */
-const withCode = (text: string): ComponentChildren =>
+export const withCode = (text: string): ComponentChildren =>
   text.split("`").map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>));
 
 /** A command that creates the first entry of an empty list. */

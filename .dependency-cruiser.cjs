@@ -52,7 +52,9 @@ const MODULES = {
     "connect/proxy-config",
     "acl",
     "rpc",
+    "tls",
     "model",
+    "go",
     "errors",
   ],
   "connect/xds": [

@@ -207,7 +207,7 @@ describe.skipIf(CHROMIUM === "")("routing in the web UI", () => {
       Sources: [{ Name: "web", Action: "allow" }],
     });
     await page
-      .getByRole("heading", { name: /^Only some requests of web reach api.*"instances"/ })
+      .getByRole("heading", { name: /^Some requests of web to api can fail.*"instances"/ })
       .waitFor();
     await screenshot(page, "troubleshoot-partial");
     expect(faults).toEqual([]);
@@ -217,7 +217,7 @@ describe.skipIf(CHROMIUM === "")("routing in the web UI", () => {
     await using opened = await visit("web/troubleshoot?to=api", "");
     const { page, faults } = opened;
     await page.getByRole("heading", { name: /"registration" cannot be checked/ }).waitFor();
-    expect(await page.locator('.steps > li[data-status="unknown"]').count()).toBe(6);
+    expect(await page.locator('.request-steps > li[data-status="unknown"]').count()).toBe(6);
     await screenshot(page, "troubleshoot-anonymous");
     expect(faults).toEqual([]);
   });

@@ -16,7 +16,7 @@ export interface RouteCard {
   readonly to: string;
   readonly splits: readonly string[];
 }
-export interface SplitCard {
+interface SplitCard {
   readonly id: string;
   /** Names the splitter; "" for a route that leads directly to a resolver. */
   readonly of: string;
@@ -28,7 +28,7 @@ export interface ResolverCard {
   readonly target: DiscoveryTarget;
   readonly failover: readonly DiscoveryTarget[];
 }
-export interface Routing {
+interface Routing {
   readonly routes: readonly RouteCard[];
   /** Each route has at least one. */
   readonly splits: readonly SplitCard[];

@@ -66,6 +66,7 @@ export async function troubleshoot(
     const others = "Status" in found ? [found] : await checkBranches(context, open, ofTarget);
     // Several subsets of one service have the same findings.
     const Findings = [...new Map([...own, ...others].map((one) => [one.Text, one])).values()];
+    Findings.sort((a, b) => WORST_FIRST.indexOf(a.Status) - WORST_FIRST.indexOf(b.Status));
     Steps.push({ Name, Status: worstOf(Findings), Findings });
   }
   return { ...summarize(question, Steps), Steps };
@@ -103,8 +104,8 @@ function summarize(
   const summaries = {
     passed: `Nothing in the mesh keeps ${source} from reaching ${to}`,
     failed: `${source} cannot reach ${to}: the step "${Step}" fails`,
-    partial: `Only some requests of ${source} reach ${to}: see the step "${Step}"`,
-    unknown: `${source} may reach ${to}, but the step "${Step}" cannot be checked`,
+    partial: `Some requests of ${source} to ${to} can fail: see the step "${Step}"`,
+    unknown: `It is unknown whether ${source} reaches ${to}: the step "${Step}" cannot be checked`,
   };
   return { Status, Step, Summary: summaries[Status] };
 }

@@ -1,11 +1,13 @@
 /** The part of each step that concerns all requests of the source, whichever target receives them. */
 import { X509Certificate } from "node:crypto";
+import { formatTime, timeAt } from "../../go/index.ts";
 import {
   foldCase,
   type ApiGateway,
   type BoundApiGateway,
   type ConfigEntry,
 } from "../../model/index.ts";
+import { parseValidity } from "../../tls/index.ts";
 import { apiListenersOf, servicesOf } from "../api-gateway/index.ts";
 import { isService } from "../proxy-config/index.ts";
 import {
@@ -126,8 +128,8 @@ export async function checkAuthority({ reads, nowMs }: StepContext): Promise<Fin
   const signing = (active.IntermediateCerts ?? [])
     .map((pem) => new X509Certificate(pem))
     .findLast(({ publicKey }) => !publicKey.equals(root.publicKey));
-  const endMs = Math.min(...[root, signing ?? root].map(({ validTo }) => Date.parse(validTo)));
-  const day = new Date(endMs).toISOString().slice(0, 10);
+  const endMs = Math.min(...[root, signing ?? root].map(({ validTo }) => parseValidity(validTo)));
+  const day = formatTime(timeAt(endMs)).slice(0, 10);
   if (endMs <= nowMs) {
     const advice =
       "The log of the leader says why it is not renewed. `rollcall connect ca set-config` replaces the root.";

@@ -252,10 +252,7 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
       "Repair the cause, or end the maintenance. Proxies use an instance again when its checks pass.";
     return failedUnlessHidden(lists, `${name} has no healthy instance. ${reason}`, advice);
   }
-  const failover = replaced
-    ? ` It is the failover for ${targetName(replaced, reads.datacenter)}, which has none.`
-    : "";
-  return passed(
-    `${healthy.length} of ${pairs.length} instances of ${name} ${healthy.length === 1 ? "is" : "are"} healthy.${failover}`,
-  );
+  const count = `${healthy.length} of ${pairs.length} instances of ${name} ${healthy.length === 1 ? "is" : "are"} healthy.`;
+  if (replaced === undefined) return passed(count);
+  return passed(`The failover for ${targetName(replaced, reads.datacenter)} is in use: ${count}`);
 };

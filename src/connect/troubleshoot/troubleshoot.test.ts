@@ -139,6 +139,7 @@ test.for(CASES)(
 test("names the step for an expired root", { tags: "slow" }, async () => {
   await using cluster = await peeringWorld().start("dc1");
   await apply(cluster, MESH);
+  expect((await ask(cluster)).answer).toBe("passed");
   cluster.agent.platform.clock.jumpWall(11 * 365 * 86_400_000);
   const text = expect.stringContaining("expired on 20");
   expect(await ask(cluster)).toMatchObject({ answer: "failed certificate", text });

@@ -20,7 +20,7 @@ interface Question {
 
 const LOOKS: Readonly<Record<string, readonly [icon: Status, word: string]>> = {
   passed: ["passing", "passed"],
-  partial: ["warning", "passes only some requests"],
+  partial: ["warning", "some requests fail"],
   failed: ["critical", "failed"],
   unknown: ["none", "cannot be checked"],
   skipped: ["none", "not checked"],
@@ -77,7 +77,7 @@ function Answer(question: Question) {
         <CopyButton label="Copy as text" what="Result" text={() => textOf(value)} />
       </div>
       <Form {...question} />
-      <ol class="steps" aria-label="Steps of a request">
+      <ol class="request-steps" aria-label="Steps of a request">
         {value.Steps?.map((step) => (
           <Step key={step.Name} {...step} />
         ))}

@@ -230,6 +230,7 @@ const EXCLUDED = [
   "POST /v1/operator/raft/transfer-leader",
   "GET /v1/operator/replication",
   "GET /v1/operator/backup",
+  "GET /v1/operator/storage",
   "PUT /v1/operator/verify",
   "GET /v1/watch/services",
   "GET /v1/watch/service/:service",

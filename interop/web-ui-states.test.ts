@@ -141,7 +141,7 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     await page.goto(`http://${at}:8500/ui/dc1/acls/tokens/create`);
     faults.push(...(await accessibilityFaults(page)));
     await page.getByLabel("Description").fill("ci");
-    await page.getByLabel(/^Policies/).fill("team-pay");
+    await page.getByRole("checkbox", { name: "team-pay" }).check();
     await page.getByRole("button", { name: "Review" }).click();
     await page.getByRole("button", { name: "Create" }).click();
     await heading(page, "ci");

@@ -30,7 +30,7 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   servers: ["dc1/overview/server-status", "1 server, none may fail"],
   settings: ["setting", "Settings of this browser"],
   intentions: ["dc1/intentions", "Every service may connect to every other, except as listed"],
-  "missing page": ["dc1/peers", "There is no such page"],
+  "missing page": ["dc1/nothing", "There is no such page"],
 };
 
 /** With the accessibility rules to check. Most do not depend on the size and the theme. */

@@ -760,6 +760,12 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: BackupStatus;
   };
+  /** Get the size of the state, and the storage quota. */
+  "GET /v1/operator/storage": {
+    readonly query: DcQuery;
+    readonly body: undefined;
+    readonly answer: StorageUsage;
+  };
   /** Get the state of the servers as Autopilot knows it. */
   "GET /v1/operator/autopilot/state": {
     readonly query: ReadQuery;

@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import {
   answerReason,
   answerTitle,
-  describeInvalidLevel,
   draftOfRecord,
   draftText,
   fieldsOfDraft,
@@ -76,22 +75,4 @@ test("answers who may do what, with the reason", () => {
   const ofToken = { accessor: "1", resource: "operator", name: "", access: "write" } as const;
   expect(answerTitle(ofToken, allowed)).toBe("Yes, this token may write operator");
   expect(answerReason(allowed)).toBe('Policy ops decides, with `operator = "write"`.');
-});
-
-test.each([
-  [
-    'node "a" { policy = "READ" }\nkey "b" {\n  policy = "reed"\n}',
-    'Line 3: "reed" is not a valid value of policy. Use "read", "write" or "deny", and for keys also "list".',
-  ],
-  [
-    '{"operator": "list"}',
-    'Line 1: "list" is not a valid value of operator. Use "read", "write" or "deny".',
-  ],
-  ['key_prefix "" { policy = "list" } acl = ""', ""],
-  [
-    '# policy = "a"\n// acl = "b"\n/* mesh =\n"c" */ key "policy = \\"d\\"" { policy = "deny" }',
-    "",
-  ],
-])("finds the invalid level in %j", (rules, text) => {
-  expect(describeInvalidLevel(rules)).toBe(text);
 });

@@ -56,8 +56,8 @@ export const ACCESS_FIELDS: Readonly<Record<keyof AccessDraft, AccessField>> = {
     rows: 14,
     example: 'key_prefix "app/" { policy = "write" }\nservice "web" { policy = "read" }',
   },
-  policies: { label: "Policies", rows: 3, hint: "one name per line" },
-  roles: { label: "Roles", rows: 2, hint: "one name per line" },
+  policies: { label: "Policies", rows: 1 },
+  roles: { label: "Roles", rows: 1 },
   services: { label: "Service identities", rows: 2, hint: "one per line: web, or web:dc1,dc2" },
   nodes: { label: "Node identities", rows: 2, hint: "one per line: web-1:dc1" },
   datacenters: { label: "Valid in the datacenters", hint: "with commas; empty: in all" },
@@ -211,21 +211,4 @@ export function answerReason({ Policy, Rule, Allowed }: ACLExplanation): string 
     return `No policy of the token has a rule for it, and the default policy ${Allowed ? "allows" : "denies"} it.`;
   }
   return `Policy ${Policy} decides, with \`${Rule}\`.`;
-}
-
-/** Matches comments, the levels of rules in HCL and JSON, and other strings. */
-const RULE_PARTS =
-  /#.*|\/\/.*|\/\*[^]*?\*\/|"?\b(policy|intentions|acl|operator|keyring|mesh|peering)"?\s*[=:]\s*"([^"\n]+)"|"(?:\\.|[^"\\\n])*"/gi;
-
-/** Describes the first invalid level in the rules of a policy; "" if there is none. The servers find all other errors. */
-export function describeInvalidLevel(rules: string): string {
-  for (const { 1: field = "", 2: level, index } of rules.matchAll(RULE_PARTS)) {
-    if (level === undefined || /^(read|write|deny)$/i.test(level)) continue;
-    const mayList = field.toLowerCase() === "policy";
-    if (mayList && level.toLowerCase() === "list") continue;
-    const line = rules.slice(0, index).split("\n").length;
-    const valid = `"read", "write" or "deny"${mayList ? ', and for keys also "list"' : ""}`;
-    return `Line ${line}: "${level}" is not a valid value of ${field}. Use ${valid}.`;
-  }
-  return "";
 }

@@ -1,11 +1,16 @@
 /** Texts in open editors. They stay when another page is opened, and the browser asks before it closes the tab. */
-import type { KvEntry } from "@rollcall/client";
 import { signal } from "@preact/signals";
+
+/** A stored version of a key or a config entry. */
+export interface Version {
+  readonly ModifyIndex: number;
+  text(): string;
+}
 
 export interface Draft {
   readonly text: string;
-  /** The entry that was edited; undefined for a new key. */
-  readonly base: KvEntry | undefined;
+  /** The version that was edited; undefined for a new object. */
+  readonly base: Version | undefined;
 }
 
 const drafts = signal<ReadonlyMap<string, Draft>>(new Map());

@@ -3,7 +3,7 @@
  * the last index, so that a tab that was hidden receives only changes.
  */
 import type { Answer, CallOptions } from "@rollcall/client";
-import { useEffect, useMemo } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { batch, effect, signal, untracked, type ReadonlySignal } from "@preact/signals";
 import { isTabActive, pause, random, wallMs } from "./browser.ts";
 import { client, connection, consistency, isTemporary } from "./connection.ts";
@@ -124,4 +124,18 @@ export function useLive<T>(key: string, read: Read<T>): Live<T> {
   const query = useMemo(() => new LiveQuery(read), [key]);
   useEffect(() => query.start(), [query]);
   return query.state.value;
+}
+
+/** Runs a request once, and again when `key` changes. The last result stays meanwhile. */
+export function useLoaded<T>(load: () => Promise<T>, key: string) {
+  const [state, setState] = useState<{ value?: T; error?: Error }>({});
+  useEffect(() => {
+    let isCurrent = true;
+    load().then(
+      (value) => isCurrent && setState({ value }),
+      (error: Error) => isCurrent && setState({ error }),
+    );
+    return () => void (isCurrent = false);
+  }, [key]);
+  return state;
 }

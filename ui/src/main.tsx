@@ -13,7 +13,6 @@ import { KvPage } from "./pages/kv.tsx";
 import { LookupPage } from "./pages/lookup.tsx";
 import { NodePage } from "./pages/node.tsx";
 import { NodesPage } from "./pages/nodes.tsx";
-import { ServersPage } from "./pages/servers.tsx";
 import { ServicePage } from "./pages/service.tsx";
 import { ServicesPage } from "./pages/services.tsx";
 import { SettingsPage } from "./pages/settings.tsx";
@@ -37,6 +36,19 @@ const TroubleshootPage = lazy(
   "Troubleshooting",
   async () => (await import("./pages/troubleshoot.tsx")).TroubleshootPage,
 );
+const ConfigEntriesPage = lazy(
+  "Config entries",
+  async () => (await import("./pages/config-entries.tsx")).ConfigEntriesPage,
+);
+const ConfigEntryPage = lazy(
+  "Config entry",
+  async () => (await import("./pages/config-entry.tsx")).ConfigEntryPage,
+);
+const PeeringsPage = lazy(
+  "Peerings",
+  async () => (await import("./pages/peerings.tsx")).PeeringsPage,
+);
+const ServersPage = lazy("Servers", async () => (await import("./pages/servers.tsx")).ServersPage);
 
 function App() {
   const current = page.value;
@@ -74,6 +86,12 @@ function contentOf(current: Page) {
       return <AccessPage page={current} />;
     case "intentions":
       return <IntentionsPage page={current} />;
+    case "config-entries":
+      return <ConfigEntriesPage dc={current.dc} />;
+    case "config-entry":
+      return <ConfigEntryPage key={hrefOf(current)} page={current} />;
+    case "peerings":
+      return <PeeringsPage page={current} />;
     case "servers":
       return <ServersPage />;
     case "settings":
@@ -118,6 +136,12 @@ function titleOf(current: Page): string {
       return `Access in ${dc}`;
     case "intentions":
       return `Intentions in ${dc}`;
+    case "config-entries":
+      return `Config entries in ${dc}`;
+    case "config-entry":
+      return `${current.kind}/${current.entry} in ${dc}`;
+    case "peerings":
+      return `Peerings of ${dc}`;
     case "servers":
       return `Servers of ${dc}`;
     case "settings":

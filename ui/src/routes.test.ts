@@ -23,6 +23,14 @@ test.each([
   ["dc1/acls/check", { name: "access", dc: "dc1", section: "check" }],
   ["dc1/acls/roles/a1", { name: "access-record", dc: "dc1", kind: "roles", id: "a1" }],
   ["dc1/acls/tokens/create", { name: "access-record", dc: "dc1", kind: "tokens", id: "" }],
+  ["dc1/config", { name: "config-entries", dc: "dc1" }],
+  ["dc1/config/mesh/", { name: "config-entry", dc: "dc1", kind: "mesh", entry: "" }],
+  [
+    "dc1/config/tcp-route/a%2Fb",
+    { name: "config-entry", dc: "dc1", kind: "tcp-route", entry: "a/b" },
+  ],
+  ["dc1/peers", { name: "peerings", dc: "dc1", peer: "" }],
+  ["dc1/peers/west", { name: "peerings", dc: "dc1", peer: "west" }],
   ["dc1/overview/server-status", { name: "servers", dc: "dc1" }],
   ["setting", { name: "settings", dc: "here" }],
 ])("%s is the page %o", (path, page) => {

@@ -33,6 +33,11 @@ export type Page =
   | Readonly<{ name: "access"; dc: string; section: AccessKind | "check" }>
   /** `id` is empty for a new record. */
   | Readonly<{ name: "access-record"; dc: string; kind: AccessKind; id: string }>
+  | Readonly<{ name: "config-entries"; dc: string }>
+  /** `entry` is empty for a new entry. */
+  | Readonly<{ name: "config-entry"; dc: string; kind: string; entry: string }>
+  /** All of them if `peer` is empty. */
+  | Readonly<{ name: "peerings"; dc: string; peer: string }>
   | Readonly<{ name: "servers"; dc: string }>
   | Readonly<{ name: "settings"; dc: string }>
   | Readonly<{ name: "missing"; dc: string; path: string; note: string }>;
@@ -44,9 +49,6 @@ const SERVICE_TABS = new Map<string, ServiceTab>([
   ["services", "topology"],
   ["routing", "routing"],
 ]);
-const NOTES: Readonly<Record<string, string>> = {
-  peers: "This UI does not show peerings. Use `rollcall peering list`.",
-};
 
 /** @param path without the content path and the query string; percent-encoded */
 export function pageOf(path: string, localDc: string): Page {
@@ -76,8 +78,13 @@ export function pageOf(path: string, localDc: string): Page {
   if (section === "acls") return accessPage(dc, name, tab, path);
   if (section === "intentions") return { name: "intentions", dc, service: "" };
   if (section === "changes") return { name: "changes", dc };
+  if (section === "config") {
+    if (name === "") return { name: "config-entries", dc };
+    return { name: "config-entry", dc, kind: name, entry: tab };
+  }
+  if (section === "peers") return { name: "peerings", dc, peer: name };
   if (section === "overview") return { name: "servers", dc };
-  return { name: "missing", dc, path, note: NOTES[section] ?? "" };
+  return { name: "missing", dc, path, note: "" };
 }
 
 function accessPage(dc: string, section: string, id: string, path: string): Page {
@@ -136,6 +143,12 @@ export function pathOf(page: Page): string {
       return page.service === ""
         ? `${dc}/intentions`
         : `${dc}/services/${encodeURIComponent(page.service)}/intentions`;
+    case "config-entries":
+      return `${dc}/config`;
+    case "config-entry":
+      return `${dc}/config/${encodeURIComponent(page.kind)}/${encodeURIComponent(page.entry)}`;
+    case "peerings":
+      return page.peer === "" ? `${dc}/peers` : `${dc}/peers/${encodeURIComponent(page.peer)}`;
     case "servers":
       return `${dc}/overview/server-status`;
     case "settings":

@@ -258,6 +258,13 @@ async function getBackupStatus(request: HttpRequest): Promise<HttpResponse> {
   return respond(backupBody(status));
 }
 
+const storageBody = jsonBody(StorageUsage);
+
+async function getStorageUsage(request: HttpRequest): Promise<HttpResponse> {
+  const usage = await request.context.delegate.call("Operator.Storage", datacenterArgs(request));
+  return respond(storageBody(usage));
+}
+
 const verificationBody = jsonBody(Verification);
 
 async function verifyReplicas(request: HttpRequest): Promise<HttpResponse> {
@@ -356,6 +363,16 @@ export const operatorRoutes = [
       query: DC_PARAMETERS,
       responses: { 200: { description: "The state of scheduled backups", schema: BackupStatus } },
       handle: getBackupStatus,
+    },
+  }),
+  defineRoute("/v1/operator/storage", TAG, {
+    GET: {
+      summary: "Get the size of the state, and the storage quota",
+      description: "Both are 0 if the leader runs Consul.",
+      permission: "by-server",
+      query: DC_PARAMETERS,
+      responses: { 200: { description: "The numbers of the leader", schema: StorageUsage } },
+      handle: getStorageUsage,
     },
   }),
   /** In Consul since version 1.9. */

@@ -1,10 +1,9 @@
 /** A token, policy or role: what it grants and where it is used, and its editor with a diff before each save. */
 import type { ACLPolicyInput, ACLRoleInput, ACLTokenInput, Client } from "@rollcall/client";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import {
   ACCESS_FIELDS,
   ACCESS_KINDS,
-  describeInvalidLevel,
   draftOfRecord,
   draftText,
   fieldsOfDraft,
@@ -16,14 +15,18 @@ import {
   type AccessKind,
   type AccessRecord,
 } from "../access.ts";
+import { parseTimeMs, wallMs } from "../browser.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { hrefOf, open } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { DiffView } from "../parts/diff-view.tsx";
 import { Dialog } from "../parts/dialog.tsx";
+import { LinkList } from "../parts/link-list.tsx";
 import { copy, say, sayChanged } from "../parts/messages.tsx";
 import { Failure, Loading, Notice } from "../parts/states.tsx";
+import { findRuleFaults, faultOfRefusal, type RuleFault } from "../rule-faults.ts";
 import type { Page } from "../routes.ts";
+import { duration } from "../time.ts";
 
 type RecordPage = Extract<Page, { name: "access-record" }>;
 
@@ -72,6 +75,22 @@ const nameOf = (kind: AccessKind, record: AccessRecord): string =>
   kind === "tokens"
     ? tokenName({ Description: record.Description ?? "", AccessorID: record.AccessorID ?? "" })
     : (record.Name ?? "");
+
+/** Returns `in 6 days`. */
+export const untilText = (time: string): string =>
+  `in ${duration(Math.max(0, parseTimeMs(time) - wallMs()))}`;
+
+/** The lifetimes of a new token, as the API writes them. */
+const LIFETIMES: Readonly<Record<string, string>> = {
+  "": "never",
+  "1h": "in 1 hour",
+  "8h": "in 8 hours",
+  "24h": "in 1 day",
+  "168h": "in 7 days",
+  "720h": "in 30 days",
+  "2160h": "in 90 days",
+  "8760h": "in 1 year",
+};
 
 interface Loaded {
   readonly record: AccessRecord | undefined;
@@ -129,7 +148,14 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
   const [draft, setDraft] = useState<AccessDraft>(saved);
   const [isLocal, setLocal] = useState(false);
   const [isReviewing, setReviewing] = useState(false);
+  const [lifetime, setLifetime] = useState("");
   const [problem, setProblem] = useState("");
+  const form = useRef<HTMLFormElement>(null);
+  const faults = findRuleFaults(draft.rules);
+  const showFault = (fault: RuleFault): void => {
+    setProblem(faultText(fault));
+    selectLine(form.current?.querySelector("textarea"), fault.line);
+  };
   const isNew = id === "";
   const name = nameOf(kind, record);
   const isReadOnly = kind === "policies" && isBuiltIn(id);
@@ -142,7 +168,10 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
         say("Not saved: somebody else has changed it. Reload the page.", { isError: true });
         return;
       }
-      const scope = isNew && isLocal ? { Local: true } : {};
+      const scope = {
+        ...(isLocal && { Local: true }),
+        ...(lifetime !== "" && { ExpirationTTL: lifetime }),
+      };
       const fields = { ...current, ...fieldsOfDraft(kind, draft), ...scope } as AccessRecord;
       const written = await REQUESTS[kind].write(api, id, fields);
       setReviewing(false);
@@ -151,9 +180,18 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
       if (isNew) open(hrefOf({ name: "access-record", dc, kind, id: writtenId }));
       else await reload();
     } catch (error) {
-      say(`Not saved: ${(error as Error).message}`, { isError: true });
+      const { message } = error as Error;
+      const fault = faultOfRefusal(message);
+      setReviewing(false);
+      if (fault === undefined) setProblem(`Not saved: ${message}`);
+      else showFault(fault);
     }
   };
+  const reviewed = [
+    draftText(kind, draft),
+    ...(lifetime === "" ? [] : [`Expires: ${LIFETIMES[lifetime]}`]),
+    ...(isLocal ? [`Only for ${dc}`] : []),
+  ].join("\n");
   return (
     <>
       <div class="heading">
@@ -163,15 +201,17 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
           <DeleteButton dc={dc} kind={kind} id={id} name={name} uses={uses} />
         )}
       </div>
-      {!isNew && <p class="detail">{usesText(kind, uses)}</p>}
+      {!isNew && <p class="detail">{kind === "tokens" ? expiryText(record) : usesText(uses)}</p>}
       {record.SecretID !== undefined && <Secret secret={record.SecretID} id={id} />}
       <form
+        ref={form}
         class="editor"
         onSubmit={(event) => {
           event.preventDefault();
-          const found = kind === "policies" ? describeInvalidLevel(draft.rules) : "";
-          setProblem(found);
-          setReviewing(found === "");
+          const fault = faults.find(({ isRefused }) => isRefused);
+          setProblem("");
+          if (fault === undefined) setReviewing(true);
+          else showFault(fault);
         }}
       >
         {FIELDS_OF[kind].map((field) => (
@@ -183,6 +223,18 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
             change={(value) => setDraft({ ...draft, [field]: value })}
           />
         ))}
+        {isNew && kind === "tokens" && (
+          <label>
+            Expires
+            <select onChange={(event) => setLifetime(event.currentTarget.value)}>
+              {Object.entries(LIFETIMES).map(([value, text]) => (
+                <option key={value} value={value}>
+                  {text}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
         {isNew && kind === "tokens" && (
           <label class="check">
             <input
@@ -215,7 +267,12 @@ function Editor({ page: { dc, kind, id }, loaded, reload }: EditorProps) {
       {isReviewing && (
         <Dialog title="Save" onClose={() => setReviewing(false)} class="wide">
           <h2>{isNew ? `Create this ${SINGULAR[kind]}?` : `Save ${name}?`}</h2>
-          <DiffView before={isNew ? "" : draftText(kind, saved)} after={draftText(kind, draft)} />
+          <DiffView before={isNew ? "" : draftText(kind, saved)} after={reviewed} />
+          {faults.slice(0, USES_MAX).map((fault) => (
+            <p key={faultText(fault)} class="warning">
+              {faultText(fault)}
+            </p>
+          ))}
           {uses.length > 0 && <p>This affects {listOf(uses)}.</p>}
           <p class="actions">
             <button type="button" class="primary" autofocus onClick={() => void save()}>
@@ -238,8 +295,21 @@ const listOf = (uses: readonly string[]): string =>
     ? `${uses.slice(0, USES_MAX).join(", ")} and ${uses.length - USES_MAX} others`
     : uses.join(", ");
 
-const usesText = (kind: AccessKind, uses: readonly string[]): string =>
-  kind === "tokens" ? "" : uses.length === 0 ? "Not in use." : `Used by ${listOf(uses)}.`;
+const expiryText = ({ ExpirationTime: time }: AccessRecord): string =>
+  time ? `Expires ${untilText(time)}.` : "Does not expire.";
+
+const faultText = ({ line, text }: RuleFault): string => `Line ${line}: ${text}`;
+
+function selectLine(area: HTMLTextAreaElement | null | undefined, line: number): void {
+  if (!area) return;
+  const lines = area.value.split("\n").slice(0, line);
+  const end = lines.join("\n").length;
+  area.setSelectionRange(end - (lines.at(-1) ?? "").length, end);
+  area.focus();
+}
+
+const usesText = (uses: readonly string[]): string =>
+  uses.length === 0 ? "Not in use." : `Used by ${listOf(uses)}.`;
 
 interface FieldProps {
   readonly field: keyof AccessDraft;
@@ -250,6 +320,9 @@ interface FieldProps {
 
 function Field({ field, value, isReadOnly, change }: FieldProps) {
   const { label, rows, hint, example } = ACCESS_FIELDS[field];
+  if (field === "policies" || field === "roles") {
+    return <LinkList kind={field} value={value} change={change} />;
+  }
   const common = {
     value,
     readOnly: isReadOnly,

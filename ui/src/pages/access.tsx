@@ -7,7 +7,7 @@ import type {
   ACLTokenListStub,
 } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import {
   ACCESS_KINDS,
   answerReason,
@@ -23,12 +23,13 @@ import {
 } from "../access.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { client } from "../connection.ts";
+import { useLoaded } from "../live-query.ts";
 import { hrefOf, open, queryValue, setQueryValue } from "../location.ts";
 import { Rows } from "../parts/rows.tsx";
 import { Command, Failure, Loading, Notice, RequestButton } from "../parts/states.tsx";
 import type { Page } from "../routes.ts";
 import { token } from "../token.ts";
-import { AccessRecordPage } from "./access-record.tsx";
+import { AccessRecordPage, untilText } from "./access-record.tsx";
 
 type AccessPageOf = Extract<Page, { name: "access" | "access-record" }>;
 
@@ -80,20 +81,6 @@ async function readLists(): Promise<AccessLists> {
     if ((error as { status?: number }).status === 403) return { own, all: undefined };
     throw error;
   }
-}
-
-/** Runs a request once, and again after `reload`. */
-function useLoaded<T>(load: () => Promise<T>, key: string) {
-  const [state, setState] = useState<{ value?: T; error?: Error }>({});
-  useEffect(() => {
-    let isCurrent = true;
-    load().then(
-      (value) => isCurrent && setState({ value }),
-      (error: Error) => isCurrent && setState({ error }),
-    );
-    return () => void (isCurrent = false);
-  }, [key]);
-  return state;
 }
 
 function AccessOverview({ page }: { readonly page: Extract<Page, { name: "access" }> }) {
@@ -307,6 +294,7 @@ function itemsOf({ kind, lists, ownId }: ListsProps): readonly Item[] {
         detail: [
           ...(each.AccessorID === ownId ? ["your token"] : []),
           ...(each.Local ? ["local"] : []),
+          ...(each.ExpirationTime ? [`expires ${untilText(each.ExpirationTime)}`] : []),
           ...(each.AuthMethod ? [`login with ${each.AuthMethod}`] : []),
         ].join(", "),
       }));

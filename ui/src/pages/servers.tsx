@@ -1,14 +1,17 @@
 /** The servers: how many may fail, and what to do without a leader. */
 import type { KvReplicationState, OperatorHealthReply } from "@rollcall/client";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { agentSettings } from "../agent-settings.ts";
 import { download, formatTimeMs, parseTimeMs, wallMs } from "../browser.ts";
 import { client, connection, datacenter } from "../connection.ts";
-import { useLive, withoutIndex } from "../live-query.ts";
+import { useLive, useLoaded, withoutIndex } from "../live-query.ts";
 import { hrefOf } from "../location.ts";
 import { ConfirmButton } from "../parts/confirm-button.tsx";
 import { say, sayChanged } from "../parts/messages.tsx";
+import { Backups, Migration, Storage } from "../parts/server-sections.tsx";
 import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
+import { programOf } from "../programs.ts";
 import { serverHealth } from "../server-state.ts";
 import { noLeaderTitle, serverMembers, serversTitle } from "../servers.ts";
 import { duration } from "../time.ts";
@@ -35,8 +38,26 @@ export function ServersPage() {
   return <Healths health={value} />;
 }
 
+/** The list of members is large in a large cluster. */
+const MEMBERS_EVERY_MS = 15_000;
+
+/** Returns the members, whose tags name their program. Of other datacenters, only servers know members: their servers. */
+async function readMembers(dc: string) {
+  const isLocal = dc === agentSettings.datacenter;
+  const answer = await client.peek().call("GET /v1/agent/members", isLocal ? {} : { wan: "1" });
+  const members = (answer.value ?? []).filter(({ Tags }) => Tags?.["dc"] === dc);
+  return { members, isPartial: answer.isPartial };
+}
+
 function Healths({ health }: { readonly health: OperatorHealthReply }) {
   const dc = datacenter.value;
+  const round = Math.floor(serverHealth.value.loadedMs / MEMBERS_EVERY_MS);
+  const pool = useLoaded(() => readMembers(dc), `${dc} ${round}`).value;
+  const programOfServer = (id: string, version: string): string => {
+    const member = pool?.members.find(({ Tags }) => Tags?.["id"] === id);
+    if (member !== undefined) return programOf(member);
+    return version === "" ? "" : `API of Consul ${version}`;
+  };
   const servers = (health.Servers ?? []).toSorted(
     (a, b) =>
       Number(a.Healthy) - Number(b.Healthy) ||
@@ -57,7 +78,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
             : "If another server fails, nothing can be written."}
         </p>
       )}
-      <div class="rows servers table" role="table" aria-label="Servers">
+      <div class="rows servers versions table" role="table" aria-label="Servers">
         {servers.map(
           ({ ID, Name, Healthy, Leader, LastContact, StableSince, Version, SerfStatus, Voter }) => (
             <div key={ID} class="row" role="row">
@@ -82,11 +103,16 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
                 {Healthy ? `healthy for ${duration(wallMs() - parseTimeMs(StableSince))}` : ""}
               </span>
               <span role="cell" class="reason">
-                {Version}
+                {programOfServer(ID, Version)}
               </span>
             </div>
           ),
         )}
+      </div>
+      <div class="server-sections">
+        {pool !== undefined && <Migration {...pool} />}
+        <Backups status={health.Backup} />
+        <Storage />
       </div>
       <Replications />
     </>

@@ -53,6 +53,12 @@ const ENTRIES: readonly Entry[] = [
     problems: () => 0,
   },
   {
+    label: "Mesh",
+    to: (dc) => ({ name: "config-entries", dc }),
+    pages: ["config-entries", "config-entry", "peerings"],
+    problems: () => 0,
+  },
+  {
     label: "Access",
     to: (dc) => ({ name: "access", dc, section: "tokens" }),
     pages: ["access", "access-record", "intentions"],

@@ -4,8 +4,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { download } from "../browser.ts";
 import { client, writeObstacle } from "../connection.ts";
 import { draftOf, setDraft } from "../drafts.ts";
-import { createKeys, deleteKey, deleteKeys } from "../kv-changes.ts";
-import { formatOf, hexLines, jsonTokens, textOf } from "../kv-value.ts";
+import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "../kv-changes.ts";
+import { formatOf, hexLines, textOf } from "../kv-value.ts";
 import { useLive } from "../live-query.ts";
 import { hrefOf, queryValue, setQueryValue, urlOf } from "../location.ts";
 import { useAllowed } from "../permission.ts";
@@ -13,9 +13,9 @@ import { preferences } from "../preferences.ts";
 import { ConfirmButton } from "./confirm-button.tsx";
 import { CopyButton } from "./copy-button.tsx";
 import { copy, say, sayChanged } from "./messages.tsx";
-import { Editor } from "./key-editor.tsx";
 import { agoText, KeyHistory, useVersions } from "./key-history.tsx";
 import { Failure, Loading } from "./states.tsx";
+import { TextEditor, TextView } from "./text-editor.tsx";
 
 interface KeyProps {
   readonly dc: string;
@@ -98,6 +98,17 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
     setDraft(id, { text: version.text(), base: entry });
     scrollTo(0, 0);
   };
+  const current = isDeleted ? undefined : entry;
+  const write = async (written: string): Promise<boolean> => {
+    const api = client.peek();
+    if (!(await saveKey(api, name, written, current))) return false;
+    const saved = await api.kv.get(name);
+    setDraft(id, saved && { text: written, base: saved });
+    if (current !== undefined)
+      sayChanged(`Saved ${name}`, () => restoreValue(api, current, written));
+    else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
+    return true;
+  };
   const obstacle =
     writeObstacle.value || (text === undefined ? "Binary values cannot be edited here." : "");
   const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
@@ -150,7 +161,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
       {draft === undefined ? (
         <Value entry={entry} text={text} />
       ) : (
-        <Editor id={id} name={name} draft={draft} current={isDeleted ? undefined : entry} />
+        <TextEditor id={id} noun="key" name={name} draft={draft} current={current} write={write} />
       )}
       {isHistoryOpen && versions.length > 1 && (
         <KeyHistory versions={versions} restore={canChange && obstacle === "" ? edit : undefined} />
@@ -238,23 +249,7 @@ function Value({ entry, text }: { readonly entry: KvEntry; readonly text: string
     );
   }
   if (text === undefined) return <Binary entry={entry} />;
-  const isJson = formatOf(text) === "JSON";
-  return (
-    <pre class="value" tabIndex={0}>
-      {text.split("\n").map((line, at) => (
-        <code key={at}>
-          {isJson
-            ? jsonTokens(line).map((token, i) => (
-                <span key={i} class={token.kind}>
-                  {token.text}
-                </span>
-              ))
-            : line}
-          {"\n"}
-        </code>
-      ))}
-    </pre>
-  );
+  return <TextView text={text} />;
 }
 
 function Binary({ entry }: { readonly entry: KvEntry }) {

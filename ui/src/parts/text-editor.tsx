@@ -1,24 +1,48 @@
-/** The editor of a key: it shows the difference before each save, and never overwrites the change of somebody else. */
-import type { KvEntry } from "@rollcall/client";
+/** The text of a key or a config entry. Its editor shows the difference before each save, and never overwrites another change. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { client, writeObstacle } from "../connection.ts";
-import { setDraft, type Draft } from "../drafts.ts";
-import { deleteKey, restoreValue, saveKey } from "../kv-changes.ts";
-import { formatOf, jsonError } from "../kv-value.ts";
+import { writeObstacle } from "../connection.ts";
+import { setDraft, type Draft, type Version } from "../drafts.ts";
+import { formatOf, jsonError, jsonTokens } from "../kv-value.ts";
 import { Dialog } from "./dialog.tsx";
 import { DiffView } from "./diff-view.tsx";
-import { say, sayChanged } from "./messages.tsx";
+
+/** Numbers the lines, and colors JSON. */
+export function TextView({ text }: { readonly text: string }) {
+  const isJson = formatOf(text) === "JSON";
+  return (
+    <pre class="value" tabIndex={0}>
+      {text.split("\n").map((line, at) => (
+        <code key={at}>
+          {isJson
+            ? jsonTokens(line).map((token, i) => (
+                <span key={i} class={token.kind}>
+                  {token.text}
+                </span>
+              ))
+            : line}
+          {"\n"}
+        </code>
+      ))}
+    </pre>
+  );
+}
 
 interface EditorProps {
   readonly id: string;
+  readonly noun: "key" | "entry";
   readonly name: string;
   readonly draft: Draft;
-  /** The entry as it is now; undefined if it was deleted. */
-  readonly current: KvEntry | undefined;
+  /** The stored version; undefined if there is none. */
+  readonly current: Version | undefined;
+  /** Writes the text, and updates the draft. Returns false if `current` is no longer the stored version. */
+  readonly write: (text: string) => Promise<boolean>;
+  /** Removes secrets from the text, for the difference. */
+  readonly conceal?: (text: string) => string;
 }
 
-export function Editor({ id, name, draft, current }: EditorProps) {
+export function TextEditor({ id, noun, name, draft, current, write, conceal }: EditorProps) {
   const [isReviewing, setReviewing] = useState(false);
+  const [refusal, setRefusal] = useState("");
   const textArea = useRef<HTMLTextAreaElement>(null);
   // Browsers ignore the attribute `autofocus` while another element, such as a button, has the focus.
   useEffect(() => textArea.current?.focus(), []);
@@ -28,20 +52,13 @@ export function Editor({ id, name, draft, current }: EditorProps) {
   const error =
     formatOf(text) === "invalid JSON" && formatOf(before) !== "text" ? jsonError(text) : "";
   const save = async (): Promise<void> => {
-    const api = client.peek();
     try {
-      if (!(await saveKey(api, name, text, base))) {
-        say("Not saved: somebody else has changed this key.", { isError: true });
-        return;
-      }
-      setReviewing(false);
-      const saved = await api.kv.get(name);
-      setDraft(id, saved && { text, base: saved });
-      if (base !== undefined) sayChanged(`Saved ${name}`, () => restoreValue(api, base, text));
-      else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
+      const isWritten = !isConflict && (await write(text));
+      setRefusal(isWritten ? "" : `somebody else has changed this ${noun}.`);
     } catch (failure) {
-      say(`Not saved: ${(failure as Error).message}`, { isError: true });
+      setRefusal((failure as Error).message);
     }
+    setReviewing(false);
   };
   const review = (): void => setReviewing(true);
   return (
@@ -55,7 +72,12 @@ export function Editor({ id, name, draft, current }: EditorProps) {
       }}
     >
       {isConflict && (
-        <Conflict draft={draft} current={current} resolve={(next) => setDraft(id, next)} />
+        <Conflict
+          noun={noun}
+          draft={draft}
+          current={current}
+          resolve={(next) => setDraft(id, next)}
+        />
       )}
       <textarea
         ref={textArea}
@@ -66,6 +88,11 @@ export function Editor({ id, name, draft, current }: EditorProps) {
         onInput={(event) => setDraft(id, { text: event.currentTarget.value, base })}
       />
       {error !== "" && <p class="warning">Invalid JSON: {error}</p>}
+      {refusal !== "" && (
+        <p class="field-error" role="alert">
+          Not saved: {refusal}
+        </p>
+      )}
       <p class="actions">
         <button
           type="button"
@@ -83,7 +110,7 @@ export function Editor({ id, name, draft, current }: EditorProps) {
       {isReviewing && (
         <Dialog title={`Save ${name}`} onClose={() => setReviewing(false)} class="wide">
           <h2>Save {name}?</h2>
-          <DiffView before={before} after={text} />
+          <DiffView before={before} after={conceal?.(text) ?? text} />
           <p class="actions">
             <button type="button" class="primary" autofocus onClick={() => void save()}>
               Save <kbd>Ctrl Enter</kbd>
@@ -98,20 +125,17 @@ export function Editor({ id, name, draft, current }: EditorProps) {
   );
 }
 
-interface ConflictProps {
-  readonly draft: Draft;
-  readonly current: KvEntry | undefined;
+interface ConflictProps extends Pick<EditorProps, "noun" | "draft" | "current"> {
   readonly resolve: (draft: Draft | undefined) => void;
 }
 
-/** Somebody else has written the key since the editor was opened. */
-function Conflict({ draft: { text, base }, current, resolve }: ConflictProps) {
+/** Somebody else has written the object since the editor was opened. */
+function Conflict({ noun, draft: { text, base }, current, resolve }: ConflictProps) {
   const theirs = current?.text() ?? "";
   return (
     <section class="finding">
       <h2>
-        {current === undefined ? "This key was deleted" : "This key was changed"} while you edited
-        it
+        This {noun} was {current === undefined ? "deleted" : "changed"} while you edited it
       </h2>
       {current !== undefined && <DiffView before={base?.text() ?? ""} after={theirs} />}
       <p class="actions">

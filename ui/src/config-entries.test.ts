@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import { hideNewKeys, parseEntry, StoredEntry } from "./config-entries.ts";
+
+const pem = (content: string): string =>
+  `-----BEGIN EC PRIVATE KEY-----\n${content}\n-----END EC PRIVATE KEY-----\n`;
+const fields = {
+  Kind: "inline-certificate",
+  Name: "a",
+  PrivateKey: pem("one"),
+  Meta: { b: pem("two") },
+};
+const stored = new StoredEntry("inline-certificate", { ...fields, Hash: 1, ModifyIndex: 7 });
+
+test("hides private keys in any field, and writes them back unchanged", () => {
+  expect(stored.text()).not.toMatch(/one|two|Hash|ModifyIndex/);
+  expect(parseEntry(stored.text(), stored).fields).toEqual(fields);
+  expect(hideNewKeys(`a ${pem("three")}b`)).toBe("a (new private key)\nb");
+});
+
+test.each([
+  ["a placeholder without its key", stored.text(), undefined, "Replace (hidden private key 1)"],
+  ["another name", stored.text().replace('"a"', '"b"'), stored, "cannot be changed"],
+  ["no kind", "null", undefined, '"Kind" must be one of'],
+  ["no name", '{"Kind": "tcp-route"}', undefined, 'needs a "Name"'],
+])("refuses %s", (_, text, base, error) => {
+  expect(() => parseEntry(text, base)).toThrow(error);
+});
+
+test("reports the conditions that keep a route from working", () => {
+  const Conditions = [
+    { Type: "Accepted", Status: "True", Message: "valid" },
+    { Type: "Conflicted", Status: "False", Message: "no conflict" },
+    { Type: "Bound", Status: "False", Message: "no gateway" },
+  ];
+  expect(new StoredEntry("tcp-route", { Status: { Conditions } }).problems).toEqual(["no gateway"]);
+});

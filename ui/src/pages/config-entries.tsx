@@ -1,0 +1,109 @@
+/** The config entries of all kinds. */
+import type { ConfigKind } from "@rollcall/client";
+import { agentSettings } from "../agent-settings.ts";
+import { CONFIG_KINDS, StoredEntry } from "../config-entries.ts";
+import { client } from "../connection.ts";
+import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
+import { hrefOf } from "../location.ts";
+import { matchesFilter, MeshTabs } from "../parts/mesh-tabs.tsx";
+import { Rows } from "../parts/rows.tsx";
+import { Failure, Loading, PartialNote } from "../parts/states.tsx";
+import { StatusIcon } from "../parts/status-icon.tsx";
+
+async function readKind(kind: ConfigKind, options: ReadOptions) {
+  try {
+    const answer = await client
+      .peek()
+      .call("GET /v1/config/:kindAndName", { ...options, path: kind });
+    const entries = (answer.value ?? []) as readonly object[];
+    return { ...answer, value: entries.map((entry) => new StoredEntry(kind, entry)) };
+  } catch (error) {
+    // Servers of older versions of Consul lack some kinds.
+    if (!(error as Error).message.includes("invalid config entry kind")) throw error;
+    return { value: [], index: "", text: "", isPartial: false };
+  }
+}
+
+/** A change of any entry ends the blocking query for one kind. */
+async function readEntries(options: ReadOptions) {
+  const { index } = await readKind("proxy-defaults", options);
+  const kinds = Object.keys(CONFIG_KINDS) as ConfigKind[];
+  const answers = await Promise.all(kinds.map((kind) => readKind(kind, withoutIndex(options))));
+  return {
+    index,
+    value: answers.flatMap(({ value }) => value),
+    text: answers.map(({ text }) => text).join(""),
+    isPartial: answers.some(({ isPartial }) => isPartial),
+  };
+}
+
+function titleOf(entries: readonly StoredEntry[]): string {
+  const count = (n: number): string =>
+    n === 1 ? "1 config entry" : `${n.toLocaleString("en")} config entries`;
+  const failing = entries.filter(({ problems }) => problems.length > 0).length;
+  if (failing > 0) return `${count(failing)} ${failing === 1 ? "needs" : "need"} attention`;
+  if (entries.length > 0) return count(entries.length);
+  return agentSettings.hasAcls ? "No config entries are visible" : "No config entries yet";
+}
+
+export function ConfigEntriesPage({ dc }: { readonly dc: string }) {
+  const { value: entries, error, isPartial } = useLive(dc, readEntries);
+  if (entries === undefined) {
+    if (error === undefined) return <Loading title="Config entries" />;
+    return <Failure title="Config entries cannot be shown" error={error} needs="`mesh:read`" />;
+  }
+  const keyOf = ({ kind, name }: StoredEntry): string => `${kind}/${name}`;
+  const shown = entries
+    .filter((entry) => matchesFilter(keyOf(entry)))
+    .toSorted(
+      (a, b) =>
+        Math.sign(b.problems.length) - Math.sign(a.problems.length) || a.name.localeCompare(b.name),
+    );
+  return (
+    <>
+      <h1>{titleOf(entries)}</h1>
+      <PartialNote isPartial={isPartial} />
+      <MeshTabs>
+        <a
+          class="button"
+          href={hrefOf({ name: "config-entry", dc, kind: "service-defaults", entry: "" })}
+        >
+          Create an entry
+        </a>
+      </MeshTabs>
+      {shown.length === 0 ? (
+        <p class="empty">
+          {entries.length > 0
+            ? "None matches."
+            : "Config entries set the protocols, routes and gateways of the service mesh."}
+        </p>
+      ) : (
+        <Rows
+          label="Config entries"
+          items={shown}
+          keyOf={keyOf}
+          stateOf={({ ModifyIndex }) => String(ModifyIndex)}
+          class="mesh-list"
+        >
+          {({ kind, name, problems: [problem] }) => (
+            <>
+              {problem !== undefined && <StatusIcon status="warning" label="" />}
+              <span role="cell" class="name">
+                <a
+                  href={hrefOf({ name: "config-entry", dc, kind, entry: name })}
+                  aria-label={`${kind}/${name}`}
+                >
+                  {name}
+                </a>
+              </span>
+              <span role="cell">{kind}</span>
+              <span role="cell" class="reason">
+                {problem ?? CONFIG_KINDS[kind].purpose}
+              </span>
+            </>
+          )}
+        </Rows>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,132 @@
+/** The sections of the page Servers about a migration from Consul, the backups and the storage quota. */
+import type { BackupStatus, Member } from "@rollcall/client";
+import { client, datacenter } from "../connection.ts";
+import { polled, useLive } from "../live-query.ts";
+import { migrationProgress } from "../programs.ts";
+import { Command, PartialNote } from "./states.tsx";
+import { StatusIcon } from "./status-icon.tsx";
+import "./server-sections.css";
+
+/** More names are only counted. */
+const NAMES_MAX = 8;
+const listOf = (names: readonly string[]): string =>
+  names.slice(0, NAMES_MAX).join(", ") +
+  (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "");
+
+interface MigrationProps {
+  readonly members: readonly Member[];
+  readonly isPartial: boolean;
+}
+
+export function Migration({ members, isPartial }: MigrationProps) {
+  const progress = migrationProgress(members);
+  if (progress.length === 0) return null;
+  return (
+    <section class="migration">
+      <h2>Migration from Consul</h2>
+      <div class="panel">
+        {progress.map(({ role, count, remaining }) => (
+          <div key={role}>
+            <p>{`Rollcall runs on ${count - remaining.length} of ${count} ${count === 1 ? role.slice(0, -1) : role}.`}</p>
+            <Bar share={1 - remaining.length / count} />
+            {remaining.length > 0 && <p class="detail">Still on Consul: {listOf(remaining)}</p>}
+          </div>
+        ))}
+        <PartialNote isPartial={isPartial} />
+        <div>
+          <p>Before you stop an agent, check what blocks the move, and which server is next:</p>
+          <Command text="rollcall migrate check" />
+        </div>
+      </div>
+    </section>
+  );
+}
+
+/** The text beside it has the same numbers. */
+function Bar({ share, class: name = "" }: { readonly share: number; readonly class?: string }) {
+  return (
+    <div class={`bar ${name}`} aria-hidden="true">
+      <i style={{ width: `${Math.min(100, 100 * share)}%` }} />
+    </div>
+  );
+}
+
+export function Backups({ status }: { readonly status: BackupStatus | null | undefined }) {
+  return (
+    <section>
+      <h2>Backups</h2>
+      <div class="panel">
+        {status ? (
+          <BackupState status={status} />
+        ) : (
+          <div>
+            <p>
+              The leader makes no scheduled backups. To begin, add this to all Rollcall servers:
+            </p>
+            <Command
+              text={'backup { interval = "1h", retain = 24, path = "/var/backups/rollcall" }'}
+            />
+          </div>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function BackupState({ status }: { readonly status: BackupStatus }) {
+  const { Healthy, Newest, Age, LastError, Location } = status;
+  // The largest unit of Go's `1h2m3.4s`.
+  const [, count = "0", unit = "s"] = /^(\d+)[.\d]*(h|m(?!s)|s)/.exec(Age) ?? [];
+  const age = `${count} ${unit === "m" ? "min" : unit}`;
+  const newest = Newest === "" ? "There is no backup yet." : `The newest backup is ${age} old.`;
+  const isFailing = LastError !== "" || (!Healthy && Newest !== "");
+  return (
+    <div>
+      <p class="state">
+        <StatusIcon status={isFailing ? "critical" : Newest === "" ? "none" : "passing"} label="" />
+        {newest}
+        {isFailing &&
+          (LastError === "" ? " The next one is overdue." : " The last attempt failed.")}
+      </p>
+      {LastError !== "" && <p class="field-error">{LastError}</p>}
+      <p class="detail">{Newest === "" ? Location : `${Newest} in ${Location}`}</p>
+    </div>
+  );
+}
+
+const UNITS = ["bytes", "kB", "MB", "GB"];
+function sizeText(bytes: number): string {
+  const power = Math.max(
+    0,
+    UNITS.findLastIndex((_, at) => bytes >= 1000 ** at),
+  );
+  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${UNITS[power]}`;
+}
+
+/** The servers warn from this share of the quota on. */
+const NEARLY_FULL = 0.8;
+
+export function Storage() {
+  const { value } = useLive(
+    datacenter.value,
+    polled((options) => client.peek().call("GET /v1/operator/storage", options)),
+  );
+  // A leader that runs Consul has no quota.
+  if (!value?.QuotaBytes) return null;
+  const share = value.SizeBytes / value.QuotaBytes;
+  return (
+    <section>
+      <h2>Storage quota</h2>
+      <div class="panel">
+        <div>
+          <p>{`${sizeText(value.SizeBytes)} of ${sizeText(value.QuotaBytes)} are in use (${Math.floor(100 * share)}%).`}</p>
+          <Bar share={share} class={share >= NEARLY_FULL ? "warning" : ""} />
+          <p class="detail">
+            At 100%, the servers refuse new data. <code>limits.storage_max_bytes</code> sets the
+            quota.
+          </p>
+        </div>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,41 @@
+/** The program that each agent runs, and the progress of a migration from Consul. Both follow from the tags of gossip. */
+import type { Member } from "@rollcall/client";
+
+type Agent = Pick<Member, "Name" | "Status" | "Tags">;
+
+/** Serf's numbers for alive and failed members. */
+const PRESENT = new Set([1, 4]);
+
+/** Servers of the first releases have only the tag for pre-votes. */
+const isRollcall = ({ Tags }: Agent): boolean =>
+  Tags?.["rollcall"] !== undefined || Tags?.["ft_pv"] !== undefined;
+
+/** Returns `Rollcall 0.1.0` or `Consul 1.16.4`. */
+export function programOf(agent: Agent): string {
+  const [reported = ""] = (agent.Tags?.["build"] ?? "").split(":");
+  if (!isRollcall(agent)) return `Consul ${reported}`.trim();
+  const program = `Rollcall ${agent.Tags?.["rollcall"] ?? ""}`.trim();
+  return reported.startsWith("1.8.") ? `${program}, with the API of Consul 1.8` : program;
+}
+
+export interface Progress {
+  readonly role: "servers" | "clients";
+  readonly count: number;
+  /** The names of those that run Consul. */
+  readonly remaining: readonly string[];
+}
+
+/** Returns nothing if no agent runs Consul. */
+export function migrationProgress(members: readonly Agent[]): readonly Progress[] {
+  const present = members.filter(({ Status }) => PRESENT.has(Status));
+  if (present.every(isRollcall)) return [];
+  return (["servers", "clients"] as const)
+    .map((role) => {
+      const agents = present.filter(
+        ({ Tags }) => (Tags?.["role"] === "consul") === (role === "servers"),
+      );
+      const remaining = agents.filter((agent) => !isRollcall(agent)).map(({ Name }) => Name);
+      return { role, count: agents.length, remaining: remaining.toSorted() };
+    })
+    .filter(({ count }) => count > 0);
+}

@@ -1,0 +1,53 @@
+import { expect, test } from "vitest";
+import { faultOfRefusal, findRuleFaults } from "./rule-faults.ts";
+
+const faultsOf = (rules: string): readonly string[] =>
+  findRuleFaults(rules).map(
+    ({ line, text, isRefused }) => `${line} ${isRefused ? "refused" : "ignored"}: ${text}`,
+  );
+
+test.each([
+  [
+    'node "a" { policy = "READ" }\nkey "b" {\n  policy = "reed"\n}',
+    '3 refused: "reed" is not a valid value of policy. Use "read", "list", "write" or "deny".',
+  ],
+  ['{\n"operator": "list"}', '2 refused: "list" is not a valid value of operator.'],
+  [
+    '{"node": [{"a": [{\n"policy": "list"}]}]}',
+    '2 refused: "list" is not a valid value of policy.',
+  ],
+  [
+    'service "a" { policy = "read"\n intentions = "all" }',
+    '2 refused: "all" is not a valid value of intentions.',
+  ],
+  ['/* a\n*/ key "a" { policy = read }', "2 refused: Set policy to"],
+  ["\nacl { }", "2 refused: Set acl to"],
+  ['\nkey = "read"', "2 refused: This rule needs a name"],
+  ['\nkey { policy = "read" }', "2 ignored: This rule needs a name"],
+  ['\nkey "a" {}', "2 refused: This rule needs a field"],
+  ['\nkey "a" {\n polcy = "read" }', "2 refused: This rule needs a field"],
+  ['\nservce "a" {\n policy = "read" }', "2 ignored: servce is not a resource"],
+  [
+    'key "a" { policy = "read"\n intentions = "read" }',
+    "2 ignored: intentions is not a field of key",
+  ],
+])("names the line of the fault in %j", (rules, start) => {
+  expect(faultsOf(rules).map((text) => text.slice(0, start.length))).toEqual([start]);
+});
+
+test.each([
+  'key_prefix "" { policy = "list" } acl = ""',
+  '# policy = "a"\n// acl = "b"\n/* mesh =\n"c" */ key "policy = \\"d\\"" { policy = "deny" }',
+  '{"service": {"{": {"Policy": "write", "intentions": null}}, "mesh": "read"}',
+  'key = { "a" = { policy = "read" }, "b" = { policy = "deny" } }',
+  // The servers report errors of syntax.
+  'key "a" { policy = "read"\nnode "b" { policy = "read" }',
+])("finds no fault in %j", (rules) => {
+  expect(faultsOf(rules)).toEqual([]);
+});
+
+test("takes the line of an error of syntax from the text of the servers", () => {
+  const fault = faultOfRefusal("Failed to parse ACL rules: At 3:7: literal not terminated");
+  expect(fault).toMatchObject({ line: 3, text: "literal not terminated" });
+  expect(faultOfRefusal("Permission denied")).toBeUndefined();
+});

@@ -134,7 +134,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     reason: "Agents share their blocking queries, and need no streaming",
     http: [
       /GET \/v1\/health\/.* with (cached|index)=.* headers\.x-consul-query-backend/,
-      /(pem=true|\/v1\/acl\/|\/intentions\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
+      /(pem=true|\/v1\/acl\/|\/intentions\/|\/v1\/peering\/).* headers\.x-consul-(index|knownleader|lastcontact|query-backend): missing/,
     ],
   },
   {
@@ -157,7 +157,9 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /EnvoyExtensions\.0\.Arguments=\{\} .* body: .*missing Script value.* → .*missing Script value/,
       /Consumers\.0\.Partition="x" .* body: .* → .*enterprise-only/,
       /agent\/checks with filter=\(/,
-      /catalog\/datacenters with \S+=x /,
+      /(catalog\/datacenters|peerings|peering\/other) with \S+=x /,
+      /Consumers\.0\.Partition="x" .* body: /,
+      /POST \/v1\/peering\/.* (body: "PeerName is required|status: 500 "failed to decode token)/,
       /force-leave\/n1 with wan=/,
       /with the body (unknown node|without a port|invalid sidecar) .* body: /,
       / body\S*: ".*(object is missing a value for this index|object missing primary index)/,

@@ -192,11 +192,12 @@ const until = (read: () => Promise<string>, expected: string) =>
   eventually(`the reply "${expected}"`, read, (text) => text === expected, LIMIT_MS);
 const DENIED = "403 RBAC: access denied";
 
+// The tests of a pair build on each other, in this order.
 describe.each([
   ["rollcall", "rollcall", 1],
   ["rollcall", "consul", 2],
   ["consul", "rollcall", 3],
-])("%s accepts a peering of %s", { shuffle: false, timeout: 3 * LIMIT_MS }, (first, second, at) => {
+])("%s accepts a peering of %s", { timeout: 3 * LIMIT_MS }, (first, second, at) => {
   const isSkipped = !hasEnvoy || (first !== second && CONSUL_1_16 === undefined);
   const east = new Cluster("east", `127.0.213.${2 * at}`, first);
   const west = new Cluster("west", `127.0.213.${2 * at + 1}`, second);

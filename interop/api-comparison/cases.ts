@@ -34,7 +34,8 @@ for (const { prefix, operations } of ROUTES) {
   for (const [method, { query }] of operations) {
     const names = OPERATIONS.get(`${method} ${prefix}`);
     if (names === undefined) OWN_OPERATIONS.push(`${method} ${prefix}`);
-    for (const name of Object.keys(query)) names?.add(name);
+    // Where Consul ignores `peer`, it returns local records. src/server/endpoints/imported-catalog.test.ts covers these reads.
+    for (const name of Object.keys(query)) if (name !== "peer") names?.add(name);
   }
 }
 

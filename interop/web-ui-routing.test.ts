@@ -186,6 +186,8 @@ describe.skipIf(CHROMIUM === "")("routing in the web UI", () => {
     await page.getByRole("link", { name: "Why can't it reach" }).click();
     await page.getByLabel("Destination", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Check" }).click();
+    // The page asks again only every five seconds.
+    page.setDefaultTimeout(30_000);
     const name = 'web cannot reach api: the step "intention" fails';
     await page.getByRole("heading", { name }).waitFor();
     await expectGoodLooks(page, "troubleshoot");

@@ -20,8 +20,8 @@ import { eventually } from "./testkit.ts";
 const CALLS = process.env["FULL_SIZE"] === "1" ? 10_000 : 2000;
 
 describe.each([
-  { implementation: "rollcall-1.16", address: "127.0.53.1" },
-  { implementation: "consul", address: "127.0.53.2" },
+  { implementation: "rollcall-1.16", address: "127.0.56.1" },
+  { implementation: "consul", address: "127.0.56.2" },
 ] as const)("with $implementation", ({ implementation, address }) => {
   const fleet = new ServerFleet(["-bootstrap"]);
   const startAgent = async (): Promise<void> => {
@@ -108,6 +108,31 @@ describe.each([
     expect(seen).toEqual(["POST", "GET", "GET", "GET", "GET"]);
     await expect(byName("http://unknown/")).rejects.toThrow(NoInstanceError);
     expect((await byName(`http://${address}:8500/v1/status/leader`)).status).toBe(200);
+  });
+
+  test("the watch of a service that is no longer called ends", async () => {
+    let nowMs = 0;
+    const waiting = new Set<string>();
+    const runtime: Runtime = {
+      ...systemRuntime,
+      nowMs: () => nowMs,
+      fetch: (url, init) => {
+        const { pathname } = new URL(url);
+        waiting.add(pathname);
+        return fetch(url, init).finally(() => waiting.delete(pathname));
+      },
+    };
+    await using byName = new Client({ address: `${address}:8500`, runtime }).serviceFetch();
+    for (const name of ["a", "b"]) {
+      await expect(byName(`http://${name}/`)).rejects.toThrow(NoInstanceError);
+      const watched = async (): Promise<string> => [...waiting].join();
+      await eventually(
+        `only ${name} is watched`,
+        watched,
+        (paths) => paths === `/v1/health/service/${name}`,
+      );
+      nowMs += 600_000;
+    }
   });
 
   test("a resolver respects weights, and avoids an instance that has failed", async () => {
@@ -242,9 +267,9 @@ describe.each([
 
   test("creates and deletes a peering", async () => {
     await using others = new ServerFleet(["-bootstrap", "-datacenter=other"]);
-    others.start({ name: "other", address: "127.0.53.3", implementation });
-    await waitForLeader(["127.0.53.3"]);
-    const other = new Client("127.0.53.3:8500");
+    others.start({ name: "other", address: "127.0.56.3", implementation });
+    await waitForLeader(["127.0.56.3"]);
+    const other = new Client("127.0.56.3:8500");
     expect(await client.peering.get("east")).toBeUndefined();
     const PeeringToken = await client.peering.generateToken({ PeerName: "east" });
     await other.peering.establish({ PeerName: "west", PeeringToken });

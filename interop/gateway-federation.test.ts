@@ -52,15 +52,15 @@ describe.skipIf(spawnSync("envoy", ["--version"]).status !== 0)("through mesh ga
     await using fleet = new ServerFleet([
       "-bootstrap",
       "-hcl=connect { enabled = true enable_mesh_gateway_wan_federation = true } verify_incoming = true",
-      '-hcl=advertise_addr_wan = "127.0.52.9" retry_interval_wan = "1s" gossip_wan { probe_interval = "1s" probe_timeout = "500ms" }',
+      '-hcl=advertise_addr_wan = "127.0.54.9" retry_interval_wan = "1s" gossip_wan { probe_interval = "1s" probe_timeout = "500ms" }',
     ]);
     const envoys: Program[] = [];
     await using _envoys = {
       [Symbol.asyncDispose]: async () =>
         void (await Promise.all(envoys.map((one) => one.kill("SIGTERM")))),
     };
-    const serverOf = (number: number): string => `127.0.52.${number}1`;
-    const gatewayOf = (number: number): string => `127.0.52.${number}2`;
+    const serverOf = (number: number): string => `127.0.54.${number}1`;
+    const gatewayOf = (number: number): string => `127.0.54.${number}2`;
 
     for (const [at, implementation] of programs.entries()) {
       const number = at + 1;

@@ -73,7 +73,7 @@ describe.skipIf(missing !== undefined)("the installed chart", () => {
     "forms a secure cluster, and again after all pods were lost and have other addresses",
     async () => {
       await buildImage();
-      await using machines = await Machines.create([...pods.keys()], "10.83.0");
+      await using machines = await Machines.create([...pods.keys()], "10.84.0");
       const containers = new Map<string, Container>();
       await using _containers = {
         [Symbol.asyncDispose]: async () => {

@@ -11,7 +11,7 @@ import { CONSUL_1_16 } from "./consul-1.16.ts";
 import { ServerFleet } from "./server-fleet.ts";
 import { eventually, startAgentAt, startAgentWithFlags, http } from "./testkit.ts";
 
-const ADDRESS = "127.0.35.1";
+const ADDRESS = "127.0.55.1";
 const TELEMETRY = 'telemetry { prometheus_retention_time = "1m" disable_hostname = true }';
 const PATHS = ["/v1/health/service/none?tag=a", "/v1/catalog/service/consul", "/v1/kv/none"];
 const KINDS = { gauge: "gauge", counter: "counter", sample: "summary" } as const;
@@ -81,7 +81,7 @@ test.skipIf(CONSUL_1_16 === undefined)(
   { timeout: 90_000 },
   async () => {
     await using fleet = new ServerFleet([]);
-    const [server, client] = ["127.0.35.2", "127.0.35.3"];
+    const [server, client] = ["127.0.55.2", "127.0.55.3"];
     fleet.start({ name: "s", address: server, implementation: "consul-1.16" }, [
       "-bootstrap",
       `-hcl=${TELEMETRY}`,

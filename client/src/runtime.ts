@@ -33,7 +33,7 @@ interface NodeProcess {
   kill(pid: number, signal: string): void;
   getBuiltinModule?(name: string): unknown;
 }
-const { process } = globalThis as { readonly process?: NodeProcess };
+const { process } = globalThis as unknown as { readonly process?: NodeProcess };
 
 export const systemRuntime: Runtime = {
   fetch: (url, init) => fetch(url, init),

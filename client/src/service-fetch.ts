@@ -5,7 +5,7 @@ import type { Resolver } from "./resolver.ts";
 import { inSpan, injectTrace } from "./tracing.ts";
 import { wasNotSent, type Transport } from "./transport.ts";
 
-/** Like the global function. It has a resolver for each service that it has called. */
+/** Like the global function. It has a resolver for each service that it has called lately. */
 export interface ServiceFetch extends AsyncDisposable {
   (input: string | URL | Request, init?: RequestInit): Promise<Response>;
   /** Ends the watches, which keep a program running. */
@@ -14,6 +14,9 @@ export interface ServiceFetch extends AsyncDisposable {
 
 /** RFC 9110 §9.2.2 */
 const IDEMPOTENT = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
+
+/** Each resolver holds a connection to the agent. */
+const UNUSED_MS = 600_000;
 
 /** A name without a dot, or a name of the DNS interface. */
 function serviceOf({ hostname, port }: URL): string | undefined {
@@ -25,21 +28,33 @@ export function createServiceFetch(
   transport: Transport,
   createResolver: (service: string) => Resolver,
 ): ServiceFetch {
-  const resolvers = new Map<string, Resolver>();
+  /** The least recently used one is first. */
+  const resolvers = new Map<string, { readonly resolver: Resolver; readonly usedAtMs: number }>();
+  const resolverOf = (service: string): Resolver => {
+    const nowMs = transport.runtime.nowMs();
+    const resolver = resolvers.get(service)?.resolver ?? createResolver(service);
+    resolvers.delete(service);
+    resolvers.set(service, { resolver, usedAtMs: nowMs });
+    for (const [name, other] of resolvers) {
+      if (other.usedAtMs + UNUSED_MS > nowMs) break;
+      other.resolver.close();
+      resolvers.delete(name);
+    }
+    return resolver;
+  };
   const serviceFetch = async (input: string | URL | Request, init: RequestInit = {}) => {
     const request = new Request(input, init);
     const service = serviceOf(new URL(request.url));
     if (service === undefined)
       return transport.serviceFetch(request.url, await initOf(request, init));
-    const resolver = resolvers.get(service) ?? createResolver(service);
-    resolvers.set(service, resolver);
+    const resolver = resolverOf(service);
     const attributes = { "http.request.method": request.method, "peer.service": service };
     return inSpan(`${request.method} ${service}`, attributes, async () =>
       send(transport, { service, resolver }, request.url, await initOf(request, init)),
     );
   };
   const close = (): void => {
-    for (const resolver of resolvers.values()) resolver.close();
+    for (const { resolver } of resolvers.values()) resolver.close();
     resolvers.clear();
   };
   return Object.assign(serviceFetch, { close, [Symbol.asyncDispose]: async () => close() });

@@ -35,7 +35,7 @@ export interface GatewayDialerOptions {
 export class GatewayDialer {
   readonly #options: GatewayDialerOptions;
   readonly #random: Random;
-  /** The time of the last failure, by datacenter and gateway. */
+  /** The time of the last failure, by gateway and by whether it was to reach the primary datacenter. */
   readonly #failedAt = new Map<string, number>();
   #configured: { readonly at: number; readonly addresses: readonly string[] } | undefined;
   /** Set by the server, which starts after the pools. */
@@ -58,7 +58,8 @@ export class GatewayDialer {
     const [node, datacenter] = [member.slice(0, dot), member.slice(dot + 1)];
     const serverName = serverNameOf(datacenter, config.dnsDomain, node === "*" ? "" : node);
     const failures: string[] = [];
-    for (const gateway of await this.#gatewaysTo(datacenter, signal)) {
+    const isPrimary = datacenter === config.primaryDatacenter;
+    for (const gateway of await this.#gatewaysTo(isPrimary, signal)) {
       const timeout = new AbortController();
       using _timer = clock.after(ATTEMPT_MS, () =>
         timeout.abort(new RollcallError("net/dial", "i/o timeout")),
@@ -66,11 +67,11 @@ export class GatewayDialer {
       try {
         const either = AbortSignal.any([signal, timeout.signal]);
         const stream = await tls.connectThroughGateway(gateway, serverName, protocol, either);
-        this.#failedAt.delete(keyOf(datacenter, gateway));
+        this.#failedAt.delete(keyOf(isPrimary, gateway));
         return stream;
       } catch (error) {
         signal.throwIfAborted();
-        this.#failedAt.set(keyOf(datacenter, gateway), clock.now());
+        this.#failedAt.set(keyOf(isPrimary, gateway), clock.now());
         failures.push(`mesh gateway ${hostPort(gateway)}: ${messageOf(error)}`);
       }
     }
@@ -80,10 +81,10 @@ export class GatewayDialer {
   }
 
   /** Returns them in the order in which they are tried. */
-  async #gatewaysTo(datacenter: string, signal: AbortSignal): Promise<readonly IpAddress[]> {
+  async #gatewaysTo(isPrimary: boolean, signal: AbortSignal): Promise<readonly IpAddress[]> {
     const { local, primary } = this.known();
     const groups: (readonly IpAddress[])[] = [addressesOf(local, "lan")];
-    if (datacenter === this.#options.config.primaryDatacenter) {
+    if (isPrimary) {
       groups.push(addressesOf(primary, "wan"), await this.#configuredGateways(signal));
     }
     const now = this.#options.platform.clock.now();
@@ -93,7 +94,7 @@ export class GatewayDialer {
       return [...group.slice(first), ...group.slice(0, first)];
     });
     const failedAt = (gateway: IpAddress): number =>
-      this.#failedAt.get(keyOf(datacenter, gateway)) ?? -AVOID_MS;
+      this.#failedAt.get(keyOf(isPrimary, gateway)) ?? -AVOID_MS;
     const distinct = new Map(all.map((gateway) => [hostPort(gateway), gateway]));
     return [...distinct.values()].toSorted((a, b) => failedAt(a) - failedAt(b));
   }
@@ -113,8 +114,8 @@ export class GatewayDialer {
   }
 }
 
-const keyOf = (datacenter: string, gateway: IpAddress): string =>
-  `${datacenter} ${hostPort(gateway)}`;
+const keyOf = (isPrimary: boolean, gateway: IpAddress): string =>
+  `${isPrimary} ${hostPort(gateway)}`;
 
 const addressesOf = (gateways: readonly CheckServiceNode[], network: "lan" | "wan"): IpAddress[] =>
   gateways

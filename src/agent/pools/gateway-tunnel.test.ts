@@ -1,12 +1,14 @@
 /** WAN federation through mesh gateways, in complete agents on a simulated network. The gateways only copy bytes. */
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { DisposableScope } from "../../platform/index.ts";
+import { testConfig } from "../../config/testkit.ts";
+import { testMemory } from "../../limits/testkit.ts";
+import { DisposableScope, noLogger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
 import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
 import "../../discover/index.ts";
-import "./gateway-tunnel.ts";
+import { GatewayTunnel } from "./gateway-tunnel.ts";
 
 const HOSTS = { dc1: "10.0.1.1", dc2: "10.0.2.1" };
 type Datacenter = keyof typeof HOSTS;
@@ -154,4 +156,31 @@ test("a connection is closed if it announces more than a packet", async () => {
   stream.write(Uint8Array.of(0, 1, 0, 0));
   await clock.run(100);
   expect(stream.destroyed).toBe(true);
+});
+
+test("packets for invented members open a bounded number of connections", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const gatewayFederation = {
+    isEnabled: true,
+    primaryGateways: ["10.0.9.1"],
+    discoveryIntervalMs: 0,
+  };
+  const config = { ...testConfig, datacenter: "dc2", primaryDatacenter: "dc1", gatewayFederation };
+  let dialCount = 0;
+  const tls = { connectThroughGateway: () => new Promise<never>(() => (dialCount += 1)) };
+  using tunnel = new GatewayTunnel({
+    platform,
+    logger: noLogger,
+    memory: testMemory(),
+    config,
+    tls,
+  });
+  const local = { host: "127.0.0.1", port: 8302 };
+  await using socket = await tunnel.wrap(platform.network).bindDatagram(local, () => {});
+  for (let i = 0; i < 1000; i += 1) {
+    const to = { ...local, name: `s${i}.dc1` };
+    socket.send(new Uint8Array(1), to);
+  }
+  await platform.clock.run(100);
+  expect(dialCount).toBe(64);
 });

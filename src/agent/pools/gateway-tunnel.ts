@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { messageOf } from "../../errors/index.ts";
 import type { GossipNetwork, MemberAddress } from "../../gossip/index.ts";
 import { CONNECTION_BYTES, StreamMemory, type MemoryBudget } from "../../limits/index.ts";
-import type { Accept, IpAddress, Receive } from "../../platform/index.ts";
+import { RepeatLimit, type Accept, type IpAddress, type Receive } from "../../platform/index.ts";
 import { GOSSIP_PROTOCOLS } from "../../rpc/index.ts";
 import type { GatewayRoutes, KnownGateways } from "../../server/index.ts";
 import { GatewayDialer, type GatewayDialerOptions } from "./gateway-dialer.ts";
@@ -17,6 +17,9 @@ const LENGTH_BYTES = 4;
 const PACKET_BYTES = 65_535;
 /** Consul's servers close a connection that is idle for two minutes. A new one also replaces one whose gateway has vanished. */
 const LIFETIME_MS = 100_000;
+
+/** A ping names the member that gets the ack, and without a gossip key anybody can send one. */
+const DIALS_AT_ONCE = 64;
 
 interface Outgoing {
   /** Undefined until it is established. */
@@ -32,12 +35,15 @@ export class GatewayTunnel implements GatewayRoutes, Disposable {
   readonly #stopping = new AbortController();
   /** The connections for packets, by member. */
   readonly #outgoing = new Map<string, Outgoing>();
+  readonly #warnings: RepeatLimit;
+  #dialCount = 0;
   #receive: Receive = () => {};
   #accept: Accept = (stream) => stream.destroy();
 
   constructor(options: GatewayTunnelOptions) {
     this.#options = options;
     this.#dialer = new GatewayDialer(options);
+    this.#warnings = new RepeatLimit(options.platform.clock);
   }
 
   /** Returns the network for the pool, which uses `direct` within this datacenter. */
@@ -91,7 +97,10 @@ export class GatewayTunnel implements GatewayRoutes, Disposable {
   }
 
   #send(member: string, packet: Uint8Array): void {
-    const outgoing = this.#outgoing.get(member) ?? this.#open(member);
+    // Gateways ignore the case of names.
+    const key = member.toLowerCase();
+    if (!this.#outgoing.has(key) && this.#dialCount >= DIALS_AT_ONCE) return;
+    const outgoing = this.#outgoing.get(key) ?? this.#open(key, member);
     const { stream, waiting } = outgoing;
     if ((stream?.writableLength ?? waiting.length) > PACKET_BYTES) return;
     const length = Buffer.alloc(LENGTH_BYTES);
@@ -100,25 +109,30 @@ export class GatewayTunnel implements GatewayRoutes, Disposable {
     else stream.write(Buffer.concat([length, packet]));
   }
 
-  #open(member: string): Outgoing {
+  #open(key: string, member: string): Outgoing {
     const { platform, logger } = this.#options;
     const { signal } = this.#stopping;
     const outgoing: Outgoing = { stream: undefined, waiting: new Uint8Array(0) };
-    this.#outgoing.set(member, outgoing);
+    this.#outgoing.set(key, outgoing);
     const use = (stream: Duplex): void => {
       const lifetime = platform.clock.after(LIFETIME_MS, () => stream.destroy());
       stream.once("close", () => {
         lifetime[Symbol.dispose]();
-        this.#outgoing.delete(member);
+        this.#outgoing.delete(key);
       });
       outgoing.stream = stream.resume();
       if (signal.aborted) stream.destroy();
       else stream.write(outgoing.waiting);
     };
-    this.connect(member, GOSSIP_PROTOCOLS.packets, signal).then(use, (error: unknown) => {
-      this.#outgoing.delete(member);
-      if (!signal.aborted) logger.warn("Cannot send gossip", { member, error: messageOf(error) });
-    });
+    const fail = (error: unknown): void => {
+      this.#outgoing.delete(key);
+      const repeats = signal.aborted ? undefined : this.#warnings.admit();
+      if (repeats) logger.warn("Cannot send gossip", { error: messageOf(error), ...repeats });
+    };
+    this.#dialCount += 1;
+    this.connect(member, GOSSIP_PROTOCOLS.packets, signal)
+      .then(use, fail)
+      .finally(() => (this.#dialCount -= 1));
     return outgoing;
   }
 

@@ -229,6 +229,7 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
 /** Operations with their own tests, because they need several servers or do not end. */
 const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "GET /v1/agent/metrics/stream",
+  "GET /v1/internal/federation-state/{datacenter}",
   "POST /v1/peering/establish",
   "PUT /v1/operator/raft/transfer-leader",
   "POST /v1/operator/raft/transfer-leader",

@@ -451,7 +451,7 @@ export const KEYS: readonly KeyRow[] = [
     "performance.enable_xds_load_balancing",
     "flag",
     undefined,
-    "each Envoy uses its own agent",
+    "servers do not move the connections of proxies to each other",
   ),
   ignored("federation_state_anti_entropy_sync_interval", "duration", INTERNAL),
   unsupported(

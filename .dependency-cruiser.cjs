@@ -158,7 +158,19 @@ const MODULES = {
     "go",
     ...BASE,
   ],
-  "server/peering": ["grpc", "server/grpc", "server/endpoints", "server/state", "connect/csr", "connect/discovery-chain", "rpc", "config", "model", "go", ...BASE],
+  "server/peering": [
+    "grpc",
+    "server/grpc",
+    "server/endpoints",
+    "server/state",
+    "connect/csr",
+    "connect/discovery-chain",
+    "rpc",
+    "config",
+    "model",
+    "go",
+    ...BASE,
+  ],
   server: [
     "tls",
     "connect/api-gateway",
@@ -191,6 +203,7 @@ const MODULES = {
   ],
   http: [
     "connect/troubleshoot",
+    "http-client",
     "connect/config-entries",
     "connect/csr",
     "connect/intentions",

@@ -75,9 +75,9 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     http: [/^\w+ GET \/v1\/internal\/federation-state/],
   },
   {
-    difference: "The internal endpoints for topologies, gateways and metrics are refused",
+    difference: "The internal endpoints for topologies and gateways are refused",
     reason: "Only Consul's own web UI uses them",
-    http: [/^\w+ GET \/v1\/internal\/ui\/(gateway-|service-topology|metrics-proxy)/],
+    http: [/^\w+ GET \/v1\/internal\/ui\/(gateway-|service-topology)/],
   },
   {
     difference:

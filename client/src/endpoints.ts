@@ -890,6 +890,15 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly ServiceSummary[] | null;
   };
+  /** Forward a request to the metrics backend of `ui_config.metrics_proxy`. */
+  "GET /v1/internal/ui/metrics-proxy/:path": {
+    readonly query: {
+      /** For example, an expression of PromQL */
+      readonly query?: string;
+    };
+    readonly body: undefined;
+    readonly answer: unknown;
+  };
   /** Set further addresses at which transparent proxies reach a service. */
   "PUT /v1/internal/service-virtual-ip": {
     readonly query: {};
@@ -4378,12 +4387,12 @@ export interface ServiceState {
   readonly Tags?: readonly string[] | null;
   readonly ProxyFor?: readonly string[] | null;
   readonly ExternalSources?: readonly string[] | null;
-  /** Instances with a critical check, also of their node */
+  /** Instances with a critical check, also of their node or their sidecar proxy */
   readonly Critical?: number;
-  /** Critical instances whose only problem is that their node is unreachable */
-  readonly Unreachable?: number;
   /** Instances with a warning */
   readonly Warning?: number;
+  /** Critical and warning instances whose only failing checks are those of their node */
+  readonly ByNode?: number;
   /** Instances in maintenance mode */
   readonly Maintenance?: number;
   /** Instances whose checks all pass */

@@ -24,6 +24,7 @@ export {
   parseAccess,
   partlyDeniedError,
   requireAccess,
+  requireReadOfAll,
   requireAccessToStored,
   tokenNotFound,
   type PermissionSource,

@@ -47,6 +47,12 @@ export function requireAccessToStored(
 }
 
 /** The text is that of Consul 1.16. Clients match its first two words. */
+/** @throws {RollcallError} `request/forbidden` unless the caller may read the resource with every name */
+export function requireReadOfAll(caller: ResolvedToken, resource: AclResource): void {
+  if (!caller.authorizer.allowsAll(resource, "read"))
+    throw deniedError(caller, resource, "", "read");
+}
+
 function deniedError(
   { accessor }: ResolvedToken,
   resource: AclResource,

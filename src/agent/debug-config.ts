@@ -265,6 +265,12 @@ function laterSettings(config: RuntimeConfig, values: Values): object {
       DashboardURLTemplates: sortedByKey(ui.dashboardUrls),
       Dir: ui.directory,
       Enabled: ui.isEnabled,
+      MetricsProvider: ui.metricsProvider,
+      MetricsProxy: {
+        AddHeaders: ui.metricsProxy.headers.map(({ name }) => ({ Name: name, Value: "hidden" })),
+        BaseURL: ui.metricsProxy.baseUrl,
+        PathAllowlist: ui.metricsProxy.allowedPaths,
+      },
     },
     VersionMetadata: "",
   };

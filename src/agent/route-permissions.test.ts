@@ -192,14 +192,14 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
 };
 
 type Named = readonly [name: string, operation: Operation];
-const OPERATIONS: readonly Named[] = ROUTES.flatMap(({ path, operations }) =>
-  [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
-);
+const OPERATIONS: readonly Named[] = ROUTES.flatMap(
+  ({ path, operations }) =>
+    [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
+  // Without a backend, it responds with 404 to every caller. metrics-proxy.test.ts has its permissions.
+).filter(([name]) => !name.includes("metrics-proxy"));
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>
-  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|metrics-proxy|health\/ingress/.test(
-    name,
-  );
+  /connect\/|discovery|\/v1\/config|federation|gateway-|topology|health\/ingress/.test(name);
 
 function requestOf(name: string, token: string): WireRequest {
   const [method = "", path = ""] = name.split(" ");

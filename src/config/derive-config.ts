@@ -8,6 +8,7 @@ import { deriveAcl } from "./derive-acl.ts";
 import { defaultGrpcPorts, deriveTls, wantsGrpcTls } from "./derive-tls.ts";
 import { deriveAutoConfig } from "./derive-auto-config.ts";
 import { deriveAudit } from "./derive-audit.ts";
+import { deriveUi } from "./derive-ui.ts";
 import { deriveConnect } from "./derive-connect.ts";
 import {
   checkDefinition,
@@ -46,7 +47,7 @@ export function deriveConfig({ settings, devMode, platform }: DeriveInput): Load
     ...deriveLeaveBehavior(settings),
     ...deriveScriptChecks(settings, acl, findings),
     logLevel: deriveLogLevel(settings.text("log_level")),
-    ui: deriveUi(settings),
+    ui: deriveUi(settings, findings),
     ...addresses,
     services: deriveServices(settings, findings),
     checks: deriveChecks(settings, findings),
@@ -229,18 +230,6 @@ const LOG_LEVELS: Readonly<Record<string, RuntimeConfig["logLevel"]>> = {
 export function parseLogLevel(name: string): RuntimeConfig["logLevel"] | undefined {
   const upper = name.toUpperCase();
   return Object.hasOwn(LOG_LEVELS, upper) ? LOG_LEVELS[upper] : undefined;
-}
-
-/** The keys below `ui_config` replace the older ones. */
-function deriveUi(settings: Settings): RuntimeConfig["ui"] {
-  const path = settings.text("ui_config.content_path") || settings.text("ui_content_path");
-  const name = path.replaceAll(/^\/+|\/+$/g, "");
-  return {
-    isEnabled: settings.flag("ui_config.enabled", settings.flag("ui")),
-    directory: settings.text("ui_config.dir") || settings.text("ui_dir"),
-    contentPath: name === "" ? "/" : `/${name}/`,
-    dashboardUrls: settings.textMap("ui_config.dashboard_url_templates"),
-  };
 }
 
 /** An unknown level is an error when the agent starts (validations.ts), not when a file is validated. */

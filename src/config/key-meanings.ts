@@ -378,6 +378,14 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     "ui_config.content_path": "Newer name of `ui_content_path`.",
     "ui_config.dashboard_url_templates":
       "The URL `service` is linked on the page of each service. It can contain `{{Service.Name}}` and `{{Datacenter}}`.",
+    "ui_config.metrics_provider":
+      "With `prometheus` and a proxy, the topology of a service shows rates and errors.",
+    "ui_config.metrics_proxy.base_url":
+      "The agent forwards the metrics queries of the web UI to this URL.",
+    "ui_config.metrics_proxy.add_headers":
+      "The `name` and `value` of each header that the agent adds to these queries. Browsers do not see them.",
+    "ui_config.metrics_proxy.path_allowlist":
+      "The only paths of the backend that the agent requests, each with the path of `base_url`. Default: `/api/v1/query` and `/api/v1/query_range` for `prometheus`, otherwise all.",
   },
   "Logs and metrics": {
     log_level: "`TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`.",

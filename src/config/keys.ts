@@ -23,7 +23,7 @@ import {
   type KeyRow,
 } from "./key-row.ts";
 
-const NO_UI_METRICS = "the web UI shows no metrics";
+const ONLY_PROMETHEUS = "the web UI reads metrics only from Prometheus";
 const NO_KEEPALIVE = "the pings of the gRPC ports have a fixed interval";
 const ENTERPRISE = "it needs Consul Enterprise";
 const INTERNAL = "Consul does not let users change it either";
@@ -267,11 +267,12 @@ export const KEYS: readonly KeyRow[] = [
   derived("ui_config.dir", "text"),
   derived("ui_config.content_path", "text"),
   derived("ui_config.dashboard_url_templates", "map", {}),
-  ...group("ui_config.", "metrics_provider metrics_provider_options_json", (key) =>
-    refused(key, "text", "", NO_UI_METRICS),
-  ),
-  refused("ui_config.metrics_provider_files", "texts", [], NO_UI_METRICS),
-  refused("ui_config.metrics_proxy", "block", undefined, NO_UI_METRICS),
+  derived("ui_config.metrics_provider", "text"),
+  unsupported("ui_config.metrics_provider_options_json", "text", "", ONLY_PROMETHEUS),
+  unsupported("ui_config.metrics_provider_files", "texts", [], ONLY_PROMETHEUS),
+  derived("ui_config.metrics_proxy.base_url", "text"),
+  derived("ui_config.metrics_proxy.add_headers", "blocks", []),
+  derived("ui_config.metrics_proxy.path_allowlist", "texts", []),
   derived("log_level", "text", "INFO"),
   copied("log_json", "flag", false, "logJson"),
   copied("log_file", "text", "", "logFile.path"),

@@ -27,6 +27,8 @@ const RELOADED: readonly (readonly [keys: string, ...paths: (RuntimePath | Group
   ["telemetry.prefix_filter", "telemetry.prefixFilter"],
   ["telemetry.filter_default", "telemetry.filterDefault"],
   ["ui_config.dashboard_url_templates", "ui.dashboardUrls"],
+  ["ui_config.metrics_provider", "ui.metricsProvider"],
+  ["ui_config.metrics_proxy.*", "ui.metricsProxy"],
   ["limits.http_max_conns_per_client", "limits.httpMaxConnsPerClient"],
   ["limits.rpc_client_timeout", "limits.rpcClientTimeoutMs"],
   ["limits.rpc_rate", "limits.rpcRate"],
@@ -40,7 +42,12 @@ const RELOADED: readonly (readonly [keys: string, ...paths: (RuntimePath | Group
   // `withTokens` changes these.
   [TOKEN_KEYS],
 ];
-type Group = "cache" | "dns" | "requestLimits" | `tls.${"rpc" | "https" | "grpc"}`;
+type Group =
+  | "cache"
+  | "dns"
+  | "requestLimits"
+  | "ui.metricsProxy"
+  | `tls.${"rpc" | "https" | "grpc"}`;
 
 export const isReloadable = (key: string): boolean =>
   RELOADED.flatMap(([keys]) => keys.split(/\s+/)).some((name) =>

@@ -396,6 +396,14 @@ export interface RuntimeConfig {
     readonly contentPath: string;
     /** URLs of dashboards by the kind of page, with placeholders such as `{{Service.Name}}`. */
     readonly dashboardUrls: Readonly<Record<string, string>>;
+    readonly metricsProvider: string;
+    readonly metricsProxy: {
+      /** "": there is no proxy. */
+      readonly baseUrl: string;
+      readonly headers: readonly Readonly<Record<"name" | "value", string>>[];
+      /** Whole paths of the backend; none: all are allowed. */
+      readonly allowedPaths: readonly string[];
+    };
   };
   readonly services: readonly ServiceDefinition[];
   readonly checks: readonly CheckDefinition[];

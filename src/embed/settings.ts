@@ -1105,6 +1105,16 @@ export interface Settings {
     readonly content_path?: string;
     /** The URL `service` is linked on the page of each service. It can contain `{{Service.Name}}` and `{{Datacenter}}`. */
     readonly dashboard_url_templates?: Readonly<Record<string, string>>;
+    /** With `prometheus` and a proxy, the topology of a service shows rates and errors. */
+    readonly metrics_provider?: string;
+    readonly metrics_proxy?: {
+      /** The agent forwards the metrics queries of the web UI to this URL. */
+      readonly base_url?: string;
+      /** The `name` and `value` of each header that the agent adds to these queries. Browsers do not see them. */
+      readonly add_headers?: readonly Readonly<Record<string, unknown>>[];
+      /** The only paths of the backend that the agent requests, each with the path of `base_url`. Default: `/api/v1/query` and `/api/v1/query_range` for `prometheus`, otherwise all. */
+      readonly path_allowlist?: readonly string[];
+    };
   };
   /** `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERR`. Default: "INFO". */
   readonly log_level?: string;

@@ -63,7 +63,7 @@ export async function fetchBytes(
       url,
       method,
       headers: { accept: ["application/json"], ...headers },
-      host: undefined,
+      host: headers["host"]?.[0],
       body,
       ignoresProxy,
     },

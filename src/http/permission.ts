@@ -23,10 +23,13 @@ const ANYONE: ResolvedToken = { accessor: "", authorizer: MANAGE_ALL };
  * Returns the request's token, or else the agent's default token.
  * @throws {RollcallError} `request/forbidden` if it is unknown
  */
-export function callerOf(request: HttpRequest): ResolvedToken | Promise<ResolvedToken> {
+export function callerOf(
+  request: HttpRequest,
+  token?: string,
+): ResolvedToken | Promise<ResolvedToken> {
   const { permissions } = request.context;
   if (permissions === undefined) return ANYONE;
-  return permissions.resolve(tokenOf(request));
+  return permissions.resolve(token ?? tokenOf(request));
 }
 
 /** @throws {RollcallError} `request/forbidden` */

@@ -187,9 +187,10 @@ export const tokenOf = (request: HttpRequest): string =>
   givenTokenOf(request) || request.config.tokens.default;
 
 /** Returns the ACL token from `?token=`, X-Consul-Token or Authorization: Bearer, in this order, or "". */
-export function givenTokenOf(request: HttpRequest): string {
-  const fromQuery = request.query.get("token");
-  if (fromQuery !== "") return fromQuery;
+export const givenTokenOf = (request: HttpRequest): string =>
+  request.query.get("token") || headerTokenOf(request);
+
+export function headerTokenOf(request: HttpRequest): string {
   const fromHeader = request.header("x-consul-token");
   if (fromHeader !== "") return fromHeader;
   const authorization = request.header("authorization");

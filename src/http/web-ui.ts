@@ -149,6 +149,7 @@ function settingsElements(config: RuntimeConfig, prefix: string): string {
     dnsDomain: config.dnsDomain.replace(/\.$/, ""),
     dnsPort: config.ports.dns,
     dashboardUrl: config.ui.dashboardUrls["service"] ?? "",
+    hasMetrics: config.ui.metricsProvider === "prometheus" && config.ui.metricsProxy.baseUrl !== "",
   };
   const content = JSON.stringify(settings).replace(
     /[&<>"]/g,

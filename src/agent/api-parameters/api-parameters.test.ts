@@ -44,6 +44,7 @@ const BLOCKING = "index wait";
 const CACHE = "cached Cache-Control";
 const READ = `consistent leader filter ${STALE} ${BLOCKING} ${CACHE}`;
 const SCOPE = "ns partition X-Consul-Namespace X-Consul-Partition authmethod-ns";
+/** The agent of this test has no metrics backend. */
 const UNSUPPORTED = "metrics-proxy|ui/(gateway-[a-z-]+|service-topology)";
 
 const REFUSED: readonly RegExp[] = [

@@ -127,6 +127,13 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...words("ui ui_dir ui_content_path"),
     ...below("ui_config", "enabled dir content_path dashboard_url_templates"),
   ],
+  "src/http/routes/metrics-proxy.test.ts": [
+    "ui_config.metrics_provider",
+    ...below(
+      "ui_config.metrics_proxy",
+      "base_url path_allowlist add_headers add_headers.name add_headers.value",
+    ),
+  ],
   "src/agent/mesh/bootstrap-entries.test.ts": ["config_entries.bootstrap"],
   "src/agent/watches/watches.test.ts": ["watches"],
   "src/agent/local/sidecars.test.ts": below("ports", "sidecar_min_port sidecar_max_port"),

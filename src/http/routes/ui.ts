@@ -32,6 +32,7 @@ import {
   type HttpResponse,
 } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS } from "../route.ts";
+import { metricsProxyRoute } from "./metrics-proxy.ts";
 import { exportedSummaryRoute, serviceSummaryRoute } from "./service-summary.ts";
 
 const NODES = list(NodeInfo);
@@ -167,6 +168,7 @@ export const uiRoutes = [
   }),
   serviceSummaryRoute,
   exportedSummaryRoute,
+  metricsProxyRoute,
   defineRoute("/v1/internal/service-virtual-ip", "Catalog", {
     PUT: {
       summary: "Set further addresses at which transparent proxies reach a service",

@@ -1,0 +1,93 @@
+/** `/v1/internal/ui/metrics-proxy/`: forwards the queries of the web UI to a metrics backend, which browsers need not reach. */
+import { requireReadOfAll } from "../../acl/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import { callerOf } from "../permission.ts";
+import { headerTokenOf } from "../query-options.ts";
+import { badRequest, type HttpRequest } from "../request.ts";
+import { bytesBody, respond, respondEmpty, textBody, type HttpResponse } from "../response.ts";
+import { defineRoute } from "../route.ts";
+
+const FETCH_LIMITS = { timeoutMs: 120_000, bodyMaxBytes: 16 * 1024 * 1024 };
+/** Every response is sent as JSON: a page of the backend must not run with the origin of the web UI, which has the user's token. */
+const NO_SNIFFING = ["X-Content-Type-Options", "nosniff"];
+
+async function forward(request: HttpRequest): Promise<HttpResponse> {
+  const { ui, tokens } = request.config;
+  const { baseUrl, headers, allowedPaths } = ui.metricsProxy;
+  if (!ui.isEnabled && ui.directory === "") {
+    throw new RollcallError("request/not-found", "UI is not enabled");
+  }
+  if (baseUrl === "") throw new RollcallError("request/not-found", "Metrics proxy is not enabled");
+  // As in Consul, the parameter `token` belongs to the backend.
+  const caller = await callerOf(request, headerTokenOf(request) || tokens.default);
+  requireReadOfAll(caller, "node");
+  requireReadOfAll(caller, "service");
+
+  const { logger, platform } = request.context;
+  const url = targetOf(baseUrl, request);
+  if (allowedPaths.length > 0 && !allowedPaths.some((path) => encodeURI(path) === url.pathname)) {
+    logger.error("The path is not in ui_config.metrics_proxy.path_allowlist", {
+      path: url.pathname,
+    });
+    return respondEmpty(403);
+  }
+  const { fetchBytes } = await import("../../http-client/index.ts");
+  const added = Object.fromEntries(headers.map(({ name, value }) => [name.toLowerCase(), [value]]));
+  const signal = request.disconnectSignal;
+  const response = await fetchBytes(
+    platform,
+    { method: "GET", url: url.href, headers: added, signal },
+    FETCH_LIMITS,
+  ).catch((error: unknown) => {
+    signal.throwIfAborted();
+    // The error begins with the URL, whose parameters can be secret.
+    logger.error("The metrics backend did not respond", {
+      error: messageOf(error).replace(/^Get "[^"]*": /, ""),
+    });
+  });
+  if (response === undefined) {
+    return respond(textBody("The metrics backend did not respond: see the agent's log"), [], 502);
+  }
+  return respond(bytesBody(response.body, "application/json"), NO_SNIFFING, response.statusCode);
+}
+
+/** @throws {RollcallError} `request/bad` if the path leaves that of the base URL */
+function targetOf(baseUrl: string, { pathParameter, query }: HttpRequest): URL {
+  const segments = pathParameter
+    .toWellFormed()
+    .split("/")
+    .filter((one) => one !== "" && one !== ".");
+  if (segments.includes("..")) throw badRequest("Invalid path.");
+  const url = new URL(baseUrl);
+  url.pathname = [url.pathname.replace(/\/+$/, ""), ...segments.map(encodeURI)].join("/");
+  url.search = query.encode();
+  return url;
+}
+
+export const metricsProxyRoute = defineRoute(
+  "/v1/internal/ui/metrics-proxy/:path",
+  "Web interface",
+  {
+    GET: {
+      summary: "Forward a request to the metrics backend of `ui_config.metrics_proxy`",
+      description:
+        "Needs `node:read` and `service:read` for all names, with the token in a header. The backend gets the path, all parameters and the configured headers, but no header of the request.",
+      permission: "by-handler",
+      query: { query: { description: "For example, an expression of PromQL", type: "text" } },
+      responses: {
+        200: {
+          description: "The body and the status of the backend",
+          contentType: "application/json",
+        },
+        403: {
+          description: "The token lacks a permission, or the path is not in `path_allowlist`",
+        },
+        404: { description: "The web UI or the proxy is not enabled" },
+        502: {
+          description: "The backend did not send a response of at most 16 MiB within two minutes",
+        },
+      },
+      handle: forward,
+    },
+  },
+);

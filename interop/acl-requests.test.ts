@@ -224,6 +224,7 @@ const EXCLUDED = [
   "GET /v1/operator/usage",
   "GET /v1/internal/ui/summary",
   "GET /v1/internal/ui/changes",
+  "GET /v1/internal/ui/metrics-proxy/:path",
   "GET /v1/internal/ui/catalog-overview",
   "PUT /v1/agent/leave",
   "PUT /v1/operator/raft/transfer-leader",

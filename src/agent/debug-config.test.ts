@@ -49,7 +49,7 @@ function flatten(value: unknown, path = ""): readonly (readonly [string, unknown
 
 /** Settings of Consul's internals, and of features that agents refuse. */
 const OMITTED_1_16 =
-  /^\.(AutoConfig\.Authorizer\.(?!Enabled)|AutoReloadConfigCoalesce|Cache\.Logger|Cloud|ConnectTest|ConsulCoordinateUpdatePeriod|ConsulRaft|ConsulServer|Experiments|GRPCKeepalive|LocalProxy|PeeringTest|RaftLogStore|Reporting|Telemetry\.(EnableHost|Retry|PrometheusOpts\.(\w+Definitions|Registerer))|UIConfig\.(HCP|Metrics))/;
+  /^\.(AutoConfig\.Authorizer\.(?!Enabled)|AutoReloadConfigCoalesce|Cache\.Logger|Cloud|ConnectTest|ConsulCoordinateUpdatePeriod|ConsulRaft|ConsulServer|Experiments|GRPCKeepalive|LocalProxy|PeeringTest|RaftLogStore|Reporting|Telemetry\.(EnableHost|Retry|PrometheusOpts\.(\w+Definitions|Registerer))|UIConfig\.(HCP|MetricsProvider(Files|Options)))/;
 
 test("has the names and values of Consul 1.16.4 for the same file", async () => {
   const file = new URL("testdata/debug-config-1.16.json", import.meta.url);

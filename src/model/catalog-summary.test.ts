@@ -19,7 +19,15 @@ function node(text: string): NodeInfo {
       const [CheckID = "", Status = "", ServiceID = ""] = check.split(" ");
       if (CheckID === "") return [];
       const ServiceName = ServiceID.replace(/\d/, "");
-      return { ...zeroValue(HealthCheck), Node: name, CheckID, Status, ServiceID, ServiceName };
+      return {
+        ...zeroValue(HealthCheck),
+        Node: name,
+        CheckID,
+        Type: CheckID,
+        Status,
+        ServiceID,
+        ServiceName,
+      };
     }),
   };
 }
@@ -33,8 +41,12 @@ const numbers = ({ Services }: CatalogSummary): readonly string[] =>
 test.each([
   ["an instance without checks", "a: web", "web Unchecked 1"],
   ["the worst check counts", "a: web | http warning web1, tcp critical web1", "web Critical 1"],
-  ["so do the checks of the node", "a: web | disk warning, http passing web1", "web Warning 1"],
-  ["an unreachable node", "a: web | serfHealth critical", "web Critical 1 Unreachable 1"],
+  [
+    "so do the checks of the node",
+    "a: web | disk warning, http passing web1",
+    "web Warning 1 ByNode 1",
+  ],
+  ["an unreachable node", "a: web | serfHealth critical", "web Critical 1 ByNode 1"],
   [
     "an unreachable node is not the only problem",
     "a: web | serfHealth critical, http critical web1",
@@ -48,6 +60,32 @@ test.each([
 ])("%s", (_, text, expected) => {
   expect(numbers(summarizeCatalog([node(text)]))).toEqual([expected]);
 });
+
+test.each([
+  ["web1", "tcp critical proxy3", "proxy Critical 1, web Critical 1 Unchecked 1"],
+  ["", "tcp critical proxy3", "proxy Critical 1, web Critical 2"],
+  ["web1", "alias critical proxy3", "proxy Critical 1, web Critical 1 Unchecked 1"],
+  [
+    "web1",
+    "disk warning, alias warning proxy3",
+    "proxy Warning 1 ByNode 1, web Warning 2 ByNode 2",
+  ],
+  [
+    "web1",
+    "_service_maintenance:web1 critical web1, alias critical proxy3",
+    "proxy Passing 1, web Maintenance 1 Unchecked 1",
+  ],
+])(
+  "counts a sidecar for the ID '%s' with the checks %s",
+  (DestinationServiceID, checks, expected) => {
+    const info = node(`a: web web proxy | ${checks}`);
+    const target = { DestinationServiceName: "web", DestinationServiceID };
+    const Services = (info.Services ?? []).map((one) =>
+      one.Service === "proxy" ? { ...one, Proxy: { ...one.Proxy, ...target } } : one,
+    );
+    expect(numbers(summarizeCatalog([{ ...info, Services }])).join(", ")).toBe(expected);
+  },
+);
 
 test("names the services of nodes with problems, and lists the checks of nodes first", () => {
   const times = statusTimes([{ Node: "b", CheckID: "serfHealth", Since: timeAt(1000) }]);
@@ -78,6 +116,6 @@ test("summarizes a service with 100,000 tags, and a node with thousands of check
   });
   const passing = names.map((CheckID) => ({ ...check, CheckID, Status: "passing" }));
   const summary = summarizeCatalog([{ ...info, Services, Checks: [check, ...passing] }]);
-  expect(numbers(summary)).toEqual(["web Critical 20000 Unreachable 20000"]);
+  expect(numbers(summary)).toEqual(["web Critical 20000 ByNode 20000"]);
   expect(summary.Services?.[0]?.Tags).toHaveLength(100_000);
 });

@@ -29,9 +29,11 @@ const ServiceState = struct("ServiceState", {
   Tags: omitEmpty(list(text())),
   ProxyFor: omitEmpty(list(text())),
   ExternalSources: omitEmpty(list(text())),
-  Critical: instances("Instances with a critical check, also of their node"),
-  Unreachable: instances("Critical instances whose only problem is that their node is unreachable"),
+  Critical: instances("Instances with a critical check, also of their node or their sidecar proxy"),
   Warning: instances("Instances with a warning"),
+  ByNode: instances(
+    "Critical and warning instances whose only failing checks are those of their node",
+  ),
   Maintenance: instances("Instances in maintenance mode"),
   Passing: instances("Instances whose checks all pass"),
   Unchecked: instances("Instances without checks"),
@@ -102,25 +104,30 @@ export class CatalogSummarizer {
   readonly #failing: HealthCheck[] = [];
 
   add(node: NodeInfo): void {
+    const checks = node.Checks ?? [];
+    const failing = checks.filter(({ Status }) => Status !== "passing");
+    for (const check of failing) this.#failing.push(check);
+    const isUnreachable = failing.some(isFailedMembership);
+    const repeated = repeatedFailures(node, failing);
     // The worst status of the checks of each service; those of the node itself have the key "".
     const statuses = new Map<string, InstanceStatus>();
-    const withOtherProblem = new Set<string>();
-    let isUnreachable = false;
-    for (const check of node.Checks ?? []) {
-      const { ServiceID } = check;
-      statuses.set(ServiceID, worseOf(statuses.get(ServiceID) ?? "Unchecked", statusOf(check)));
-      if (check.Status === "passing") continue;
-      this.#failing.push(check);
-      if (isFailedMembership(check)) isUnreachable = true;
-      else withOtherProblem.add(ServiceID);
+    for (const check of checks) {
+      const status = repeated.has(check) ? "Passing" : statusOf(check);
+      statuses.set(check.ServiceID, worseOf(statuses.get(check.ServiceID) ?? "Unchecked", status));
     }
     const nodeStatus = statuses.get("") ?? "Unchecked";
+    const ofSidecars = sidecarStatuses(node, statuses);
     for (const instance of node.Services ?? []) {
       const service = this.#stateOf(instance);
-      const status = worseOf(nodeStatus, statuses.get(instance.ID) ?? "Unchecked");
+      const sidecars = ofSidecars.get(instance.Service);
+      const own = [
+        statuses.get(instance.ID),
+        sidecars?.get(instance.ID),
+        sidecars?.get(""),
+      ].reduce<InstanceStatus>((worst, one) => worseOf(worst, one ?? "Unchecked"), "Unchecked");
+      const status = worseOf(nodeStatus, own);
       service[status] += 1;
-      const hasOtherProblem = withOtherProblem.has("") || withOtherProblem.has(instance.ID);
-      if (isUnreachable && status === "Critical" && !hasOtherProblem) service.Unreachable += 1;
+      if (isFailing(status) && !isFailing(own)) service.ByNode += 1;
     }
     this.#nodes.push(nodeState(node, isUnreachable ? "unreachable" : NODE_STATUSES[nodeStatus]));
   }
@@ -172,7 +179,45 @@ export class CatalogSummarizer {
   }
 }
 
-type MutableServiceState = Record<InstanceStatus | "Unreachable", number> & {
+/** Returns the alias checks of sidecars whose instance or node fails. They are no further problem. */
+function repeatedFailures(
+  { Services }: NodeInfo,
+  failing: readonly HealthCheck[],
+): ReadonlySet<HealthCheck> {
+  const aliases = failing.filter(({ Type }) => Type === "alias");
+  if (aliases.length === 0) return new Set();
+  const failingIds = new Set(failing.map(({ ServiceID }) => ServiceID));
+  const explained = new Set(
+    (Services ?? [])
+      .filter(({ Proxy }) => Proxy.DestinationServiceName !== "")
+      .filter(({ Proxy }) => failingIds.has("") || failingIds.has(Proxy.DestinationServiceID))
+      .map(({ ID }) => ID),
+  );
+  return new Set(aliases.filter(({ ServiceID }) => explained.has(ServiceID)));
+}
+
+/** Returns the worst status of the sidecars on a node, by the name and the ID of their instance. The ID "" stands for all. */
+function sidecarStatuses(
+  { Services }: NodeInfo,
+  statuses: ReadonlyMap<string, InstanceStatus>,
+): ReadonlyMap<string, ReadonlyMap<string, InstanceStatus>> {
+  const found = new Map<string, Map<string, InstanceStatus>>();
+  for (const { ID, Proxy } of Services ?? []) {
+    const { DestinationServiceName: name, DestinationServiceID: id } = Proxy;
+    if (name === "") continue;
+    const byId = found.get(name) ?? new Map<string, InstanceStatus>();
+    found.set(
+      name,
+      byId.set(id, worseOf(byId.get(id) ?? "Unchecked", statuses.get(ID) ?? "Unchecked")),
+    );
+  }
+  return found;
+}
+
+const isFailing = (status: InstanceStatus): boolean =>
+  status === "Critical" || status === "Warning";
+
+type MutableServiceState = Record<InstanceStatus | "ByNode", number> & {
   readonly Name: string;
   readonly Kind: string;
   readonly Tags: Set<string>;
@@ -186,8 +231,8 @@ const newService = (Name: string, Kind: string): MutableServiceState => ({
   ProxyFor: new Set(),
   ExternalSources: new Set(),
   Critical: 0,
-  Unreachable: 0,
   Warning: 0,
+  ByNode: 0,
   Maintenance: 0,
   Passing: 0,
   Unchecked: 0,

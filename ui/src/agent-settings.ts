@@ -14,6 +14,8 @@ export interface AgentSettings {
   readonly dnsPort: number;
   /** URL of a service's dashboard, with placeholders; "" if there is none. */
   readonly dashboardUrl: string;
+  /** Whether the agent forwards queries to Prometheus. */
+  readonly hasMetrics: boolean;
 }
 
 const DEFAULTS: AgentSettings = {
@@ -26,6 +28,7 @@ const DEFAULTS: AgentSettings = {
   dnsDomain: "consul",
   dnsPort: 8600,
   dashboardUrl: "",
+  hasMetrics: false,
 };
 
 export const agentSettings: AgentSettings = { ...DEFAULTS, ...readSettings() };

@@ -11,6 +11,8 @@ export interface Instance {
   readonly address: string;
   readonly status: Status;
   readonly record: CheckServiceNode;
+  /** Its status includes theirs. */
+  readonly sidecars?: readonly Instance[];
 }
 
 export const instanceKey = (node: string, id: string): string => `${node}/${id}`;
@@ -25,6 +27,37 @@ export function instanceOf(record: CheckServiceNode): Instance {
     status: statusOfChecks(Checks ?? []),
     record,
   };
+}
+
+/** Returns the checks of a proxy without those of its node. */
+export const ownChecks = ({ record }: Instance) =>
+  (record.Checks ?? []).filter(({ ServiceID }) => ServiceID !== "");
+
+/** Adds the sidecars to their instances. A sidecar that names no ID belongs to all instances on its node. */
+export function withSidecars(
+  instances: readonly Instance[],
+  proxies: readonly Instance[],
+): readonly Instance[] {
+  const byKey = new Map<string, readonly Instance[]>();
+  for (const proxy of proxies) {
+    const key = instanceKey(proxy.node, proxy.record.Service.Proxy.DestinationServiceID ?? "");
+    byKey.set(key, [...(byKey.get(key) ?? []), proxy]);
+  }
+  return instances.map((one) => {
+    const sidecars = [one.key, instanceKey(one.node, "")].flatMap((key) => byKey.get(key) ?? []);
+    const checks = [...(one.record.Checks ?? []), ...sidecars.flatMap(ownChecks)];
+    return { ...one, sidecars, status: statusOfChecks(checks) };
+  });
+}
+
+/** Returns "" if no sidecar is critical. */
+export function sidecarText(service: string, proxies: readonly Instance[]): string {
+  const total = proxies.length;
+  const count = proxies.filter(({ status }) => status === "critical").length;
+  if (count === 0) return "";
+  if (count < total) return `${count} of ${total} sidecars ${count === 1 ? "is" : "are"} critical.`;
+  const subject = total === 1 ? "The only sidecar is" : `All ${total} sidecars are`;
+  return `${subject} critical, so ${service} cannot be reached through the service mesh.`;
 }
 
 /** Worst first, then by node. */

@@ -1,6 +1,12 @@
 import type { Intention } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { decidingIntention, intentionsOf, intentionsTitle } from "./intentions.ts";
+import {
+  decidingIntention,
+  intentionsOf,
+  intentionsTitle,
+  reasonText,
+  verdictOf,
+} from "./intentions.ts";
 
 /** In the order of the servers: exact names first. */
 const LIST = ["web db allow", "* db deny", "web * allow"].map((text) => {
@@ -33,4 +39,33 @@ test.each([
   ["web", "db", undefined, LIST, "3 intentions"],
 ])("%s to %s, allowed: %s", (source, destination, isAllowed, intentions, title) => {
   expect(intentionsTitle({ source, destination }, isAllowed, intentions)).toBe(title);
+});
+
+test("an intention with permissions decides about each request, and lists them", () => {
+  const Header = [
+    { Name: "x-env", Exact: "test" },
+    { Name: "x-debug", Present: true, Invert: true },
+  ];
+  const Permissions = [
+    { Action: "deny", HTTP: { PathExact: "/admin" } },
+    { Action: "allow", HTTP: { PathPrefix: "/v1/", Methods: ["GET", "HEAD"], Header } },
+  ];
+  const intention = {
+    SourceName: "web",
+    DestinationName: "api",
+    Permissions,
+  } as unknown as Intention;
+  expect(intentionsTitle({ source: "web", destination: "api" }, false, [intention])).toBe(
+    "Whether web may call api depends on the request",
+  );
+  expect(reasonText(intention, false)).toBe(
+    "The intention `web → api` decides about each request: deny /admin; allow GET,HEAD /v1/* if x-env is test and unless x-debug is present.",
+  );
+});
+
+test("sources that differ only in case are allowed only if all of them are", () => {
+  const [allowing = expect.fail()] = LIST;
+  const twin = (Action: string): Intention => ({ ...allowing, SourceName: "Web", Action });
+  expect(verdictOf(allowing, [allowing, twin("allow")])).toBe("allowed");
+  expect(verdictOf(allowing, [allowing, twin("deny")])).toBe("denied");
 });

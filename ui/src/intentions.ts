@@ -1,5 +1,9 @@
 /** Intentions: which services may connect to which. The first matching one decides, in the order of the servers' list. */
-import type { Intention } from "@rollcall/client";
+import type {
+  Intention,
+  IntentionHTTPHeaderPermission,
+  IntentionPermission,
+} from "@rollcall/client";
 
 /** Stands for all services. */
 export const ANY = "*";
@@ -8,29 +12,93 @@ export interface Connection {
   /** "" if the user has not entered it. */
   readonly source: string;
   readonly destination: string;
+  /** The peer of the source; none for a service of this cluster. */
+  readonly peer?: string | undefined;
 }
 
 const isMatch = (pattern: string, name: string): boolean =>
   pattern === ANY || pattern.toLowerCase() === name.toLowerCase();
 
+const isSame = (a = "", b = ""): boolean => a.toLowerCase() === b.toLowerCase();
+
 /** Returns the intention that decides about a connection; undefined: the default applies. */
 export const decidingIntention = (
   intentions: readonly Intention[],
-  { source, destination }: Connection,
+  { source, destination, peer }: Connection,
 ): Intention | undefined =>
   intentions.find(
     ({ SourcePeer, SourceName, DestinationName }) =>
-      !SourcePeer && isMatch(SourceName, source) && isMatch(DestinationName, destination),
+      isSame(SourcePeer, peer) &&
+      isMatch(SourceName, source) &&
+      isMatch(DestinationName, destination),
   );
+
+export const connectionOf = (one: Intention): Connection => ({
+  source: one.SourceName,
+  destination: one.DestinationName,
+  peer: one.SourcePeer,
+});
+
+const isFor = (one: Intention, { source, destination, peer }: Connection): boolean =>
+  isSame(one.SourcePeer, peer) &&
+  isSame(one.SourceName, source) &&
+  isSame(one.DestinationName, destination);
 
 /** Returns the intention for exactly these two services, which a new one would replace. */
 export const sameConnection = (
   intentions: readonly Intention[],
-  { source, destination }: Connection,
-): Intention | undefined =>
-  intentions.find(
-    (one) => !one.SourcePeer && one.SourceName === source && one.DestinationName === destination,
-  );
+  connection: Connection,
+): Intention | undefined => intentions.find((one) => isFor(one, connection));
+
+export const arrow = ({ source, destination, peer }: Connection): string =>
+  `${peer ? `peer:${peer}/` : ""}${source} → ${destination}`;
+
+export type Verdict = "allowed" | "denied" | "per request";
+
+const needsToken = ({ JWT }: Pick<Intention, "JWT">): boolean => Boolean(JWT?.Providers?.length);
+
+/** Returns what proxies make of an intention. Sources that differ only in case are one, which all of them must allow. */
+export function verdictOf(intention: Intention, all: readonly Intention[]): Verdict {
+  const connection = connectionOf(intention);
+  const twins = all.filter((one) => isFor(one, connection));
+  const isDisputed = twins.length > 1 && twins.some(({ Action }) => Action !== "allow");
+  if (isDisputed || intention.SourceSamenessGroup || intention.Action === "deny") return "denied";
+  return intention.Permissions?.length || needsToken(intention) ? "per request" : "allowed";
+}
+
+export const HEADER_TESTS = {
+  Exact: "is",
+  Prefix: "starts with",
+  Suffix: "ends with",
+  Contains: "contains",
+  Regex: "matches",
+  Present: "is present",
+} as const;
+export type HeaderTest = keyof typeof HEADER_TESTS;
+
+export const testOf = (header: IntentionHTTPHeaderPermission): HeaderTest =>
+  (Object.keys(HEADER_TESTS) as HeaderTest[]).find((test) => header[test] !== undefined) ?? "Exact";
+
+/** For example `allow GET /v1/* if x-env is test`. */
+function permissionText(permission: IntentionPermission): string {
+  const { PathExact, PathPrefix, PathRegex, Methods, Header } = permission.HTTP ?? {};
+  const path = PathExact || (PathPrefix && `${PathPrefix}*`) || (PathRegex && `~${PathRegex}`);
+  const headers = (Header ?? []).map((header) => {
+    const test = testOf(header);
+    const value = test === "Present" ? "" : ` ${header[test] ?? ""}`;
+    return `${header.Invert ? "unless" : "if"} ${header.Name} ${HEADER_TESTS[test]}${value}`;
+  });
+  const token = needsToken(permission) && "with a JWT";
+  return [permission.Action, Methods?.join(","), path, headers.join(" and "), token]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** Returns the conditions under which an intention allows a request; none if it decides about connections. */
+export const conditionsOf = (intention: Intention): readonly string[] => [
+  ...(needsToken(intention) && intention.Action !== "deny" ? ["needs a JWT"] : []),
+  ...(intention.Permissions ?? []).map(permissionText),
+];
 
 /** Returns the intentions that can apply to connections from or to a service; "": all. */
 export const intentionsOf = (
@@ -58,6 +126,13 @@ export function intentionsTitle(
   if (isAllowed === undefined) {
     return intentions.length === 1 ? "1 intention" : `${intentions.length} intentions`;
   }
+  const deciding = decidingIntention(intentions, {
+    source: source || ANY,
+    destination: destination || ANY,
+  });
+  if (deciding !== undefined && verdictOf(deciding, intentions) === "per request") {
+    return `Whether ${isOne(source) ? source : "a service"} may call ${destination} depends on the request`;
+  }
   if (isOne(source) && isOne(destination)) {
     return isAllowed
       ? `Yes, ${source} may connect to ${destination}`
@@ -77,6 +152,8 @@ export function reasonText(deciding: Intention | undefined, isAllowed: boolean):
   if (deciding === undefined) {
     return `No intention applies, and the default ${isAllowed ? "allows" : "denies"} it.`;
   }
-  const { SourceName, DestinationName, Action } = deciding;
-  return `The intention \`${SourceName} → ${DestinationName}: ${Action}\` decides.`;
+  const [name, conditions] = [arrow(connectionOf(deciding)), conditionsOf(deciding)];
+  if (conditions.length === 0)
+    return `The intention \`${name}: ${deciding.Action ?? ""}\` decides.`;
+  return `The intention \`${name}\` decides about each request: ${conditions.join("; ")}.`;
 }

@@ -54,6 +54,10 @@ const NOTHING: Live<never> = {
   isPartial: false,
 };
 
+const reloadCount = signal(0);
+/** Repeats all live queries at once, so that polled ones show the user's own write. */
+export const reloadQueries = (): void => void (reloadCount.value += 1);
+
 export class LiveQuery<T> {
   readonly #state = signal<Live<T>>(NOTHING);
   readonly #read: Read<T>;
@@ -73,6 +77,7 @@ export class LiveQuery<T> {
     return effect(() => {
       const usedClient = client.value;
       const mode = consistency.value;
+      void reloadCount.value;
       if (!isTabActive.value || connection.value === "no-agent") return undefined;
       const stopped = new AbortController();
       untracked(() => void this.#run({ consistency: mode, signal: stopped.signal }, usedClient));

@@ -75,6 +75,12 @@ function sentence(reason: Reason, { record: { Checks, Service } }: Instance): st
   }
 }
 
+/** Returns a sentence for each critical check. */
+export const criticalChecks = (instance: Instance): readonly string[] =>
+  (instance.record.Checks ?? [])
+    .filter(({ Status }) => Status === "critical")
+    .map((check) => sentence({ ...check, Kind: "check" }, instance));
+
 export function lookupTitle(service: string, { returned, excluded }: LookupResult): string {
   const total = returned.length + excluded.length;
   if (returned.length === 0) return `Clients get no instance of ${service}`;

@@ -1,6 +1,12 @@
 import type { CatalogSummary, FailingCheck, ServiceState } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { overviewDetail, overviewOf, overviewTitle, type Overview } from "./services-overview.ts";
+import {
+  effectText,
+  overviewDetail,
+  overviewOf,
+  overviewTitle,
+  type Overview,
+} from "./services-overview.ts";
 
 /** `web Passing 2 Critical 1` */
 function service(text: string): ServiceState {
@@ -51,20 +57,23 @@ function groups(overview: Overview): Record<string, readonly string[]> {
   };
 }
 
-test("an unreachable node is one line, except for services that have no other instance", () => {
+test("an unreachable node is one line, which names the services that have no other instance", () => {
   const services = [
-    "api Critical 1 Unreachable 1 Passing 1",
-    "cache Critical 1 Unreachable 1",
+    "api Critical 1 ByNode 1 Passing 1",
+    "cache Critical 1 ByNode 1",
     "db Passing 1",
   ];
   const overview = overviewOf(state(services, ["a serfHealth critical"], { a: ["api", "cache"] }));
   expect(groups(overview)).toEqual({
     nodes: ["a: api cache"],
-    attention: ["cache critical 0/1"],
+    attention: [],
     maintenance: [],
     healthy: ["db passing 1/1"],
   });
-  expect(overview.attention[0]?.reason).toBe("Node a is unreachable");
+  expect(overview.nodes.map(effectText)).toEqual([
+    "No instance is left of cache. Affects api, cache",
+  ]);
+  expect(overview.all.get("cache")?.reason).toBe("Node a is unreachable");
   expect(overviewTitle(overview)).toBe("2 services need attention");
   expect(overviewDetail(overview, "dc1")).toBe("1 of 3 services is healthy in dc1.");
 });
@@ -85,7 +94,7 @@ test("lists services without a passing instance first, with the reason", () => {
   expect(overview.attention.map(({ reason }) => reason)).toEqual([
     "http: refused",
     "http: refused",
-    "disk: refused",
+    "Node b: disk: refused",
   ]);
 });
 
@@ -103,15 +112,20 @@ test("maintenance is no problem", () => {
   expect(overviewDetail(overview, "dc1")).toContain("2 are in maintenance mode.");
 });
 
-test("a healthy sidecar proxy is part of its service; a failing one is listed", () => {
-  const withProxy = (proxy: string): CatalogSummary => ({
-    ...state([]),
-    Services: [service("api Passing 1"), { ...service(proxy), ProxyFor: ["api"] }],
+test("a sidecar proxy is part of its service, unless that is not registered", () => {
+  const overview = overviewOf({
+    ...state([], ["a tcp critical api-proxy"]),
+    Services: [
+      service("api Passing 1"),
+      { ...service("api-proxy Critical 1"), ProxyFor: ["api"] },
+      { ...service("db-proxy Passing 1"), ProxyFor: ["db"] },
+    ],
   });
-  expect(groups(overviewOf(withProxy("api-proxy Passing 1"))).healthy).toEqual(["api passing 1/1"]);
-  expect(groups(overviewOf(withProxy("api-proxy Critical 1"))).attention).toEqual([
-    "api-proxy critical 0/1",
-  ]);
+  expect(groups(overview)).toMatchObject({
+    attention: ["api critical 1/1"],
+    healthy: ["db-proxy passing 1/1"],
+  });
+  expect(overview.attention[0]?.reason).toBe("Sidecar: tcp: refused");
 });
 
 test("the heading says so if all services are healthy, or none exists", () => {

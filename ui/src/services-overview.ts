@@ -1,10 +1,18 @@
 /**
- * The health of all services, from the summary of the catalog. A service whose only problem is an unreachable node appears as
- * part of that node, unless none of its instances is left.
+ * The health of all services, from the summary of the catalog. A sidecar proxy is part of its service. A service whose only
+ * problem is a failing node appears as part of that node.
  */
-import type { CatalogSummary, FailingCheck, ServiceState } from "@rollcall/client";
+import type { CatalogSummary, FailingCheck, NodeState, ServiceState } from "@rollcall/client";
 import { parseTimeMs } from "./browser.ts";
-import { compareStatus, isMaintenanceCheck, reasonOf, STATUSES, type Status } from "./status.ts";
+import {
+  compareStatus,
+  isMaintenanceCheck,
+  isUnreachable,
+  reasonOf,
+  STATUSES,
+  worstOf,
+  type Status,
+} from "./status.ts";
 
 export interface ServiceHealth {
   readonly name: string;
@@ -23,13 +31,23 @@ export interface ServiceHealth {
 
 export interface NodeProblem {
   readonly node: string;
+  readonly status: Status;
+  readonly title: string;
+  /** Of the worst check; "" for an unreachable node. */
+  readonly reason: string;
   readonly services: readonly string[];
+  /** Those of its services that clients get no instance of. */
+  readonly down: readonly string[];
   readonly sinceMs: number;
 }
 
 export interface Overview {
-  /** Unreachable nodes that have services. */
+  /** Failing nodes that have services. */
   readonly nodes: readonly NodeProblem[];
+  /** Each service, by name. */
+  readonly all: ReadonlyMap<string, ServiceHealth>;
+  /** Services whose only problem is in `nodes`. */
+  readonly onFailingNodes: readonly ServiceHealth[];
   readonly attention: readonly ServiceHealth[];
   readonly maintenance: readonly ServiceHealth[];
   readonly healthy: readonly ServiceHealth[];
@@ -40,35 +58,80 @@ export interface Overview {
 
 export function overviewOf({ Services, Nodes, FailingChecks }: CatalogSummary): Overview {
   const causes = causesOf(Nodes ?? [], FailingChecks ?? []);
-  const services = Services ?? [];
-  const names = new Set(services.map(({ Name }) => Name));
-  const all = services
-    .filter((service) => !isMergedProxy(service, names))
-    .map((service) => ({ service, health: healthOf(service, causes.get(service.Name) ?? []) }));
-  const affected = all.filter(({ health }) => isProblem(health.status));
-  const hasOwnProblem = ({ Critical = 0, Unreachable = 0, Warning = 0 }: ServiceState): boolean =>
-    Critical - Unreachable + Warning > 0;
-  const healths = (list: typeof all): ServiceHealth[] => list.map(({ health }) => health);
+  const proxies = proxiesByService(Services ?? []);
+  const merged = new Set([...proxies.values()].flat());
+  const services = (Services ?? []).filter((service) => !merged.has(service));
+  const partsOf = (service: ServiceState) => [service, ...(proxies.get(service.Name) ?? [])];
+  const healths = services.map((service) => healthOf(service, partsOf(service), causes));
+  const all = new Map(healths.map((health) => [health.name, health]));
+  const withOwnProblem = new Set(
+    services.filter((service) => partsOf(service).some(hasOwnProblem)).map(({ Name }) => Name),
+  );
+  const affected = healths.filter(({ status }) => isProblem(status));
+  const targets = new Map([...merged].map(({ Name, ProxyFor }) => [Name, ProxyFor ?? []]));
+  const ofNodes = (FailingChecks ?? []).filter(({ ServiceID }) => ServiceID === undefined);
+  // The first check of a node is its worst one.
+  const checks = new Map(ofNodes.toReversed().map((check) => [check.Node, check]));
   return {
     nodes: (Nodes ?? [])
-      .filter(({ Status, Instances = 0 }) => Status === "unreachable" && Instances > 0)
-      .map(({ Node: node, Services: affectedServices }) => {
-        const check = FailingChecks?.find(
-          (one) => one.Node === node && one.ServiceID === undefined,
-        );
-        return { node, services: affectedServices ?? [], sinceMs: sinceMsOf(check) };
+      .flatMap((node) => {
+        const names = (node.Services ?? []).flatMap((name) => targets.get(name) ?? name);
+        return problemOf(node, checks.get(node.Node), [...new Set(names)], all);
       })
-      .toSorted((a, b) => b.services.length - a.services.length),
-    attention: healths(
-      affected.filter(({ service, health }) => hasOwnProblem(service) || health.passing === 0),
-    ).toSorted(worstFirst),
-    maintenance: healths(all.filter(({ health }) => health.status === "maintenance")),
-    healthy: healths(
-      all.filter(({ health }) => !isProblem(health.status) && health.status !== "maintenance"),
-    ),
+      .toSorted(
+        (a, b) => compareStatus(a.status, b.status) || b.services.length - a.services.length,
+      ),
+    all,
+    onFailingNodes: affected.filter(({ name }) => !withOwnProblem.has(name)),
+    attention: affected.filter(({ name }) => withOwnProblem.has(name)).toSorted(worstFirst),
+    maintenance: healths.filter(({ status }) => status === "maintenance"),
+    healthy: healths.filter(({ status }) => !isProblem(status) && status !== "maintenance"),
     affectedCount: affected.length,
-    total: all.length,
+    total: healths.length,
   };
+}
+
+const hasOwnProblem = ({ Critical = 0, Warning = 0, ByNode = 0 }: ServiceState): boolean =>
+  Critical + Warning > ByNode;
+
+const NODE_PROBLEMS: Readonly<Record<string, readonly [Status, words: string]>> = {
+  unreachable: ["critical", "is unreachable"],
+  critical: ["critical", "is critical"],
+  warning: ["warning", "has a warning"],
+};
+
+function problemOf(
+  { Node: node, Status: state }: NodeState,
+  check: FailingCheck | undefined,
+  services: readonly string[],
+  all: Overview["all"],
+): readonly NodeProblem[] {
+  const problem = NODE_PROBLEMS[state];
+  if (problem === undefined || services.length === 0) return [];
+  const [status, words] = problem;
+  const reason = check === undefined || state === "unreachable" ? "" : reasonOf(check);
+  const down = services.filter((name) => {
+    const health = all.get(name);
+    return status === "critical" && health?.passing === 0 && health.counts.warning === 0;
+  });
+  const title = `Node ${node} ${words}`;
+  return [{ node, status, title, reason, services, down, sinceMs: sinceMsOf(check) }];
+}
+
+const NAMES_MAX = 3;
+
+/** Returns the reason of a node's problem, and its effect on services. */
+export function effectText({ reason, services, down }: NodeProblem): string {
+  const named = (names: readonly string[]): string =>
+    names.length <= NAMES_MAX ? names.join(", ") : `${names.length} services`;
+  const lost = `No instance is left of ${named(down)}`;
+  return [
+    reason.replace(/\.$/, ""),
+    down.length === 0 ? "" : lost,
+    down.length === services.length ? "" : `Affects ${named(services)}`,
+  ]
+    .filter((part) => part !== "")
+    .join(". ");
 }
 
 /** Services without a passing instance are first. */
@@ -107,14 +170,27 @@ function causesOf(
   return causes;
 }
 
-/** Sidecar proxies are shown as part of their service while they are healthy. */
-function isMergedProxy(service: ServiceState, names: ReadonlySet<string>): boolean {
-  const targets = service.ProxyFor ?? [];
-  const isHealthy = (service.Critical ?? 0) + (service.Warning ?? 0) === 0;
-  return targets.length > 0 && isHealthy && targets.every((name) => names.has(name));
+/** Returns the sidecar proxies of each service. A proxy without a registered service is a service of its own. */
+function proxiesByService(
+  services: readonly ServiceState[],
+): ReadonlyMap<string, readonly ServiceState[]> {
+  const names = new Set(
+    services.filter(({ ProxyFor }) => !ProxyFor?.length).map(({ Name }) => Name),
+  );
+  const found = new Map<string, readonly ServiceState[]>();
+  for (const proxy of services) {
+    if (proxy.ProxyFor?.every((name) => names.has(name)) !== true) continue;
+    for (const name of proxy.ProxyFor) found.set(name, [...(found.get(name) ?? []), proxy]);
+  }
+  return found;
 }
 
-function healthOf(service: ServiceState, causes: readonly FailingCheck[]): ServiceHealth {
+/** @param parts the service and its proxies. Its own numbers lack only the proxies on other nodes. */
+function healthOf(
+  service: ServiceState,
+  parts: readonly ServiceState[],
+  causes: ReadonlyMap<string, readonly FailingCheck[]>,
+): ServiceHealth {
   const { Critical = 0, Warning = 0, Maintenance = 0, Passing = 0, Unchecked = 0 } = service;
   const counts = {
     critical: Critical,
@@ -124,12 +200,18 @@ function healthOf(service: ServiceState, causes: readonly FailingCheck[]): Servi
     none: Unchecked,
   };
   // Maintenance of one instance is not a problem of the service, but worth a look.
-  const status = STATUSES.find((each) => counts[each] > 0) ?? "none";
-  const cause = causes.find((check) =>
-    status === "maintenance"
-      ? isMaintenanceCheck(check)
-      : check.Status === status && !isMaintenanceCheck(check),
-  );
+  const own = STATUSES.find((each) => counts[each] > 0) ?? "none";
+  const status = worstOf([
+    own,
+    ...parts.map((part) => (part.Critical ? "critical" : part.Warning ? "warning" : "none")),
+  ]);
+  const cause = parts
+    .flatMap(({ Name }) => causes.get(Name) ?? [])
+    .find((check) =>
+      status === "maintenance"
+        ? isMaintenanceCheck(check)
+        : check.Status === status && !isMaintenanceCheck(check),
+    );
   return {
     name: service.Name,
     status,
@@ -138,9 +220,16 @@ function healthOf(service: ServiceState, causes: readonly FailingCheck[]): Servi
     passing: Passing + Unchecked,
     tags: service.Tags ?? [],
     sources: service.ExternalSources ?? [],
-    reason: cause === undefined ? "" : reasonOf(cause),
+    reason: cause === undefined ? "" : causeText(cause, service.Name),
     sinceMs: sinceMsOf(cause),
   };
+}
+
+function causeText(check: FailingCheck, service: string): string {
+  const { Node, ServiceName } = check;
+  if (ServiceName === service || isUnreachable(check) || isMaintenanceCheck(check))
+    return reasonOf(check);
+  return `${ServiceName === undefined ? `Node ${Node}` : "Sidecar"}: ${reasonOf(check)}`;
 }
 
 const count = (n: number, one: string, many = `${one}s`): string =>

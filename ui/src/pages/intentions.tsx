@@ -1,26 +1,30 @@
 /** Intentions: may one service connect to another, and the list of the rules that decide it. */
-import type { Intention, IntentionInput } from "@rollcall/client";
+import type { Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { catalog } from "../catalog.ts";
 import { client, writeObstacle } from "../connection.ts";
+import { changeIntention, decide } from "../intention-writes.ts";
 import {
   ANY,
+  arrow,
+  conditionsOf,
+  connectionOf,
   decidingIntention,
   intentionsOf,
   intentionsTitle,
   reasonText,
-  sameConnection,
+  verdictOf,
   type Connection,
 } from "../intentions.ts";
 import { useLive, withoutIndex, type ReadOptions } from "../live-query.ts";
-import { hrefOf, open, queryValue } from "../location.ts";
-import { say, sayChanged } from "../parts/messages.tsx";
+import { hrefOf, open, queryValue, setQueryValue } from "../location.ts";
+import { PermissionsDialog } from "../parts/permissions-dialog.tsx";
 import { Rows } from "../parts/rows.tsx";
-import { Failure, Loading, PartialNote } from "../parts/states.tsx";
+import { Failure, Loading, PartialNote, withCode } from "../parts/states.tsx";
 import type { Page } from "../routes.ts";
+import "./intentions.css";
 
 type IntentionsPageOf = Extract<Page, { name: "intentions" }>;
-type Action = "allow" | "deny";
 
 interface Answer {
   readonly intentions: readonly Intention[];
@@ -53,6 +57,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
     JSON.stringify([dc, source, destination]),
     (options) => read(options, connection),
   );
+  const [edited, edit] = useState<Connection>();
   if (value === undefined) {
     if (error === undefined) return <Loading title="Intentions" />;
     return (
@@ -61,6 +66,8 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
   }
   const { isAllowed } = value;
   const shown = intentionsOf(value.intentions, service);
+  const filter = queryValue("filter").trim().toLowerCase();
+  const rows = shown.filter((one) => textOf(one).toLowerCase().includes(filter));
   const isAsked = source !== "" && destination !== "";
   const reason = reasonText(decidingIntention(value.intentions, connection), isAllowed === true);
   return (
@@ -80,20 +87,22 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         The first matching intention decides. Intentions apply to connections through the service
         mesh.
       </p>
-      {isAsked && isAllowed !== undefined && (
-        <p class="finding">
-          {reason
-            .split("`")
-            .map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}
-        </p>
-      )}
+      {isAsked && isAllowed !== undefined && <p class="finding">{withCode(reason)}</p>}
       <PartialNote isPartial={isPartial} />
       <Question
         key={`${source} ${destination}`}
         page={page}
         connection={connection}
         intentions={value.intentions}
+        edit={edit}
       />
+      {edited !== undefined && (
+        <PermissionsDialog
+          connection={edited}
+          intentions={value.intentions}
+          close={() => edit(undefined)}
+        />
+      )}
       {shown.length === 0 ? (
         <p class="empty">
           There are no intentions{service === "" ? "" : ` for ${service}`}. Enter two services to
@@ -101,31 +110,59 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
         </p>
       ) : (
         <div class="table">
-          <Rows
-            label="Intentions"
-            items={shown}
-            keyOf={(one) => one.ID ?? arrow(one)}
-            class="intentions"
-          >
-            {(intention) => <Cells intention={intention} />}
-          </Rows>
+          <div class="filters" role="search">
+            <input
+              type="search"
+              data-key="f"
+              placeholder="Filter the intentions"
+              aria-label="Filter the intentions"
+              value={queryValue("filter")}
+              onInput={(event) => setQueryValue("filter", event.currentTarget.value)}
+            />
+          </div>
+          {rows.length === 0 ? (
+            <p class="empty">No intention matches "{queryValue("filter")}".</p>
+          ) : (
+            <Rows
+              label="Intentions"
+              items={rows}
+              keyOf={(one) => arrow(connectionOf(one))}
+              class="intentions"
+            >
+              {(intention) => <Cells intention={intention} intentions={shown} edit={edit} />}
+            </Rows>
+          )}
         </div>
       )}
     </>
   );
 }
 
-interface QuestionProps {
+/** The text that the filter searches. */
+const textOf = (one: Intention): string =>
+  [
+    arrow(connectionOf(one)),
+    one.Action,
+    verdictOf(one, []),
+    ...conditionsOf(one),
+    one.Description,
+  ].join("\n");
+
+interface ListProps {
+  readonly intentions: readonly Intention[];
+  /** Opens the form for permissions. */
+  readonly edit: (connection: Connection) => void;
+}
+interface QuestionProps extends ListProps {
   readonly page: IntentionsPageOf;
   readonly connection: Connection;
-  readonly intentions: readonly Intention[];
 }
 
 /** More names would make the browser's list slow. */
 const NAMES_MAX = 500;
 
 /** Asks about a connection, or decides about it with an intention. */
-function Question({ page, connection, intentions }: QuestionProps) {
+function Question({ page, connection, intentions, edit }: QuestionProps) {
   const [{ source, destination }, setConnection] = useState(connection);
   const names = (catalog.value.value?.Services ?? []).slice(0, NAMES_MAX);
   const submit = (event: SubmitEvent): void => {
@@ -133,8 +170,10 @@ function Question({ page, connection, intentions }: QuestionProps) {
     const asked = { source: source.trim(), destination: destination.trim() };
     const action = (event.submitter as HTMLButtonElement | null)?.value ?? "";
     const show = (): void => open(hrefOf(page, asked));
-    if (action === "") show();
-    else void decide(intentions, asked, action as Action).then((isDone) => isDone && show());
+    if (action === "allow" || action === "deny") {
+      void decide(intentions, asked, action).then((isDone) => isDone && show());
+    } else if (action === "permissions") edit(asked);
+    else show();
   };
   const isDisabled = writeObstacle.value !== "";
   return (
@@ -177,114 +216,50 @@ function Question({ page, connection, intentions }: QuestionProps) {
       <button type="submit" value="deny" disabled={isDisabled} title={writeObstacle.value}>
         Deny
       </button>
+      <button type="submit" value="permissions" disabled={isDisabled} title={writeObstacle.value}>
+        Per request…
+      </button>
     </form>
   );
 }
 
-const arrow = ({ SourcePeer, SourceName, DestinationName }: Intention): string =>
-  `${SourcePeer ? `peer:${SourcePeer}/` : ""}${SourceName} → ${DestinationName}`;
-
-/** Returns what a request can contain: lists and maps are never null there. */
-const inputOf = ({ Hash: _hash, ...fields }: Partial<Intention>): IntentionInput =>
-  // The agent accepts its own null values.
-  fields as IntentionInput;
-
-type Named = Partial<Intention> & Pick<Intention, "SourceName" | "DestinationName">;
-const namesOf = (one: Named) => ({ source: one.SourceName, destination: one.DestinationName });
-
-/** An intention with an ID is written by it: a write by name removes the IDs of all intentions for the destination. */
-const update = (intention: Named): Promise<unknown> => {
-  const [api, body] = [client.peek(), inputOf(intention)];
-  return intention.ID
-    ? api.call("PUT /v1/connect/intentions/:intention", { path: intention.ID, body })
-    : api.call("PUT /v1/connect/intentions/exact", { ...namesOf(intention), body });
-};
-const remove = (intention: Named): Promise<unknown> =>
-  intention.ID
-    ? client.peek().call("DELETE /v1/connect/intentions/:intention", { path: intention.ID })
-    : client.peek().call("DELETE /v1/connect/intentions/exact", namesOf(intention));
-
-/** @param hasId whether the server assigns an ID, which replaces the given one */
-async function create({ ID: _id, ...intention }: Named, hasId: boolean): Promise<Named> {
-  if (!hasId) return update(intention).then(() => intention);
-  const body = inputOf(intention);
-  return {
-    ...intention,
-    ...(await client.peek().call("POST /v1/connect/intentions", { body })).value,
-  };
-}
-
-async function attempt(work: () => Promise<void>): Promise<boolean> {
-  try {
-    await work();
-    return true;
-  } catch (error) {
-    say((error as Error).message, { isError: true });
-    return false;
-  }
-}
-
-/** Changes the intention for these two services, or creates it. */
-const decide = (
-  intentions: readonly Intention[],
-  connection: Connection,
-  action: Action,
-): Promise<boolean> =>
-  attempt(async () => {
-    const known = sameConnection(intentions, connection);
-    const { source: SourceName, destination: DestinationName } = connection;
-    const text = `${action === "allow" ? "Allowed" : "Denied"} ${SourceName} → ${DestinationName}`;
-    if (known !== undefined) {
-      await update({ ...known, Action: action });
-      sayChanged(text, () => update(known));
-      return;
-    }
-    const hasIds = intentions.some((one) => one.DestinationName === DestinationName && one.ID);
-    const created = await create({ SourceName, DestinationName, Action: action }, hasIds);
-    sayChanged(text, () => remove(created));
-  });
-
-const deleteIntention = (intention: Intention): Promise<boolean> =>
-  attempt(async () => {
-    await remove(intention);
-    sayChanged(`Deleted the intention ${arrow(intention)}`, () =>
-      create(intention, Boolean(intention.ID)),
-    );
-  });
-
-function Cells({ intention }: { readonly intention: Intention }) {
-  const { SourceName, DestinationName, Action, Description } = intention;
-  const isAllowed = Action === "allow";
-  const other = isAllowed ? "deny" : "allow";
-  const connection = { source: SourceName, destination: DestinationName };
-  // Only a config entry can change the source of a peer.
-  const isDisabled = writeObstacle.value !== "" || Boolean(intention.SourcePeer);
+function Cells({ intention, intentions, edit }: ListProps & { readonly intention: Intention }) {
+  const connection = connectionOf(intention);
+  const [name, verdict] = [arrow(connection), verdictOf(intention, intentions)];
+  const details = [...conditionsOf(intention), intention.Description].filter(Boolean).join("; ");
+  const isDisabled = writeObstacle.value !== "";
+  const button = (label: string, act: () => unknown) => (
+    <button
+      type="button"
+      aria-label={`${label} ${name}`}
+      disabled={isDisabled}
+      onClick={() => void act()}
+    >
+      {label}
+    </button>
+  );
   return (
     <>
       <span role="cell" class="name">
-        {arrow(intention)}
+        {name}
       </span>
-      <span role="cell">{isAllowed ? "allowed" : "denied"}</span>
-      <span role="cell" class="reason">
-        {Description}
+      <span role="cell">{verdict}</span>
+      <span role="cell" class="reason" title={details}>
+        {details}
       </span>
       <span role="cell" class="row-actions">
-        <button
-          type="button"
-          aria-label={`${isAllowed ? "Deny" : "Allow"} ${arrow(intention)}`}
-          disabled={isDisabled}
-          onClick={() => void decide([intention], connection, other)}
-        >
-          {isAllowed ? "Deny" : "Allow"}
-        </button>
-        <button
-          type="button"
-          aria-label={`Delete ${arrow(intention)}`}
-          disabled={isDisabled}
-          onClick={() => void deleteIntention(intention)}
-        >
-          Delete
-        </button>
+        {intention.Permissions?.length
+          ? button("Edit", () => edit(connection))
+          : verdict === "denied"
+            ? button("Allow", () => decide(intentions, connection, "allow"))
+            : button("Deny", () => decide(intentions, connection, "deny"))}
+        {button("Delete", () =>
+          changeIntention(`Deleted the intention ${name}`, {
+            connection,
+            from: intention,
+            to: undefined,
+          }),
+        )}
       </span>
     </>
   );

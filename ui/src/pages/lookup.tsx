@@ -4,11 +4,12 @@ import { useEffect, useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { datacenters, loadDatacenters, overview } from "../catalog.ts";
 import { client } from "../connection.ts";
-import type { Instance } from "../instances.ts";
+import { sidecarText, type Instance } from "../instances.ts";
 import { useLive, withoutIndex } from "../live-query.ts";
 import { hrefOf, open, queryValue, setQueryValue, urlOf } from "../location.ts";
 import {
   ASK_AS,
+  criticalChecks,
   lookupCommand,
   lookupResult,
   lookupText,
@@ -24,6 +25,7 @@ import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { isAllowed } from "../permission.ts";
 import { inDatacenter, type Page } from "../routes.ts";
+import { useSidecars } from "../sidecars.ts";
 import { STATUS_WORDS } from "../status.ts";
 
 export function LookupPage({ page }: { readonly page: Extract<Page, { name: "lookup" }> }) {
@@ -87,6 +89,9 @@ interface ResultProps {
 function Result({ request, result, page }: ResultProps) {
   const { returned, excluded } = result;
   const finding = tagFinding(request.tag, result);
+  const sidecars = useSidecars(request.service, request.dc) ?? [];
+  const failing = sidecars.filter(({ status }) => status === "critical");
+  const sidecarFinding = sidecarText(request.service, sidecars);
   const text = (): string => lookupText(request, result, urlOf(location.href));
   return (
     <>
@@ -95,6 +100,7 @@ function Result({ request, result, page }: ResultProps) {
         <CopyButton label="Copy as text" what="Result" text={text} />
       </div>
       {finding !== "" && <p class="finding">{finding}</p>}
+      {sidecarFinding !== "" && <p class="finding">{sidecarFinding}</p>}
       <Questions request={request} result={result} page={page} />
       {excluded.length > 0 && (
         <section>
@@ -104,6 +110,18 @@ function Result({ request, result, page }: ResultProps) {
           <div class="rows lookup" role="table" aria-label="Not returned">
             {excluded.map(({ instance, reasons }) => (
               <InstanceCells key={instance.key} instance={instance} reasons={reasons} />
+            ))}
+          </div>
+        </section>
+      )}
+      {failing.length > 0 && (
+        <section>
+          <h2>
+            Not used by the service mesh <small>{failing.length}</small>
+          </h2>
+          <div class="rows lookup" role="table" aria-label="Not used by the service mesh">
+            {failing.map((proxy) => (
+              <InstanceCells key={proxy.key} instance={proxy} reasons={criticalChecks(proxy)} />
             ))}
           </div>
         </section>
@@ -230,8 +248,7 @@ function Question({ label, value, options, choose }: QuestionProps) {
 
 /** A name without instances: a typing error, a service of another datacenter, or one that the token may not see. */
 function Unknown({ request: { service, dc } }: { readonly request: LookupRequest }) {
-  const { attention = [], maintenance = [], healthy = [] } = overview.value ?? {};
-  const names = [...attention, ...maintenance, ...healthy].map(({ name }) => name);
+  const names = [...(overview.value?.all.keys() ?? [])];
   const similar = similarNames(service, names);
   const { elsewhere, mayRead } = useElsewhere(service, dc);
   return (

@@ -10,7 +10,10 @@ import {
   compareInstances,
   instanceKey,
   instanceOf,
+  ownChecks,
   serviceTitle,
+  sidecarText,
+  withSidecars,
   type Instance,
 } from "../instances.ts";
 import { useLive } from "../live-query.ts";
@@ -24,6 +27,7 @@ import { lazy } from "../parts/lazy.tsx";
 import { Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import type { InstanceKey, Page, ServiceTab } from "../routes.ts";
+import { useSidecars } from "../sidecars.ts";
 import { isMaintenanceCheck, STATUS_WORDS } from "../status.ts";
 import { timeOfDay } from "../time.ts";
 import { LookupPage } from "./lookup.tsx";
@@ -36,11 +40,7 @@ const tabOf = (tab: ServiceTab, title: string, load: () => Promise<TabContent>) 
 });
 /** The tabs after that of the instances. */
 const TABS = [
-  tabOf(
-    "topology",
-    "Topology",
-    async () => (await import("../parts/mesh-neighbors.tsx")).MeshNeighbors,
-  ),
+  tabOf("topology", "Topology", async () => (await import("./topology.tsx")).Topology),
   tabOf(
     "routing",
     "Routing",
@@ -59,7 +59,8 @@ export function ServicePage({ page }: { readonly page: Extract<Page, { name: "se
     },
   );
   const [hadInstances, setHadInstances] = useState("");
-  if (value === undefined) {
+  const proxies = useSidecars(service, dc);
+  if (value === undefined || proxies === undefined) {
     if (error === undefined) return <Loading title={service} />;
     return (
       <Failure
@@ -74,25 +75,38 @@ export function ServicePage({ page }: { readonly page: Extract<Page, { name: "se
   if (value.length === 0 && hadInstances !== service && tab === undefined) {
     return <LookupPage page={{ name: "lookup", dc, service }} />;
   }
-  return <Instances service={service} dc={dc} records={value} opened={instance} tab={tab} />;
+  return (
+    <Instances
+      service={service}
+      dc={dc}
+      records={value}
+      proxies={proxies}
+      opened={instance}
+      tab={tab}
+    />
+  );
 }
 
 interface InstancesProps {
   readonly service: string;
   readonly dc: string;
   readonly records: readonly CheckServiceNode[];
+  readonly proxies: readonly Instance[];
   /** The instance of the URL. */
   readonly opened: InstanceKey | undefined;
   readonly tab: ServiceTab | undefined;
 }
 
-function Instances({ service, dc, records, opened, tab }: InstancesProps) {
-  const instances = records.map(instanceOf).toSorted(compareInstances);
-  const held = useHeldOrder(instances, ({ key }) => key, service);
+function Instances({ service, dc, records, proxies, opened, tab }: InstancesProps) {
+  const instances = withSidecars(records.map(instanceOf), proxies);
+  const attached = new Set(instances.flatMap(({ sidecars }) => sidecars ?? []));
+  // A proxy without an instance on its node has a row of its own.
+  const rows = [...instances, ...proxies.filter((proxy) => !attached.has(proxy))];
+  const held = useHeldOrder(rows.toSorted(compareInstances), ({ key }) => key, service);
   const gone = useGone(instances);
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
   const openedKey = opened && instanceKey(opened.node, opened.id);
-  const common = commonTraitText(instances);
+  const findings = [sidecarText(service, proxies), commonTraitText(instances)];
   const Content = TABS.find((one) => one.tab === tab)?.Content;
   return (
     <>
@@ -121,7 +135,14 @@ function Instances({ service, dc, records, opened, tab }: InstancesProps) {
           text={() => urlOf(hrefOf({ name: "service", dc, service }))}
         />
       </div>
-      {common !== "" && <p class="finding">{common}</p>}
+      {findings.map(
+        (text) =>
+          text !== "" && (
+            <p key={text} class="finding">
+              {text}
+            </p>
+          ),
+      )}
       <nav class="tabs" aria-label="Views of the service">
         <a
           href={hrefOf({ name: "service", dc, service })}
@@ -149,12 +170,7 @@ function Instances({ service, dc, records, opened, tab }: InstancesProps) {
             {held.movedCount} rows moved: sort again
           </button>
         )}
-        <div
-          class="rows instances"
-          role="table"
-          aria-label="Instances"
-          hidden={instances.length === 0}
-        >
+        <div class="rows instances" role="table" aria-label="Instances" hidden={rows.length === 0}>
           {held.items.map((instance) => (
             <InstanceRow
               key={instance.key}
@@ -223,7 +239,7 @@ function InstanceRow({
   readonly isOpened: boolean;
 }) {
   const [isOpen, setOpen] = useState(isOpened || isOpenAtFirst(instance));
-  const { id, node, address, status, record } = instance;
+  const { id, node, address, status, record, sidecars = [] } = instance;
   const maintenance = (record.Checks ?? []).find(isMaintenanceCheck);
   return (
     <div class={isOpen ? "instance open" : "instance"} role="rowgroup">
@@ -257,6 +273,14 @@ function InstanceRow({
         <div role="row" class="details">
           <div role="cell">
             <Checks checks={record.Checks ?? []} />
+            {sidecars.map((proxy) => (
+              <div key={proxy.key} class="sidecar">
+                <h2>
+                  Sidecar {proxy.id} <small>{proxy.address}</small>
+                </h2>
+                <Checks checks={ownChecks(proxy)} />
+              </div>
+            ))}
             <InstanceFields instance={instance} />
           </div>
         </div>

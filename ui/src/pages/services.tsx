@@ -18,6 +18,7 @@ import {
 import { Since } from "../parts/since.tsx";
 import { InstanceStrip, StatusIcon } from "../parts/status-icon.tsx";
 import {
+  effectText,
   overviewDetail,
   overviewTitle,
   worstFirst,
@@ -27,7 +28,7 @@ import {
 } from "../services-overview.ts";
 import { STATUSES, STATUS_WORDS } from "../status.ts";
 
-/** A group of the list. `attention` also has the lines of unreachable nodes. */
+/** A group of the list. `attention` also has the lines of failing nodes. */
 type Group = "attention" | "maintenance" | "healthy";
 interface Item {
   readonly group: Group;
@@ -36,6 +37,8 @@ interface Item {
   readonly text: string;
   readonly service?: ServiceHealth;
   readonly node?: NodeProblem;
+  /** Whether the line of a node stands for it, unless the list is filtered. */
+  readonly isOnFailingNode?: boolean;
 }
 const GROUPS: readonly (readonly [Group, string])[] = [
   ["attention", "Needs attention"],
@@ -80,7 +83,7 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const sorted = useMemo(() => sortedItems(found, sort), [found, sort]);
   const isFiltered = `${filter}${status}${source}` !== "";
   const isShown = matcher({ filter, status, source });
-  const items = isFiltered ? sorted.filter(isShown) : sorted;
+  const items = sorted.filter(isFiltered ? isShown : (item) => item.isOnFailingNode !== true);
   const reset = [dc, filter, status, source, sort].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
   const title = overviewTitle(found);
@@ -135,6 +138,8 @@ const ORDERS: Readonly<Record<keyof typeof SORT, (a: ServiceHealth, b: ServiceHe
 /** All rows in their groups. Sorted once for each change of the catalog, not for each typed letter. */
 function sortedItems(found: Overview, sort: string): readonly Item[] {
   const order = ORDERS[sort as keyof typeof SORT] ?? worstFirst;
+  const onFailingNodes = new Set(found.onFailingNodes);
+  const groups = { ...found, attention: [...found.attention, ...onFailingNodes] };
   return [
     ...found.nodes.map((node) => ({
       group: "attention" as const,
@@ -143,15 +148,21 @@ function sortedItems(found: Overview, sort: string): readonly Item[] {
       node,
     })),
     ...GROUPS.flatMap(([group]) =>
-      found[group].toSorted(order).map((service) => {
+      groups[group].toSorted(order).map((service) => {
         const text = [service.name, ...service.tags].join("\n").toLowerCase();
-        return { group, key: service.name, text, service };
+        return {
+          group,
+          key: service.name,
+          text,
+          service,
+          isOnFailingNode: onFailingNodes.has(service),
+        };
       }),
     ),
   ];
 }
 
-/** Unreachable nodes match no filter. */
+/** Nodes match no filter. */
 function matcher({
   filter,
   status,
@@ -165,13 +176,8 @@ function matcher({
     (source === "" || service.sources.includes(source));
 }
 
-function sourcesOf({ attention, maintenance, healthy }: Overview): readonly string[] {
-  const names = new Set<string>();
-  for (const group of [attention, maintenance, healthy]) {
-    for (const { sources } of group) for (const name of sources) names.add(name);
-  }
-  return [...names].toSorted();
-}
+const sourcesOf = ({ all }: Overview): readonly string[] =>
+  [...new Set([...all.values()].flatMap(({ sources }) => sources))].toSorted();
 
 function Filters({ found, sort }: { readonly found: Overview; readonly sort: string }) {
   const sources = useMemo(() => sourcesOf(found), [found]);
@@ -233,14 +239,12 @@ function Cells({ item, dc }: { readonly item: Item; readonly dc: string }) {
   if (node !== undefined) {
     return (
       <>
-        <StatusIcon status="critical" label="" />
+        <StatusIcon status={node.status} label="" />
         <span role="cell" class="name wide">
-          <a href={hrefOf({ name: "node", dc, node: node.node })}>
-            Node {node.node} is unreachable
-          </a>
+          <a href={hrefOf({ name: "node", dc, node: node.node })}>{node.title}</a>
         </span>
         <span role="cell" class="reason" title={node.services.join(", ")}>
-          affects {affectedText(node.services)}
+          {effectText(node)}
         </span>
         <Since ms={node.sinceMs} />
       </>
@@ -272,10 +276,6 @@ function Cells({ item, dc }: { readonly item: Item; readonly dc: string }) {
     </>
   );
 }
-
-const NAMES_MAX = 3;
-const affectedText = (services: readonly string[]): string =>
-  services.length <= NAMES_MAX ? services.join(", ") : `${services.length} services`;
 
 function Tag({ tag }: { readonly tag: string }) {
   return (
@@ -311,7 +311,7 @@ function NoMatch({ filter }: { readonly filter: string }) {
 function textOf({ nodes, attention }: Overview, title: string, dc: string): string {
   return [
     `${title} in ${dc}`,
-    ...nodes.map(({ node, services }) => `- node ${node} is unreachable: ${services.join(", ")}`),
+    ...nodes.map((node) => `- ${node.title}. ${effectText(node)}`),
     ...attention.map(
       ({ name, passing, total, reason }) =>
         `- ${name}: ${passing} of ${total} passing${reason === "" ? "" : `, ${reason}`}`,

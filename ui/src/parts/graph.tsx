@@ -18,7 +18,8 @@ export interface GraphColumn {
 export interface GraphEdge {
   readonly from: string;
   readonly to: string;
-  readonly kind?: "plain" | "denied" | "dashed";
+  /** `closed` is like `denied`, but needs no work. */
+  readonly kind?: "plain" | "denied" | "closed" | "dashed";
   /** From 0 to 1; makes the line wider. */
   readonly weight?: number;
 }
@@ -124,8 +125,15 @@ function linesOf(edges: readonly GraphEdge[], anchors: Anchors) {
     const turn = end.left - 6 - ((GAP_PX - 6) * (hubs.indexOf(hub) + 1)) / (hubs.length + 1);
     const radius = Math.min(RADIUS_PX, Math.abs(end.y - start.y) / 2);
     const step = Math.sign(end.y - start.y) * radius;
-    const line = `M${start.right} ${start.y}H${turn - radius}q${radius} 0 ${radius} ${step}V${end.y - step}q0 ${step} ${radius} ${step}H${end.left - 6}`;
-    const head = edge.kind === "denied" ? "m-11 -4.5l9 9m0 -9l-9 9" : "m-7 -4l6 4l-6 4z";
-    return { edge, line, head: `M${end.left} ${end.y}${head}` };
+    const line = `M${start.right} ${start.y}H${turn - radius}q${radius} 0 ${radius} ${step}V${end.y - step}q0 ${step} ${radius} ${step}H${end.left - 3}`;
+    const { kind } = edge;
+    // The lines to a shared target have one end, so the cross is at their start.
+    const x = hub.startsWith("to ") ? start.right + 12 : end.left - 12;
+    const y = hub.startsWith("to ") ? start.y : end.y;
+    const head =
+      kind === "denied" || kind === "closed"
+        ? `M${x - 4.5} ${y - 4.5}l9 9m0 -9l-9 9`
+        : `M${end.left - 7} ${end.y - 4}l6 4l-6 4z`;
+    return { edge, line, head };
   });
 }

@@ -163,10 +163,9 @@ function useFoundById(text: string): FoundById {
 }
 
 const services = computed(() => {
-  const { attention = [], maintenance = [], healthy = [] } = overview.value ?? {};
-  return [...attention, ...maintenance, ...healthy].map((service, at) => ({
+  return [...(overview.value?.all.values() ?? [])].map((service) => ({
     name: service.name,
-    isBroken: at < attention.length,
+    isBroken: service.status === "critical" || service.status === "warning",
     service,
   }));
 });

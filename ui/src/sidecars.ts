@@ -1,0 +1,20 @@
+/** The sidecar proxies of a service, for the pages that show its instances. */
+import type { CheckServiceNode } from "@rollcall/client";
+import { client } from "./connection.ts";
+import { instanceOf, type Instance } from "./instances.ts";
+import { polled, useLive } from "./live-query.ts";
+
+/** Returns undefined until the first response, and none if they cannot be read. */
+export function useSidecars(service: string, dc: string): readonly Instance[] | undefined {
+  const { value, error } = useLive(
+    `${dc} ${service}`,
+    polled(async (options) => {
+      const request = { ...options, path: service };
+      const answer = await client.peek().call("GET /v1/health/connect/:service", request);
+      const records = (answer.value ?? []) as readonly CheckServiceNode[];
+      const proxies = records.filter(({ Service }) => Service.Kind === "connect-proxy");
+      return { ...answer, value: proxies.map(instanceOf) };
+    }),
+  );
+  return value ?? (error === undefined ? undefined : []);
+}

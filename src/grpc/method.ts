@@ -1,6 +1,7 @@
 /** The description of a method, and the encoding of its messages. `codegen/grpc-methods.ts` generates descriptions from `.proto` files. */
 import protobuf from "protobufjs/light.js";
 import { messageOf } from "../errors/index.ts";
+import { LIMITS } from "../limits/index.ts";
 import { GrpcError } from "./status.ts";
 
 export interface GrpcMethod<Request, Response> {
@@ -46,10 +47,44 @@ export function encode<Message>(
     .finish();
 }
 
-/** @throws {GrpcError} if the bytes are no such message */
-export function decode<Message>(name: MessageName<Message>, bytes: Uint8Array): Message {
+const LENGTH_DELIMITED = 2;
+/** A nested message, and an item of a list or a map, count with these sizes. Two bytes can encode each, but it decodes to hundreds. */
+const PART_BYTES = { message: 16, item: 8 };
+
+type SizeLimit = "query_size" | "peering_message_size";
+type Fields = Readonly<Record<number, Pick<protobuf.Field, "resolvedType" | "map" | "repeated">>>;
+
+/** Reads the tags of a message without decoding it. @throws if its parts exceed the limit */
+function limitParts(type: protobuf.Type, bytes: Uint8Array, limit: SizeLimit): void {
+  const from = protobuf.Reader.create(bytes);
+  let leftBytes = LIMITS[limit].value;
+  const walk = (fields: Fields, end: number): void => {
+    while (from.pos < end) {
+      const tag = from.tag();
+      const field = (tag & 7) === LENGTH_DELIMITED ? fields[tag >>> 3] : undefined;
+      if (field?.map || field?.repeated) leftBytes -= PART_BYTES.item;
+      if (!(field?.resolvedType instanceof protobuf.Type)) from.skipType(tag & 7, 0, tag >>> 3);
+      else {
+        const { resolvedType, map } = field;
+        if (!map) leftBytes -= PART_BYTES.message;
+        const entry = map && { 2: { resolvedType, map: false, repeated: false } };
+        walk(entry || resolvedType.fieldsById, from.uint32() + from.pos);
+      }
+      if (leftBytes < 0) throw new Error(`it has too many parts (limit ${limit})`);
+    }
+  };
+  walk(type.fieldsById, bytes.length);
+}
+
+/** @throws {GrpcError} if the bytes are no such message, or if its nested messages and items exceed the limit */
+export function decode<Message>(
+  name: MessageName<Message>,
+  bytes: Uint8Array,
+  limit: SizeLimit = "peering_message_size",
+): Message {
   const type = typeOf(name);
   try {
+    limitParts(type, bytes, limit);
     return type.toObject(type.decode(bytes), { defaults: true, longs: Number }) as Message;
   } catch (error) {
     throw new GrpcError("invalidArgument", `invalid ${name.name}: ${messageOf(error)}`);

@@ -22,7 +22,8 @@ export const streamRoute = <Request>(
   handle: (request: Request, call: Call, signal: AbortSignal) => Promise<void>,
 ): Route => ({
   path: method.path,
-  handle: async (bytes, call, signal) => handle(decode(method.request, bytes), call, signal),
+  handle: async (bytes, call, signal) =>
+    handle(decode(method.request, bytes, "query_size"), call, signal),
 });
 
 /** Returns the route of a method with one response. */

@@ -21,12 +21,17 @@ const PEER_GATEWAY = "10.9.9.9";
 
 interface Sent {
   readonly bundle?: (ownDomain: string) => Partial<TrustBundle>;
+  /** The roots of a later peer with the same trust domain. */
+  readonly laterRoots?: readonly string[];
   readonly service?: Partial<NodeService>;
   readonly entries?: readonly object[];
 }
 
 /** Returns the resources of a proxy as texts. The peer `eu` exports `db`, and imports everything. */
-async function configure(proxy: NodeService, { bundle, service, entries = [] }: Sent = {}) {
+async function configure(
+  proxy: NodeService,
+  { bundle, laterRoots, service, entries = [] }: Sent = {},
+) {
   const withBundle = (servers: Delegate): Delegate => ({
     call: async (method, args, options) => {
       const reply = await servers.call(method, args, options);
@@ -34,7 +39,10 @@ async function configure(proxy: NodeService, { bundle, service, entries = [] }: 
       const own = (await servers.call("ConnectCA.Roots", DEFAULT_QUERY)).value.TrustDomain;
       const sent = { PeerName: "eu", TrustDomain: "eu.consul", RootPEMs: [ROOT], ...bundle?.(own) };
       const Bundle = { ...TrustBundle.zero, ...sent };
-      return { ...(reply as object), value: { Bundle, Bundles: [Bundle] } } as never;
+      const later = laterRoots
+        ? [{ ...Bundle, PeerName: "us", RootPEMs: laterRoots, CreateIndex: 9 }]
+        : [];
+      return { ...(reply as object), value: { Bundle, Bundles: [Bundle, ...later] } } as never;
     },
   });
   using agent = await agentWith(proxy, undefined, withBundle);
@@ -91,6 +99,14 @@ test.each<[string, Sent]>([
 test("a peer with the own trust domain cannot connect", async () => {
   const textOf = await configure(WEB, { bundle: (TrustDomain) => ({ TrustDomain }) });
   expect(textOf("secret")).not.toContain(ROOT.trim());
+});
+
+test("a peer cannot add a root to the trust domain of a later one", async () => {
+  const [added = ""] = (await Mesh.create(1_700_000_000_000)).snapshot(DEFAULT_SERVICE).roots;
+  const bundle = () => ({ RootPEMs: [ROOT, added] });
+  const textOf = await configure(sidecarOf("web", {}), { bundle, laterRoots: [ROOT] });
+  expect(textOf("secret")).toContain(ROOT.trim());
+  expect(textOf("secret")).not.toContain(added.trim());
 });
 
 test("a transparent proxy reaches an imported service only at its virtual IP", async () => {

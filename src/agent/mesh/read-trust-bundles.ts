@@ -54,13 +54,18 @@ export function readTrustBundle(
   return value && ((value.Bundle && validPartOf(value.Bundle)[0]) ?? null);
 }
 
-/** The oldest bundle of a trust domain applies to all peers with that domain, so that a later peer cannot take it over. */
-const withOldestRoots = oncePer((bundles: readonly TrustBundle[]): readonly PeerBundle[] => {
+/**
+ * Peers with the same trust domain get only the roots that all of them have sent. Roots are public, so a peer could otherwise copy those
+ * of another one, and add its own. The oldest bundle comes first.
+ */
+const withCommonRoots = oncePer((bundles: readonly TrustBundle[]): readonly PeerBundle[] => {
   const byAge = bundles.toSorted((a, b) => a.CreateIndex - b.CreateIndex).flatMap(validPartOf);
-  return byAge.map((bundle) => ({
-    ...bundle,
-    RootPEMs: byAge.find((one) => one.TrustDomain === bundle.TrustDomain)?.RootPEMs ?? [],
-  }));
+  return byAge.flatMap((bundle) => {
+    const same = byAge.filter((one) => one.TrustDomain === bundle.TrustDomain);
+    const sets = same.map((one) => new Set(one.RootPEMs));
+    const RootPEMs = bundle.RootPEMs.filter((pem) => sets.every((pems) => pems.has(pem)));
+    return RootPEMs.length === 0 ? [] : [{ ...bundle, RootPEMs }];
+  });
 });
 
 /**
@@ -79,5 +84,5 @@ export function readClientBundles(
   const source = optionalSource(context, method, query, "peering must be enabled", { Bundles: [] });
   const bundles = read(JSON.stringify([method, request]), source)?.Bundles;
   if (!bundles?.length) return NO_BUNDLES;
-  return withOldestRoots(bundles).filter(({ TrustDomain }) => TrustDomain !== trustDomain);
+  return withCommonRoots(bundles).filter(({ TrustDomain }) => TrustDomain !== trustDomain);
 }

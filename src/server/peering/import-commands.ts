@@ -121,6 +121,8 @@ function toInstance(message: Instance, PeerName: string, name: string): CheckSer
   if (!/^(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})?$/i.test(Node.ID)) {
     throw refused(`the ID of the node ${goQuote(Node.Node)} is not a UUID`);
   }
+  // An exporter replaces all checks by one. Each further one would enlarge the same log command.
+  if (Checks.length > 1) throw refused(`the instance ${goQuote(Service.ID)} has several checks`);
   const PeerMeta = Service.Connect?.PeerMeta;
   const isSidecar = Service.Kind === "connect-proxy" && name.endsWith(SIDECAR_SUFFIX);
   if (Service.Kind !== "" && !(isSidecar && Service.Proxy?.DestinationServiceName)) {
@@ -185,8 +187,22 @@ function importRoots(view: ReadView, peering: Peering, bytes: Uint8Array): Comma
       "the peer has the trust domain of this cluster, but other certificate authorities",
     );
   }
+  // During a rotation, the datacenters of a federation still have the former root in common.
+  const sent = new Set(RootPEMs.map((pem) => pem.trim()));
+  const isOtherCluster = (other: TrustBundle): boolean =>
+    other.PeerName !== known?.PeerName &&
+    foldCase(other.TrustDomain) === foldCase(TrustDomain) &&
+    !other.RootPEMs.some((pem) => sent.has(pem.trim()));
+  if (view.peerings.trustBundles().some(isOtherCluster)) {
+    throw refused(
+      "the peer has the trust domain of another peer, but other certificate authorities",
+    );
+  }
   const Bundle = { ...TrustBundle.zero, ...roots, PeerName: peering.Name };
-  return [{ type: "TrustBundleWrite", body: { Bundle } }];
+  const write: Command = { type: "TrustBundleWrite", body: { Bundle } };
+  if (known === undefined || known.TrustDomain === TrustDomain) return [write];
+  // Mesh gateways prefer the routes of the oldest bundle of a trust domain.
+  return [{ type: "TrustBundleDelete", body: { Key: peering.Name } }, write];
 }
 
 function importAddresses(peering: Peering, addresses: readonly string[]): Command[] {

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { Encodable } from "../../grpc/index.ts";
+import { LIMITS } from "../../limits/index.ts";
 import type { Instance } from "./peer-stream-proto.ts";
 import { INSTANCE_LIST, RESOURCE_TYPE, ROOTS, TEXT_LIST } from "./resources.ts";
 import { dialWithToken, peeringWorld } from "./testkit.ts";
@@ -29,6 +30,7 @@ async function streamUnderTest(hcl = "") {
   return {
     east,
     clock,
+    start,
     stream,
     subscribe: () => {
       for (const Type of Object.values(RESOURCE_TYPE)) stream.send({ Request: { Type } });
@@ -128,6 +130,30 @@ describe("a stream", { tags: "slow" }, () => {
     expect(ids.filter((id) => id.length === 1)).toEqual(["a", "c"]);
   });
 
+  test("decodes an export of the largest size", { timeout: 60_000 }, () => {
+    const one = RECORDED.find(({ ID }) => ID === "web")?.Value ?? Buffer.of();
+    const count = Math.floor(LIMITS.peering_message_size.value / one.length);
+    const { Items } = INSTANCE_LIST.decode(Buffer.alloc(count * one.length, one));
+    expect(Items.length).toBe(count * INSTANCE_LIST.decode(one).Items.length);
+  });
+
+  test("accepts the trust domain of another peer only with one of its roots", async () => {
+    await using under = await streamUnderTest();
+    const { east, clock, start } = under;
+    const recorded = ROOTS.decode(recordedRoots);
+    const send = (fields: object) =>
+      under.upsert(RESOURCE_TYPE.roots, "roots", ROOTS.encode({ ...recorded, ...fields }));
+    expect(await send({})).toBeUndefined();
+    await using north = await start("north");
+    const PeeringToken = await east.tokenFor("north");
+    await north.json("POST", "peering/establish", { PeerName: "east", PeeringToken });
+    await clock.run(500);
+    const { TrustDomain } = await north.json<{ TrustDomain: string }>("GET", "connect/ca/roots");
+    expect(await send({ TrustDomain })).toContain("the trust domain of another peer");
+    const RootPEMs = [...((await east.peering("north")).PeerCAPems ?? []), ...recorded.RootPEMs];
+    expect(await send({ TrustDomain, RootPEMs })).toBeUndefined();
+  });
+
   test("refuses invalid resources, and then starts over", async () => {
     await using under = await streamUnderTest(withCaId);
     const Node = { Node: "n1" };
@@ -142,6 +168,9 @@ describe("a stream", { tags: "slow" }, () => {
       [instance({ Node: { ...Node, ID: "x" }, Service }), "is not a UUID"],
       [instance({ Node, Service: { ...Service, Kind: "mesh-gateway" } }), "has the kind"],
       [[RESOURCE_TYPE.instances, Uint8Array.of(10, 99)], "invalid InstanceList"],
+      [instance({ Node, Service, Checks: [{}, {}] }), "has several checks"],
+      [[RESOURCE_TYPE.instances, Buffer.alloc(1_200_000, "0a040a001200", "hex")], "too many parts"],
+      [[RESOURCE_TYPE.names, Buffer.alloc(2_200_000, "0a00", "hex")], "too many parts"],
       [roots({ RootPEMs: [] }), "no certificate authority"],
       [roots({}), "has the trust domain of this cluster"],
       [[RESOURCE_TYPE.addresses, TEXT_LIST.encode({ Items: ["10.0.0.9:1"] })], "unexpected server"],

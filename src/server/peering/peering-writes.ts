@@ -137,6 +137,7 @@ async function generateToken(
         : "no server has a port for peers: set ports.grpc_tls on all servers",
     );
   }
+  if (!isActivePeering(peering)) await revokeSecrets(server, peering.ID);
   const Secret = newId(server);
   const State = isActivePeering(peering) ? PEERING_STATE.undefined : PEERING_STATE.pending;
   await write(server, { ...peering, State }, { GenerateToken: { Secret } });
@@ -150,6 +151,19 @@ async function generateToken(
     Remote: { ...remote, Locality: remote.Locality ?? null },
   });
   return { PeeringToken };
+}
+
+/** A terminated peering keeps the secrets of the former peer. Only an exchange replaces them, so this makes one that no peer sees. */
+async function revokeSecrets(server: PeeringServer, PeerID: string): Promise<void> {
+  const [EstablishmentSecret, Secret] = [newId(server), newId(server)];
+  for (const step of [
+    { GenerateToken: { Secret: EstablishmentSecret } },
+    { ExchangeSecret: { EstablishmentSecret, Secret } },
+    { PromotePending: { Secret } },
+  ]) {
+    const body = { ...SecretsWriteRequest.zero, PeerID, ...step };
+    await server.apply({ type: "PeeringSecretsWrite", body });
+  }
 }
 
 async function exchangeSecret(
@@ -187,10 +201,41 @@ async function establish(
   };
   const gateways = gatewaysToDial(server.store.view());
   // Mesh gateways have routes only to stored peers. Otherwise, an invalid token changes nothing.
-  if (gateways.length > 0) await write(server, { ...peering, State: PEERING_STATE.establishing });
-  const Secret = await requestSecret(server, peering, token.EstablishmentSecret, gateways);
+  const restore = gateways.length > 0 ? await writeRoute(server, peering) : undefined;
+  let Secret: string;
+  try {
+    Secret = await requestSecret(server, peering, token.EstablishmentSecret, gateways);
+  } catch (error) {
+    await restore?.();
+    throw error;
+  }
   await write(server, { ...peering, State: PEERING_STATE.establishing }, { Establish: { Secret } });
   return {};
+}
+
+const routeOf = ({ PeerServerName, PeerServerAddresses, ManualServerAddresses }: Peering) => ({
+  PeerServerName,
+  PeerServerAddresses,
+  ManualServerAddresses,
+});
+
+/**
+ * Stores the route to a peer. A stored peering keeps its certificate authorities, so that no other cluster receives its secret.
+ * @returns a function that restores the stored peering, unless it has ended or has a new secret
+ */
+async function writeRoute(server: PeeringServer, peering: Peering): Promise<() => Promise<void>> {
+  const read = () => {
+    const { peerings } = server.store.view();
+    return [peerings.byId(peering.ID), peerings.secrets(peering.ID)] as const;
+  };
+  const [former, formerSecrets] = read();
+  const State = PEERING_STATE.establishing;
+  await write(server, { ...(former ?? peering), ...routeOf(peering), State });
+  return async () => {
+    const [current, secrets] = read();
+    if (!former || !current || !isActivePeering(current) || secrets !== formerSecrets) return;
+    await write(server, { ...current, ...routeOf(former), State: former.State });
+  };
 }
 
 /** Tries the gateways first, and then the addresses of the peer. */

@@ -163,6 +163,50 @@ describe("a peering", slow, () => {
     ]);
   });
 
+  test("that the peer has terminated refuses its secret after a new token", async () => {
+    const { world, clock, start } = peeringWorld();
+    await using east = await start("east");
+    using peer = await clock.until(dialWithToken(world, await east.tokenFor("west")));
+    const stream = peer.open();
+    await clock.run(100);
+    stream.send({ Terminated: {} });
+    await clock.run(100);
+    await east.tokenFor("west");
+    const next = peer.open();
+    await clock.run(100);
+    expect(next.end).toContain("invalid peering stream secret");
+  });
+
+  test("stays as it was after a wrong token through mesh gateways", async () => {
+    const { clock, start, startPeered } = peeringWorld();
+    await using both = await startPeered();
+    await using north = await start("north");
+    const { west } = both;
+    await west.json("PUT", "config", { Kind: "mesh", Peering: { PeerThroughMeshGateways: true } });
+    await west.register("n1", GATEWAY);
+    const { PeerID, PeerCAPems, ...before } = await west.peering("east");
+    const token = { ...decodeToken(await north.tokenFor("west")), EstablishmentSecret: "wrong" };
+    const body = JSON.stringify({ PeerName: "east", PeeringToken: encodeToken(token) });
+    const reply = west.agent.send(
+      { method: "POST", path: "/v1/peering/establish", body },
+      "10.0.0.2",
+    );
+    await clock.run(500);
+    expect(await west.peering("east")).toMatchObject({
+      PeerID,
+      PeerCAPems,
+      PeerServerName: token.ServerName,
+    });
+    expect((await clock.until(reply)).status).toBe(403);
+    expect(await west.peering("east")).toEqual({
+      ...before,
+      PeerID,
+      PeerCAPems,
+      StreamStatus: expect.anything(),
+      ModifyIndex: expect.any(Number),
+    });
+  });
+
   test("fails during a partition, keeps its imports, and reconnects after the root has changed", async () => {
     const { world, clock, startPeered } = peeringWorld();
     await using both = await startPeered();

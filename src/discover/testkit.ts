@@ -1,5 +1,5 @@
 /** A simulated machine in a cloud: the test answers its requests to any host, also those to https URLs, in plain text. */
-import { createServer, type IncomingMessage } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import { discover } from "./providers.ts";
 
@@ -14,7 +14,9 @@ export interface SentRequest {
 /** A text, or a value that is sent as JSON. */
 type Content = string | object;
 /** By route. Others have status 404. */
-export type Routes = Readonly<Record<string, Content | ((request: SentRequest) => Content)>>;
+export type Routes = Readonly<
+  Record<string, Content | ((request: SentRequest, response: ServerResponse) => Content)>
+>;
 
 export interface SimCloud {
   readonly platform: SimPlatform;
@@ -54,7 +56,7 @@ export async function simCloud(
       requests.push(request);
       const known = routes[route];
       if (known === undefined) return response.writeHead(404).end("not found");
-      const content = typeof known === "function" ? known(request) : known;
+      const content = typeof known === "function" ? known(request, response) : known;
       // OpenStack returns tokens in this header.
       response.setHeader("x-subject-token", "subject-token");
       return response.end(typeof content === "string" ? content : JSON.stringify(content));

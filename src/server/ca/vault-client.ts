@@ -31,10 +31,13 @@ export type Fields = Readonly<Partial<Record<string, unknown>>>;
 export class VaultError extends RollcallError {
   /** Of Vault's response; 0 without one. */
   readonly statusCode: number;
+  /** Vault's own text. It can repeat parts of the request, so match only its start. */
+  readonly reason: string;
 
-  constructor(address: string, problem: string, statusCode = 0) {
+  constructor(address: string, problem: string, statusCode = 0, reason = "") {
     super("request/refused", `Vault at ${address.replace(/\/\/[^/]*@/, "//")}: ${problem}`);
     this.statusCode = statusCode;
+    this.reason = reason;
   }
 }
 export const hasStatus = (error: unknown, statusCode: number): boolean =>
@@ -159,7 +162,7 @@ export class VaultClient {
       .replace(/^(?:1 error occurred: \*|error performing token check:) /, "")
       .slice(0, ERROR_MAX_CHARS);
     const problem = `${request.method} ${request.path}: ${statusCode} ${reason.trim() || statusText.toLowerCase()}`;
-    throw new VaultError(address, problem, statusCode);
+    throw new VaultError(address, problem, statusCode, reason);
   }
 
   async #fetch(request: VaultRequest, token: string): Promise<TextResponse> {

@@ -122,7 +122,7 @@ async function setUp(Config: object, machine: SimMachine = {}, others: Routes = 
     return (await issued).CertPEM.split(/(?<=END CERTIFICATE-----\n)/);
   };
   const sentTo = (path: string) => requests.filter(({ route }) => route.includes(`/v1/${path}`));
-  return { authority, store, clock, issuers, keys, sign, sentTo };
+  return { authority, store, clock, issuers, keys, on, sign, sentTo };
 }
 
 test("makes a new intermediate the default after half of the lifetime, and deletes the previous one", async () => {
@@ -145,6 +145,25 @@ test("makes a new intermediate the default after half of the lifetime, and delet
   stopped.abort();
   await maintenance;
 });
+
+const LOST_KEY = "error fetching CA certificate: stored CA information not able to be parsed";
+
+test.each([
+  [500, `1 error occurred:\n\t* ${LOST_KEY}\n\n`, "i2"],
+  [400, `common name ${LOST_KEY} not allowed by this role`, "i1"],
+])(
+  "replaces the intermediate only if Vault has lost its key: %i %j",
+  async (status, text, issuer) => {
+    const { issuers, on, sign } = await setUp({ Token: "t" });
+    await sign();
+    on("PUT", "dc1/sign/leaf-cert", (_, response) => {
+      response.statusCode = status;
+      return { errors: [text] };
+    });
+    await expect(sign()).rejects.toThrow(LOST_KEY);
+    expect([...issuers.keys()]).toEqual([issuer]);
+  },
+);
 
 test("renews its token, logs in before the token's maximum lifetime, and stops with its leadership", async () => {
   // The names that Consul 1.16 stores for `ca_config` of a file.

@@ -29,7 +29,7 @@ import { parseVaultSettings, type Mount, type VaultSettings } from "./vault-sett
 
 const ROLE = "leaf-cert";
 /** Before version 1.11, Vault replaces the key when it creates a request. It reports this until it has the certificate. */
-const LOST_KEY = /stored CA information not able to be parsed/;
+const LOST_KEY = "error fetching CA certificate: stored CA information not able to be parsed";
 
 export class VaultProvider implements CaProvider {
   readonly rootName = "Vault CA Primary Cert";
@@ -146,7 +146,7 @@ export class VaultProvider implements CaProvider {
       return await this.#issue(this.#vault.intermediate, `sign/${ROLE}`, body);
     } catch (error) {
       this.#isPrepared = false;
-      this.#hasLostKey = LOST_KEY.test(messageOf(error));
+      this.#hasLostKey = error instanceof VaultError && error.reason.startsWith(LOST_KEY);
       throw error;
     }
   }

@@ -125,6 +125,67 @@ test("a new proxy whose services do not fit accepts connections, and reaches no 
   expect(agent.memory.usedBytes("mesh")).toBe(0);
 });
 
+const authorizeWith = (agent: Agent, Target: object) =>
+  agent.write({
+    Kind: "service-defaults",
+    Name: "web",
+    EnvoyExtensions: [
+      { Name: "builtin/ext-authz", Arguments: { Config: { GrpcService: { Target } } } },
+    ],
+  });
+
+/** Returns the clusters that exist and that the last public listener names, besides that of the service. */
+async function inboundClusters(agent: Agent): Promise<readonly string[]> {
+  await agent.upstreams();
+  const { listener, cluster } = agent.received.at(-1) as ResourceSet;
+  const bytes = Buffer.from(listener.get("public_listener:0.0.0.0:0")?.bytes ?? []);
+  expect([...agent.exceeded]).toEqual(["memory_mesh"]);
+  return [...cluster.keys()]
+    .filter((name) => name !== "local_app" && bytes.includes(name))
+    .map((name) => name.split(".default.")[0] ?? "");
+}
+
+test.each(["api", "db"])("keeps asking the authorizer %s beyond a limit", async (Name) => {
+  using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
+  await authorizeWith(agent, { Service: { Name } });
+  await expectKept(agent, "memory_mesh", () => agent.register(largeInstance(1_000_000)));
+  expect(await inboundClusters(agent)).toEqual([Name]);
+});
+
+test("a new proxy whose services do not fit reaches its authorizer", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
+  await authorizeWith(agent, { Service: { Name: "api" } });
+  await agent.register(largeInstance(1_000_000));
+  agent.connect();
+  expect(await inboundClusters(agent)).toEqual(["api"]);
+  expect((await agent.upstreams()).at(-1)).toBe("api");
+});
+
+test("adds the clusters of a local authorizer and of a JWT provider beyond a limit", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
+  const proxy = sidecarOf("web", {
+    Config: { protocol: "http" },
+    Upstreams: [upstreamTo("db", 9001)],
+  });
+  agent.state.putService(proxy, { token: "", origin: "api" });
+  agent.state.markConfigured(proxy.ID);
+  agent.migrateIntentions();
+  await expectKept(agent, "memory_mesh", () => agent.register(largeInstance(1_000_000)));
+  await authorizeWith(agent, { URI: "127.0.0.1:9191" });
+  const JSONWebKeySet = { Remote: { URI: "https://keys.example" } };
+  await agent.write({ Kind: "jwt-provider", Name: "p", JSONWebKeySet });
+  await agent.write({
+    Kind: "service-intentions",
+    Name: "web",
+    JWT: { Providers: [{ Name: "p" }] },
+    Sources: [{ Name: "b", Action: "allow" }],
+  });
+  expect(await inboundClusters(agent)).toEqual([
+    "local_ext_authz_grpc_127.0.0.1_9191",
+    "jwks_cluster_p",
+  ]);
+});
+
 test("ignores custom messages with too many values, and counts it", async () => {
   const Config = { envoy_cluster_json: "{},".repeat(110_000) };
   const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });

@@ -6,6 +6,7 @@
  */
 import {
   apiGatewayResources,
+  authorizerClusters,
   differsOnlyInInstances,
   encodeEndpoints,
   encodeResources,
@@ -95,6 +96,8 @@ interface Encoded {
   readonly resources: ResourceSet;
   /** The snapshot from which the resources follow; missing if they have older clusters. */
   readonly snapshot?: ProxySnapshot;
+  /** A snapshot beyond a limit can lack these upstreams, but their clusters stay. */
+  readonly authorizers: ReadonlyMap<string, string>;
 }
 
 const tooLarge = (): LimitError =>
@@ -222,8 +225,11 @@ export class ProxyConfiguration implements Disposable {
       if (!(error instanceof LimitError)) throw error;
       this.#refuseServices(error);
     }
+    const kept = this.#encoded?.authorizers ?? [];
     encoded ??= yield* this.#withValidSettings(this.#forKeptListener(snapshot), function* (valid) {
-      return { resources: yield* encodeOwnResources(valid, resourcesOf, last) };
+      const authorizers = new Map([...authorizerClusters(valid), ...kept]);
+      const resources = yield* encodeOwnResources({ ...valid, authorizers }, resourcesOf, last);
+      return { resources, authorizers };
     });
     this.#encoded = encoded;
     for (const subscriber of this.#subscribers) subscriber.update(encoded.resources);
@@ -352,7 +358,7 @@ export class ProxyConfiguration implements Disposable {
     if (last?.snapshot !== undefined && differsOnlyInInstances(last.snapshot, snapshot)) {
       const reusable = [last.resources.endpoints, recent.endpoints];
       recent.endpoints = yield* encodeEndpoints(snapshot, reusable);
-      return { resources: { ...last.resources, endpoints: recent.endpoints }, snapshot };
+      return { ...last, resources: { ...last.resources, endpoints: recent.endpoints }, snapshot };
     }
     yield;
     const messages = resourcesOf(snapshot);
@@ -370,6 +376,10 @@ export class ProxyConfiguration implements Disposable {
     const resources = yield* last === undefined
       ? encodeResources(messages)
       : encodeNextResources(messages, last.resources, onInvalid);
-    return isComplete ? { resources, snapshot } : { resources };
+    return {
+      resources,
+      authorizers: authorizerClusters(snapshot),
+      ...(isComplete && { snapshot }),
+    };
   }
 }

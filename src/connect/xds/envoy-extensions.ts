@@ -16,10 +16,13 @@ import {
   requireOneOf,
   type Extension,
 } from "./extension.ts";
-import { externalAuthorization } from "./external-authorization.ts";
-import { typed } from "./messages.ts";
+import {
+  externalAuthorization,
+  findAuthorizer,
+  type Authorizer,
+} from "./external-authorization.ts";
+import { typed, type ResourceMessages } from "./messages.ts";
 import { propertyOverride } from "./property-override.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
 const LuaArguments = struct("Arguments", { ProxyType: text(), Listener: text(), Script: text() });
@@ -93,6 +96,18 @@ export const faultsOfExtensions = (proxy: ProxySnapshot): readonly string[] =>
     const result = isMissingRestriction(one) ? "; the proxy denies all traffic" : "";
     return fault === undefined ? [] : `${one.Name}: ${fault}${result}`;
   });
+
+/** Returns the known upstreams that authorize the traffic of a proxy. */
+export const authorizersOf = (proxy: ProxySnapshot): readonly Authorizer[] =>
+  (proxy.extensions ?? []).flatMap((one) => {
+    const built = build(one);
+    const service = typeof built === "string" ? undefined : built.authorizer;
+    return service ? (findAuthorizer(proxy, service) ?? []) : [];
+  });
+
+/** Returns the `authorizers` of a snapshot. */
+export const authorizerClusters = (proxy: ProxySnapshot): ReadonlyMap<string, string> =>
+  new Map(authorizersOf(proxy).map(({ service, cluster }) => [service, cluster]));
 
 export const applyExtensions = (
   messages: ResourceMessages,

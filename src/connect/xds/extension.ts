@@ -11,14 +11,15 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { decodeRecord } from "../config-entries/index.ts";
-import type { Message, TypedMessage } from "./messages.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
+import type { Message, TypedMessage, ResourceMessages } from "./messages.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
 
 /** An extension with valid arguments. */
 export interface Extension {
   /** Changes the resources of a sidecar. Its first cluster and its first listener are those of inbound traffic. */
   readonly apply: (messages: ResourceMessages, proxy: ProxySnapshot) => ResourceMessages;
+  /** The upstream that authorizes traffic; "" or missing if there is none. */
+  readonly authorizer?: string;
   /** Returns why the extension cannot work in this proxy. */
   readonly faultOf?: (proxy: ProxySnapshot) => string | undefined;
 }

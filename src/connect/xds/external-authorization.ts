@@ -29,7 +29,7 @@ import {
 import { regexMatcher } from "./matchers.ts";
 import { encodeMessage, typed, type Message, type TypedMessage } from "./messages.ts";
 import { milliseconds, textIn } from "./proxy-settings.ts";
-import { allUpstreams, type ProxySnapshot } from "./proxy-snapshot.ts";
+import { allUpstreams, type ProxySnapshot, type UpstreamSnapshot } from "./proxy-snapshot.ts";
 
 const Target = struct("Target", { Service: ServiceArgument, URI: text(), Timeout: text() });
 const Headers = list(struct("HeaderValue", { Key: text(), Value: text() }));
@@ -104,7 +104,9 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   const timeout = timeoutOf(target);
   const local = service === "" ? [localCluster(target.URI, grpc ? "grpc" : "http", timeout)] : [];
   const clusterIn = (proxy: ProxySnapshot): string | undefined =>
-    service === "" ? String(local[0]?.["name"]) : upstreamCluster(proxy, service);
+    service === ""
+      ? String(local[0]?.["name"])
+      : (proxy.authorizers?.get(service) ?? findAuthorizer(proxy, service)?.cluster);
   const shared = {
     stat_prefix: config.StatPrefix || "response",
     transport_api_version: "V3",
@@ -127,6 +129,7 @@ export function externalAuthorization(given: EnvoyExtension): Extension {
   // Finds the remaining invalid arguments.
   encodeMessage(HTTP_FILTER, forRequests(UNREACHABLE));
   return {
+    authorizer: service,
     apply: (messages, proxy) => {
       const cluster = clusterIn(proxy) ?? UNREACHABLE;
       const forConnections = { ...shared, ...grpcService(grpc === null ? UNREACHABLE : cluster) };
@@ -178,8 +181,15 @@ function localCluster(uri: string, protocol: string, connect_timeout: string): T
   });
 }
 
-/** Returns the cluster of the last route, and of its largest split: the filter can use only one. */
-function upstreamCluster(proxy: ProxySnapshot, service: string): string | undefined {
+export interface Authorizer {
+  readonly service: string;
+  readonly cluster: string;
+  /** Has only this cluster, without the settings of its resolver: they can be invalid or exceed a limit. */
+  readonly upstream: UpstreamSnapshot;
+}
+
+/** Selects the cluster of the last route, and of its largest split: the filter can use only one. */
+export function findAuthorizer(proxy: ProxySnapshot, service: string): Authorizer | undefined {
   const found = allUpstreams(proxy).find(
     ({ upstream }) => upstream.DestinationName === service && upstream.DestinationPeer === "",
   );
@@ -187,7 +197,12 @@ function upstreamCluster(proxy: ProxySnapshot, service: string): string | undefi
   const { Nodes, StartNode } = found.chain;
   const routed = Nodes?.[StartNode]?.Routes?.at(-1)?.NextNode ?? StartNode;
   const [split] = (Nodes?.[routed]?.Splits ?? []).toSorted((a, b) => b.Weight - a.Weight);
-  return clusterName(found, Nodes?.[split?.NextNode ?? routed]?.Resolver?.Target ?? "");
+  const name = split?.NextNode ?? routed;
+  const node = Nodes?.[name];
+  if (!node?.Resolver) return undefined;
+  const Resolver = { ...node.Resolver, ConnectTimeout: 0, Failover: null };
+  const chain = { ...found.chain, Nodes: { [name]: { ...node, Resolver, LoadBalancer: null } } };
+  return { service, cluster: clusterName(found, Resolver.Target), upstream: { ...found, chain } };
 }
 
 function requestSettings(config: Static<typeof Config>): Message {

@@ -11,7 +11,11 @@ export {
   type Access,
   type Generation,
 } from "./authorization.ts";
-export { isMissingRestriction, requireValidExtensions } from "./envoy-extensions.ts";
+export {
+  authorizerClusters,
+  isMissingRestriction,
+  requireValidExtensions,
+} from "./envoy-extensions.ts";
 export { apiGatewayResources } from "./api-gateway.ts";
 export { ingressResources } from "./ingress-gateway.ts";
 export {

@@ -8,9 +8,8 @@ import { boundHosts } from "./gateway-addresses.ts";
 import { headerFields } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { LISTENER, tcpProxy, TLS_INSPECTOR } from "./listeners.ts";
-import { typed, type Message, type TypedMessage } from "./messages.ts";
+import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
 import type { IngressListener, IngressService, ProxySnapshot } from "./proxy-snapshot.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { publicTls, secretsOf } from "./tls-sockets.ts";
 

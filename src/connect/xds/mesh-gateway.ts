@@ -8,8 +8,7 @@ import { endpointOf, namedHosts } from "./endpoints.ts";
 import { exportResources } from "./exported-services.ts";
 import { gatewayConnections, gatewayListeners } from "./gateway-addresses.ts";
 import { tcpProxy } from "./listeners.ts";
-import { typed, type Message, type TypedMessage } from "./messages.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
+import { typed, type Message, type TypedMessage, type ResourceMessages } from "./messages.ts";
 import type { GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
 
 export function meshGatewayResources(gateway: ProxySnapshot): ResourceMessages {

@@ -9,6 +9,7 @@ import protojson from "protobufjs/ext/protojson.js";
 import { messageOf, refused } from "../../errors/index.ts";
 import { stringifyFreeForm } from "../../limits/index.ts";
 import { hasTooManyIntegerKeys } from "../../model/index.ts";
+import type { ResourceSet } from "./delta-stream.ts";
 import { ENVOY_API } from "./envoy-api.ts";
 
 /** The JSON of a protobuf message. */
@@ -19,6 +20,8 @@ export interface Message {
 export interface TypedMessage extends Message {
   readonly "@type": string;
 }
+/** The resources of a proxy as messages, by their type. */
+export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
 
 const URL_PREFIX = "type.googleapis.com/";
 

@@ -25,8 +25,13 @@ import {
   type Extension,
 } from "./extension.ts";
 import { LISTENER, upstreamName } from "./listeners.ts";
-import { encodeMessage, typeOf, type Message, type TypedMessage } from "./messages.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
+import {
+  encodeMessage,
+  typeOf,
+  type Message,
+  type TypedMessage,
+  type ResourceMessages,
+} from "./messages.ts";
 import { allUpstreams, type ProxySnapshot } from "./proxy-snapshot.ts";
 
 const PatchArgument = struct("Patch", {

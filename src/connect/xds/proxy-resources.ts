@@ -9,17 +9,16 @@ import { localCluster, upstreamClusters } from "./clusters.ts";
 import type { Resource, Resources, ResourceSet, ResourceType } from "./delta-stream.ts";
 import { encodeInSteps, hashInSteps, type Steps } from "./encode-in-steps.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
+import { authorizersOf } from "./envoy-extensions.ts";
 import { exposedPaths } from "./exposed-paths.ts";
 import { publicListener, upstreamListener, upstreamName } from "./listeners.ts";
-import type { TypedMessage } from "./messages.ts";
+import type { ResourceMessages, TypedMessage } from "./messages.ts";
 import { outboundResources } from "./outbound-listener.ts";
 import { textIn } from "./proxy-settings.ts";
 import { allUpstreams, type ProxySnapshot, type UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf } from "./tls-sockets.ts";
 
-/** The resources of a proxy as messages, by their type. */
-export type ResourceMessages = Readonly<Record<keyof ResourceSet, readonly TypedMessage[]>>;
 export type Translate = (proxy: ProxySnapshot) => ResourceMessages;
 
 /** The first cluster and the first listener are those of inbound traffic. */
@@ -159,33 +158,49 @@ export function* encodeNextResources(
 
 /**
  * Encodes the resources of a proxy whose services do not fit into memory. It gets new certificates and intentions, and keeps the
- * previous clusters and routes. Without previous ones, it reaches no service.
+ * previous clusters and routes. Without previous ones, it reaches only its `authorizers`.
  */
 export function* encodeOwnResources(
-  { dialed: _dialed, ...proxy }: ProxySnapshot,
+  snapshot: ProxySnapshot,
   resourcesOf: Translate,
   previous: ResourceSet | undefined,
 ): Steps<ResourceSet> {
-  const { identities, service } = proxy;
+  const { dialed: _dialed, ...proxy } = snapshot;
+  const { identities, service, authorizers } = proxy;
+  const messages = resourcesOf({
+    ...proxy,
+    upstreams: [],
+    ingress: [],
+    linked: [],
+    destinations: [],
+    exported: [],
+  });
+  const missing = authorizersOf(snapshot)
+    .filter(
+      (one) => authorizers?.get(one.service) === one.cluster && !previous?.cluster.has(one.cluster),
+    )
+    .map(({ upstream }) => upstream);
   const own = yield* encodeResources({
-    ...resourcesOf({
-      ...proxy,
-      upstreams: [],
-      ingress: [],
-      linked: [],
-      destinations: [],
-      exported: [],
-    }),
+    ...messages,
+    cluster: [...messages.cluster, ...missing.flatMap((one) => upstreamClusters(proxy, one))],
+    endpoints: [...messages.endpoints, ...missing.flatMap((one) => upstreamEndpoints(proxy, one))],
     ...(identities && {
       secret: identities.flatMap(secretsOf),
       extension: identities.flatMap(authorizationConfigs),
     }),
   });
   if (previous === undefined) return own;
-  // A new public listener closes the connections of denied sources. The listeners of a gateway contain its services.
-  const inbound = service.Kind === "connect-proxy" ? own.listener : [];
-  const listener = new Map([...previous.listener, ...inbound]);
-  return { ...previous, secret: own.secret, extension: own.extension, listener };
+  const kept = { ...previous, secret: own.secret, extension: own.extension };
+  // The listeners of a gateway contain its services.
+  if (service.Kind !== "connect-proxy") return kept;
+  // A new public listener closes the connections of denied sources. It can need new clusters.
+  const add = (type: ResourceType): Resources => new Map([...previous[type], ...own[type]]);
+  return {
+    ...kept,
+    listener: add("listener"),
+    cluster: add("cluster"),
+    endpoints: add("endpoints"),
+  };
 }
 
 /** Returns whether two snapshots of a sidecar have the same resources, except for their endpoints. */

@@ -44,6 +44,8 @@ export interface ProxySnapshot {
   /** The providers that the intentions name. */
   readonly jwtProviders?: readonly JwtProvider[];
   readonly extensions?: readonly EnvoyExtension[];
+  /** Only while the upstreams are left out: the cluster of each one that authorizes traffic, by its service. */
+  readonly authorizers?: ReadonlyMap<string, string>;
   /** Whether a transparent proxy passes connections without TLS to its service. */
   readonly isPermissive?: boolean;
   /** That of the service that a terminating gateway represents. Other proxies have it in their `Config`. */

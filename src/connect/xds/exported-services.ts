@@ -6,10 +6,10 @@ import { isHttpLike } from "../discovery-chain/index.ts";
 import { accessLog } from "./access-logs.ts";
 import { targetClusters, upstreamClusters } from "./clusters.ts";
 import { upstreamEndpoints } from "./endpoints.ts";
+import { headerFieldsForPeers } from "./header-changes.ts";
 import { httpConnections } from "./http-connections.ts";
 import { tcpProxy } from "./listeners.ts";
-import type { Message } from "./messages.ts";
-import type { ResourceMessages } from "./proxy-resources.ts";
+import type { Message, ResourceMessages } from "./messages.ts";
 import type { ExportedService, GatewayDestination, ProxySnapshot } from "./proxy-snapshot.ts";
 import { routeConfiguration, virtualHost } from "./routes.ts";
 import { secretsOf, serverTls, trustSecret } from "./tls-sockets.ts";
@@ -40,7 +40,7 @@ export function exportResources(gateway: ProxySnapshot): ExportResources {
       ofPeers.length === 0 ? [] : [...secretsOf({ ...gateway, trustBundles: [] }), ...ofPeers],
     routes: upstreams.map((one) => {
       const name = one.chain.ServiceName;
-      return routeConfiguration(name, [virtualHost(name, one)]);
+      return routeConfiguration(name, [virtualHost(name, one, ["*"], headerFieldsForPeers)]);
     }),
   };
 }

@@ -1,7 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { authorizationConfig, nextGeneration, type Access } from "./authorization.ts";
+import { exportResources } from "./exported-services.ts";
 import type { SourceIntention } from "./proxy-snapshot.ts";
+import { Mesh, sidecarOf, upstreamTo } from "./testkit.ts";
 
 interface Pattern {
   readonly safe_regex: { readonly regex: string };
@@ -107,3 +109,27 @@ test("closes connections if a peer loses its export, but not if it gains an inte
   const unexported = { ...first.access, trustBundles: [bundle("us")] };
   expect(nextGeneration(first, unexported).id).not.toBe(first.id);
 });
+
+test.each([["service-splitter"], ["service-router"], ["service-splitter", "service-router"]])(
+  "a mesh gateway does not let a %s change the identity of a peer's client: %#",
+  async (...kinds) => {
+    const mesh = await Mesh.create(1_800_000_000_000);
+    const RequestHeaders = {
+      Add: { "x-forwarded-client-cert": "forged", "x-added": "a" },
+      Set: { "X-Forwarded-Client-Cert": "forged", "x-set": "a" },
+      Remove: ["X-FORWARDED-CLIENT-CERT", "x-removed"],
+    };
+    mesh.entries.put({ Kind: "service-defaults", Name: "api", Protocol: "http" });
+    for (const Kind of kinds) {
+      const fields =
+        Kind === "service-router"
+          ? { Routes: [{ Destination: { RequestHeaders } }] }
+          : { Splits: [{ Weight: 100, RequestHeaders }] };
+      mesh.entries.put({ Kind, Name: "api", ...fields });
+    }
+    const exported = [{ peers: ["eu"], upstream: mesh.upstream(upstreamTo("api", 0)) }];
+    const gateway = mesh.snapshot(sidecarOf("gateway", {}, { Kind: "mesh-gateway" }), { exported });
+    const names = JSON.stringify(exportResources(gateway).routes).match(/(?<=")x-[\w-]+/gi);
+    expect(new Set(names)).toEqual(new Set(["x-added", "x-set", "x-removed"]));
+  },
+);

@@ -21,29 +21,34 @@ export const virtualHost = (
   name: string,
   upstream: UpstreamSnapshot,
   domains: readonly string[] = ["*"],
-): Message => ({ name, domains, routes: routesOf(upstream) });
+  headersOf = headerFields,
+): Message => ({ name, domains, routes: routesOf(upstream, headersOf) });
 
-function routesOf(upstream: UpstreamSnapshot): readonly Message[] {
+function routesOf(upstream: UpstreamSnapshot, headersOf: typeof headerFields): readonly Message[] {
   const { chain } = upstream;
   const start = chain.Nodes?.[chain.StartNode];
   if (start?.Type !== "router") {
-    return [{ match: ANY, route: destinationOf(upstream, chain.StartNode) }];
+    return [{ match: ANY, route: destinationOf(upstream, chain.StartNode, headersOf) }];
   }
   // Thousands of routes can lead to the same splitter, and share its clusters.
   const destinations = new Map<string, Message>();
   return (start.Routes ?? []).map(({ Definition, NextNode }) => {
-    const destination = destinations.get(NextNode) ?? destinationOf(upstream, NextNode);
+    const destination = destinations.get(NextNode) ?? destinationOf(upstream, NextNode, headersOf);
     destinations.set(NextNode, destination);
     return {
       match: matchOf(Definition?.Match?.HTTP),
       route: { ...destination, ...settingsOf(Definition?.Destination) },
-      ...headerFields(Definition?.Destination),
+      ...headersOf(Definition?.Destination),
     };
   });
 }
 
 /** Returns the cluster of a resolver, or those of a splitter with their weights. */
-export function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Message {
+export function destinationOf(
+  upstream: UpstreamSnapshot,
+  nodeName: string,
+  headersOf = headerFields,
+): Message {
   const node = upstream.chain.Nodes?.[nodeName];
   const settings = { ...hashing(node?.LoadBalancer), ...timeoutOf(upstream, nodeName) };
   if (node?.Type !== "splitter") {
@@ -53,7 +58,7 @@ export function destinationOf(upstream: UpstreamSnapshot, nodeName: string): Mes
     ...destinationName(upstream, NextNode),
     // Consul accepts weights such as 150 and -50.
     weight: Math.round(Math.min(Math.max(0, Weight), 100) * WEIGHT_UNIT),
-    ...headerFields(Definition),
+    ...headersOf(Definition),
   }));
   return { weighted_clusters: { clusters }, ...settings };
 }

@@ -253,6 +253,10 @@ const EXCLUDED = [
   "POST /v1/agent/connect/authorize",
   "GET /v1/connect/ca/configuration",
   "PUT /v1/connect/ca/configuration",
+  // Only Consul reports federation states without mesh gateways.
+  ...["states", "states/mesh-gateways", "state/:datacenter"].map(
+    (path) => `GET /v1/internal/federation-${path}`,
+  ),
   // Consul 1.8 has no peering.
   ...["peerings", "peering/:name", "exported-services", "imported-services"].map(
     (path) => `GET /v1/${path}`,

@@ -121,10 +121,10 @@ test("fails a query that needs further names while the waiting queries have larg
   delegate.register({ Node: "n1", Address: "10.0.0.1", Service });
   // As on a client agent, each query gets a result of its own.
   const call = delegate.call.bind(delegate);
-  delegate.call = (async (...args: Parameters<typeof call>) => {
+  delegate.call = async (...args: Parameters<typeof call>) => {
     const reply = (await call(...args)) as { readonly value: object };
     return { ...reply, value: { ...reply.value } };
-  }) as typeof call;
+  };
   const countAdditional = async () => (await sendQuery("tcp")).additional.length;
   const counts = [countAdditional(), countAdditional()];
   expect(await sendQuery("tcp")).toMatchObject({ rcode: "SERVFAIL", answer: [] });

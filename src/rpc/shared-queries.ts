@@ -49,7 +49,7 @@ export function sharingDelegate(delegate: Delegate, sharing: SharingOptions): De
         shared = new SharedQuery(sharing, send, MinQueryIndex, onEmpty);
         queries.set(key, shared);
       }
-      return shared.call(timeoutMs, clientOfToken(query.Token ?? ""), options.signal) as never;
+      return shared.call(timeoutMs, clientOfToken(query.Token ?? ""), options.signal);
     },
   };
 }

@@ -8,7 +8,7 @@ import { pem } from "../../tls/testkit.ts";
 import { startTestAgent, type TestAgent } from "../testkit.ts";
 // Loading takes real time.
 import "../../server/dataplane/index.ts";
-import "./catalog-proxies.ts";
+import "./grpc-server.ts";
 
 const DISCOVERY = "envoy.service.discovery.v3";
 const CLUSTER = "type.googleapis.com/envoy.config.cluster.v3.Cluster";

@@ -3,36 +3,18 @@
  * loaded at the first connection: most agents get none.
  */
 import type { Duplex } from "node:stream";
-import type { ProxySource } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { removeStaleSocket } from "../../http/index.ts";
-import { LimitLog } from "../../limits/index.ts";
-import type {
-  DisposableScope,
-  IpAddress,
-  Platform,
-  SocketPath,
-  Meter,
-} from "../../platform/index.ts";
+import type { DisposableScope, IpAddress, SocketPath } from "../../platform/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { GrpcServer } from "../../grpc/index.ts";
-import type { AnswerDns } from "../../server/index.ts";
-import type { Role } from "../role.ts";
-import type { ProxyConfigurationsOptions } from "./proxy-configurations.ts";
+import type { GrpcServerOptions } from "./grpc-server.ts";
 
 const UNIX_PREFIX = "unix://";
 
-export interface GrpcListenersOptions extends Omit<
-  ProxyConfigurationsOptions,
-  "config" | "scheduler" | "limitLog"
-> {
-  readonly role: Role;
-  readonly answerDns: AnswerDns | undefined;
-  readonly meter: Meter;
-  readonly platform: Platform;
+interface GrpcListenersOptions extends GrpcServerOptions {
   readonly tls: Pick<TlsConfigurator, "acceptGrpc">;
-  readonly config: () => RuntimeConfig;
 }
 
 /** @throws {RollcallError} `net/bind` if one of the addresses is unavailable */
@@ -44,7 +26,7 @@ export async function startGrpcListeners(
   const { ports, grpcAddrs, grpcTlsAddrs } = config();
   let server: Promise<GrpcServer> | undefined;
   const serve = async (stream: Duplex, peer: IpAddress): Promise<void> => {
-    server ??= loadServer(options, scope);
+    server ??= import("./grpc-server.ts").then((loaded) => loaded.createGrpcServer(options, scope));
     stream.on("error", () => {});
     try {
       (await server).accept(stream, peer.host);
@@ -82,35 +64,6 @@ export async function startGrpcListeners(
       logger.info("Started gRPC server", { address: "path" in local ? local.path : address, port });
     }
   }
-}
-
-async function loadServer(
-  options: GrpcListenersOptions,
-  scope: DisposableScope,
-): Promise<GrpcServer> {
-  const [{ adsService, loadMessageTypes }, { ProxyConfigurations }, { createPublicServer }] =
-    await Promise.all([
-      import("../../connect/xds/index.ts"),
-      import("./proxy-configurations.ts"),
-      import("../../grpc/index.ts"),
-    ]);
-  const { scheduler } = options.platform;
-  await loadMessageTypes(() => scheduler.yield("bulk", "proxies"));
-  const limitLog = new LimitLog(options);
-  const { role, answerDns } = options;
-  const mesh = { ...options, scheduler, limitLog };
-  let source: ProxySource = scope.use(new ProxyConfigurations(mesh));
-  if (role.kind === "server") {
-    const { withCatalogProxies } = await import("./catalog-proxies.ts");
-    source = scope.use(withCatalogProxies(source, role.instances, mesh));
-  }
-  const services = [
-    adsService({ ...options, scheduler, source }),
-    ...(role.kind === "server" ? await role.loadGrpcServices(answerDns) : []),
-  ];
-  const refusalOf = (name: string): string =>
-    `unknown service ${name}${role.kind === "server" ? "" : " on a client agent"}`;
-  return scope.use(createPublicServer({ ...options, scheduler, services, refusalOf }));
 }
 
 const toLocal = (

@@ -31,9 +31,9 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
       subscribe: () => ({ [Symbol.dispose]: () => {} }),
     }) as unknown as Consensus,
     answersLocally: SERVER_RULES.answersLocally,
-    local: { call: async () => answerOf("own", state.appliedIndex) } as unknown as Delegate,
+    local: { call: async () => answerOf("own", state.appliedIndex) },
     leader: () => state.leader,
-    callRemote: callRemote ?? (async () => answerOf("leader's", 10) as never),
+    callRemote: callRemote ?? (async () => answerOf("leader's", 10)),
     isReady: () => false,
     waitUntilReady: () => Promise.resolve(),
     noLeader: () => new RollcallError("raft/no-leader"),
@@ -147,7 +147,7 @@ test("long consistent reads that one heartbeat confirms start in portions, round
     local: {
       call: async (_, args) => {
         scheduler.spend(300);
-        return started.push((args as { Token: string }).Token) as never;
+        return started.push((args as { Token: string }).Token);
       },
     },
     leader: () => undefined,

@@ -43,10 +43,10 @@ import {
 const HOST = "127.0.26.1";
 const REMOTE = "127.0.26.2";
 const ADMIN = "http://127.0.26.9:19000";
-/** The number of random configurations. */
-const ROUNDS = Number(process.env["ROUNDS"] ?? 200);
 const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 const PROGRAMS = ENVOY_VERSIONS.map((release, i) => (i === 0 ? "envoy" : `envoy-${release}`));
+/** The number of random configurations. */
+const ROUNDS = Number(process.env["ROUNDS"] ?? (IS_FULL_SIZE ? 200 : 80));
 const SELECTED = IS_FULL_SIZE ? PROGRAMS : ["envoy", ...PROGRAMS.slice(-1)];
 const missing = new Set<string>();
 for (const name of SELECTED) {

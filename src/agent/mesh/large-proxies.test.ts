@@ -186,6 +186,17 @@ test("adds the clusters of a local authorizer and of a JWT provider beyond a lim
   ]);
 });
 
+test("an invalid custom cluster of the authorizer does not stop the updates", async () => {
+  using agent = await agentWithSubsets("connect-proxy", [""], SMALL_BUDGET_BYTES);
+  const Config = { envoy_cluster_json: "{" };
+  const proxy = sidecarOf("web", { Upstreams: [upstreamTo("auth", 9001, { Config })] });
+  agent.state.putService(proxy, { token: "", origin: "api" });
+  agent.state.markConfigured(proxy.ID);
+  await authorizeWith(agent, { Service: { Name: "auth" } });
+  agent.connect();
+  expect(await agent.upstreams()).toEqual(["auth"]);
+});
+
 test("ignores custom messages with too many values, and counts it", async () => {
   const Config = { envoy_cluster_json: "{},".repeat(110_000) };
   const proxy = sidecarOf("web", { Upstreams: [upstreamTo("db", 9000, { Config })] });

@@ -238,7 +238,9 @@ export class ProxyConfiguration implements Disposable {
   /** Logs each fault once, when it appears. */
   #logFaults(snapshot: ProxySnapshot): void {
     const { id: proxy, logger } = this.#options;
-    const faults = new Set(faultsOfSettings(snapshot));
+    // Extensions look at the clusters of upstreams, whose custom messages can be invalid.
+    const valid = snapshot.extensions?.length ? withoutCustomMessages(snapshot) : snapshot;
+    const faults = new Set(faultsOfSettings(valid));
     for (const error of faults) {
       if (this.#faults.has(error)) continue;
       logger.error("A proxy cannot apply a setting: correct or remove it", { proxy, error });

@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from "vites
 import { z } from "zod";
 import { systemRuntime } from "../client/src/runtime.ts";
 import { ServerFleet, waitForLeader } from "./server-fleet.ts";
-import { eventually } from "./testkit.ts";
+import { eventually, startAgentAt } from "./testkit.ts";
 
 const CALLS = process.env["FULL_SIZE"] === "1" ? 10_000 : 2000;
 
@@ -254,6 +254,19 @@ describe.each([
   });
 
   if (implementation === "consul") return;
+
+  test("a live configuration does not take hidden keys for missing ones", async () => {
+    const [host, token] = ["127.0.56.4", "11111111-2222-3333-4444-555555555555"];
+    const acl = `-hcl=acl { enabled = true default_policy = "deny" tokens { initial_management = "${token}" } }`;
+    await using _agent = await startAgentAt(host, [acl]);
+    const admin = new Client({ address: `${host}:8500`, token });
+    await admin.kv.put("shop/limit", "8");
+    const { value } = await admin.call("PUT /v1/acl/token", { body: {} });
+    const schema = z.object({ limit: z.number().default(100) });
+    await expect(admin.liveConfig("shop", schema, { token: value.SecretID ?? "" })).rejects.toThrow(
+      "shop/: the token may not read all keys",
+    );
+  });
 
   test("reads and writes intentions", async () => {
     expect(await client.intention.get("web", "*")).toBeUndefined();

@@ -191,7 +191,7 @@ export class Client {
     schema: StandardSchema<T>,
     options: LiveConfigOptions = {},
   ): Promise<LiveConfig<T>> {
-    return LiveConfig.start(this.#transport, this.kv, { prefix, schema }, options);
+    return LiveConfig.start(this.#transport, { prefix, schema }, options);
   }
 
   /** Waits until the lock of the key is free, and acquires it. */

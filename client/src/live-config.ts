@@ -1,10 +1,10 @@
 /** The keys below a prefix as an object that a schema has validated, and that follows their changes. */
 import { InvalidConfigError } from "./errors.ts";
 import { Follower, Listeners } from "./follower.ts";
-import type { Kv, KvEntry } from "./resources/kv.ts";
+import { entriesOf, type KvEntry } from "./resources/kv.ts";
 import type { CallOptions } from "./request.ts";
 import type { Transport } from "./transport.ts";
-import type { WatchOptions } from "./watch.ts";
+import { watch, type WatchOptions } from "./watch.ts";
 
 /** A schema of Zod, Valibot, ArkType or another library that implements https://standardschema.dev. */
 export interface StandardSchema<T> {
@@ -21,17 +21,18 @@ type Path = readonly (PropertyKey | Readonly<{ key: PropertyKey }>)[];
 export type LiveConfigOptions = CallOptions & WatchOptions & { readonly dc?: string };
 
 export class LiveConfig<T> implements AsyncDisposable {
-  readonly #follower: Follower<readonly KvEntry[]>;
+  readonly #follower: Follower<Readonly<{ entries: readonly KvEntry[]; isPartial: boolean }>>;
   readonly #listeners = new Listeners<T>();
   #value: T | undefined;
   #error: InvalidConfigError | undefined;
 
   private constructor(
-    { runtime, timeoutMs }: Transport,
-    kv: Kv,
+    transport: Transport,
     { folder, schema }: { readonly folder: string; readonly schema: StandardSchema<T> },
     options: LiveConfigOptions,
   ) {
+    const { runtime, timeoutMs } = transport;
+    const request = { ...options, path: folder, recurse: true };
     let hasValue = false;
     const warn = (error: Error): void => {
       if (hasValue && error instanceof InvalidConfigError) runtime.warn?.(error.message);
@@ -41,8 +42,18 @@ export class LiveConfig<T> implements AsyncDisposable {
       timeoutMs: options.timeoutMs ?? timeoutMs,
       signal: options.signal,
       onFailure: options.onFailure ?? warn,
-      open: (own) => kv.watchTree(folder, { ...options, ...own }),
-      onState: async (entries) => {
+      open: (own) =>
+        watch(transport, "GET /v1/kv/:key", { ...request, ...own }, (value, isPartial) => ({
+          entries: entriesOf(value),
+          isPartial,
+        })),
+      onState: async ({ entries, isPartial }) => {
+        // The schema would replace the hidden keys by its defaults.
+        if (isPartial) {
+          throw (this.#error = new InvalidConfigError([
+            `${folder}: the token may not read all keys`,
+          ]));
+        }
         const conflicts: string[] = [];
         const rows = entries.map((entry) => [entry.Key.slice(folder.length), entry] as const);
         const result = await schema["~standard"].validate(objectOf(rows, conflicts));
@@ -62,12 +73,11 @@ export class LiveConfig<T> implements AsyncDisposable {
   /** @throws {InvalidConfigError | ApiError | NoAnswerError} if there is no valid first value */
   static async start<T>(
     transport: Transport,
-    kv: Kv,
     { prefix, schema }: { readonly prefix: string; readonly schema: StandardSchema<T> },
     options: LiveConfigOptions,
   ): Promise<LiveConfig<T>> {
     const folder = prefix === "" || prefix.endsWith("/") ? prefix : `${prefix}/`;
-    const config = new LiveConfig(transport, kv, { folder, schema }, options);
+    const config = new LiveConfig(transport, { folder, schema }, options);
     try {
       await config.#follower.ready();
     } catch (error) {

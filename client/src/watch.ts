@@ -119,7 +119,8 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
           failureCount = 0;
           // A query with index 0 does not block.
           index = answer.index === "0" || answer.index === "" ? "1" : answer.index;
-          if (answer.text === lastText) {
+          const text = `${answer.isPartial} ${answer.text}`;
+          if (text === lastText) {
             immediateCount = runtime.nowMs() - startedMs < IMMEDIATE_MS ? immediateCount + 1 : 0;
             if (immediateCount === 0) continue;
             await pause(
@@ -130,7 +131,7 @@ export class Watch<T> implements AsyncIterableIterator<T>, AsyncDisposable {
             continue;
           }
           immediateCount = 0;
-          lastText = answer.text;
+          lastText = text;
           yield answer.value;
         } catch (error) {
           if (stopped.aborted) break;
@@ -166,7 +167,7 @@ export function watch<E extends Watchable, T>(
   transport: Transport,
   endpoint: E,
   { onFailure, signal, ...options }: CallRequest<E> & WatchOptions,
-  valueOf: (value: Endpoints[E]["answer"]) => T,
+  valueOf: (value: Endpoints[E]["answer"], isPartial: boolean) => T,
 ): Watch<T> {
   // Used only for the first query.
   const {
@@ -178,7 +179,7 @@ export function watch<E extends Watchable, T>(
     // One attempt, because the watch retries by itself and reports each error.
     const all = { ...request, ...blocking } as unknown as CallRequest<E>;
     const answer = await transport.call(endpoint, all, 1);
-    return { ...answer, value: valueOf(answer.value) };
+    return { ...answer, value: valueOf(answer.value, answer.isPartial) };
   };
   return new Watch(transport, query, {
     ...(index === undefined ? {} : { index: String(index) }),

@@ -202,7 +202,7 @@ type Found =
   | null
   | undefined;
 
-const entriesOf = (value: Found): readonly KvEntry[] =>
+export const entriesOf = (value: Found): readonly KvEntry[] =>
   ((value ?? []) as readonly DirEntry[]).map((entry) => new KvEntry(entry));
 const entryOf = (value: Found): KvEntry | undefined => entriesOf(value)[0];
 

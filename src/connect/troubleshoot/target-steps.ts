@@ -243,6 +243,9 @@ export const checkInstances: TargetCheck = async (context, { target, replaced })
       ? unknown(`The catalog has no health checks of ${name}.`)
       : failedUnlessHidden(lists, `${name} has no instances.`, "");
   }
+  if (proxies.nodes.length === 0) {
+    return failedUnlessHidden(lists, `${name} has no instance with a sidecar.`, "");
+  }
   const healthy = pairs.filter((pair) => !pair.some((one) => isExcluded(one, target)));
   if (healthy.length === 0 || proxies.nodes.every((one) => isExcluded(one, target))) {
     const all = healthy.length === 0 ? pairs.flat() : proxies.nodes;

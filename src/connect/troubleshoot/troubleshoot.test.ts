@@ -177,6 +177,18 @@ test(
   },
 );
 
+test("invents no reason for a hidden sidecar", { tags: "slow" }, async () => {
+  await using cluster = await peeringWorld().start("dc1", ACLS);
+  await apply(cluster, [...MESH, intention("api", { Action: "allow" })]);
+  const Rules = `node_prefix "" { policy = "read" } service_prefix "web" { policy = "read" } service "api" { policy = "read" }`;
+  await cluster.json("PUT", "acl/policy", { Name: "p", Rules });
+  const { SecretID } = await cluster.json<{ SecretID: string }>("PUT", "acl/token", {
+    Policies: [{ Name: "p" }],
+  });
+  const { text } = await ask(cluster, "", SecretID);
+  expect(text).toContain("As far as the token may read: api has no instance with a sidecar.");
+});
+
 test("does not take instances on hidden nodes for missing ones", { tags: "slow" }, async () => {
   await using cluster = await peeringWorld().start("dc1", ACLS);
   await apply(cluster, [...MESH, intention("api", { Action: "allow" })]);

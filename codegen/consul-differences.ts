@@ -35,7 +35,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
     reason: "Its own features",
     http: [
       /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|watch\/|connect\/troubleshoot|acl\/(explain|record|oidc)))/,
-      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup)|internal\/ui\/(summary|changes|agent))/,
+      /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage)|internal\/ui\/(summary|changes|agent))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,
       /(Tags\.(ft_en|ft_pv|rollcall)|Config\.(RollcallVersion|BindAddr)): missing/,

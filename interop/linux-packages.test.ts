@@ -153,7 +153,10 @@ test.for(["deb", "rpm"] as const)(
       "640 root:rollcall /etc/rollcall.d/rollcall.hcl",
       "750 rollcall:rollcall /var/lib/rollcall",
     ]);
-    expect(await inRoot("rollcall validate /etc/rollcall.d")).toContain("is valid");
+    // Other tests add private addresses to this machine, among which an agent cannot choose.
+    writeFileSync(join(root, "tmp/bind.hcl"), 'bind_addr = "127.0.0.1"');
+    const validate = "rollcall validate /etc/rollcall.d /tmp/bind.hcl";
+    expect(await inRoot(validate)).toContain("is valid");
     // The minimal root has no systemd, and so no other units.
     const verify = `systemd-analyze verify --man=no --root=${root} rollcall.service`;
     const { stderr } = await run(["sh", "-c", `! command -v systemd-analyze || ${verify}`]);

@@ -1,25 +1,26 @@
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { expect, test } from "vitest";
-import type { Clock, Instant } from "../platform/index.ts";
+import { yieldToEventLoop } from "../platform/node/event-loop.ts";
 import { nodePlatform } from "../platform/node/index.ts";
+import { Scheduler } from "../platform/scheduler.ts";
 import { META, startTestServer, TEST_CONFIG } from "./testkit.ts";
 
 test("does not start waiting requests that their client has aborted", async () => {
   const platform = nodePlatform();
   let startedCount = 0;
   /** Each request takes 300 ms. */
-  const clock: Clock = {
-    after: (delayMs, fire) => platform.clock.after(delayMs, fire),
-    now: () => (platform.clock.now() + 300 * startedCount) as Instant,
-    wallMs: () => 0,
-  };
+  const scheduler = new Scheduler({
+    now: () => platform.clock.now() + 300 * startedCount,
+    afterEvents: (run) => void yieldToEventLoop().then(run),
+    afterPromises: (run) => queueMicrotask(run),
+  });
   const read = () => {
     if (++startedCount === 20) aborted.destroy();
     return { value: { Entries: [] }, meta: META };
   };
   await using server = await startTestServer({
-    platform: { ...platform, clock },
+    platform: { ...platform, scheduler },
     handlers: { "KVS.Get": read },
     config: { ports: { ...TEST_CONFIG.ports, http: -1, https: 0 } },
   });

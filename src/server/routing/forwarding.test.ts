@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { DEFAULT_QUERY, notSent, type Delegate, type RemoteServer } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, notSent, type RemoteServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import { forwardingDelegate } from "./forwarding.ts";
 import { SERVER_RULES } from "../server-rules.ts";

@@ -157,6 +157,7 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /EnvoyExtensions\.0\.Arguments=\{\} .* body: .*missing Script value.* → .*missing Script value/,
       /Consumers\.0\.Partition="x" .* body: .* → .*enterprise-only/,
       /agent\/checks with filter=\(/,
+      /metrics-proxy\/.*[Pp]artition=x .* status: 404 .* → 400 /,
       /(catalog\/datacenters|peerings|peering\/other) with \S+=x /,
       /Consumers\.0\.Partition="x" .* body: /,
       /POST \/v1\/peering\/.* (body: "PeerName is required|status: 500 "failed to decode token)/,
@@ -168,7 +169,6 @@ export const CONSUL_DIFFERENCES: readonly ConsulDifference[] = [
       /unknown field \\"Namespace\\"" → /,
       /\/v1\/connect\/intentions\S* with (the body '|Intention\.(\w+NS="x"|DestinationName=""|Permissions\.0\.JWT)).* (status: [45]\d\d .* → [45]|body: ")/,
       /\/v1\/connect\/intentions\/ .* status: 40\d .* → 400 /,
-      /LastTransitionTime/,
     ],
     commands: [
       /-(ca-file|ca-path|client-cert|token-file)=none.* => err\|.*none/,

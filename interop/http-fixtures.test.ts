@@ -226,10 +226,11 @@ const EXTRA_REQUESTS: ReadonlyArray<readonly [method: string, path: string, body
   ["DELETE", "/v1/peering/fx"],
 ];
 
-/** Operations with their own tests, because they need several servers or do not end. */
+/** Operations with their own tests, because they need other programs or servers, or do not end. */
 const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "GET /v1/agent/metrics/stream",
   "GET /v1/internal/federation-state/{datacenter}",
+  "GET /v1/internal/ui/metrics-proxy/{path}",
   "POST /v1/peering/establish",
   "PUT /v1/operator/raft/transfer-leader",
   "POST /v1/operator/raft/transfer-leader",

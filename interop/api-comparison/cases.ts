@@ -50,6 +50,7 @@ const VALUES: Readonly<Record<string, string>> = {
       ["dc datacenter compile-dc", "dc1|none"],
       ["ns partition authmethod-ns X-Consul-Namespace X-Consul-Partition", "default|x"],
       ["token X-Consul-Token", TOKENS.weak],
+      ["query", "up"],
       ["connect enable local-only passing pem wan", "|true|false|x"],
       ["cas fence flags index limit relay-factor", "1|x"],
       ["max_stale ttl wait", "1h|x"],

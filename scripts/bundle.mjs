@@ -51,6 +51,13 @@ const DEFERRED_CHUNKS = {
     /src.rpc.(wire.)?(yamux|client-connection|server-stream|snapshot-stream|rpc-frames)/,
 };
 
+/** Small files that every agent needs at its start. As chunks of their own, each would cost more time than its code. */
+const MERGED_CHUNKS = {
+  base: /src.(errors.|go\W|platform.(?!node|sim|conformance|log.(?!logger|log-timestamp|repeat-limit)))/,
+  records:
+    /src.model.(usage|backup-status|autopilot|verification|peering-api|federation-state|coordinate|connect-ca|commands|txn|discovery-chain|prepared-query)\.ts/,
+};
+
 const bundle = await rolldown({
   input: { rollcall: path("src/main.ts") },
   platform: "node",
@@ -72,7 +79,10 @@ const { output } = await bundle.generate({
   comments: false,
   codeSplitting: {
     includeDependenciesRecursively: false,
-    groups: Object.entries(DEFERRED_CHUNKS).map(([name, test]) => ({ name, test })),
+    groups: Object.entries({ ...DEFERRED_CHUNKS, ...MERGED_CHUNKS }).map(([name, test]) => ({
+      name,
+      test,
+    })),
   },
 });
 await bundle.close();

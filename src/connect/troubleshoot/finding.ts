@@ -44,6 +44,7 @@ export function targetName(
   return Datacenter === own ? name : `${name} in ${Datacenter}`;
 }
 
+/** A finding quotes only the start of the output of a check. */
 const OUTPUT_MAX_CHARS = 200;
 
 export function checkText({ Name, CheckID, Node, Status, Output, Notes }: HealthCheck): string {

@@ -14,6 +14,7 @@ import type { VaultSettings } from "./vault-settings.ts";
 
 /** Vault can need many seconds for an RSA key. */
 const LIMITS = { timeoutMs: 20_000, bodyMaxBytes: 1024 * 1024 };
+/** An error quotes only the start of a response, which can be a whole page of a proxy. */
 const ERROR_MAX_CHARS = 400;
 const RENEWAL_MS = { min: 500, max: 60 * 60 * 1000 } as const;
 const LOOKUP = { method: "GET", path: "auth/token/lookup-self" } as const;

@@ -1,0 +1,73 @@
+/** Starts programs, and reads their CPU time and memory from /proc. No program outlives the benchmark. */
+import { execFile, spawn } from "node:child_process";
+import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { promisify } from "node:util";
+
+const running = new Set();
+process.on("exit", () => running.forEach((program) => void program.stop()));
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
+
+/** A server process, which appends its output to the file `log`. */
+export class Program {
+  constructor([command, ...args], log, env = {}) {
+    const output = openSync(log, "a");
+    this.log = log;
+    this.startedAt = performance.now();
+    this.child = spawn(command, args, {
+      stdio: ["ignore", output, output],
+      env: { ...process.env, ...env },
+    });
+    closeSync(output);
+    this.pid = this.child.pid;
+    running.add(this);
+    this.exited = new Promise((resolve) => {
+      this.child.on("exit", resolve).on("error", resolve);
+    }).then(() => running.delete(this));
+  }
+
+  get isRunning() {
+    return running.has(this);
+  }
+
+  /** Returns the CPU time of all threads so far, in user and kernel mode, in steps of 10 ms. */
+  cpuSeconds() {
+    return cpuSecondsOf(this.pid);
+  }
+
+  /** Returns the resident set size, including the pages of the executable, in millions of bytes. */
+  residentMB() {
+    return (
+      (/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${this.pid}/status`, "latin1"))[1] * 1024) / 1e6
+    );
+  }
+
+  descriptors() {
+    return readdirSync(`/proc/${this.pid}/fd`).length;
+  }
+
+  endOfLog() {
+    return readFileSync(this.log, "utf8").slice(-600);
+  }
+
+  /** Sends the signal, and resolves when the process has exited. */
+  stop(signal = "SIGKILL") {
+    this.child.kill(signal);
+    return this.exited;
+  }
+}
+
+function cpuSecondsOf(pid) {
+  const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").pop().split(" ");
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+/** Kills all programs that are still running. */
+export async function stopAll() {
+  await Promise.all([...running].map((program) => program.stop()));
+}
+
+/** Runs a command to its end, and returns its output. Rejects if the command fails, or runs for over a minute. */
+export async function runCommand([command, ...args], env = {}) {
+  const options = { env: { ...process.env, ...env }, timeout: 60_000, maxBuffer: 1 << 26 };
+  return (await promisify(execFile)(command, args, options)).stdout;
+}

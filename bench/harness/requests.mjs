@@ -1,0 +1,60 @@
+/** HTTP requests that prepare and check a measurement. */
+import http from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const keepAlive = new http.Agent({ keepAlive: true });
+
+/** Sends a request to `url`, such as `http://127.0.0.1:8500`. Rejects unless the status is 200. */
+export function send(
+  url,
+  { method = "GET", path, body, headers, timeout = 30_000, agent = keepAlive },
+) {
+  return new Promise((resolve, reject) => {
+    const request = http.request(url + path, { method, headers, agent, timeout }, (response) => {
+      const chunks = [];
+      response.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
+      response.on("end", () => {
+        const bytes = Buffer.concat(chunks);
+        if (response.statusCode !== 200) {
+          reject(new Error(`${method} ${path}: ${response.statusCode} ${bytes.subarray(0, 200)}`));
+        }
+        resolve({ headers: response.headers, bytes, json: () => JSON.parse(bytes) });
+      });
+    });
+    request.on("timeout", () => request.destroy(new Error(`${method} ${path}: timeout`)));
+    request.on("error", reject).end(body);
+  });
+}
+
+/** Sends each request once, `connections` at a time. Returns the time of all, and of each, in ms. */
+export async function sendAll(url, requests, connections = 16) {
+  const agent = new http.Agent({ keepAlive: true, maxSockets: connections });
+  const pending = requests.values();
+  const latencies = [];
+  const start = performance.now();
+  const sendPending = async () => {
+    for (const request of pending) {
+      const sentAt = performance.now();
+      await send(url, { ...request, agent });
+      latencies.push(performance.now() - sentAt);
+    }
+  };
+  await Promise.all(Array.from({ length: connections }, sendPending)).finally(() =>
+    agent.destroy(),
+  );
+  return { ms: performance.now() - start, latencies };
+}
+
+/** Calls `condition` until it returns a truthy value, and returns that value. An error counts as false. */
+export async function waitFor(description, condition, { seconds = 30, intervalMs = 20 } = {}) {
+  const end = performance.now() + seconds * 1000;
+  for (let reason = ""; ; await sleep(intervalMs)) {
+    try {
+      const value = await condition();
+      if (value) return value;
+    } catch (error) {
+      reason = `: ${error.message}`;
+    }
+    if (performance.now() > end) throw new Error(`waited ${seconds} s for ${description}${reason}`);
+  }
+}

@@ -10,7 +10,7 @@ const PRESENT = new Set([1, 4]);
 const isRollcall = ({ Tags }: Agent): boolean =>
   Tags?.["rollcall"] !== undefined || Tags?.["ft_pv"] !== undefined;
 
-/** Returns `Rollcall 0.1.0` or `Consul 1.16.4`. */
+/** Returns `Rollcall 1.0.0` or `Consul 1.16.4`. */
 export function programOf(agent: Agent): string {
   const [reported = ""] = (agent.Tags?.["build"] ?? "").split(":");
   if (!isRollcall(agent)) return `Consul ${reported}`.trim();

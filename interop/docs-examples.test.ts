@@ -1,16 +1,16 @@
 /** Runs every command of README.md and `docs/`, and compares its output with the page. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { CONSUL_1_16 } from "./consul-1.16.ts";
-import { parsePage, type Block } from "./page-blocks.ts";
+import { isExamplePage, parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, findMissingRequirement } from "./page-shell.ts";
 import { parseSecureGuide } from "./secure-guide.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const docs = readdirSync(`${root}docs`).map((name) => `docs/${name}`);
 const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
-  (name) => name.endsWith(".md") && existsSync(`${root}${name}`),
+  isExamplePage,
 );
 const missing = await findMissingRequirement();
 const skipReason = missing === undefined ? "" : ` (skipped: this machine has ${missing})`;
@@ -44,6 +44,7 @@ const forConsul18 = (text: string): string =>
 async function runBlocks(blocks: readonly Block[]): Promise<void> {
   using shell = new PageShell();
   for (const block of blocks) {
+    if (block.runBy !== undefined) continue;
     if (block.kind === "file") shell.write(block.name, block.text);
     if (block.kind !== "command") continue;
     const mismatch = await shell.runCommand(block);

@@ -21,6 +21,16 @@ test("takes the text block after a program as its output", () => {
   });
 });
 
+test("names the test that runs a block, also for its hidden commands", () => {
+  const marks = "<!-- test: first true -->\n<!-- test: run by interop/a.test.ts -->";
+  const blocks = parsePage(`${marks}\n\n~~~console\n$ ls\n~~~\n\n~~~console\n$ pwd\n~~~`);
+  expect(blocks.map(({ runBy }) => runBy)).toEqual([
+    "interop/a.test.ts",
+    "interop/a.test.ts",
+    undefined,
+  ]);
+});
+
 test.each([
   ["```hcl\na = 1\n```", /needs a file name or a "not run" mark/],
   ["```console\nls\n```", /must start with a command/],

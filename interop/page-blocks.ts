@@ -11,24 +11,54 @@
  *     <!-- test: first COMMAND -->      repeats COMMAND before the block until it succeeds
  *     <!-- test: keeps running -->      runs the last command in the background, and compares the start of its output
  *     <!-- test: any order -->          accepts the lines of the output in any order
+ *     <!-- test: run by FILE -->        leaves the block to another test, which reads this page
  *     <!-- test: not run, REASON -->    skips the block; the test lists it
  */
 import { spawnSync } from "node:child_process";
 import { lexer, type Token, type Tokens } from "marked";
 
-export type Block =
-  | Readonly<{ kind: "file"; name: string; text: string }>
-  | Readonly<{ kind: "command"; command: string; output: string; until: Until; order: LineOrder }>
-  | Readonly<{ kind: "not run"; reason: string; firstLine: string }>;
+export type Block = Readonly<{ runBy?: string }> &
+  (
+    | Readonly<{ kind: "file"; name: string; text: string }>
+    | Readonly<{ kind: "command"; command: string; output: string; until: Until; order: LineOrder }>
+    | Readonly<{ kind: "not run"; reason: string; firstLine: string }>
+  );
 type Until = "output matches" | "output begins" | "exit code 0";
 type LineOrder = "same" | "any";
 
-/** Returns the code blocks of a page, except those in its generated parts (codegen/reference-pages.ts). */
+/** A code block with its marks. */
+interface MarkedCode {
+  readonly isSession: boolean;
+  readonly fileName: string | undefined;
+  readonly text: string;
+  readonly first: readonly string[];
+  readonly keepsRunning: boolean;
+  readonly order: LineOrder;
+  readonly runBy: string | undefined;
+  readonly reasonNotRun: string | undefined;
+}
+
+/** Whether docs-examples.test.ts runs a page. The runbooks need a secure cluster, and have a test of their own. */
+export const isExamplePage = (path: string): boolean =>
+  /^(docs\/[^/]+|(client\/|examples\/)?README)\.md$/.test(path);
+
+/** Returns the page without its generated parts (codegen/reference-pages.ts). */
+export const withoutGenerated = (markdown: string): string =>
+  markdown.replaceAll(/<!-- generated: .*?<!-- end -->/gs, "");
+
+/** Returns the files and commands of a page, except those in its generated parts. */
 export function parsePage(markdown: string): readonly Block[] {
-  const written = markdown.replaceAll(/<!-- generated: .*?<!-- end -->/gs, "");
-  const blocks: Block[] = [];
+  return readMarkedCode(lexer(withoutGenerated(markdown))).flatMap((code) => {
+    const { runBy } = code;
+    return toBlocks(code).map((block) => (runBy === undefined ? block : { ...block, runBy }));
+  });
+}
+
+/** @throws {Error} for a mark that is unknown or has no block, and for a block that needs a mark */
+export function readMarkedCode(page: readonly Token[]): readonly MarkedCode[] {
+  const blocks: MarkedCode[] = [];
   let marks: string[] = [];
-  const tokens = flatten(lexer(written)).filter(({ type }) => type !== "space");
+  const tokens = flatten(page).filter(({ type }) => type !== "space");
   for (let at = 0; at < tokens.length; at++) {
     const token = tokens[at] as Token;
     if (token.type === "html") {
@@ -38,8 +68,7 @@ export function parsePage(markdown: string): readonly Block[] {
       const code = token as Tokens.Code;
       const isProgram = code.lang === "js" && next?.type === "code" && next["lang"] === "text";
       if (isProgram) at++;
-      const block = isProgram ? toConsoleBlock(code, next as Tokens.Code) : code;
-      blocks.push(...parseCodeBlock(block, marks));
+      blocks.push(withMarks(isProgram ? toConsoleBlock(code, next as Tokens.Code) : code, marks));
       marks = [];
     } else if (marks.length > 0) {
       throw new Error(`no code block after the mark: ${marks.join(", ")}`);
@@ -68,48 +97,54 @@ function toConsoleBlock(program: Tokens.Code, output: Tokens.Code): Tokens.Code 
   return { ...program, lang: "console", text: `${command}\n${output.text}` };
 }
 
-function parseCodeBlock({ lang = "", text }: Tokens.Code, marks: readonly string[]): Block[] {
-  const [language = "", name] = lang.split(/\s+/);
-  const blocks: Block[] = [];
-  let until: Until = "output matches";
-  let order: LineOrder = "same";
-  for (const mark of marks) {
-    const [, first] = /^first (.*)$/.exec(mark) ?? [];
-    const [, reason] = /^not run, (.+)$/.exec(mark) ?? [];
-    if (reason !== undefined) {
-      return [...blocks, { kind: "not run", reason, firstLine: firstLineOf(text) }];
-    }
-    if (first !== undefined) {
-      const command = `(${first}\n)`;
-      blocks.push({ kind: "command", command, output: "", until: "exit code 0", order });
-    } else if (mark === "keeps running") until = "output begins";
-    else if (mark === "any order") order = "any";
-    else throw new Error(`unknown mark: ${mark}`);
-  }
-  if (language === "console") {
-    const commands = parseCommands(text);
-    const last = commands.length - 1;
-    return [
-      ...blocks,
-      ...commands.map((command, at): Block => {
-        return {
-          kind: "command",
-          ...command,
-          until: at === last ? until : "output matches",
-          order,
-        };
-      }),
-    ];
-  }
-  if (name === undefined) {
+const MARK = /^(first .+|keeps running|any order|run by \S+|not run, .+)$/;
+
+function withMarks({ lang = "", text }: Tokens.Code, marks: readonly string[]): MarkedCode {
+  const unknown = marks.find((mark) => !MARK.test(mark));
+  if (unknown !== undefined) throw new Error(`unknown mark: ${unknown}`);
+  const after = (start: string): string[] =>
+    marks.filter((mark) => mark.startsWith(start)).map((mark) => mark.slice(start.length));
+  const [language, fileName] = lang.split(/\s+/);
+  const isSession = language === "console";
+  const [runBy] = after("run by ");
+  const [reasonNotRun] = after("not run, ");
+  if (!isSession && (fileName ?? runBy ?? reasonNotRun) === undefined) {
     throw new Error(
       `a block that is not a session needs a file name or a "not run" mark: ${firstLineOf(text)}`,
     );
   }
-  return [...blocks, { kind: "file", name, text: `${text}\n` }];
+  return {
+    isSession,
+    fileName,
+    text,
+    first: after("first "),
+    keepsRunning: marks.includes("keeps running"),
+    order: marks.includes("any order") ? "any" : "same",
+    runBy,
+    reasonNotRun,
+  };
 }
 
-const firstLineOf = (text: string): string => text.trim().split("\n")[0] ?? "";
+function toBlocks(code: MarkedCode): readonly Block[] {
+  const { text, order, fileName, reasonNotRun } = code;
+  const first = code.first.map((command): Block => {
+    return { kind: "command", command: `(${command}\n)`, output: "", until: "exit code 0", order };
+  });
+  if (reasonNotRun === undefined && code.isSession) {
+    const commands = parseCommands(text).map((command, at, { length }): Block => {
+      const until = code.keepsRunning && at === length - 1 ? "output begins" : "output matches";
+      return { kind: "command", ...command, until, order };
+    });
+    return [...first, ...commands];
+  }
+  if (reasonNotRun === undefined && fileName !== undefined) {
+    return [...first, { kind: "file", name: fileName, text: `${text}\n` }];
+  }
+  const reason = reasonNotRun ?? `${code.runBy} reads it`;
+  return [...first, { kind: "not run", reason, firstLine: firstLineOf(text) }];
+}
+
+export const firstLineOf = (text: string): string => text.trim().split("\n")[0] ?? "";
 
 interface CommandWithOutput {
   readonly command: string;

@@ -80,7 +80,7 @@ export function buildDocs(root: string): BuiltDocs {
 
 function findUnlisted(root: string, pages: readonly Page[]): string[] {
   const listed = new Set(pages.map(({ source }) => source));
-  return readdirSync(join(root, "docs"))
+  return readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
     .map((name) => `docs/${name}`)
     .filter((source) => source.endsWith(".md") && !listed.has(source))
     .map((source) => `${source}: missing from the table of contents in ${CONTENTS}`);

@@ -1,6 +1,6 @@
 /**
  * The table of contents, from docs/README.md. Each heading `## ` is a section, and each list item below it a page:
- * `- [Title](file.md): description`. Pages can be outside docs/.
+ * `- [Title](file.md): description`. Pages can be outside docs/, and sections can have subheadings.
  */
 import { posix } from "node:path";
 import { lexer, type Tokens } from "marked";
@@ -37,7 +37,7 @@ function pageOf(item: string): Page[] {
   const [, title, source] = /^\[([^\]]+)\]\(([^)#:]+\.md)\)/.exec(item) ?? [];
   if (title === undefined || source === undefined) return [];
   const path = posix.join("docs", source);
-  // The README of a directory becomes `<directory>.html`.
-  const name = posix.basename(path.replace(/\/README\.md$/, ""), ".md");
+  // The README of `runbooks/` becomes `runbooks.html`, and its page `servers.md` becomes `runbooks-servers.html`.
+  const name = path.replaceAll(/^docs\/|(\/README)?\.md$/g, "").replaceAll("/", "-");
   return [{ title, source: path, target: `${name.toLowerCase()}.html` }];
 }

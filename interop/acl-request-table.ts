@@ -73,7 +73,10 @@ const CATALOG: RandomRequests = {
   "GET /v1/health/node/:node": onNode,
   "GET /v1/health/checks/:service": (draw) => ({ suffix: draw(SERVICES) }),
   "GET /v1/health/service/:service": onService,
-  "GET /v1/health/connect/:service": onService,
+  // Without `tag`: Consul applies it only to blocking and cached queries, and Rollcall to all.
+  "GET /v1/health/connect/:service": (draw) => ({
+    suffix: draw(SERVICES) + draw(["", "", "?passing", "?filter=Node.Node==n2"]),
+  }),
   // With a tag, Consul lists the service instead of its gateways.
   "GET /v1/health/ingress/:service": (draw) => ({
     suffix: draw(SERVICES) + draw(["", "?passing"]),

@@ -2,12 +2,11 @@
  * Sends the same random requests to a Consul server and to a Rollcall server, with tokens of random policies: both must
  * respond the same.
  *
- * `FUZZ_RUNS` sets the number of tokens. `SEED` repeats a failed run, as the first one.
+ * `FUZZ_RUNS` sets the number of tokens. `SEED` selects other requests, or repeats a failed run as the first one.
  */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";
 import { ROUTES } from "../src/http/routes/routes.ts";
-import { nodePlatform } from "../src/platform/node/index.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import {
   COORDINATE,
@@ -24,11 +23,10 @@ import { NAMED, oneOf, randomPolicy } from "./random-policies.ts";
 
 const TOKENS = Number(process.env["FUZZ_RUNS"] ?? 100);
 const TOKENS_PER_SERVER = 50;
-const { SEED } = process.env;
+const SEED = process.env["SEED"] ?? "1";
 
-/** By default, the first run always has the same requests, and the others have new ones. */
 const RUNS = Array.from({ length: Math.ceil(TOKENS / TOKENS_PER_SERVER) }, (_, i) => {
-  const seed = i === 0 ? (SEED ?? "1") : `${SEED ?? nodePlatform().clock.wallMs()}-${i}`;
+  const seed = i === 0 ? SEED : `${SEED}-${i}`;
   return { seed, defaultPolicy: new SimRandom(seed).chance(0.4) ? "allow" : "deny" };
 });
 

@@ -131,7 +131,17 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
           .join();
       };
       expect(await listIdentities()).toBe("api,edge,web");
+      // The end of a deployment writes the job again, so the job stops only afterward.
+      await machine.until("Nomad sees all checks pass", async () =>
+        (await machine.request("http://127.0.0.1:4646/v1/job/shop/deployment")).includes(
+          '"Status":"successful"',
+        ),
+      );
       await machine.succeed("nomad", "job", "stop", "-detach", "shop");
+      await machine.until("Nomad stops the allocations", async () => {
+        const list = await machine.request("http://127.0.0.1:4646/v1/job/shop/allocations");
+        return list.startsWith("200") && !/"ClientStatus":"(pending|running)"/.test(list);
+      });
       await machine.until("Nomad deletes its tokens", listIdentities, "");
       await machine.until("Nomad deregisters the services", async () => {
         const names = Object.keys(await machine.api<object>("catalog/services"));

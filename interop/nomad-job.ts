@@ -34,6 +34,7 @@ const TEMPLATE = `template {
 /** @param envoys names of programs; `api` runs the older one */
 export const meshJob = (envoys: Readonly<Record<"newest" | "oldest", string>>): string => `
 job "shop" {
+  update { min_healthy_time = "1s" }
   group "api" {
     network { mode = "bridge" }
     service {

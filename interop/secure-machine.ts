@@ -156,12 +156,19 @@ export class SecureMachine implements AsyncDisposable {
     return JSON.parse(response.slice(4) || "null") as T;
   }
 
-  /** Waits until `read` returns the expected text; without one, any true value. */
+  /** Waits until `read` returns the expected text; without one, any true value. An error has the last warning of each program. */
   async until(description: string, read: () => Promise<unknown>, expected?: string): Promise<void> {
     const isExpected = (value: unknown) =>
       expected === undefined ? Boolean(value) : value === expected;
     const readSlowly = () => new Promise((resolve) => setTimeout(resolve, 150)).then(read);
-    await eventually(description, readSlowly, isExpected, LIMIT_MS);
+    await eventually(description, readSlowly, isExpected, LIMIT_MS).catch((cause: Error) => {
+      const warnings = this.#programs.flatMap(
+        ({ output }) => output.match(/\[(WARN|ERROR)\].{0,200}/g)?.at(-1) ?? [],
+      );
+      throw new Error(`${cause.message}; last warnings: ${warnings.toReversed().join(" | ")}`, {
+        cause,
+      });
+    });
   }
 
   /** Creates a token with the file `NAME-policy.hcl` of the page. */

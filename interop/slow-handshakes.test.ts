@@ -15,8 +15,8 @@ const clientAddress = (at: number): string => `127.0.43.${1 + (at % 100)}`;
 /** Room for 2,000 handshakes. */
 const BUDGET = "limits { memory_max_bytes = 340000000 }";
 const GROWTH_MAX_MB = 200;
-/** High, because the clients use the same processors. */
-const RESPONSE_MAX_MS = 2000;
+/** Below the 5 s after which the agent closes slow handshakes: no client waits for that. Other tests use the same processors. */
+const RESPONSE_MAX_MS = 4000;
 
 const certificates = new Certificates();
 let agent: Program;

@@ -60,7 +60,7 @@ const KEYS_NOTE =
 
 const ENTRIES_NOTE =
   "Writes of an unsupported kind or field are refused. Servers keep and serve such entries if Consul has written them; " +
-  "[Envoy](envoy.md#not-supported) says what proxies do then.";
+  "[Envoy](envoy-settings.md#not-supported) says what proxies do then.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;

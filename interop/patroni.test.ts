@@ -1,7 +1,7 @@
 /**
  * Tests Rollcall as the store of Patroni (Debian's package), which manages two PostgreSQL servers. The primary holds a lock
  * in the key/value store, and has a DNS name. When all processes of its machine are killed, the other one becomes primary.
- * Patroni's token has the policy of docs/policies.md.
+ * Patroni's token has the policy of docs/integrations.md.
  */
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The policies of docs/policies.md. Tests give a tool a token with one of them, and take single rules away. */
+/** The policies of docs/integrations.md. Tests give a tool a token with one of them, and take single rules away. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parsePage } from "./page-blocks.ts";
@@ -10,7 +10,7 @@ export const ROOT = "11111111-2222-4333-8444-555555555555";
 export const ACL_FLAG = `-hcl=acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" agent = "${ROOT}" } }`;
 
 const page = parsePage(
-  readFileSync(fileURLToPath(new URL("../docs/policies.md", import.meta.url)), "utf8"),
+  readFileSync(fileURLToPath(new URL("../docs/integrations.md", import.meta.url)), "utf8"),
 );
 
 export interface Rule {
@@ -36,7 +36,7 @@ const RULES: ReadonlyMap<string, readonly Rule[]> = new Map(
 
 export function rulesOnPage(policy: string): readonly Rule[] {
   const rules = RULES.get(`${policy}.hcl`);
-  if (rules === undefined) throw new Error(`docs/policies.md has no policy ${policy}.hcl`);
+  if (rules === undefined) throw new Error(`docs/integrations.md has no policy ${policy}.hcl`);
   return rules;
 }
 

@@ -166,7 +166,7 @@ async function runSeeds({ program, count, from, workers, stopAfter, kind }) {
   return sum;
 }
 
-/** Prints a table for docs/testing.md; the seeds are for sim/mutants.ts. */
+/** Prints the first seed that detects each deliberate bug, for sim/mutants.ts. */
 async function runMutants(program) {
   const { MUTANTS, violationOf } = await import(program);
   console.log("| bug | in | seeds | seconds | detected as |\n| --- | --- | --: | --: | --- |");
@@ -185,7 +185,7 @@ async function runMutants(program) {
   }
 }
 
-/** Prints a table for docs/testing.md. */
+/** Prints a table of the explored states. */
 async function runExploration(program) {
   const { explore, BUILD_BOUNDS, LARGER_BOUNDS } = await import(program);
   console.log(

@@ -5,6 +5,7 @@
  *     npm run sim -- --seeds 20000             Raft clusters, from a random seed on
  *     npm run sim -- --seeds 1 --from 4711     repeats one seed
  *     npm run sim -- --seeds 20000 --cores     bare Raft cores
+ *     npm run sim -- --seeds 10000 --reads     Raft clusters whose clients read on followers and nonvoters
  *     npm run sim -- --seeds 500 --datacenters datacenters of complete agents
  *     npm run sim -- --seeds 20000 --locks     datacenters whose clients write with fencing numbers
  *     npm run sim -- --seeds 5000 --versions   servers that change between the versions 1.8 and 1.16
@@ -46,6 +47,7 @@ async function main() {
       from: { type: "string" },
       workers: { type: "string", default: "1" },
       cores: { type: "boolean", default: false },
+      reads: { type: "boolean", default: false },
       versions: { type: "boolean", default: false },
       datacenters: { type: "boolean", default: false },
       locks: { type: "boolean", default: false },
@@ -65,7 +67,7 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --datacenters | --locks | --versions | --hostile | --certificates]",
+        "[--cores | --reads | --datacenters | --locks | --versions | --hostile | --certificates]",
     );
     process.exit(2);
   }
@@ -87,7 +89,7 @@ async function main() {
 
 /** @returns the selected simulation; default: "clusters" */
 function kindOf(values) {
-  const kinds = ["cores", "datacenters", "locks", "versions", "hostile", "certificates"];
+  const kinds = ["cores", "reads", "datacenters", "locks", "versions", "hostile", "certificates"];
   return kinds.find((kind) => values[kind]) ?? "clusters";
 }
 
@@ -221,6 +223,7 @@ async function work({ program, kind, from, stride, end }) {
     cores: { simulate: runCores },
     clusters: { simulate: runCluster, shrink: shrinkCluster },
     datacenters: { simulate: runDatacenter, shrink: shrinkDatacenter },
+    reads: { simulate: simulations.runReads },
     locks: { simulate: runLocks },
     versions: { simulate: simulations.runMixedVersions },
     hostile: { simulate: runHostile },

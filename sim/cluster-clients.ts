@@ -1,6 +1,6 @@
 /** Clients of a Raft cluster: each sends one request after the other, mostly to a leader, with a timeout. */
 import type { SimClock, SimRandom } from "../src/platform/sim/index.ts";
-import { RaftError } from "../src/raft/index.ts";
+import { isVoter, RaftError, type Raft } from "../src/raft/index.ts";
 import type { Cluster, SimServer } from "./cluster.ts";
 import {
   encodeCommand,
@@ -15,6 +15,8 @@ import { type Swarm } from "./cluster-swarm.ts";
 const REQUEST_TIMEOUT = 4;
 
 export class Clients {
+  /** Reads that servers other than the leader have answered. */
+  readonly localReads = { follower: 0, nonvoter: 0 };
   readonly #cluster: Cluster;
   readonly #history: History;
   readonly #swarm: Swarm;
@@ -54,25 +56,30 @@ export class Clients {
   }
 
   /** @returns whether there was a response */
-  async #executeRandom(server: SimServer): Promise<boolean> {
+  async #executeRandom(own: SimServer): Promise<boolean> {
+    const isFollowerRead = this.#swarm.hasFollowerReads === true && this.#random.chance(0.6);
+    const server = isFollowerRead ? pick(this.#random, this.#cluster.servers) : own;
     const { raft } = server;
     if (raft === undefined || this.#cluster.links.isPaused(server.host)) return false;
     const key = `k${this.#random.between(1, this.#swarm.keyCount)}`;
-    const operation = this.#history.called(key, this.#draw());
+    const operation = this.#history.called(key, isFollowerRead ? { kind: "get" } : this.#draw());
     return this.execute(server, operation, this.#random.chance(0.5) ? "lease" : "round");
   }
 
   /** @returns whether there was a response in time */
   async execute(
-    { raft, registers }: SimServer,
+    { name, raft, registers }: SimServer,
     operation: PendingOperation,
     safety: "lease" | "round",
   ): Promise<boolean> {
     const { id, key, call } = operation;
     if (raft === undefined) return false;
+    const isOnFollower = this.#swarm.hasFollowerReads === true && raft.status.role !== "leader";
     const response =
       call.kind === "get"
-        ? raft.readIndex(safety).then(() => registers.read(key))
+        ? (isOnFollower ? this.#readOnFollower(name, raft, safety) : raft.readIndex(safety)).then(
+            () => registers.read(key),
+          )
         : raft.apply(encodeCommand({ id, key, call }));
     const timeoutMs = REQUEST_TIMEOUT * this.#swarm.heartbeatTimeoutMs;
     const timeout = sleep(this.#cluster.clock, timeoutMs).then(() => "timeout" as const);
@@ -88,6 +95,16 @@ export class Clients {
       if (error instanceof RaftError) return false;
       throw error;
     }
+  }
+
+  /** @throws {RaftError} */
+  async #readOnFollower(
+    name: string,
+    raft: Raft<unknown>,
+    safety: "lease" | "round",
+  ): Promise<void> {
+    if (!(await raft.followerRead(safety))) throw new RaftError("notLeader");
+    this.localReads[isVoter(raft.configuration, name) ? "follower" : "nonvoter"] += 1;
   }
 
   #draw(): RegisterCall {

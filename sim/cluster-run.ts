@@ -8,11 +8,12 @@ import { Cluster, type Mutation, type SimServer } from "./cluster.ts";
 import { History } from "./registers.ts";
 import { Invariants, Violation } from "./invariants.ts";
 import { ClusterNemesis } from "./cluster-nemesis.ts";
-import { drawSwarm, type FaultKind, type Swarm } from "./cluster-swarm.ts";
+import { drawReadSwarm, drawSwarm, type FaultKind, type Swarm } from "./cluster-swarm.ts";
 
 /** Time limits after the end of all faults, in heartbeat timeouts. */
 const RECOVERY = 100;
 const SETTLING = 8;
+const READS_SETTLING = 1;
 const WRITE_ATTEMPTS = 5;
 
 export interface RunOptions {
@@ -29,6 +30,7 @@ export interface RunResult {
   readonly elections: number;
   readonly operations: number;
   readonly answered: number;
+  readonly localReads: Clients["localReads"];
   /** Hash of all network traffic. */
   readonly traceHash: string;
 }
@@ -60,8 +62,16 @@ export async function runCluster({
     elections: invariants.elections,
     operations: history.length,
     answered: history.answered,
+    localReads: scenario.localReads,
     traceHash: cluster.links.traceHash,
   };
+}
+
+/** Runs a cluster whose clients read on followers and nonvoters. `operations` counts the reads that these have answered. */
+export async function runReads({ seed, mutation = {} }: RunOptions): Promise<RunResult> {
+  const swarm = drawReadSwarm(new SimRandom(seed).fork("swarm"));
+  const result = await runCluster({ seed, mutation, swarm });
+  return { ...result, operations: result.localReads.follower + result.localReads.nonvoter };
 }
 
 /** Shrinks a failing run: removes one part after the other, as long as the run still fails. */
@@ -115,12 +125,17 @@ class Scenario {
     return this.#nemesis.timeline;
   }
 
+  get localReads(): Clients["localReads"] {
+    return this.#clients.localReads;
+  }
+
   async run(): Promise<void> {
     const { clock } = this.#cluster;
     await clock.until(this.#cluster.start());
     await this.#advance(this.#swarm.faultsMs, () => false);
     this.#nemesis.stop();
-    await this.#advance(SETTLING * this.#swarm.heartbeatTimeoutMs, () => false);
+    const settling = this.#swarm.hasFollowerReads === true ? READS_SETTLING : SETTLING;
+    await this.#advance(settling * this.#swarm.heartbeatTimeoutMs, () => false);
     this.#clients.stop();
     await this.#writeLast();
     await this.#waitForAgreement(await this.#leader());

@@ -47,6 +47,8 @@ export interface Swarm {
   /** Share of the servers that support pre-vote. */
   readonly preVoteRatio: number;
   readonly faultsMs: number;
+  /** Whether clients also read on followers and nonvoters. */
+  readonly hasFollowerReads?: boolean;
 }
 
 export function drawSwarm(random: SimRandom): Swarm {
@@ -74,6 +76,25 @@ export function drawSwarm(random: SimRandom): Swarm {
     segmentMaxBytes: random.between(500, 20_000),
     preVoteRatio: random.chance(0.7) ? 1 : random.float(),
     faultsMs: heartbeatTimeoutMs * random.between(15, 40),
+  };
+}
+
+/** Short runs with several clients for each key, most of which read on followers and nonvoters. */
+export function drawReadSwarm(random: SimRandom): Swarm {
+  const swarm = drawSwarm(random);
+  const { heartbeatTimeoutMs } = swarm;
+  return {
+    ...swarm,
+    hasFollowerReads: true,
+    serverCount: pick(random, [1, 2, 3, 3, 3, 3, 3, 4, 5]),
+    nonvoterCount: pick(random, [1, 1, 1, 2]),
+    unconfiguredCount: 0,
+    faults: [...new Set([...swarm.faults, pick(random, ["partition", "pause"] as const)])],
+    faultIntervalMs: heartbeatTimeoutMs * (0.3 + random.float()),
+    clientCount: random.between(3, 5),
+    keyCount: 1,
+    thinkTimeMs: heartbeatTimeoutMs * (0.02 + 0.2 * random.float()),
+    faultsMs: heartbeatTimeoutMs * random.between(4, 8),
   };
 }
 

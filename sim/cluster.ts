@@ -25,6 +25,7 @@ import {
   type Server,
   type StateMachine,
 } from "../src/raft/index.ts";
+import { READ_INDEX_BYTE, readIndexClient, serveReadIndexes } from "./read-index-connection.ts";
 import { Registers, type History, type RegisterResult } from "./registers.ts";
 import { Violation, type Invariants } from "./invariants.ts";
 import type { Swarm } from "./cluster-swarm.ts";
@@ -75,6 +76,7 @@ export class Cluster {
           electionTimeoutMs: heartbeatTimeoutMs,
           leaseTimeoutMs: swarm.leaseTimeoutMs,
           commitTimeoutMs: swarm.commitTimeoutMs,
+          ...(swarm.hasFollowerReads === true && { commitPauseMs: heartbeatTimeoutMs / 10 }),
         },
         clockRate: 1 + swarm.drift * (2 * this.#random.float() - 1),
         trailingLogs: swarm.trailingLogs,
@@ -279,6 +281,8 @@ export class SimServer {
     scope.use(opened);
     const wal = changeWal(observeAppends(opened, this.name, invariants));
     const snapshots = await openSnapshotStore({ disk, clock, logger, directory: DIRECTORY });
+    const dial = (to: Peer, signal: AbortSignal) =>
+      platform.network.connect(addressOf(to.address), { signal });
     const transport = scope.use(
       new StreamTransport({
         clock,
@@ -287,7 +291,7 @@ export class SimServer {
         self: this.peer,
         shortTimeoutMs: timings.heartbeatTimeoutMs,
         idAt: () => undefined,
-        dial: (to, signal) => platform.network.connect(addressOf(to.address), { signal }),
+        dial,
       }),
     );
     scope.use(
@@ -296,6 +300,7 @@ export class SimServer {
         stream.once("readable", () => {
           const first = stream.read(1) as Uint8Array | null;
           if (first?.[0] === RAFT_BYTE) transport.accept(stream);
+          else if (first?.[0] === READ_INDEX_BYTE) serveReadIndexes(stream, () => this.raft);
           else stream.destroy();
         });
       }),
@@ -327,6 +332,7 @@ export class SimServer {
         uncommittedEntriesMax: 1000,
         trailingLogs,
         supportsPreVote,
+        requestReadIndex: scope.use(readIndexClient(clock, dial)).request,
         rules: { ...RULES, ...rules },
       }),
     );

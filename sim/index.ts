@@ -7,5 +7,5 @@ export { BUILD_BOUNDS, LARGER_BOUNDS, explore } from "./explore.ts";
 export { runHostile } from "./hostile-run.ts";
 export { WEAKNESSES } from "./hostile-weaknesses.ts";
 export { MUTANTS, violationOf } from "./mutants.ts";
-export { runCluster, shrinkCluster } from "./cluster-run.ts";
+export { runCluster, runReads, shrinkCluster } from "./cluster-run.ts";
 export { runMixedVersions } from "./mixed-versions.ts";

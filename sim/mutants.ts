@@ -9,14 +9,14 @@ import type { Write } from "../src/raft/testkit.ts";
 import type { Wal, WalEntry } from "../src/raft/wal/index.ts";
 import { runCores, type CoreMutation } from "./core-run.ts";
 import type { RegisterResult } from "./registers.ts";
-import { runCluster } from "./cluster-run.ts";
+import { runCluster, runReads } from "./cluster-run.ts";
 import type { Mutation } from "./cluster.ts";
 
 /** `seed`: the first one, from 1 on, that detects the bug; `npm run sim -- --mutants` prints the current ones. */
 export type Mutant = Readonly<{ name: string; seed: number }> &
   (
     | Readonly<{ where: "cores"; mutation: CoreMutation }>
-    | Readonly<{ where: "clusters"; mutation: Mutation }>
+    | Readonly<{ where: "clusters" | "reads"; mutation: Mutation }>
   );
 type Machine = StateMachine<RegisterResult>;
 
@@ -62,6 +62,8 @@ export const MUTANTS: readonly Mutant[] = [
   inClusters("does not truncate conflicting entries on disk", 6, {
     wal: (wal) => override(wal, { truncateFrom: () => Promise.resolve() }),
   }),
+  inReads("a follower reads without waiting for its read index", 1, { hasApplied: () => true }),
+  inReads("a read joins a request that is already sent", 1, { joinsSentRequest: () => true }),
 ];
 
 /** @returns the violation found with that seed, if any */
@@ -69,9 +71,8 @@ export async function violationOf(
   { where, mutation }: Pick<Mutant, "where" | "mutation">,
   seed: number,
 ): Promise<string | undefined> {
-  const result =
-    where === "cores" ? runCores({ seed, mutation }) : await runCluster({ seed, mutation });
-  return result.violation;
+  if (where === "cores") return runCores({ seed, mutation }).violation;
+  return (await (where === "reads" ? runReads : runCluster)({ seed, mutation })).violation;
 }
 
 function withRule(name: string, seed: number, rules: Partial<Rules>): Mutant {
@@ -84,6 +85,10 @@ function inCores(name: string, seed: number, mutation: CoreMutation): Mutant {
 
 function inClusters(name: string, seed: number, mutation: Mutation): Mutant {
   return { name, seed, where: "clusters", mutation };
+}
+
+function inReads(name: string, seed: number, rules: Partial<Rules>): Mutant {
+  return { name, seed, where: "reads", mutation: { rules } };
 }
 
 function losesTermAndVote(write: Write): Write {

@@ -35,7 +35,20 @@ export interface RaftOptions<Result> extends Omit<
   readonly supportsPreVote?: (id: ServerId) => boolean;
   /** Returns the current address of a server, which can be newer than the one in the configuration. */
   readonly addressOf?: (id: ServerId, configured: string | undefined) => string | undefined;
+  /** Calls `serveReadIndex` on the leader. Without this function, `followerRead` resolves to false. */
+  readonly requestReadIndex?: (
+    leader: Peer,
+    request: ReadIndexRequest,
+    limits: Readonly<{ signal: AbortSignal; timeoutMs: number }>,
+  ) => Promise<Index>;
   readonly rules?: Rules;
+}
+
+export interface ReadIndexRequest {
+  readonly follower: ServerId;
+  /** The follower's term after its reads arrived. */
+  readonly term: Term;
+  readonly safety: Exclude<ReadSafety, "verify">;
 }
 
 export type RaftEvent =
@@ -76,6 +89,13 @@ export interface Raft<Result> extends AsyncDisposable {
   barrier(): Promise<void>;
   /** Resolves once the local state contains every write that was acknowledged before this call. */
   readIndex(safety: Exclude<ReadSafety, "verify">): Promise<Index>;
+  /**
+   * Like `readIndex`, on a server that does not lead. Resolves to false if no leader responds, or this server is too far behind: the
+   * caller must then send its read to the leader.
+   */
+  followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
+  /** Returns the read index for a follower. @throws {RaftError} if this server does not lead in the term of the request */
+  serveReadIndex(request: ReadIndexRequest): Promise<Index>;
   verifyLeader(): Promise<void>;
   /**
    * Resolves once the change is committed.

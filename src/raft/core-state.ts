@@ -44,6 +44,11 @@ export interface RaftTimings {
   /** Maximum delay until followers learn of a new commit index. */
   readonly commitTimeoutMs: number;
   /**
+   * Followers learn of a commit at once if there was no other for this time. In a series of writes, the next entries carry the commit
+   * index. Default: never.
+   */
+  readonly commitPauseMs?: number;
+  /**
    * Minimum heartbeat interval; up to twice as long. Defaults to a tenth of the heartbeat timeout, which is also
    * its maximum.
    */
@@ -137,6 +142,8 @@ export interface Leadership {
   hasSentTimeoutNow: boolean;
   heartbeatAt: number;
   commitAt: number;
+  /** From this time on, the next commit index is sent at once. */
+  promptCommitFrom: number;
 }
 
 /** A leader that sent an invalid request. */

@@ -46,7 +46,7 @@ import {
   onSendFailed,
   onSnapshotResponse,
 } from "./progress.ts";
-import { checkQuorum, completeReads, onRead, quorumTimeoutAt } from "./reads.ts";
+import { checkQuorum, completeReads, onFollowerRead, onRead, quorumTimeoutAt } from "./reads.ts";
 import {
   replicateToAll,
   resendCommitIndex,
@@ -165,6 +165,8 @@ export class RaftCore {
         return onChange(core, input);
       case "read":
         return onRead(core, input.calls, input.safety);
+      case "followerRead":
+        return onFollowerRead(core, input);
       case "transfer":
         return onTransfer(core, input.call, input.to);
       case "persisted":

@@ -64,6 +64,13 @@ export type Input =
   /** @param latestIndex if not 0, the change is refused unless the current configuration has this index */
   | Readonly<{ kind: "change"; call: CallId; change: Change; latestIndex: Index }>
   | Readonly<{ kind: "read"; calls: readonly CallId[]; safety: ReadSafety }>
+  | Readonly<{
+      kind: "followerRead";
+      call: CallId;
+      follower: ServerId;
+      term: Term;
+      safety: ReadSafety;
+    }>
   | Readonly<{ kind: "transfer"; call: CallId; to: ServerId | undefined }>
   | Readonly<{ kind: "persisted"; ticket: Ticket }>
   /** Answers "load". Empty if the entries no longer exist. */

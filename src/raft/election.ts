@@ -180,6 +180,7 @@ function becomeLeader(core: CoreState): void {
     hasSentTimeoutNow: false,
     heartbeatAt: core.now,
     commitAt: Number.POSITIVE_INFINITY,
+    promptCommitFrom: Number.POSITIVE_INFINITY,
   };
   syncProgress(core, core.leadership);
   core.append([{ index, term: core.term, type: "noop", data: NO_DATA }]);

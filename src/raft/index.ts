@@ -7,6 +7,7 @@ export type {
   RaftErrorReason,
   RaftEvent,
   RaftOptions,
+  ReadIndexRequest,
   SnapshotSink,
   SnapshotStore,
   StateMachine,

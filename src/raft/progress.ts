@@ -189,7 +189,9 @@ export function advanceCommit(core: CoreState): void {
   if (index <= core.commitIndex) return;
   if (!options.rules.mayCommit(log.termAt(index) ?? 0, core.term)) return;
   core.commitThrough(index);
-  leadership.commitAt = core.now + options.commitTimeoutMs;
+  const { commitTimeoutMs, commitPauseMs = Number.POSITIVE_INFINITY } = options;
+  leadership.commitAt = core.now + (core.now < leadership.promptCommitFrom ? commitTimeoutMs : 0);
+  leadership.promptCommitFrom = core.now + commitPauseMs;
   if (log.configurationIndex <= index && !isVoter(log.configuration, options.id)) {
     // A leader steps down once a configuration without its vote is committed (thesis §4.2.2), after informing the others.
     sendCommitIndex(core);

@@ -16,6 +16,7 @@ import {
   type Raft,
   type RaftEvent,
   type RaftOptions,
+  type ReadIndexRequest,
   type StoredSnapshot,
 } from "./api.ts";
 import { Applier, READ_BYTES_MAX } from "./applier.ts";
@@ -42,6 +43,7 @@ import {
   type Position,
   type Term,
 } from "./entry.ts";
+import { FollowerReads } from "./follower-reads.ts";
 import { senderOf, type Request, type Response } from "./messages.ts";
 import { CallBatch, PendingCalls } from "./pending-calls.ts";
 import { RULES } from "./rules.ts";
@@ -130,6 +132,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #calls: PendingCalls<Result>;
   readonly #refusals: RepeatLimit;
   readonly #batch: CallBatch;
+  readonly #followerReads: FollowerReads;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
   readonly #catchUp: CatchUp;
   #nextRpc = 1;
@@ -169,6 +172,7 @@ class RaftServer<Result> implements Raft<Result> {
       { index: applied.index, term: applied.term },
     );
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
+    this.#followerReads = new FollowerReads(options, this, this.#applier);
     this.#calls = new PendingCalls((at) => this.#applier.waitForResult(at));
     this.#receiver = new SnapshotReceiver(options);
     this.#snapshotter = new Snapshotter({
@@ -295,6 +299,14 @@ class RaftServer<Result> implements Raft<Result> {
     const index = await this.#read(safety);
     await this.#applier.waitForIndex(index);
     return index;
+  }
+
+  followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean> {
+    return this.#stopped === undefined ? this.#followerReads.wait(safety) : Promise.resolve(false);
+  }
+
+  serveReadIndex(request: ReadIndexRequest): Promise<Index> {
+    return this.#calls.start((call) => this.#step({ kind: "followerRead", call, ...request }));
   }
 
   async verifyLeader(): Promise<void> {
@@ -517,6 +529,7 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   #onRoleChange({ role, term, leader }: EffectOf<"role">): void {
+    this.#followerReads.reset();
     if (role !== "leader") this.#applier.rejectPending("leadershipLost");
     if (role === "preCandidate" || role === "candidate") {
       this.#hasCampaigned = true;
@@ -618,6 +631,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#timer?.[Symbol.dispose]();
     this.#outageTimer?.[Symbol.dispose]();
     this.#batch[Symbol.dispose]();
+    this.#followerReads.reset();
     this.#snapshotter[Symbol.dispose]();
     this.#serving[Symbol.dispose]();
     this.#walSubscription[Symbol.dispose]();

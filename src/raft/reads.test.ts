@@ -68,3 +68,58 @@ describe("reads", () => {
     expect(cluster.answer("b", call)).toMatchObject({ reason: "notLeader" });
   });
 });
+
+describe("the read index for another server", () => {
+  test.each([
+    ["one of three voters", ["a", "b", "c"], "b", true],
+    ["one of five voters", ["a", "b", "c", "d", "e"], "b", false],
+    ["a nonvoter", ["a", "b", "c"], "n", false],
+  ])("needs a round unless both are a majority: %s", (_, voters, follower, isMajority) => {
+    const cluster = new TestCluster(voters, { nonvoters: ["n"] });
+    cluster.elect("a");
+    const call = cluster.followerRead("a", follower, "round");
+    expect(cluster.answer("a", call) !== undefined).toBe(isMajority);
+    cluster.settle();
+    expect(cluster.answer("a", call)).toEqual({ kind: "done", call, index: 2 });
+  });
+
+  test("is refused by the leader of an earlier term", () => {
+    const cluster = new TestCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    for (const link of ["a>b", "a>c", "b>a", "c>a"]) cluster.blockedLinks.add(link);
+    cluster.triggerElection("b");
+    cluster.settle();
+    expect(["a", "b"].map((id) => cluster.at(id).core.role)).toEqual(["leader", "leader"]);
+    const call = cluster.followerRead("a", "c", "round");
+    expect(cluster.answer("a", call)).toMatchObject({ reason: "notLeader" });
+  });
+
+  test("waits until an entry of the leader's term is committed", () => {
+    const cluster = new TestCluster(["a", "b", "c"]);
+    cluster.triggerElection("a");
+    while (cluster.at("a").core.role !== "leader") {
+      for (const id of cluster.ids) if (cluster.at(id).writes.length > 0) cluster.sync(id);
+      cluster.deliver(0);
+    }
+    const call = cluster.followerRead("a", "b", "lease");
+    expect(cluster.answer("a", call)).toBeUndefined();
+    cluster.settle();
+    expect(cluster.answer("a", call)).toMatchObject({ kind: "done", index: 2 });
+  });
+
+  test("sends the commit index, and the next one, without the commit timeout", () => {
+    const cluster = new TestCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    cluster.propose("a", "x");
+    cluster.settle();
+    expect(cluster.at("b").core.commitIndex).toBe(2);
+    cluster.followerRead("a", "b", "lease");
+    cluster.settle();
+    expect(cluster.at("b").core.commitIndex).toBe(3);
+    cluster.propose("a", "y");
+    cluster.settle();
+    cluster.tick("a");
+    cluster.settle();
+    expect(cluster.at("b").core.commitIndex).toBe(4);
+  });
+});

@@ -7,11 +7,14 @@
  * By lease: followers refuse votes for the heartbeat timeout after contact with their leader. A leader that a
  * majority has accepted less than the lease timeout ago is therefore the only one, unless one clock runs twice as
  * fast as another.
+ *
+ * For a follower: its request shows that it had not left the leader's term when its reads arrived, as its response to a heartbeat
+ * would. If the two servers are a majority, as with three voters, no round is needed.
  */
 import type { CoreState, Leadership } from "./core-state.ts";
-import type { CallId, ReadSafety } from "./effects.ts";
+import type { CallId, Input, ReadSafety } from "./effects.ts";
 import { becomeFollower } from "./election.ts";
-import { sendHeartbeats } from "./replication.ts";
+import { sendCommitIndex, sendHeartbeats } from "./replication.ts";
 
 /** Reads that wait for a round. */
 const READS_MAX = 16_384;
@@ -34,6 +37,24 @@ export function onRead(core: CoreState, calls: readonly CallId[], safety: ReadSa
   const needsCommit = safety !== "verify";
   leadership.reads.push(...calls.map((call) => ({ call, round, needsCommit })));
   sendHeartbeats(core);
+}
+
+export function onFollowerRead(
+  core: CoreState,
+  { call, follower, term, safety }: Extract<Input, { kind: "followerRead" }>,
+): void {
+  const { leadership, options, commitIndex } = core;
+  if (leadership === undefined || term !== core.term) {
+    core.emit({ kind: "refused", call, reason: "notLeader" });
+    return;
+  }
+  // The follower needs the commit index now, and a blocking query may wait there for the next one.
+  sendCommitIndex(core);
+  leadership.promptCommitFrom = core.now;
+  const isMajority = core.quorumValue((id) => Number(id === options.id || id === follower)) === 1;
+  if (isMajority && options.rules.knowsCommitIndex(commitIndex, leadership.firstIndex)) {
+    core.emit({ kind: "done", call, index: commitIndex });
+  } else onRead(core, [call], safety);
 }
 
 export function completeReads(core: CoreState): void {

@@ -53,7 +53,7 @@ export function replicateTo(core: CoreState, id: ServerId): void {
 export function sendCommitIndex(core: CoreState): void {
   for (const [id, peer] of core.leadership?.progress ?? []) {
     const isIdle = peer.mode === "pipeline" && peer.inflight < core.options.inflightMax;
-    if (isIdle && peer.sentCommit < core.commitIndex) sendFrom(core, id, peer);
+    if (isIdle && !peer.isLoading && peer.sentCommit < core.commitIndex) sendFrom(core, id, peer);
   }
 }
 

@@ -41,6 +41,13 @@ export interface Rules {
   readonly knowsCommitIndex: (commitIndex: Index, firstOfTerm: Index) => boolean;
   /** Thesis §6.4: a majority has confirmed the leader since the read arrived. */
   readonly isRoundConfirmed: (acceptedRound: number, readRound: number) => boolean;
+  /** Thesis §6.4: the response to a request that is already sent may lack a write that precedes the read. */
+  readonly joinsSentRequest: () => boolean;
+  /**
+   * Thesis §6.4: a follower reads after it has applied the read index. The term excludes a former leader that has restored a backup
+   * with a higher index, which no majority has stored.
+   */
+  readonly hasApplied: (applied: Position, read: Position) => boolean;
   /** Thesis §6.4.1. @param acceptedAtMs send time of the latest request that a majority has accepted */
   readonly isLeaseValid: (nowMs: number, acceptedAtMs: number, leaseMs: number) => boolean;
   /** After TimeoutNow, the target can be elected at any time, even during the lease. So the lease must end. */
@@ -66,6 +73,8 @@ export const RULES: Rules = {
     latestChange <= commitIndex && firstOfTerm <= commitIndex,
   knowsCommitIndex: (commitIndex, firstOfTerm) => commitIndex >= firstOfTerm,
   isRoundConfirmed: (acceptedRound, readRound) => acceptedRound >= readRound,
+  joinsSentRequest: () => false,
+  hasApplied: (applied, read) => applied.index >= read.index && applied.term >= read.term,
   isLeaseValid: (nowMs, acceptedAtMs, leaseMs) => nowMs < acceptedAtMs + leaseMs,
   keepsLeaseAfterTransfer: () => false,
   refusesVotes: (nowMs, refuseUntilMs) => nowMs < refuseUntilMs,

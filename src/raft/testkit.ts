@@ -248,6 +248,19 @@ export class TestCluster {
     return call;
   }
 
+  /** Delivers the request of a follower for a read index, with its current term. */
+  followerRead(id: ServerId, follower: ServerId, safety: ReadSafety): CallId {
+    const call = this.#call();
+    this.step(id, {
+      kind: "followerRead",
+      call,
+      follower,
+      term: this.at(follower).core.term,
+      safety,
+    });
+    return call;
+  }
+
   transfer(id: ServerId, to?: ServerId): CallId {
     const call = this.#call();
     this.step(id, { kind: "transfer", call, to });

@@ -61,6 +61,7 @@ const SERVER = {
   call: async (method: string, args: unknown) => replyOf(method, args),
   hooks: {
     raftStats: () => replyOf("Status.RaftStats", {}),
+    readIndex: async () => 1,
     fireEvent: async () => {},
     keyring: async () => [],
     datacenterMaps: () => [],

@@ -37,6 +37,8 @@ export {
   isLeaderRateLimited,
   serverRateLimited,
   isNoLeader,
+  isUnknownMethod,
+  unknownOutcome,
   isOutage,
   noServers,
   notSent,

@@ -5,7 +5,7 @@
 import { refused, RollcallError } from "../errors/index.ts";
 import { formatLastContact } from "../go/index.ts";
 import type { Command } from "../model/index.ts";
-import type { Change, Peer } from "../raft/index.ts";
+import type { Change, Peer, ReadIndexRequest } from "../raft/index.ts";
 import type { RaftStats } from "../rpc/index.ts";
 import type { ApplyResult, Store } from "./state/index.ts";
 
@@ -55,6 +55,10 @@ export interface Consensus extends AsyncDisposable {
    * writes.
    */
   confirm(): Promise<void>;
+  /** Like `confirm`, on a server that does not lead. Resolves to false if no leader responds, or this server is too far behind. */
+  followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
+  /** Returns the index that a follower must apply before it reads. @throws {RollcallError} `raft/no-leader` */
+  serveReadIndex(request: ReadIndexRequest): Promise<number>;
   /** Resolves once the configuration change is committed. */
   change(change: Change): Promise<void>;
   transferLeadership(to?: string): Promise<void>;
@@ -116,6 +120,8 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     },
     barrier: () => Promise.resolve(),
     confirm: () => Promise.resolve(),
+    followerRead: () => Promise.resolve(false),
+    serveReadIndex: () => Promise.resolve(lastIndex),
     change: refuse,
     transferLeadership: refuse,
     async restore(_slices, index, install) {

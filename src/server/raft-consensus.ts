@@ -14,6 +14,8 @@ import {
   type Configuration,
   type Peer,
   type Raft,
+  type RaftOptions,
+  type ReadIndexRequest,
   type StateMachine,
   type Transport,
 } from "../raft/index.ts";
@@ -25,7 +27,11 @@ import type { RaftStorage } from "./raft-storage.ts";
 const HEARTBEAT_TIMEOUT_MS = 1000;
 const ELECTION_TIMEOUT_MS = 1000;
 const LEASE_TIMEOUT_MS = 500;
-const COMMIT_TIMEOUT_MS = 50;
+const CONTACT_MS = 50;
+
+/** Followers answer blocking queries, so they need the commit index sooner than after hashicorp/raft's 50 ms. */
+const COMMIT_TIMEOUT_MS = 1;
+const COMMIT_PAUSE_MS = 5;
 
 const LIMITS = {
   batchEntriesMax: 256,
@@ -52,6 +58,7 @@ export interface RaftConsensusOptions {
   /** Returns a server's current address, which can be newer than the one in the Raft configuration. */
   readonly addressOf: (id: string, configured: string | undefined) => string | undefined;
   readonly supportsPreVote: (id: string) => boolean;
+  readonly requestReadIndex: NonNullable<RaftOptions<ApplyResult>["requestReadIndex"]>;
   /** Called when Raft has stopped because of an error. */
   readonly onFailure: (error: Error) => void;
 }
@@ -156,13 +163,15 @@ export class RaftConsensus implements Consensus {
       electionTimeoutMs: ELECTION_TIMEOUT_MS * multiplier,
       leaseTimeoutMs: LEASE_TIMEOUT_MS * multiplier,
       commitTimeoutMs: COMMIT_TIMEOUT_MS,
+      commitPauseMs: COMMIT_PAUSE_MS,
       // As in hashicorp/raft: autopilot treats a server as unhealthy after 200 ms without contact to the leader.
-      contactMs: COMMIT_TIMEOUT_MS,
+      contactMs: CONTACT_MS,
       snapshotIntervalMs: settings.snapshotIntervalMs,
       snapshotThreshold: settings.snapshotThreshold,
       trailingLogs: settings.trailingLogs,
       supportsPreVote: options.supportsPreVote,
       addressOf: options.addressOf,
+      requestReadIndex: options.requestReadIndex,
     });
     this.#raft = raft;
     this.#subscription = raft.subscribe((event) => {
@@ -211,6 +220,14 @@ export class RaftConsensus implements Consensus {
 
   async confirm(): Promise<void> {
     await this.#call((raft) => raft.readIndex("round"));
+  }
+
+  followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean> {
+    return this.#raft?.followerRead(safety) ?? Promise.resolve(false);
+  }
+
+  serveReadIndex(request: ReadIndexRequest): Promise<number> {
+    return this.#call((raft) => raft.serveReadIndex(request));
   }
 
   async change(change: Change): Promise<void> {

@@ -103,10 +103,10 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
 
   const state = createState(setup);
   const { store, quota } = state;
-  const raft = createRaft(setup, state, onApplied);
+  const rpc = createRpcPool(setup, store);
+  const raft = createRaft(setup, state, rpc, onApplied);
   const { consensus } = raft;
   const writes = createWrites(setup, state, consensus);
-  const rpc = createRpcPool(setup, store);
   const ca = createCaContext(setup, { store, raft, writes, delegate });
   const verifier = createVerifier(setup, { store, consensus, rpc });
   const backups = createBackups(setup, consensus, capture);
@@ -162,7 +162,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     isLeader: () => consensus.isLeader,
   });
   const port = scope.use(
-    await openRpcPort(setup, { ...parts, requestLimits, isOpen: () => isOpen }),
+    await openRpcPort(setup, { ...parts, leaderLoop, requestLimits, isOpen: () => isOpen }),
   );
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);

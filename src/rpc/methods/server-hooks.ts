@@ -16,6 +16,14 @@ export interface RaftStats {
   readonly LastIndex: number;
 }
 
+/** The request of a server for the index that it must apply before it answers reads. */
+export interface ReadIndexArgs {
+  readonly ID: string;
+  readonly Term: number;
+  /** Whether one of the reads is consistent: the leader must not rely on its lease. */
+  readonly Consistent: boolean;
+}
+
 export interface EventFire extends QueryOptions {
   readonly Name: string;
   /** The encoded event, see `encodeConsulUserEvent`. */
@@ -77,6 +85,7 @@ export interface ServerHooks {
   /** @throws {RollcallError} `request/refused` if `auto_encrypt.allow_tls` is not set */
   signClientAgent(request: SignArgs, signal: AbortSignal): Promise<SignedResponse>;
   raftStats(): RaftStats;
+  readIndex(request: ReadIndexArgs): Promise<number>;
   replica(): ReplicaHooks;
   /** Broadcasts the event in this datacenter. */
   fireEvent(request: EventFire, signal: AbortSignal): Promise<void>;

@@ -23,9 +23,15 @@ import {
   type ReplyCodec,
   type ServerMethod,
 } from "./method.ts";
-import type { RaftStats, ReplicaHooks } from "./server-hooks.ts";
+import type { RaftStats, ReadIndexArgs, ReplicaHooks } from "./server-hooks.ts";
 
 type NoArgs = Readonly<Record<string, never>>;
+
+const READ_INDEX_ARGS: ArgsCodec<ReadIndexArgs, ReadIndexArgs> = {
+  codec: msgpackCodec(struct("ReadIndexRequest", { Consistent: bool(), ID: text(), Term: int() })),
+  toWire: (args) => args,
+  fromWire: (wire) => wire,
+};
 
 export const STATUS = {
   /** The leader's RPC address; empty without a leader. */
@@ -52,6 +58,12 @@ export const STATUS = {
       ),
     ),
     handle: (hooks) => hooks.raftStats(),
+  }),
+  /** Consul does not have this method. Like `Status.RaftStats` it needs no token: the reply is only an index. */
+  "Status.ReadIndex": serverMethod<ReadIndexArgs, number>({
+    args: READ_INDEX_ARGS,
+    reply: unconvertedReply(msgpackCodec(int())),
+    handle: (hooks, request) => hooks.readIndex(request),
   }),
 };
 

@@ -7,6 +7,11 @@ import type { Consensus } from "../consensus.ts";
 import { forwardingDelegate } from "./forwarding.ts";
 import { SERVER_RULES } from "../server-rules.ts";
 
+const NO_LOCAL_READS = {
+  prepare: () => undefined,
+  call: () => Promise.reject(new Error("not used")),
+};
+
 /** A follower that has applied fewer entries than its leader. Both answer with their names. */
 function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
@@ -32,6 +37,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
     }) as unknown as Consensus,
     answersLocally: SERVER_RULES.answersLocally,
     local: { call: async () => answerOf("own", state.appliedIndex) },
+    localReads: NO_LOCAL_READS,
     leader: () => state.leader,
     callRemote: callRemote ?? (async () => answerOf("leader's", 10)),
     isReady: () => false,
@@ -150,6 +156,7 @@ test("long consistent reads that one heartbeat confirms start in portions, round
         return started.push((args as { Token: string }).Token);
       },
     },
+    localReads: NO_LOCAL_READS,
     leader: () => undefined,
     callRemote: () => Promise.reject(new Error("not used")),
     isReady: () => true,

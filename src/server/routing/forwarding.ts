@@ -1,7 +1,7 @@
 /**
- * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). Writes, and reads that must not be stale,
- * are handled by the leader. Equal blocking queries are forwarded once. Without a leader, callers wait for one, up to
- * `rpc_hold_timeout`.
+ * Forwards calls to the leader (Consul: `forward` in agent/consul/rpc.go). The leader handles writes, and the reads that
+ * this server cannot answer itself (local-reads.ts). Equal blocking queries are forwarded once. Without a leader, callers wait for
+ * one, up to `rpc_hold_timeout`.
  */
 import { RollcallError } from "../../errors/index.ts";
 import { clientOfToken, type Clock, type Random, type Scheduler } from "../../platform/index.ts";
@@ -24,8 +24,9 @@ import type {
 } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus.ts";
 import type { ServerRules } from "../server-rules.ts";
+import type { LocalReads } from "./local-reads.ts";
 
-/** Followers apply an entry about 50 ms after the leader has committed it. */
+/** Followers apply an entry up to 100 ms after a Consul leader has committed it. */
 const APPLY_WAIT_MS = 200;
 const APPLY_POLL_MS = 10;
 
@@ -39,6 +40,7 @@ interface ForwardingOptions {
   readonly answersLocally: ServerRules["answersLocally"];
   /** Handles calls with this server's own store. */
   readonly local: Delegate;
+  readonly localReads: Pick<LocalReads, "prepare" | "call">;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly leader: () => RemoteServer | undefined;
   readonly callRemote: <M extends MethodName>(
@@ -59,6 +61,7 @@ interface ForwardingOptions {
 
 export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
   const { clock, local, consensus, leader, callRemote, answersLocally, holdTimeoutMs } = forwarding;
+  const { localReads, scheduler } = forwarding;
   const retryOptions: LeaderRetryOptions = {
     ...forwarding,
     isRateLimited: isLeaderRateLimited,
@@ -77,6 +80,17 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
     },
     forwarding,
   );
+  const callAsFollower: Delegate["call"] = (method, args, options = {}) => {
+    const { Consistency, Token = "" } = args as Partial<QueryOptions>;
+    const preparing = localReads.prepare(method, Consistency);
+    if (preparing === undefined) return callLeader.call(method, args, options);
+    return preparing.then((isCurrent) => {
+      const call = () => (isCurrent ? localReads : callLeader).call(method, args, options);
+      // All reads of one read index continue together.
+      const turn = scheduler.yield(priorityOf(method), clientOfToken(Token), options.signal);
+      return turn === undefined ? call() : turn.then(call);
+    });
+  };
   /**
    * Highest index that the leader returned for a stale query. Later answers from this server's store must not be older.
    */
@@ -132,7 +146,7 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
         attemptCount += 1;
         if (consensus.isLeader)
           return callAsLeader(forwarding, method, current, options, attemptCount > 1);
-        if (leader() !== undefined) return callLeader.call(method, current, options);
+        if (leader() !== undefined) return callAsFollower(method, current, options);
         return mayAnswerStale() && !isReplaying() ? answerStale(current) : undefined;
       };
       const reply = callWithLeaderRetry(retryOptions, { method, args, signal, attempt });

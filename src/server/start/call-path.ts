@@ -8,6 +8,7 @@ import { localDelegate, type EndpointContext } from "../endpoints/index.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterForwardingDelegate } from "../routing/datacenter-router.ts";
 import { forwardingDelegate } from "../routing/forwarding.ts";
+import { LocalReads } from "../routing/local-reads.ts";
 import { secondaryDelegate } from "../routing/primary-datacenter.ts";
 import { noLeaderText } from "../routing/server-lookup.ts";
 import { withAppliedPermissions, type TokenCatchUp } from "../token-catch-up.ts";
@@ -49,7 +50,7 @@ function toDatacenter({ logger, meter, config }: ServerSetup, { wan }: CallPathO
 
 function toLeader(
   { platform: { clock, scheduler, random }, memory, config, tls, rules, lookup }: ServerSetup,
-  { raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
+  { endpoints: { store, acl }, raft, rpc, leaderLoop, tokenCatchUp, isLeaving }: CallPathOptions,
 ): Wrapper {
   // A development agent is always the leader.
   if (config.devMode) return (next) => next;
@@ -71,6 +72,15 @@ function toLeader(
       consensus,
       answersLocally: rules.answersLocally,
       local,
+      localReads: new LocalReads({
+        clock,
+        scheduler,
+        consensus,
+        store,
+        local,
+        hasReadIndex: raft.hasReadIndex,
+        hasTokens: () => acl?.tokens.hasTokens ?? true,
+      }),
       leader: raft.remoteLeader,
       callRemote,
       isReady: () => leaderLoop.isReady,

@@ -2,11 +2,11 @@
 import { MILLISECOND } from "../../go/index.ts";
 import type { Command } from "../../model/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
-import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
+import { isUnknownMethod, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
-import { FeatureGates, supportsPreVote } from "../feature-gates.ts";
+import { FeatureGates, mayServeReadIndex, supportsPreVote } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../fsm.ts";
 import { RaftConsensus } from "../raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../raft-storage.ts";
@@ -21,16 +21,26 @@ export interface RaftParts {
   readonly gates: FeatureGates;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly remoteLeader: () => RemoteServer | undefined;
+  /** Whether another server leads, and returns read indexes. */
+  readonly hasReadIndex: () => boolean;
 }
 
 export type OnApplied = (index: number, effects: ApplyEffects) => void;
 
 /** @param onApplied called for each command that has taken effect */
-export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnApplied): RaftParts {
+export function createRaft(
+  setup: ServerSetup,
+  state: LocalState,
+  rpc: RpcPool,
+  onApplied: OnApplied,
+): RaftParts {
   const { platform, logger, meter, config, scope, self, lookup, metrics, onFailure } = setup;
   const { store, changes } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
   const transport = createTransport(setup, () => consensus.members);
+  const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
+  /** The term of a leader that does not know `Status.ReadIndex`. After an upgrade, it can only lead in a later term. */
+  let termWithoutReadIndex = 0;
   const consensus: Consensus = config.devMode
     ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
     : new RaftConsensus({
@@ -46,9 +56,17 @@ export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnA
         settings: config.raft,
         addressOf: (id, configured) => lookup.addressOf(id, configured),
         supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
+        requestReadIndex: async ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
+          const args = { ID, Term, Consistent: safety === "round" };
+          try {
+            return await rpc.call({ name: nameOf(id), address }, "Status.ReadIndex", args, limits);
+          } catch (error) {
+            if (isUnknownMethod(error)) termWithoutReadIndex = Term;
+            throw error;
+          }
+        },
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
-  const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
   const recordLeader = (): void => {
     const { leader, lastIndex } = consensus;
     const known = leader && { name: nameOf(leader.id), isSelf: leader.id === self.id };
@@ -71,6 +89,11 @@ export function createRaft(setup: ServerSetup, state: LocalState, onApplied: OnA
       const { leader } = consensus;
       if (leader === undefined || leader.id === self.id) return undefined;
       return { name: nameOf(leader.id), address: leader.address };
+    },
+    hasReadIndex: () => {
+      const { leader, term } = consensus;
+      if (leader === undefined || leader.id === self.id) return false;
+      return term !== termWithoutReadIndex && mayServeReadIndex(lookup.byId(leader.id));
     },
   };
 }

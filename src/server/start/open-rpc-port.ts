@@ -1,8 +1,10 @@
 /** Connects port 8300 with the parts of a server that answer on it. */
+import { RollcallError } from "../../errors/index.ts";
 import { heapFull } from "../../limits/index.ts";
 import { priorityOf, type Delegate, type RpcHandlers, type Snapshots } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { raftStatsOf } from "../consensus.ts";
+import type { LeaderLoop } from "../leader/leader-loop.ts";
 import { datacenterMaps } from "../routing/datacenter-router.ts";
 import type { RequestLimits } from "../routing/request-limits.ts";
 import { listenRpc, type RpcPort } from "../rpc-port.ts";
@@ -16,6 +18,7 @@ import type { ServerSetup } from "./server-setup.ts";
 interface PortOptions {
   readonly store: Store;
   readonly raft: RaftParts;
+  readonly leaderLoop: LeaderLoop;
   readonly wan: Wan;
   readonly delegate: Delegate;
   readonly requestLimits: RequestLimits;
@@ -42,7 +45,18 @@ export function openRpcPort(
     gateways,
     scope,
   }: ServerSetup,
-  { store, raft, wan, delegate, requestLimits, snapshots, verifier, tokens, isOpen }: PortOptions,
+  {
+    store,
+    raft,
+    leaderLoop,
+    wan,
+    delegate,
+    requestLimits,
+    snapshots,
+    verifier,
+    tokens,
+    isOpen,
+  }: PortOptions,
 ): Promise<RpcPort> {
   const handlers: RpcHandlers = {
     refusalOf: (name, from) => requestLimits.refusalOf(name, from),
@@ -53,6 +67,15 @@ export function openRpcPort(
     ),
     hooks: {
       raftStats: () => raftStatsOf(raft.consensus),
+      // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
+      readIndex: ({ ID: follower, Term: term, Consistent }) =>
+        leaderLoop.isReady
+          ? raft.consensus.serveReadIndex({
+              follower,
+              term,
+              safety: Consistent ? "round" : "lease",
+            })
+          : Promise.reject(new RollcallError("raft/no-leader")),
       replica: () => verifier.hooks,
       fireEvent: wan.fireEvent,
       keyring: wan.keyring,

@@ -1,0 +1,155 @@
+/**
+ * Answers default and consistent reads on a server that does not lead: it applies the leader's read index, and reads its own store.
+ * Blocking queries wait here too, also during an election.
+ */
+import type { Clock, Scheduler } from "../../platform/index.ts";
+import {
+  routingOf,
+  unknownOutcome,
+  type Answer,
+  type CallOptions,
+  type Delegate,
+  type MethodName,
+  type Methods,
+  type QueryOptions,
+} from "../../rpc/index.ts";
+import type { Consensus } from "../consensus.ts";
+import type { Store } from "../state/index.ts";
+
+/** Their results contain memory that is not replicated: health of servers, state of streams, and the history since a start. */
+const LEADER_READS: ReadonlySet<MethodName> = new Set([
+  "Operator.RaftGetConfiguration",
+  "Peering.Read",
+  "Peering.List",
+  "Internal.RecentChanges",
+  "Internal.CatalogSummary",
+  "KVS.Versions",
+]);
+/** The leader creates the certificate authority at the first of these reads. */
+const CA_READS: ReadonlySet<MethodName> = new Set([
+  "ConnectCA.Roots",
+  "ConnectCA.ConfigurationGet",
+  "DiscoveryChain.Get",
+]);
+
+/** While queries block, the server checks at this interval that it still receives and applies the log. */
+const CHECK_MS = 1000;
+/** The blocking queries end after this number of intervals without a successful check. */
+const MISSED_CHECKS_MAX = 3;
+
+interface LocalReadsOptions {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly consensus: Pick<Consensus, "isLeader" | "isCaughtUp" | "followerRead">;
+  readonly store: Pick<Store, "view">;
+  /** Handles calls with this server's own store. */
+  readonly local: Delegate;
+  /** Whether the current leader returns read indexes. */
+  readonly hasReadIndex: () => boolean;
+  /** Whether the store has the tokens. If not, the leader's cache of them must outlast an outage of the primary datacenter. */
+  readonly hasTokens: () => boolean;
+}
+
+export class LocalReads {
+  readonly #options: LocalReadsOptions;
+  readonly #blocking = new Set<AbortController>();
+  #checkTimer: Disposable | undefined;
+  #missedChecks = 0;
+
+  constructor(options: LocalReadsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Resolves to true once the store has all writes that were acknowledged before this call; to false if the leader must answer.
+   * @returns undefined if the leader must answer, and that is known at once
+   */
+  prepare(
+    method: MethodName,
+    consistency: QueryOptions["Consistency"] = "default",
+  ): Promise<boolean> | undefined {
+    const { consensus, store, hasReadIndex, hasTokens } = this.#options;
+    if (consistency === "stale" || routingOf(method) !== "by-consistency") return undefined;
+    if (LEADER_READS.has(method) || !consensus.isCaughtUp || !hasReadIndex() || !hasTokens())
+      return undefined;
+    if (CA_READS.has(method) && store.view().ca.roots().length === 0) return undefined;
+    return consensus.followerRead(consistency === "consistent" ? "round" : "lease");
+  }
+
+  /**
+   * Answers a read for which `prepare` has resolved to true.
+   * @throws {CallFailure} like a lost connection to the leader, if the store stops being current while the query blocks
+   */
+  call<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    options: CallOptions,
+  ): Promise<Methods[M]["reply"]> {
+    const { MinQueryIndex = 0 } = args as Partial<QueryOptions>;
+    if (MinQueryIndex > 0) return this.#block(method, args, options.signal);
+    return this.#options.local.call(method, args, options).then(withoutAge);
+  }
+
+  async #block<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    signal: AbortSignal | undefined,
+  ): Promise<Methods[M]["reply"]> {
+    const { clock, local } = this.#options;
+    signal?.throwIfAborted();
+    // `AbortSignal.any` needs more memory, for each of thousands of queries.
+    const aborting = new AbortController();
+    const abort = (): void => aborting.abort(signal?.reason);
+    signal?.addEventListener("abort", abort);
+    this.#blocking.add(aborting);
+    this.#missedChecks = 0;
+    this.#checkTimer ??= clock.after(CHECK_MS, () => this.#check());
+    try {
+      const reply = await local.call(method, args, { signal: aborting.signal });
+      const isConsistent = (args as Partial<QueryOptions>).Consistency === "consistent";
+      if (isConsistent && !(await this.#isCurrent("round"))) throw notCurrent();
+      return withoutAge(reply);
+    } finally {
+      signal?.removeEventListener("abort", abort);
+      this.#blocking.delete(aborting);
+      if (this.#blocking.size === 0) this.#stopChecks();
+    }
+  }
+
+  #check(): void {
+    const { clock, scheduler } = this.#options;
+    this.#missedChecks += 1;
+    if (this.#missedChecks > MISSED_CHECKS_MAX) {
+      const error = notCurrent();
+      for (const query of this.#blocking) {
+        scheduler.add({ kind: "blocking queries", run: () => query.abort(error) });
+      }
+      this.#blocking.clear();
+      return this.#stopChecks();
+    }
+    this.#checkTimer = clock.after(CHECK_MS, () => this.#check());
+    void this.#isCurrent("lease").then((isCurrent) => {
+      if (isCurrent) this.#missedChecks = 0;
+    });
+  }
+
+  #stopChecks(): void {
+    this.#checkTimer?.[Symbol.dispose]();
+    this.#checkTimer = undefined;
+  }
+
+  /** This server can be elected while a query blocks. */
+  async #isCurrent(safety: "lease" | "round"): Promise<boolean> {
+    const { consensus, hasReadIndex } = this.#options;
+    if (consensus.isLeader) return safety === "lease";
+    return hasReadIndex() && consensus.followerRead(safety);
+  }
+}
+
+const notCurrent = (): Error => unknownOutcome("this server does not receive the leader's log");
+
+/** The result is as recent as the leader's. Clients compare `X-Consul-LastContact` with their limit for stale results. */
+function withoutAge<R>(reply: R): R {
+  const { meta } = (reply ?? {}) as Partial<Answer<object>>;
+  return meta?.KnownLeader === true ? { ...reply, meta: { ...meta, LastContactMs: 0 } } : reply;
+}

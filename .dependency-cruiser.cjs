@@ -270,6 +270,7 @@ const MODULES = {
     "msgpack",
     "acl",
     "hcl",
+    "tls",
     ...BASE,
   ],
 };

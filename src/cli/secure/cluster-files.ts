@@ -14,9 +14,10 @@ import {
   createAgentCertificate,
   type KeyPair,
 } from "../../connect/ca/index.ts";
-import { encodeBase64, parseIp } from "../../go/index.ts";
+import { encodeBase64, ipText, parseIp } from "../../go/index.ts";
 import { createUuid } from "../../model/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import type { Disk, Platform } from "../../platform/index.ts";
+import { Failure } from "../command.ts";
 
 export interface ClusterOptions {
   /** IP addresses or host names of the servers, without ports. */
@@ -93,8 +94,7 @@ export function createCertificateFiles(
   files.set(`authority/${domain}-agent-ca-key.pem`, authority.privateKey);
   addPair("operator", createAgentCertificate(platform, authority, { ...base, kind: "cli" }));
   for (const [directory, all] of servers) {
-    const names = { ipAddresses: all.filter(isIp), dnsNames: all.filter((one) => !isIp(one)) };
-    const request = { ...base, ...names, kind: "server" } as const;
+    const request = { ...base, ...namesOfAddresses(all), kind: "server" } as const;
     addPair(`${directory}/tls`, createAgentCertificate(platform, authority, request));
   }
   addPair("client/tls", createAgentCertificate(platform, authority, { ...base, kind: "client" }));
@@ -104,7 +104,47 @@ export function createCertificateFiles(
 export const createGossipKey = ({ random }: Pick<Platform, "random">): string =>
   encodeBase64(random.bytes(GOSSIP_KEY_BYTES));
 
+/** Only the owner can read the files. @throws {Failure} unless the directory is new or empty */
+export async function writeNewDirectory(
+  disk: Disk,
+  output: string,
+  files: ReadonlyMap<string, string>,
+): Promise<void> {
+  if (((await disk.list(output)) ?? []).length > 0) {
+    throw new Failure(`The directory ${output} is not empty. Nothing was written.`);
+  }
+  for (const [path, text] of files) {
+    await disk.makeDirectory(`${output}/${path}`.replace(/\/[^/]*$/, ""));
+    await disk.replace(`${output}/${path}`, Buffer.from(text));
+  }
+}
+
 const isIp = (text: string): boolean => parseIp(text) !== undefined;
+
+/** @throws {Failure} unless the address of a server is an IP address or a host name */
+export function checkAddress(address: string): void {
+  if (/^[\w.-]+$/.test(address) || isIp(address)) return;
+  throw new Failure(
+    `Invalid address ${quote(address)}: pass an IP address or a host name, without a port`,
+  );
+}
+
+/** Returns the same text for all spellings of an IP address or a host name. */
+export function canonicalAddress(address: string): string {
+  const bytes = parseIp(address);
+  return bytes === undefined ? address.toLowerCase() : ipText(bytes);
+}
+
+/** Returns the alternative names of a certificate for these addresses. */
+export const namesOfAddresses = (
+  addresses: readonly string[],
+): Record<"ipAddresses" | "dnsNames", readonly string[]> => ({
+  ipAddresses: addresses.filter(isIp),
+  dnsNames: addresses.filter((address) => !isIp(address)),
+});
+
+export const bindAddressOf = (address: string): string => (isIp(address) ? address : "0.0.0.0");
+
 /** JSON strings are valid in HCL. */
 export const quote = (text: string): string => JSON.stringify(text);
 
@@ -127,7 +167,7 @@ function serverConfig(
   nodeName: string,
   address: string,
 ): string {
-  const bindAddress = isIp(address) ? address : "0.0.0.0";
+  const bindAddress = bindAddressOf(address);
   // The first leader creates the token "master", which has all permissions.
   const tokens = { master: secrets.managementToken };
   return `${commonConfig(options, secrets, tokens)}

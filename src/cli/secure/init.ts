@@ -1,9 +1,8 @@
 /** `rollcall secure init`: writes the configuration, certificates and keys of a new or an existing cluster. */
-import { parseIp } from "../../go/index.ts";
 import { clientFlags } from "../client-flags.ts";
-import { Failure, type Command, type CommandContext } from "../command.ts";
+import { Failure, type Command } from "../command.ts";
 import { flag } from "../flags.ts";
-import { createClusterFiles } from "./cluster-files.ts";
+import { checkAddress, createClusterFiles, writeNewDirectory } from "./cluster-files.ts";
 import {
   createEncryptionFiles,
   readExistingCluster,
@@ -72,7 +71,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
         datacenter: flags.text("datacenter") || "dc1",
         domain: flags.text("domain") || "consul",
       });
-      await writeFiles(platform, output, files);
+      await writeNewDirectory(platform.disk, output, files);
       stdout(describeNewCluster(paths, servers));
       return 0;
     }
@@ -82,7 +81,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
     const [createFiles, describe] = cluster.usesTls
       ? [createReplacementFiles, describeReplacement]
       : [createEncryptionFiles, describeEncryption];
-    await writeFiles(platform, output, createFiles(platform, cluster, paths));
+    await writeNewDirectory(platform.disk, output, createFiles(platform, cluster, paths));
     stdout(describe(paths, cluster));
     return 0;
   },
@@ -92,26 +91,8 @@ function readServers([first, ...others]: readonly string[]): readonly [string, .
   if (first === undefined) throw new Failure("Missing SERVER-ADDRESS argument");
   const servers = [first, ...others] as const;
   for (const [at, server] of servers.entries()) {
-    if (!/^[\w.-]+$/.test(server) && parseIp(server) === undefined) {
-      throw new Failure(
-        `Invalid address ${JSON.stringify(server)}: pass an IP address or a host name, without a port`,
-      );
-    }
+    checkAddress(server);
     if (servers.indexOf(server) !== at) throw new Failure(`The address ${server} is given twice`);
   }
   return servers;
-}
-
-async function writeFiles(
-  { disk }: CommandContext["platform"],
-  output: string,
-  files: ReadonlyMap<string, string>,
-): Promise<void> {
-  if (((await disk.list(output)) ?? []).length > 0) {
-    throw new Failure(`The directory ${output} is not empty. Nothing was written.`);
-  }
-  for (const [path, text] of files) {
-    await disk.makeDirectory(`${output}/${path}`.replace(/\/[^/]*$/, ""));
-    await disk.replace(`${output}/${path}`, Buffer.from(text));
-  }
 }

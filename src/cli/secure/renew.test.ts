@@ -1,43 +1,86 @@
 /** `rollcall secure renew` with the files of `secure init`. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
-import { simPlatform } from "../../platform/sim/index.ts";
-import { runCli } from "../run-cli.ts";
-import { createTestHost, runScripted } from "../testkit.ts";
+import { runScripted } from "../testkit.ts";
+import { initCluster } from "./testkit.ts";
 
 const FOUR_YEARS_MS = 1461 * 86_400_000;
 
 test("renews each certificate with its names, its uses and its authority", async () => {
-  const platform = simPlatform({ seed: 1 });
-  const { host, output } = createTestHost(platform);
-  const read = async (path: string): Promise<Buffer> =>
-    Buffer.from((await platform.disk.read(`/out/${path}`)) ?? "");
+  const flags = ["-datacenter=eu", "-domain=corp.example"];
+  const { platform, read, secure } = await initCluster(
+    ...flags,
+    "10.0.0.1",
+    "db.example",
+    "fd00::3",
+  );
   const directories = ["client/tls", "operator", "server-1/tls", "server-2/tls", "server-3/tls"];
   const describeAll = () =>
     Promise.all(
       directories.map(async (directory) => {
-        const certificate = new X509Certificate(await read(`${directory}/certificate.pem`));
-        const { publicKey } = new X509Certificate(await read(`${directory}/ca.pem`));
-        const key = createPrivateKey(await read(`${directory}/key.pem`));
+        const certificate = new X509Certificate(await read(`secure/${directory}/certificate.pem`));
+        const { publicKey } = new X509Certificate(await read(`secure/${directory}/ca.pem`));
+        const key = createPrivateKey(await read(`secure/${directory}/key.pem`));
         expect(certificate.verify(publicKey) && certificate.checkPrivateKey(key)).toBe(true);
         const { subject, subjectAltName, keyUsage, validTo } = certificate;
         return { subject, subjectAltName, keyUsage, endYear: Number(validTo.split(" ").at(-2)) };
       }),
     );
-  const flags = ["-output=/out", "-datacenter=eu", "-domain=corp.example"];
-  await runCli(["secure", "init", ...flags, "10.0.0.1", "db.example", "fd00::3"], host);
   const before = await describeAll();
   platform.clock.jumpWall(FOUR_YEARS_MS);
-  expect(await runCli(["secure", "renew", "/out"], host), output.stderr).toBe(0);
+  const { exitCode, stdout, stderr } = await secure("renew");
+  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: "" });
   expect(await describeAll()).toEqual(before.map((one) => ({ ...one, endYear: one.endYear + 4 })));
-  expect(output.stdout).toContain("Renewed /out/server-1/tls: server.eu.corp.example, 10.0.0.1\n");
+  expect(stdout).toContain("Renewed secure/server-1/tls: server.eu.corp.example, 10.0.0.1\n");
+});
+
+test("refuses the authority of another cluster until all agents trust it", async () => {
+  const { read, write, readAll, secure } = await initCluster("10.0.0.1");
+  await secure("init", "-output=other", "10.0.0.1");
+  const trust = async (path: string): Promise<void> =>
+    write(path, (await read(path)) + (await read("other/operator/ca.pem")));
+  await trust("secure/client/tls/ca.pem");
+  await trust("secure/operator/ca.pem");
+  const before = await readAll();
+  expect(await secure("renew", "-authority=other/authority")).toEqual({
+    exitCode: 1,
+    stdout: "",
+    stderr:
+      "secure/server-1/tls/ca.pem does not contain the authority of other/authority, so agents would refuse its certificates. Nothing was written.\n",
+  });
+  expect(await readAll()).toEqual(before);
+  await trust("secure/server-1/tls/ca.pem");
+  expect((await secure("renew", "-authority=other/authority")).exitCode).toBe(0);
+  const { publicKey } = new X509Certificate(await read("other/operator/ca.pem"));
+  const renewed = new X509Certificate(await read("secure/server-1/tls/certificate.pem"));
+  expect(renewed.verify(publicKey)).toBe(true);
+});
+
+test("warns in the last year of the authority, and writes nothing after it", async () => {
+  const { platform, readAll, secure } = await initCluster("10.0.0.1");
+  platform.clock.jumpWall(2.4 * FOUR_YEARS_MS);
+  expect(await secure("renew")).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringContaining("Warning: the authority expires at") as string,
+  });
+  platform.clock.jumpWall(FOUR_YEARS_MS);
+  const before = await readAll();
+  expect((await secure("renew")).stderr).toContain("x509: certificate has expired");
+  expect(await readAll()).toEqual(before);
+});
+
+test("names the directory that the configuration uses, such as the default of version 0.1", async () => {
+  const { secure } = await initCluster("-config-dir=/etc/rollcall", "10.0.0.1");
+  for (const args of [["renew"], ["add-server", "10.0.0.2"]]) {
+    expect((await secure(...args)).stdout).toContain("chown -R root:rollcall /etc/rollcall\n");
+  }
 });
 
 test.each([
   [{}, "There are no certificates in secure. Pass the directory that rollcall secure init wrote."],
   [
     { "secure/operator/certificate.pem": "" },
-    "secure/authority contains no authority. Move it back from its safe place.",
+    "secure/authority contains no authority. Pass its directory with -authority.",
   ],
 ])("with the files %j: %s", async (files, error) => {
   const result = await runScripted({ args: ["secure", "renew"], files });

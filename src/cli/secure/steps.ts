@@ -1,4 +1,4 @@
-/** The steps that `rollcall secure init` prints after it has written its files. */
+/** The steps that the `rollcall secure` commands print after they have written their files. */
 import type { ExistingCluster } from "./existing-cluster.ts";
 
 /** The directory of packaging/rollcall.service. */
@@ -19,7 +19,7 @@ const groupOf = (configDir: string): string =>
   configDir.startsWith("/etc/consul.d") ? "consul" : "rollcall";
 
 /** Copies keep the mode 0600, with which an agent of another user cannot read them. */
-export const describeAccess = (configDir: string, indent = STEP_INDENT): string =>
+const describeAccess = (configDir: string, indent = STEP_INDENT): string =>
   `${indent}On each machine, let only root and the group of the agent read the files:
 ${indent}  chown -R root:${groupOf(configDir)} ${configDir}
 ${indent}  chmod -R u=rwX,g=rX,o= ${configDir}
@@ -92,10 +92,48 @@ ${describeAccess(configDir)}     Commands use their new certificate with:
 ${describeAuthority(output)}`;
 }
 
+export const describeRenewal = (configDir: string): string => `
+Copy certificate.pem and key.pem of each tls directory to ${configDir}/tls on
+its machines. Agents use them within 10 seconds, without a restart.
+${describeAccess(configDir, "")}`;
+
+interface NewServerFiles {
+  readonly output: string;
+  readonly address: string;
+  readonly configDir: string;
+  /** The directory of the server whose configuration was copied. */
+  readonly templateDir: string;
+  /** False for the directories of `secure init -existing`. */
+  readonly hasConfig: boolean;
+  readonly isTemplateBootstrapping: boolean;
+}
+
+export function describeNewServer(server: NewServerFiles): string {
+  const { output, address, configDir, templateDir } = server;
+  const missingConfig = `     These files contain no tokens and no gossip key, because the cluster is older
+     than its directory. First copy the configuration of a running server, delete
+     bootstrap and bootstrap_expect, and change the name and the addresses.
+`;
+  const bootstrap = `  4. Delete bootstrap_expect from ${templateDir}/agent.hcl, and on its machine.
+     Otherwise that server starts a second cluster after the loss of its data.
+`;
+  return `Wrote ${output} for ${address}, with the settings of ${templateDir}.
+The files contain secrets: only you can read them.
+
+Next steps:
+
+  1. Copy the content of ${output} to ${configDir} on ${address}.
+${server.hasConfig ? "" : missingConfig}${describeAccess(configDir)}  2. Start the server with an empty data directory. It votes after about 10 seconds:
+       rollcall operator raft list-peers
+  3. Add ${address} to retry_join of the other agents. They need no restart.
+${server.isTemplateBootstrapping ? bootstrap : ""}`;
+}
+
 const describeAuthority = (output: string): string =>
   `Then move ${output}/authority to a safe place without network access. Its key can
-sign certificates for servers. You need it for new servers, and for rollcall
-secure renew: the certificates are valid for a year.
+sign certificates for servers. You need it for rollcall secure add-server, and
+for rollcall secure renew: the certificates are valid for a year. Keep the other
+files too: both commands read them.
 `;
 
 const countServers = ({ length }: readonly unknown[]): string =>

@@ -1,0 +1,88 @@
+/** `rollcall secure add-server` with the files of `secure init`. interop/runbooks.test.ts starts such a server. */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { expect, test } from "vitest";
+import { loadConfigFiles } from "../../config/index.ts";
+import { httpsConfig } from "./cluster-files.ts";
+import { initCluster } from "./testkit.ts";
+
+const THREE = ["10.0.0.1", "10.0.0.2", "fd00::3"];
+
+test("writes a server with the settings of the first one, which does not bootstrap", async () => {
+  const { platform, secure, read, write, readAll } = await initCluster("-datacenter=eu", ...THREE);
+  await write("secure/server-1/backup.hcl", 'backup { path = "/mnt/backups" }\n');
+  const before = await readAll();
+  const { exitCode, stdout } = await secure("add-server", "10.0.0.4");
+  expect(exitCode).toBe(0);
+  expect(stdout).toContain("Wrote secure/server-4 for 10.0.0.4");
+  expect(await readAll()).toMatchObject(before);
+
+  const load = async (name: string) =>
+    (await loadConfigFiles([`secure/${name}`], { platform })).config;
+  const [first, added] = [await load("server-1"), await load("server-4")];
+  expect(added).toMatchObject({
+    server: true,
+    bootstrap: false,
+    bootstrapExpect: 0,
+    nodeName: "server-4",
+    bindAddr: "10.0.0.4",
+    datacenter: "eu",
+    acl: first.acl,
+    backup: first.backup,
+    gossip: { encrypt: first.gossip.encrypt },
+  });
+  expect(JSON.stringify(added).match(/10\.0\.0\.1\b/g)).toHaveLength(1); // In `retry_join`.
+
+  const certificate = new X509Certificate(await read("secure/server-4/tls/certificate.pem"));
+  const authority = new X509Certificate(await read("secure/server-4/tls/ca.pem"));
+  const key = createPrivateKey(await read("secure/server-4/tls/key.pem"));
+  expect(certificate.verify(authority.publicKey) && certificate.checkPrivateKey(key)).toBe(true);
+  expect(certificate.subjectAltName).toBe(
+    "DNS:server.eu.consul, DNS:localhost, IP Address:10.0.0.4, IP Address:127.0.0.1",
+  );
+});
+
+test("a later server also joins the servers that were added before it", async () => {
+  const { secure, read } = await initCluster("10.0.0.1");
+  const { stdout } = await secure("add-server", "-node=db", "db.example");
+  expect(stdout).toContain("Delete bootstrap_expect from secure/server-1/agent.hcl");
+  expect(await read("secure/server-db/agent.hcl")).toContain(
+    '\nnode_name = "db"\nbind_addr = "0.0.0.0"\n',
+  );
+  await secure("add-server", "10.0.0.3");
+  expect(await read("secure/server-3/agent.hcl")).toContain(
+    '\nretry_join = ["db.example", "10.0.0.1"]\n',
+  );
+});
+
+test("says what the directory of an existing cluster lacks", async () => {
+  const { platform, secure, read, write } = await initCluster("10.0.0.1");
+  await platform.disk.remove("secure/server-1/agent.hcl");
+  await write("secure/server-1/https.hcl", httpsConfig("10.0.0.1"));
+  expect((await secure("add-server", "10.0.0.2")).stdout).toContain("contain no tokens");
+  expect(await read("secure/server-2/https.hcl")).toBe(httpsConfig("10.0.0.2"));
+});
+
+test.each<[readonly string[], Record<string, string>, string]>([
+  [[], {}, "Missing ADDRESS argument"],
+  [["10.0.0.4:8300"], {}, 'Invalid address "10.0.0.4:8300"'],
+  [["10.0.0.2"], {}, "secure/server-2 already has the address 10.0.0.2."],
+  [["FD00:0::3"], {}, "secure/server-3 already has the address fd00::3."],
+  [["-node=../client", "10.0.0.4"], {}, 'Invalid name "../client"'],
+  [["-node=server-2", "10.0.0.4"], {}, "The directory secure/server-2 is not empty."],
+  [["10.0.0.4", "10.0.0.5"], {}, "There are no certificates in 10.0.0.5."],
+  [["-authority=usb", "10.0.0.4"], {}, "usb contains no authority."],
+  [["10.0.0.4"], { "client/agent.hcl": 'encrypt = "x"' }, "have different values of encrypt"],
+  [["10.0.0.4"], { "server-1/a.hcl": "bootstrap = true" }, "a.hcl sets bootstrap, which"],
+  [["10.0.0.4"], { "server-1/a.json": '{"bootstrap_expect": 3}' }, "sets bootstrap_expect"],
+  [["10.0.0.4"], { "server-1/a.hcl": 'advertise_addr = "192.0.2.1"' }, "sets advertise_addr"],
+  [["10.0.0.4"], { "server-1/a.hcl": 'addresses { dns = "10.0.0.1" }' }, "sets addresses"],
+  [["10.0.0.4"], { "server-1/a.hcl": "ports {" }, "Error reading secure/server-1/a.hcl"],
+])("%j with %j writes nothing: %s", async (args, files, error) => {
+  const { secure, write, readAll } = await initCluster(...THREE);
+  for (const [path, text] of Object.entries(files)) await write(`secure/${path}`, text);
+  const before = await readAll();
+  const { exitCode, stderr } = await secure("add-server", ...args);
+  expect(stderr).toContain(error);
+  expect(exitCode).toBe(1);
+  expect(await readAll()).toEqual(before);
+});

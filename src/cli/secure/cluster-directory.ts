@@ -1,0 +1,143 @@
+/** Reads the directory that `rollcall secure init` has written, for the commands that issue further certificates. */
+import { X509Certificate } from "node:crypto";
+import type { AgentCertificateRequest, KeyPair } from "../../connect/ca/index.ts";
+import { secondsTimestamp, type Disk } from "../../platform/index.ts";
+import { parseValidity } from "../../tls/index.ts";
+import { Failure, readNamedFile, type CommandContext } from "../command.ts";
+import { flag } from "../flags.ts";
+import { canonicalAddress, CERTIFICATE_DAYS } from "./cluster-files.ts";
+import { DEFAULT_CONFIG_DIR } from "./steps.ts";
+
+export const authorityFlag = flag(
+  "text",
+  "authority",
+  "Directory with the certificate and key of the authority. Default: authority in DIRECTORY.",
+  { value: "directory" },
+);
+
+export interface ClusterDirectory {
+  readonly authority: KeyPair;
+  /** The directory of the configuration on each machine. */
+  readonly configDir: string;
+  /** Sorted by name, with `server-2` before `server-10`. */
+  readonly issued: readonly IssuedCertificate[];
+}
+
+export interface IssuedCertificate {
+  /** Such as `server-1`, `client` or `operator`. */
+  readonly name: string;
+  /** The directory with `certificate.pem`, `key.pem` and `ca.pem`. */
+  readonly path: string;
+  /** Creates an equal certificate. It omits the names that every certificate gets. */
+  readonly request: Required<Omit<AgentCertificateRequest, "node">>;
+}
+
+const DAY_MS = 86_400_000;
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
+/** @throws {Failure} if a file is missing, or if agents would refuse the certificates of the authority */
+export async function readClusterDirectory(
+  { flags, platform: { disk, clock }, stderr }: CommandContext,
+  root: string,
+): Promise<ClusterDirectory> {
+  const found = await findCertificates(disk, root);
+  const authorityDir = flags.text("authority") || `${root}/authority`;
+  const authority = await readAuthority(disk, authorityDir);
+  const [signer] = parseCertificates(authority.certificate);
+  if (signer === undefined) throw new Failure(`${authorityDir} contains no valid certificate.`);
+  const issued: IssuedCertificate[] = [];
+  for (const { name, path } of found) {
+    const trusted = parseCertificates(await readTextFile(disk, `${path}/ca.pem`));
+    if (!trusted.some(({ publicKey }) => publicKey.equals(signer.publicKey))) {
+      throw new Failure(
+        `${path}/ca.pem does not contain the authority of ${authorityDir}, so agents would refuse its certificates. Nothing was written.`,
+      );
+    }
+    issued.push({ name, path, request: await readRequest(disk, `${path}/certificate.pem`) });
+  }
+  const endMs = parseValidity(signer.validTo);
+  if (endMs < clock.wallMs() + CERTIFICATE_DAYS * DAY_MS) {
+    stderr(
+      `Warning: the authority expires at ${secondsTimestamp(endMs)}, and its certificates with it. Replace it before (docs/runbooks/replace-agent-ca.md).\n`,
+    );
+  }
+  return { authority, issued, configDir: await readConfigDir(disk, root) };
+}
+
+async function findCertificates(
+  disk: Disk,
+  root: string,
+): Promise<readonly Omit<IssuedCertificate, "request">[]> {
+  const entries = (await disk.list(root)) ?? [];
+  const found = [];
+  for (const { name } of entries.filter(({ kind }) => kind === "directory")) {
+    const path = name === "operator" ? `${root}/${name}` : `${root}/${name}/tls`;
+    if ((await disk.read(`${path}/certificate.pem`)) !== undefined) found.push({ name, path });
+  }
+  if (found.length === 0) {
+    throw new Failure(
+      `There are no certificates in ${root}. Pass the directory that rollcall secure init wrote.`,
+    );
+  }
+  const sortKey = (name: string): string => name.replace(/\d+$/, (n) => n.padStart(9, "0"));
+  return found.toSorted((a, b) => (sortKey(a.name) < sortKey(b.name) ? -1 : 1));
+}
+
+async function readAuthority(disk: Disk, directory: string): Promise<KeyPair> {
+  const entries = (await disk.list(directory)) ?? [];
+  const file = entries.find(({ name }) => name.endsWith("-agent-ca.pem"));
+  if (file === undefined) {
+    throw new Failure(`${directory} contains no authority. Pass its directory with -authority.`);
+  }
+  const path = `${directory}/${file.name}`;
+  return {
+    certificate: await readTextFile(disk, path),
+    privateKey: await readTextFile(disk, path.replace(/\.pem$/, "-key.pem")),
+  };
+}
+
+/** The default of `secure init` was `/etc/rollcall` before version 1.0. */
+async function readConfigDir(disk: Disk, root: string): Promise<string> {
+  const bytes =
+    (await disk.read(`${root}/client/agent.hcl`)) ?? (await disk.read(`${root}/step-3.hcl`));
+  const config = Buffer.from(bytes ?? "").toString("utf8");
+  return /^cert_file *= "(.*)\/tls\/certificate\.pem"$/m.exec(config)?.[1] ?? DEFAULT_CONFIG_DIR;
+}
+
+export const readTextFile = async (disk: Disk, path: string): Promise<string> =>
+  Buffer.from(await readNamedFile(path, disk)).toString("utf8");
+
+async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate["request"]> {
+  const [{ subject = "", subjectAltName = "" } = {}] = parseCertificates(
+    await readTextFile(disk, path),
+  );
+  const [, name, kind, datacenter = "", domain = ""] =
+    /^CN=((\w+)\.([^.]+)\.(.+))$/m.exec(subject) ?? [];
+  if (kind !== "server" && kind !== "client" && kind !== "cli") {
+    throw new Failure(`${path} is not a certificate of rollcall secure init. Nothing was written.`);
+  }
+  const namesOf = (prefix: string): readonly string[] =>
+    subjectAltName
+      .split(", ")
+      .flatMap((entry) => (entry.startsWith(prefix) ? [entry.slice(prefix.length)] : []))
+      .filter((value) => value !== name && value !== "localhost" && value !== "127.0.0.1");
+  const ipAddresses = namesOf("IP Address:").map(canonicalAddress);
+  return {
+    kind,
+    datacenter,
+    domain,
+    days: CERTIFICATE_DAYS,
+    dnsNames: namesOf("DNS:"),
+    ipAddresses,
+  };
+}
+
+/** Omits invalid certificates. */
+const parseCertificates = (pem: string): readonly X509Certificate[] =>
+  (pem.match(PEM_CERTIFICATE) ?? []).flatMap((block) => {
+    try {
+      return [new X509Certificate(block)];
+    } catch {
+      return [];
+    }
+  });

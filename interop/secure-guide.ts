@@ -60,7 +60,8 @@ export function parseSecureGuide(markdown: string): readonly Block[] {
   ];
 }
 
-function prepare(command: string): Block {
+/** Returns a command that is repeated until it succeeds. */
+export function prepare(command: string): Block {
   return { kind: "command", command, output: "", until: "exit code 0", order: "same" };
 }
 
@@ -75,16 +76,20 @@ function toSecureCommand(command: string): string {
     .replaceAll("curl ", "$&-H X-Consul-Token:$CONSUL_HTTP_TOKEN ");
 }
 
-function parseTokens(markdown: string): readonly GuideToken[] {
+/** Returns the code spans in both cells of each row of the table "Token for | Needs". */
+export function parseTokenTable(markdown: string): readonly (readonly string[])[][] {
   const table = lexer(markdown).find(
     (token): token is Tokens.Table =>
       token.type === "table" && (token as Tokens.Table).header[0]?.text === "Token for",
   );
   if (table === undefined) throw new Error('the guide has no table "Token for | Needs"');
-  const rows = table.rows.map((cells) =>
+  return table.rows.map((cells) =>
     cells.map(({ text }) => [...text.matchAll(/`(.*?)`/g)].map(([, code = ""]) => code)),
   );
-  return [...rows, AGENT_ROW].map(([uses = [], needs = []], at) => ({
+}
+
+function parseTokens(markdown: string): readonly GuideToken[] {
+  return [...parseTokenTable(markdown), AGENT_ROW].map(([uses = [], needs = []], at) => ({
     uses,
     needs,
     secret: `20000000-0000-4000-8000-${String(at).padStart(12, "0")}`,

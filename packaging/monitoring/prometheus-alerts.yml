@@ -3,104 +3,107 @@ groups:
   - name: rollcall
     rules:
       - alert: RollcallNoLeader
-        expr: sum(consul_server_isLeader) < 1
+        expr: (sum(consul_server_isLeader) or vector(0)) < 1
         for: 30s
         labels: { severity: page }
         annotations:
           summary: The cluster has no leader; writes fail
-          description: "Run `rollcall operator raft list-peers -stale` on any server to find the failed servers. If they are permanently lost, read docs/recovery.md."
+          runbook: docs/runbooks/loss-of-quorum.md
       - alert: RollcallNoFailureTolerance
         expr: min(consul_autopilot_failure_tolerance) < 1
         for: 5m
         labels: { severity: page }
         annotations:
           summary: The failure of one more server causes a loss of quorum
-          description: "`/v1/operator/autopilot/health` lists the unhealthy servers. Restart them, or add new ones."
+          runbook: docs/runbooks/servers.md#a-server-has-failed
       - alert: RollcallServerStateDiffers
         expr: max(consul_verify_different) > 0
         labels: { severity: page }
         annotations:
           summary: A server has other data than the rest
-          description: "`rollcall operator verify` names the server. Start it with an empty data directory, then run the command again."
+          runbook: docs/runbooks/different-data.md#a-server-differs
       - alert: RollcallServerStateUnverified
         expr: max(consul_verify_unknown) > 0
         for: 1h
         labels: { severity: ticket }
         annotations:
           summary: The last verification could not compare the data of a server
-          description: "`rollcall operator verify` names the server and the reason."
+          runbook: docs/runbooks/different-data.md#a-server-was-not-compared
       - alert: RollcallBackupFails
         expr: max(consul_backup_failed) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
           summary: The leader cannot save or verify its backup
-          description: The log of the leader has the error (docs/backups.md).
+          runbook: docs/runbooks/failed-backups.md
       - alert: RollcallBackupTooOld
         expr: max(consul_backup_age / consul_backup_interval) > 3
         for: 15m
         labels: { severity: page }
         annotations:
           summary: The newest backup is older than three times `backup.interval`
-          description: The log of the leader has the error (docs/backups.md).
+          runbook: docs/runbooks/failed-backups.md
       - alert: RollcallAgentCertificateExpires
         expr: min by (instance) (consul_agent_tls_cert_expiry / 86400) < 14
         labels: { severity: ticket }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within 14 days"
-          description: Replace it, and reload the agent (docs/certificates.md).
+          runbook: docs/runbooks/renew-certificates.md
       - alert: RollcallMeshRootExpires
         expr: min(consul_mesh_active_root_ca_expiry / 86400) < 30
         labels: { severity: ticket }
         annotations:
           summary: The root certificate of the service mesh expires within 30 days
-          description: Replace the root (docs/service-certificates.md).
+          runbook: docs/runbooks/replace-mesh-ca.md#replace-the-root
       - alert: RollcallMeshIntermediateExpires
         expr: min(consul_mesh_active_signing_ca_expiry / 86400) < 4
         labels: { severity: page }
         annotations:
           summary: The certificate that signs for the service mesh expires within 4 days
-          description: The leader renews it after half of its lifetime. Its log says why Vault or the primary datacenter refuses.
+          runbook: docs/runbooks/replace-mesh-ca.md#the-signing-certificate-expires
       - alert: RollcallStorageNearlyFull
         expr: max(consul_state_size_bytes / consul_state_quota_bytes) > 0.8
         labels: { severity: page }
         annotations:
           summary: The data uses more than 80 % of the storage quota; at 100 %, writes fail
-          description: Delete data, or give the servers more memory (docs/operating.md).
+          runbook: docs/runbooks/full-cluster.md
       - alert: RollcallLimitExceeded
         expr: sum by (instance, limit) (increase(consul_limits_exceeded[15m])) > 0
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} refuses requests because of the limit {{ $labels.limit }}"
-          description: The warning `Limit exceeded` in its log names the client (docs/limits.md).
+          runbook: docs/runbooks/failed-requests.md#a-limit-is-exceeded
       - alert: RollcallFrequentLeaderChanges
         expr: sum(increase(consul_raft_state_leader[15m])) > 3
         labels: { severity: ticket }
         annotations:
           summary: The leader has changed more than three times in 15 minutes
-          description: Check the event loop delay of the servers (consul_runtime_loop_delay_ms), their disks, and the network between them.
+          runbook: docs/runbooks/slow-cluster.md#frequent-leader-changes
       - alert: RollcallSlowCommits
         expr: max(consul_raft_commitTime{quantile="0.99"}) > 1000
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: Writes take more than one second
-          description: The disks or processors of the servers are overloaded.
+          runbook: docs/runbooks/slow-cluster.md#slow-commits
       - alert: RollcallLateHeartbeats
         expr: max(consul_raft_leader_lastContact{quantile="0.9"}) > 500
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: Followers receive heartbeats too late, and may start an election
+          runbook: docs/runbooks/slow-cluster.md#late-heartbeats
       - alert: RollcallEventLoopBlocked
         expr: max by (instance) (consul_runtime_loop_delay_ms) > 1000
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: "The event loop of {{ $labels.instance }} is blocked for more than one second at a time"
+          runbook: docs/runbooks/slow-cluster.md#blocked-event-loop
       - alert: RollcallRpcErrors
         expr: (sum by (instance) (rate(consul_client_rpc_failed[5m])) or vector(0)) > 1
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "RPCs from {{ $labels.instance }} to the servers fail; see its log"
+          summary: "RPCs from {{ $labels.instance }} to the servers fail"
+          runbook: docs/runbooks/failed-requests.md#calls-to-the-servers-fail

@@ -1,4 +1,4 @@
-/** The comparison of the servers' states (docs/servers.md), and the messages that servers exchange for it. */
+/** The comparison of the servers' states (docs/runbooks/different-data.md), and the messages that servers exchange for it. */
 import { int, list, struct, text, type Static } from "./schema.ts";
 
 export const ReplicaResult = struct("ReplicaResult", {

@@ -77,7 +77,7 @@ test.each<[readonly string[], Record<string, string>, string]>([
   [["10.0.0.4"], { "server-1/a.hcl": 'advertise_addr = "192.0.2.1"' }, "sets advertise_addr"],
   [["10.0.0.4"], { "server-1/a.hcl": 'addresses { dns = "10.0.0.1" }' }, "sets addresses"],
   [["10.0.0.4"], { "server-1/a.hcl": "ports {" }, "Error reading secure/server-1/a.hcl"],
-])("%j with %j writes nothing: %s", async (args, files, error) => {
+])("%j with %j writes nothing: %s", { tags: "slow" }, async (args, files, error) => {
   const { secure, write, readAll } = await initCluster(...THREE);
   for (const [path, text] of Object.entries(files)) await write(`secure/${path}`, text);
   const before = await readAll();

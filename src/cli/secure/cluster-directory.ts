@@ -108,9 +108,8 @@ export const readTextFile = async (disk: Disk, path: string): Promise<string> =>
   Buffer.from(await readNamedFile(path, disk)).toString("utf8");
 
 async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate["request"]> {
-  const [{ subject = "", subjectAltName = "" } = {}] = parseCertificates(
-    await readTextFile(disk, path),
-  );
+  const [certificate] = parseCertificates(await readTextFile(disk, path));
+  const { subject = "", subjectAltName = "" } = certificate ?? {};
   const [, name, kind, datacenter = "", domain = ""] =
     /^CN=((\w+)\.([^.]+)\.(.+))$/m.exec(subject) ?? [];
   if (kind !== "server" && kind !== "client" && kind !== "cli") {

@@ -1,0 +1,61 @@
+#!/bin/bash
+# Stands in for the programs with which the runbooks manage machines; the name of a link to this file selects one.
+# A machine is a directory below ~/machines, and an address of 10.0.0.0/8 on the loopback interface.
+set -euo pipefail
+
+select_machine() {
+  export MACHINE_ADDRESS=$1 MACHINE=$HOME/machines/$1
+  mkdir -p "$MACHINE/etc/rollcall.d" "$MACHINE/var/lib" "$MACHINE/run"
+}
+to_machine_paths() { sed -E "s#/(etc/rollcall\.d|var/lib/rollcall)#$MACHINE&#g" "$@"; }
+is_running() { [ -e "$MACHINE/pid" ] && kill -0 "$(<"$MACHINE/pid")" 2>/dev/null; }
+
+read_config() {
+  # The agent of the systemd unit is not the owner of its files.
+  if find "$MACHINE/etc/rollcall.d" -type f ! -perm -g+r | grep .; then echo "permission denied"; exit 1; fi
+  rm -f "$MACHINE"/run/*
+  for file in "$MACHINE"/etc/rollcall.d/*.hcl; do to_machine_paths "$file" >"$MACHINE/run/${file##*/}"; done
+}
+
+start() {
+  if is_running; then return; fi
+  read_config
+  local identity=()
+  grep -q ^node_name "$MACHINE/run/agent.hcl" || identity=(-node=client -bind="$MACHINE_ADDRESS")
+  setsid rollcall agent -config-file="$HOME/timing.hcl" -config-dir="$MACHINE/run" -client="$MACHINE_ADDRESS" "${identity[@]}" \
+    >>"$MACHINE/log" 2>&1 </dev/null &
+  echo $! >"$MACHINE/pid"
+}
+
+stop() {
+  if is_running; then kill -"$1" "$(<"$MACHINE/pid")"; fi
+  while is_running; do sleep 0.05; done
+}
+
+case ${0##*/} in
+  ssh)
+    select_machine "$1"
+    shift
+    unset "${!CONSUL_@}"
+    bash -c "$(to_machine_paths <<<"$*")" 2>&1 | sed "s#$MACHINE##g"
+    ;;
+  scp)
+    target=${*: -1}
+    select_machine "${target%%:*}"
+    cp "${@:1:$#-1}" "$MACHINE${target#*:}"
+    ;;
+  systemctl)
+    case $1 in
+      start | enable) start ;;
+      stop | disable) stop TERM ;;
+      kill) stop KILL ;;
+      restart) stop TERM && start ;;
+      reload) read_config && kill -HUP "$(<"$MACHINE/pid")" ;;
+      *) exit 1 ;;
+    esac
+    ;;
+  journalctl) cat "$MACHINE/log" ;;
+  # The tests have only one user.
+  runuser) exec "${@:4}" ;;
+  chown) ;;
+esac

@@ -15,7 +15,8 @@ import {
 import { writeEverything } from "./write-everything.ts";
 import { sendRejectedRequests } from "./rejected-requests.ts";
 import { expectSameResponses, expectSameRecords, downloadSnapshot } from "./compare-servers.ts";
-import { http, ROLLCALL, run } from "./testkit.ts";
+import { CONSUL_VERSIONS } from "./consul-versions.ts";
+import { eventually, http, ROLLCALL, run } from "./testkit.ts";
 
 const KILLS = Number(process.env["KILLS"] ?? 0);
 const KILLS_MAX = 15 + KILLS;
@@ -180,3 +181,30 @@ describe.each(MIXTURES)("$title", ({ implementations, addresses }) => {
     }
   }
 });
+
+test.concurrent.each(CONSUL_VERSIONS)(
+  "a leader that runs Consul $version promotes a new server, but no read replica",
+  { timeout: 120_000 },
+  async ({ version, programs }) => {
+    const at = (host: number): string => `127.0.61.${(version === "1.8" ? 10 : 20) + host}`;
+    await using fleet = new ServerFleet([
+      `-retry-join=${at(1)}`,
+      '-hcl=autopilot { server_stabilization_time = "0s" last_contact_threshold = "5s" }',
+    ]);
+    fleet.start({ name: "c", address: at(1), implementation: programs.consul }, ["-bootstrap"]);
+    const implementation = programs.rollcall;
+    fleet.start({ name: "replica", address: at(2), implementation }, ["-read-replica"]);
+    await waitForLeader([at(1), at(2)]);
+    // It starts later, so the replica would be promoted no later than this one.
+    fleet.start({ name: "voter", address: at(3), implementation });
+    await waitForVoters(at(1), ["c", "replica?", "voter"]);
+    await http(at(2), "/v1/kv/a", { method: "PUT", body: "1" });
+    expect((await http(at(2), "/v1/kv/a?raw&consistent")).body).toBe("1");
+    await eventually(
+      "the replica has the key",
+      () => http(at(2), "/v1/kv/a?raw&stale"),
+      ({ body }) => body === "1",
+    );
+    await waitForVoters(at(1), ["c", "replica?", "voter"]);
+  },
+);

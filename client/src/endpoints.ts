@@ -2231,7 +2231,7 @@ export interface AutopilotServer {
   readonly Status: string;
   /** Metadata of the node */
   readonly Meta: Readonly<Record<string, string>> | null;
-  /** voter */
+  /** voter or read-replica */
   readonly NodeType: string;
 }
 
@@ -2247,6 +2247,8 @@ export interface AutopilotState {
   readonly Leader: string;
   /** IDs of the voters */
   readonly Voters: readonly string[] | null;
+  /** IDs of the read replicas */
+  readonly ReadReplicas?: readonly string[] | null;
 }
 
 export interface BackupStatus {

@@ -117,7 +117,6 @@ RaftProtocol raft_protocol
 RaftSnapshotInterval raft_snapshot_interval
 RaftSnapshotThreshold raft_snapshot_threshold
 RaftTrailingLogs raft_trailing_logs
-ReadReplica read_replica
 ServerRejoinAgeMax server_rejoin_age_max
 UseStreamingBackend use_streaming_backend
 XDSUpdateRateLimit xds.update_max_per_second
@@ -169,7 +168,11 @@ export function effectiveConfig({
     ...readKeys(FROM_KEYS, values),
     ...(isCurrent(config)
       ? laterSettings(config, values)
-      : { ...readKeys(LEGACY_KEYS, values), ...legacySettings(config, values) }),
+      : {
+          ...readKeys(LEGACY_KEYS, values),
+          ...legacySettings(config, values),
+          NonVotingServer: config.isReadReplica,
+        }),
     ...identity(config, nodeId, version),
     ...addresses(config),
     ...limits(config),
@@ -200,6 +203,7 @@ function laterSettings(config: RuntimeConfig, values: Values): object {
   const hasLocality = locality.region !== "" || locality.zone !== "";
   return {
     ...readKeys(LATER_KEYS, values),
+    ReadReplica: config.isReadReplica,
     ACLInitialManagementToken: "",
     ACLResolverSettings: {
       ACLDefaultPolicy: acl.defaultPolicy,

@@ -21,7 +21,6 @@ CertFile cert_file
 EncryptVerifyIncoming encrypt_verify_incoming
 EncryptVerifyOutgoing encrypt_verify_outgoing
 KeyFile key_file
-NonVotingServer non_voting_server
 StartJoinAddrsLAN start_join
 StartJoinAddrsWAN start_join_wan
 TLSPreferServerCipherSuites tls_prefer_server_cipher_suites

@@ -106,6 +106,7 @@ type Derived = Pick<
   | "server"
   | "bootstrap"
   | "bootstrapExpect"
+  | "isReadReplica"
   | "datacenter"
   | "primaryDatacenter"
   | "nodeName"
@@ -163,16 +164,17 @@ const DEPLOYMENT_TABLE = "See https://www.consul.io/docs/internals/consensus.htm
 function deriveBootstrap(
   settings: Settings,
   { warnings }: Diagnostics,
-): Pick<RuntimeConfig, "server" | "bootstrap" | "bootstrapExpect"> {
+): Pick<RuntimeConfig, "server" | "bootstrap" | "bootstrapExpect" | "isReadReplica"> {
   const server = settings.flag("server");
   const expect = settings.number("bootstrap_expect");
   const bootstrap = settings.flag("bootstrap");
+  const isReadReplica = settings.flag("read_replica") || settings.flag("non_voting_server");
   if (expect === 1 && server && !bootstrap) {
     warnings.push(
       "BootstrapExpect is set to 1; this is the same as Bootstrap mode.",
       "bootstrap = true: do not enable unless necessary",
     );
-    return { server, bootstrap: true, bootstrapExpect: 0 };
+    return { server, bootstrap: true, bootstrapExpect: 0, isReadReplica };
   }
   if (expect === 2) {
     warnings.push(
@@ -185,7 +187,7 @@ function deriveBootstrap(
   }
   if (expect > 1) warnings.push(`bootstrap_expect > 0: expecting ${expect} servers`);
   if (bootstrap) warnings.push("bootstrap = true: do not enable unless necessary");
-  return { server, bootstrap, bootstrapExpect: expect };
+  return { server, bootstrap, bootstrapExpect: expect, isReadReplica };
 }
 
 /** By default clients leave on SIGTERM and SIGINT, and servers on neither. */

@@ -57,6 +57,9 @@ export const KEY_MEANINGS: Readonly<Record<string, Readonly<Record<string, strin
     bootstrap: "Lets the server elect itself leader. Only for a datacenter with a single server.",
     bootstrap_expect:
       "Number of servers to wait for before a new cluster elects a leader. Use the same value on all servers.",
+    read_replica:
+      "Makes the server a [read replica](servers.md#read-replicas): it answers reads, and never votes.",
+    non_voting_server: "Earlier name of `read_replica`.",
     "locality.region": "Region of the node, which its record in the catalog shows.",
     "locality.zone": "Zone of the node, within its region.",
     auto_reload_config:

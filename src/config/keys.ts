@@ -44,6 +44,8 @@ export const KEYS: readonly KeyRow[] = [
   derived("server", "flag", false),
   derived("bootstrap", "flag", false),
   derived("bootstrap_expect", "int", 0),
+  derived("read_replica", "flag", false),
+  derived("non_voting_server", "flag", false),
   copied("data_dir", "text", "", "dataDir"),
 
   // Addresses and ports
@@ -464,9 +466,6 @@ export const KEYS: readonly KeyRow[] = [
   ignored("use_streaming_backend", "flag", "blocking queries return the same results"),
 
   // Consul Enterprise
-  ...group("", "non_voting_server read_replica", (key) =>
-    refused(key, "flag", false, "every server becomes a voter"),
-  ),
   enterprise("license_path", "text"),
   refused("partition", "text", "default", "all agents are in the default partition"),
   refused("audit.rpc_enabled", "flag", false, "the audit log has only HTTP requests"),

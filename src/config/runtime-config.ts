@@ -191,6 +191,7 @@ export interface RuntimeConfig {
   readonly server: boolean;
   readonly bootstrap: boolean;
   readonly bootstrapExpect: number;
+  readonly isReadReplica: boolean;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly nodeName: string;

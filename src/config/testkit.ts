@@ -72,6 +72,7 @@ export const testConfig: RuntimeConfig = {
   server: true,
   bootstrap: false,
   bootstrapExpect: 0,
+  isReadReplica: false,
   datacenter: "dc1",
   primaryDatacenter: "dc1",
   nodeName: "n1",

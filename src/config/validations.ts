@@ -242,6 +242,13 @@ const RULES: readonly Rule[] = [
     if (!settings.flag("bootstrap") || !bootstrap) return undefined;
     return "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive";
   },
+  ({ isReadReplica, server, devMode, bootstrap }) => {
+    if (!isReadReplica) return undefined;
+    if (!server) return "'read_replica = true' requires 'server = true'";
+    if (devMode) return "'read_replica = true' not allowed in dev mode";
+    if (!bootstrap) return undefined;
+    return "a read replica cannot elect itself: remove 'bootstrap = true' or 'bootstrap_expect = 1'";
+  },
   ({ checkOutputMaxSizeBytes }) =>
     checkOutputMaxSizeBytes < 1
       ? "check_output_max_size must be positive, to discard check output use the discard_check_output flag"

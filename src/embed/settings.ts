@@ -30,6 +30,10 @@ export interface Settings {
   readonly bootstrap?: boolean;
   /** Number of servers to wait for before a new cluster elects a leader. Use the same value on all servers. Default: 0. */
   readonly bootstrap_expect?: number;
+  /** Makes the server a read replica: it answers reads, and never votes. Default: false. */
+  readonly read_replica?: boolean;
+  /** Earlier name of `read_replica`. Default: false. */
+  readonly non_voting_server?: boolean;
   /** Directory for data that survives a restart. Required, except with `-dev`. */
   readonly data_dir?: string;
   /** Address to bind to for communication between agents. Default: "0.0.0.0". */

@@ -61,6 +61,8 @@ export interface ServerState {
   readonly Version: string;
   readonly Leader: boolean;
   readonly Voter: boolean;
+  /** Configured not to vote. It can still be a voter, until autopilot has demoted it. */
+  readonly ReadReplica: boolean;
   readonly RaftProtocol: string;
   readonly LastContactMs: number;
   readonly LastTerm: number;

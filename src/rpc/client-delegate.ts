@@ -7,7 +7,7 @@ import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/i
 import { isNoLeader, isServerRateLimited, noServers, outcomeOf } from "./call-failure.ts";
 import type { RemoteServer } from "./known-server.ts";
 import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
-import type { Delegate, MethodName, Methods } from "./methods/table.ts";
+import { routingOf, type Delegate, type MethodName, type Methods } from "./methods/table.ts";
 import type { RpcPool } from "./rpc-pool.ts";
 
 export interface ClientDelegateOptions {
@@ -63,7 +63,7 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
         args,
         signal,
         attempt: (current) => {
-          const server = servers.current;
+          const server = routingOf(method) === "leader" ? servers.voter : servers.current;
           if (server !== undefined) return send(server, method, current, signal);
           if (servers.isJoining) return undefined;
           throw noServers();
@@ -85,13 +85,17 @@ export interface ServerListOptions {
   readonly ping: (server: RemoteServer) => Promise<void>;
 }
 
+interface ListedServer extends RemoteServer {
+  readonly tags?: { readonly NonVoter: boolean };
+}
+
 /**
  * The servers of a client's datacenter. Calls are sent to the first one, over one connection, until that server fails
- * or the list is rebalanced.
+ * or the list is rebalanced. Writes skip read replicas, so that a slow one does not delay them.
  */
 export class ServerList implements Disposable {
   readonly #options: ServerListOptions;
-  #servers: readonly RemoteServer[] = [];
+  #servers: readonly ListedServer[] = [];
   #timer: Disposable | undefined;
   /** Defined during the first join. */
   #joinListeners: Set<() => void> | undefined;
@@ -104,6 +108,11 @@ export class ServerList implements Disposable {
 
   get current(): RemoteServer | undefined {
     return this.#servers[0];
+  }
+
+  /** The first server that is not a read replica; `current` if there is none. */
+  get voter(): RemoteServer | undefined {
+    return this.#servers.find(({ tags }) => tags?.NonVoter !== true) ?? this.current;
   }
 
   get count(): number {
@@ -133,7 +142,7 @@ export class ServerList implements Disposable {
   }
 
   /** Adds a server, or changes its address. */
-  add(server: RemoteServer): void {
+  add(server: ListedServer): void {
     const at = this.#servers.findIndex(({ name }) => name === server.name);
     if (at < 0) {
       // At a random position, so that clients that learn of the servers in the same order use different ones.
@@ -148,10 +157,10 @@ export class ServerList implements Disposable {
   }
 
   /** Moves a server that failed, or has no leader, to the end. */
-  demote(server: RemoteServer): void {
-    const [first, ...others] = this.#servers;
-    if (first === undefined || first.name !== server.name || others.length === 0) return;
-    this.#servers = [...others, first];
+  demote({ name }: RemoteServer): void {
+    const used = [this.current, this.voter].find((server) => server?.name === name);
+    if (used === undefined) return;
+    this.#servers = [...this.#servers.filter((server) => server !== used), used];
   }
 
   [Symbol.dispose](): void {
@@ -182,9 +191,10 @@ export class ServerList implements Disposable {
       } catch {
         continue;
       }
-      const isListed = this.#servers.some(({ name }) => name === server.name);
-      if (!isListed) continue;
-      this.#servers = [server, ...this.#servers.filter(({ name }) => name !== server.name)];
+      // Its address and tags may have changed meanwhile.
+      const listed = this.#servers.find(({ name }) => name === server.name);
+      if (listed === undefined) continue;
+      this.#servers = [listed, ...this.#servers.filter((other) => other !== listed)];
       return;
     }
   }

@@ -68,7 +68,9 @@ export class BootstrapExpect implements Disposable {
     }
     const servers = this.#candidates();
     if (servers === undefined) return;
-    if (servers.filter(({ tags }) => !tags.NonVoter).length < expect) return;
+    // The leader adds read replicas later: voters that know different ones must write the same entry.
+    const voters = servers.filter(({ tags }) => !tags.NonVoter);
+    if (voters.length < expect) return;
     for (const server of servers) {
       const peers = await this.#peersOf(server);
       if (this.#isDone) return;
@@ -82,10 +84,10 @@ export class BootstrapExpect implements Disposable {
       }
     }
     logger.info("Found expected number of peers, attempting bootstrap", {
-      peers: servers.map(({ address }) => address).join(","),
+      peers: voters.map(({ address }) => address).join(","),
     });
     this.#done.abort();
-    await consensus.bootstrap(servers.map(({ id, address }) => ({ id, address })));
+    await consensus.bootstrap(voters.map(({ id, address }) => ({ id, address })));
   }
 
   /** Returns the servers that are alive; undefined if one has a conflicting configuration. */

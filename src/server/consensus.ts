@@ -136,9 +136,15 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
   };
 }
 
-export function raftStatsOf(consensus: Consensus): RaftStats {
+/**
+ * The last contact to a leader that a read replica reports: a year ago. Consul and Rollcall 0.1 ignore its tag, and would promote it once
+ * it is healthy. Consul 1.16 reads "never" as 0. Our autopilot measures that contact itself.
+ */
+export const REPLICA_CONTACT_MS = 365 * 86_400_000;
+
+export function raftStatsOf(consensus: Consensus, isReadReplica: boolean): RaftStats {
   return {
-    LastContact: formatLastContact(consensus.lastContactMs),
+    LastContact: formatLastContact(isReadReplica ? REPLICA_CONTACT_MS : consensus.lastContactMs),
     LastTerm: consensus.lastTerm,
     LastIndex: consensus.lastIndex,
   };

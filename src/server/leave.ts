@@ -7,9 +7,9 @@ import type { Consensus } from "./consensus.ts";
 const REMOVAL_WAIT_MS = 5000;
 const POLL_MS = 50;
 
-/** Transfers leadership to another server, if this server is the leader and there is another one. */
+/** Transfers leadership to another server, if this server is the leader and there is another voter. */
 export async function transferLeadershipAway(consensus: Consensus, logger: Logger): Promise<void> {
-  if (!consensus.isLeader || consensus.members.length < 2) return;
+  if (!consensus.isLeader || consensus.members.filter(({ isVoter }) => isVoter).length < 2) return;
   try {
     await consensus.transferLeadership();
     logger.info("successfully transferred leadership");
@@ -34,8 +34,8 @@ export async function waitForRemoval({
   drainMs,
 }: RemovalWait): Promise<void> {
   const isMember = (): boolean => consensus.members.some(({ id }) => id === ownId);
-  // A single server has no clients to drain and no leader that could remove it.
-  if (consensus.members.every(({ id }) => id === ownId)) return;
+  // Without another voter, no other server can take the writes of its clients, or remove it.
+  if (consensus.members.every(({ id, isVoter }) => id === ownId || !isVoter)) return;
   const { signal } = new AbortController();
   await pause(clock, drainMs, signal);
   const deadline = clock.now() + REMOVAL_WAIT_MS;

@@ -22,12 +22,15 @@ export interface ServerMember {
   readonly isReachable: boolean;
 }
 
-/** The servers in the gossip pool of the datacenter, which are known without a leader. */
+export const isReadReplica = ({ Tags }: Member): boolean => Tags?.["read_replica"] === "1";
+
+/** The servers in the gossip pool of the datacenter that count for a quorum. They are known without a leader. */
 export const serverMembers = (members: readonly Member[], dc: string): readonly ServerMember[] =>
   members
     .filter(
       ({ Tags, Status }) => Tags?.["role"] === "consul" && Tags["dc"] === dc && Status !== LEFT,
     )
+    .filter((member) => !isReadReplica(member))
     .map(({ Name, Addr, Status }) => ({
       name: Name,
       address: Addr,

@@ -181,7 +181,7 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName):
     RaftVersion: 3,
     Bootstrap: config.bootstrap,
     Expect: config.bootstrapExpect,
-    NonVoter: false,
+    NonVoter: config.isReadReplica,
     // Consul before 1.8 calls only servers with this tag with TLS.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
     // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv: Raft pre-vote.

@@ -98,7 +98,7 @@ export class PoolJoiner implements Disposable {
     const { datacenter, server: isServer } = config;
     const isSelected = createRejoinSampler(this.#random);
     // `retry_join` usually lists the server itself, so the first join can succeed without reaching another server.
-    let wasLost = pool === "lan" && config.bootstrapExpect > 1;
+    let wasLost = pool === "lan" && (config.bootstrapExpect > 1 || config.isReadReplica);
     const shouldJoin = (): boolean => {
       const members = (pool === "lan" ? pools.lan : pools.wan)?.members() ?? [];
       wasLost = hasLostServers({ pool, members, datacenter, isServer, wasLost });

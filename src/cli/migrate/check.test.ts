@@ -173,9 +173,11 @@ const CASES: readonly (readonly [Changes | Uint8Array, ...findings: string[]])[]
   [{ tags: { s1: { build: "1.8.7:" }, s2: ROLLCALL } }, "difference way-back-to-1.8: s2"],
   [{ datacenters: ["dc1", "dc2"] }, "difference datacenters: dc2"],
   [config("server = true bootstrap_expect = 3")],
+  [config("server = true read_replica = true")],
+  [{ tags: { s2: { nonvoter: "1" } } }, "blocker read-replicas: s2"],
   [
-    config("read_replica = true"),
-    "blocker config-errors: read_replica is not supported: every server becomes a voter",
+    { tags: { s2: { ...ROLLCALL, read_replica: "1" } }, peers: { s2: { Voter: false } } },
+    "wait servers-missing: 2 of 3 servers",
   ],
   [
     config('log_level = "loud"'),

@@ -4,7 +4,7 @@ import { unsupportedPartOf } from "../../connect/config-entries/index.ts";
 import { faultOfEntry } from "../../connect/xds/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { isAtLeast, requiresJwt, unsupportedFieldOf } from "../../model/index.ts";
-import type { Cluster, ClusterAgent } from "./read-cluster.ts";
+import { isReadReplica, type Cluster, type ClusterAgent } from "./read-cluster.ts";
 import type { SnapshotInventory } from "./snapshot-inventory.ts";
 
 export interface Facts {
@@ -56,9 +56,13 @@ const proxies = (
 ): string[] =>
   snapshot.proxies.filter(matches).map(({ node, service }) => `${service.ID} on ${node}`);
 
+/** Read replicas do not count for a quorum, and a Consul leader always reports them as unhealthy. */
+const votingServers = (cluster: Cluster | undefined): Cluster["servers"] =>
+  (cluster?.servers ?? []).filter(({ role }) => role !== "replica");
+
 const isOfAcls = (field: string): boolean => field.startsWith("ACL");
 
-const ENTERPRISE_TAGS = ["ft_ns", "ft_ap", "ap", "segment", "nonvoter", "read_replica"];
+const ENTERPRISE_TAGS = ["ft_ns", "ft_ap", "ap", "segment"];
 const AUTH_METHOD_TYPES = new Set(["jwt", "kubernetes", "oidc"]);
 
 const BLOCKERS: readonly Row[] = [
@@ -75,6 +79,11 @@ const BLOCKERS: readonly Row[] = [
     ),
   ],
   [
+    "read-replicas",
+    "Consul lets these servers vote despite read_replica. Rollcall would not. Restart them without it, and add read replicas after the move.",
+    agents((agent) => !agent.isRollcall && isReadReplica(agent)),
+  ],
+  [
     "config-errors",
     "An agent does not start with this configuration.",
     ({ config }) => config?.errors ?? [],
@@ -83,7 +92,7 @@ const BLOCKERS: readonly Row[] = [
     "bootstrap",
     "These servers would form a new cluster after their replacement. Restart them without bootstrap or bootstrap_expect = 1.",
     (facts) =>
-      (facts.cluster?.servers.length ?? 0) > 1
+      votingServers(facts.cluster).length > 1
         ? agents(({ tags }) => tags["bootstrap"] === "1")(facts)
         : [],
   ],
@@ -176,7 +185,7 @@ const WAITS: readonly Row[] = [
     "servers-not-ready",
     "These servers are not healthy voters with all data.",
     ({ cluster }) =>
-      (cluster?.servers ?? [])
+      votingServers(cluster)
         .filter(({ role, isHealthy }) => !isHealthy || role === "nonvoter")
         .map(({ name }) => name),
   ],
@@ -186,7 +195,7 @@ const WAITS: readonly Row[] = [
     ({ cluster }) => {
       if (cluster === undefined || isSingleServer(cluster)) return [];
       const wanted = Math.max(3, expectedServers(cluster));
-      const { length } = cluster.servers;
+      const { length } = votingServers(cluster);
       return length < wanted ? [`${length} of ${wanted} servers`] : [];
     },
   ],
@@ -197,7 +206,7 @@ const expectedServers = ({ servers }: Cluster): number =>
 
 /** Such a cluster moves with a snapshot. */
 export const isSingleServer = (cluster: Cluster): boolean =>
-  cluster.servers.length === 1 && expectedServers(cluster) === 1;
+  votingServers(cluster).length === 1 && expectedServers(cluster) === 1;
 
 /** Whether a server runs Consul 1.8, or presents itself so. */
 export function runsConsul18({ cluster, snapshot }: Facts): boolean {

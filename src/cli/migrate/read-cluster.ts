@@ -26,7 +26,7 @@ export interface ClusterServer {
   readonly name: string;
   /** Undefined for a server that only the Raft configuration has. */
   readonly agent: ClusterAgent | undefined;
-  readonly role: "leader" | "follower" | "nonvoter" | "joining";
+  readonly role: "leader" | "follower" | "nonvoter" | "replica" | "joining";
   /** Alive, in contact with the leader, and caught up, as Autopilot defines it. */
   readonly isHealthy: boolean;
 }
@@ -98,7 +98,8 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
   const inRaft = peers.map(({ ID, Address, Leader, Voter }): ClusterServer => {
     const agent = agents.find(({ isServer, tags }) => isServer && tags["id"] === ID);
     const isHealthy = agent?.isAlive === true && health.some((one) => one.ID === ID && one.Healthy);
-    const follower = Voter ? "follower" : "nonvoter";
+    const nonvoter = agent?.isRollcall === true && isReadReplica(agent) ? "replica" : "nonvoter";
+    const follower = Voter ? "follower" : nonvoter;
     return { name: agent?.name ?? Address, agent, role: Leader ? "leader" : follower, isHealthy };
   });
   const joining = agents
@@ -120,6 +121,9 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
     servers: [...inRaft, ...joining].toSorted(byName),
   };
 }
+
+export const isReadReplica = ({ tags }: ClusterAgent): boolean =>
+  "nonvoter" in tags || "read_replica" in tags;
 
 /** Returns `1.16.4` for `1.16.4+ent:abc`. */
 export const versionIn = (build: string): string => /^[\d.]*/.exec(build)?.[0] ?? "";

@@ -27,6 +27,7 @@ const Server = struct("AutopilotServer", {
   LastContact: duration(),
   LastTerm: int(),
   LastIndex: int(),
+  ReadReplica: bool(),
   Meta: map(text()),
 });
 const State = struct("AutopilotState", {
@@ -35,6 +36,7 @@ const State = struct("AutopilotState", {
   OptimisticFailureTolerance: int(),
   Leader: text(),
   Voters: list(text()),
+  ReadReplicas: list(text()),
   Servers: map(Server),
 });
 const decodeState = jsonDecoder(State, { unknown: "ignore" });
@@ -70,6 +72,7 @@ const FORMATS: Readonly<Record<string, (body: string) => string>> = {
 
 function describeState(state: Static<typeof State>): string {
   const servers = Object.entries(state.Servers ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  const replicas = (state.ReadReplicas ?? []).map((id) => `   ${id}`);
   return [
     `Healthy:                      ${state.Healthy}`,
     `Failure Tolerance:            ${state.FailureTolerance}`,
@@ -77,6 +80,7 @@ function describeState(state: Static<typeof State>): string {
     `Leader:                       ${state.Leader}`,
     "Voters:",
     ...(state.Voters ?? []).map((id) => `   ${id}`),
+    ...(replicas.length > 0 ? ["Read Replicas:", ...replicas] : []),
     "Servers:",
     ...servers.flatMap(([id, server]) => [`   ${id}`, ...describeServer(server), ""]),
   ].join("\n");
@@ -93,6 +97,7 @@ const describeServer = (server: Static<typeof Server>): readonly string[] => [
   `      Last Contact:    ${formatDuration(server.LastContact)}`,
   `      Last Term:       ${server.LastTerm}`,
   `      Last Index:      ${server.LastIndex}`,
+  ...(server.ReadReplica ? ["      Read Replica:    true"] : []),
   "      Meta",
   ...Object.entries(server.Meta ?? {}).map(
     ([key, value]) => `         ${goQuote(key)}: ${goQuote(value)}`,

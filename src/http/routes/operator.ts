@@ -84,12 +84,13 @@ const AUTOPILOT_STATE = struct("AutopilotState", {
       ReadReplica: bool(),
       Status: text({ description: "leader, voter or non-voter" }),
       Meta: map(text(), { description: "Metadata of the node" }),
-      NodeType: text({ description: "voter" }),
+      NodeType: text({ description: "voter or read-replica" }),
     }),
     { description: "By ID" },
   ),
   Leader: text({ description: "ID of the leader" }),
   Voters: list(text(), { description: "IDs of the voters" }),
+  ReadReplicas: omitEmpty(list(text(), { description: "IDs of the read replicas" })),
 });
 
 const Transferred = struct("RaftTransferLeaderReply", { Success: bool() });
@@ -234,14 +235,14 @@ async function getAutopilotState(request: HttpRequest): Promise<HttpResponse> {
           NodeStatus: server.SerfStatus,
           LastContact: server.LastContactMs * MILLISECOND,
           StableSince: secondsTimestamp(server.StableSinceMs),
-          ReadReplica: false,
           Status: server.Leader ? "leader" : server.Voter ? "voter" : "non-voter",
-          NodeType: "voter",
+          NodeType: server.ReadReplica ? "read-replica" : "voter",
         },
       ]),
     ),
     Leader: servers.find(({ Leader }) => Leader)?.ID ?? "",
     Voters: servers.filter(({ Voter }) => Voter).map(({ ID }) => ID),
+    ReadReplicas: servers.filter(({ ReadReplica }) => ReadReplica).map(({ ID }) => ID),
   });
   return respond(body);
 }

@@ -146,6 +146,7 @@ const serverStates = codecOf(
       Version: text,
       Leader: bool,
       Voter: bool,
+      ReadReplica: bool,
       RaftProtocol: text,
       LastContactMs: float64,
       LastTerm: uint64,
@@ -201,7 +202,7 @@ const AUTOPILOT_STATE_REPLY: ReplyCodec<readonly ServerWithMeta[], unknown, Auto
             NodeStatus: state.SerfStatus,
             RaftVersion: Number(state.RaftProtocol) || 0,
             IsLeader: state.Leader,
-            NodeType: "voter",
+            NodeType: state.ReadReplica ? "read-replica" : "voter",
           },
           State: state.Leader ? "leader" : state.Voter ? "voter" : "non-voter",
           Stats: { ...state, LastContact: Math.round(state.LastContactMs * MILLISECOND) },
@@ -399,6 +400,8 @@ function healthOf(server: ServerHealth | undefined): Health {
     LastTerm,
     LastIndex,
     Healthy,
+    // Consul's autopilot treats no server as a read replica.
+    ReadReplica: false,
     StableSinceMs: wallMs(server.StableSince),
   };
 }
@@ -409,6 +412,7 @@ export const UNKNOWN_HEALTH: Health = {
   LastTerm: 0,
   LastIndex: 0,
   Healthy: false,
+  ReadReplica: false,
   StableSinceMs: 0,
 };
 

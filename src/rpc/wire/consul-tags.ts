@@ -33,6 +33,7 @@ export interface ServerTags extends AgentTags {
   readonly Bootstrap: boolean;
   /** `bootstrap_expect`; 0 if it was not given. */
   readonly Expect: number;
+  /** Whether it is a read replica. Consul 1.8 knows only the tag `nonvoter`. */
   readonly NonVoter: boolean;
   /** Whether clients must use TLS on its RPC port. */
   readonly UseTLS: boolean;
@@ -70,7 +71,7 @@ export function serverTags(server: ServerTags, pool: "lan" | "wan"): Tags {
     ...(server.GrpcTlsPort === undefined ? {} : { grpc_tls_port: String(server.GrpcTlsPort) }),
     ...(Bootstrap ? { bootstrap: "1" } : {}),
     ...(Expect > 0 ? { expect: String(Expect) } : {}),
-    ...(NonVoter ? { nonvoter: "1" } : {}),
+    ...(NonVoter ? { nonvoter: "1", read_replica: "1" } : {}),
     ...(UseTLS ? { use_tls: "1" } : {}),
     ...Object.fromEntries(features),
   };

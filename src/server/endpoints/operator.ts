@@ -32,8 +32,12 @@ export const operatorHandlers: Handlers<"Operator"> = {
     Index: leadership.serversIndex(),
   }),
   "Operator.RaftTransferLeader": async ({ leadership }, { ID }) => {
-    if (ID !== "" && !leadership.servers().some((server) => server.ID === ID)) {
+    const target = leadership.servers().find((server) => server.ID === ID);
+    if (ID !== "" && target === undefined) {
       throw refused(`Could not find address for server id ${ID}`);
+    }
+    if (target?.ReadReplica === true) {
+      throw refused(`${target.Name} is a read replica, and cannot become the leader`);
     }
     await leadership.transferTo(ID === "" ? undefined : ID);
   },

@@ -42,7 +42,7 @@ function setup(ids: readonly string[], servers: readonly Server[]) {
     config: () => DEFAULT_AUTOPILOT,
     servers: () =>
       servers.map(
-        (server) => ({ address: `${server.id}:8300`, ...server, tags: {} }) as KnownServer,
+        (server) => ({ address: `${server.id}:8300`, tags: {}, ...server }) as KnownServer,
       ),
     statsOf,
     isDifferent: () => false,
@@ -99,6 +99,26 @@ test.each([
   followers.clear();
   await clock.run(10_000);
   expect(removed).toContain("c");
+  autopilot[Symbol.dispose]();
+});
+
+test("a nonvoter that the pool does not know does not prevent the removal of a voter", async () => {
+  const { clock, autopilot, removed } = setup(
+    ["a", "b", "c", "N"],
+    [alive("a"), alive("b"), failed("c")],
+  );
+  await clock.until(autopilot.start());
+  await clock.run(9000);
+  expect(removed).toEqual(["N", "c"]);
+  autopilot[Symbol.dispose]();
+});
+
+test("keeps the vote of a server whose response contradicts its tag as a read replica", async () => {
+  const forged = { ...alive("c"), tags: { NonVoter: true } };
+  const { clock, autopilot, removed } = setup(["a", "b", "c"], [alive("a"), alive("b"), forged]);
+  await clock.until(autopilot.start());
+  await clock.run(30_000);
+  expect(removed).toEqual([]);
   autopilot[Symbol.dispose]();
 });
 

@@ -1,15 +1,15 @@
 /**
  * Autopilot (Consul: agent/consul/autopilot): checks the health of servers, promotes nonvoters and removes dead
  * servers. A server is healthy if it is alive in the LAN pool, its log has the current term and few missing entries,
- * and it had recent contact to the leader.
+ * and it had recent contact to the leader. A read replica is never promoted, and is demoted if it has a vote.
  */
 import { messageOf } from "../../errors/index.ts";
 import { parseLastContact, MILLISECOND } from "../../go/index.ts";
 import type { AutopilotConfig, ServerState } from "../../model/index.ts";
-import type { Clock, Logger } from "../../platform/index.ts";
+import { RepeatLimit, type Clock, type Logger } from "../../platform/index.ts";
 import type { KnownServer, RaftStats } from "../../rpc/index.ts";
 import type { Peer } from "../../raft/index.ts";
-import type { Consensus } from "../consensus.ts";
+import { REPLICA_CONTACT_MS, type Consensus } from "../consensus.ts";
 
 const HEALTH_INTERVAL_MS = 2000;
 /** A server that responded to Raft messages within this time is not dead. */
@@ -36,12 +36,16 @@ export interface AutopilotOptions {
 export class Autopilot implements Disposable {
   readonly #options: AutopilotOptions;
   #health = new Map<string, ServerState>();
+  /** IDs of the servers that respond as read replicas. A tag can be outdated or forged. */
+  #replicas = new Set<string>();
+  readonly #warnings: RepeatLimit;
   #timer: Disposable | undefined;
   #checkCount = 0;
   #isClosed = false;
 
   constructor(options: AutopilotOptions) {
     this.#options = options;
+    this.#warnings = new RepeatLimit(options.clock);
   }
 
   /** Checks the servers now and then every `HEALTH_INTERVAL_MS`. */
@@ -71,6 +75,7 @@ export class Autopilot implements Disposable {
       if (this.#checkCount % CHECKS_PER_CLEANUP === 0 && !this.#isClosed && consensus.isLeader) {
         await this.#promote();
         await this.#prune();
+        await this.#demote();
       }
     } catch (error) {
       logger.error("autopilot check failed", { error: messageOf(error) });
@@ -90,6 +95,7 @@ export class Autopilot implements Disposable {
     const stats = await Promise.all(states.map(({ ID }) => this.#statsOf(byId.get(ID))));
     const settings = config();
     const health = new Map<string, ServerState>();
+    this.#replicas = new Set();
     for (const [i, state] of states.entries()) {
       const { ID } = state;
       const raft = stats[i];
@@ -97,8 +103,11 @@ export class Autopilot implements Disposable {
         health.set(ID, { ...state, StableSinceMs: this.#stableSince(ID, false) });
         continue;
       }
-      const lastContactMs = parseLastContact(raft.LastContact) ?? Number.POSITIVE_INFINITY;
-      if (lastContactMs > 0 && lastContactMs < Number.POSITIVE_INFINITY) onContact(lastContactMs);
+      let lastContactMs = parseLastContact(raft.LastContact) ?? Infinity;
+      if (lastContactMs === REPLICA_CONTACT_MS) {
+        this.#replicas.add(ID);
+        lastContactMs = state.Leader ? 0 : consensus.lastResponseMs(ID);
+      } else if (lastContactMs > 0 && lastContactMs < Infinity) onContact(lastContactMs);
       const Healthy =
         state.SerfStatus === "alive" &&
         !this.#options.isDifferent(ID) &&
@@ -107,7 +116,7 @@ export class Autopilot implements Disposable {
         lastContactMs <= settings.LastContactThreshold / MILLISECOND;
       health.set(ID, {
         ...state,
-        LastContactMs: parseLastContact(raft.LastContact) ?? 0,
+        LastContactMs: lastContactMs === Infinity ? 0 : lastContactMs,
         LastTerm: raft.LastTerm,
         LastIndex: raft.LastIndex,
         Healthy,
@@ -140,11 +149,35 @@ export class Autopilot implements Disposable {
     const { consensus, clock, config, logger } = this.#options;
     const stableMs = config().ServerStabilizationTime / MILLISECOND;
     for (const state of this.#health.values()) {
-      if (state.Voter || !state.Healthy) continue;
+      if (state.Voter || !state.Healthy || this.#replicas.has(state.ID)) continue;
       if (clock.wallMs() - state.StableSinceMs < stableMs) continue;
       logger.info("Promoting server", { id: state.ID, address: state.Address, name: state.Name });
       await consensus.change({ kind: "addVoter", id: state.ID, address: state.Address });
     }
+  }
+
+  /** Demotes one voter that was restarted as a read replica, if the healthy ones among the other voters are a quorum. */
+  async #demote(): Promise<void> {
+    const { consensus, config, logger } = this.#options;
+    const voterIds = new Set(consensus.members.flatMap(({ id, isVoter }) => (isVoter ? id : [])));
+    const voters = this.states.filter(({ ID }) => voterIds.has(ID));
+    const replicas = voters.filter(({ ID }) => this.#replicas.has(ID));
+    const replica = replicas.find(({ Leader }) => !Leader) ?? replicas[0];
+    if (replica === undefined) return;
+    const { ID: id, Name: name } = replica;
+    const others = voters.filter((voter) => voter !== replica);
+    const healthyCount = others.filter(({ Healthy }) => Healthy).length;
+    if (healthyCount <= others.length / 2 || others.length < Number(config().MinQuorum)) {
+      if (this.#warnings.admit(id) === undefined) return;
+      const text = "A read replica keeps its vote, since too few voters would remain. Add a voter.";
+      logger.warn(text, { name, healthy_voters: healthyCount });
+      return;
+    }
+    logger.info("Demoting server", { id, name });
+    // The next leader demotes this one. That needs no election timeout.
+    await (replica.Leader
+      ? consensus.transferLeadership()
+      : consensus.change({ kind: "demote", id }));
   }
 
   /**
@@ -158,8 +191,8 @@ export class Autopilot implements Disposable {
     const known = servers();
     const { members } = consensus;
     const voterCount = members.filter(({ isVoter }) => isVoter).length;
-    const nonvoters = new Set(members.filter(({ isVoter }) => !isVoter).map(({ id }) => id));
-    const isNonvoter = ({ id }: KnownServer): boolean => nonvoters.has(id);
+    const hasVote = new Map(members.map(({ id, isVoter }) => [id, isVoter]));
+    const isNonvoter = ({ id, tags }: KnownServer): boolean => !(hasVote.get(id) ?? !tags.NonVoter);
     const byId = indexById(known);
     const failed = known.filter((server) => {
       const isNewest = byId.get(server.id) === server;
@@ -170,7 +203,9 @@ export class Autopilot implements Disposable {
     const staleMembers = members.filter(
       (member) => !byId.has(member.id) && !this.#isResponsive(member, known),
     );
-    const deadCount = failedVoters.length + staleMembers.length;
+    for (const member of staleMembers) if (!member.isVoter) await this.#removeStale(member);
+    const staleVoters = staleMembers.filter(({ isVoter }) => isVoter);
+    const deadCount = failedVoters.length + staleVoters.length;
     if (deadCount === 0) return;
     if (voterCount - deadCount < Number(MinQuorum)) {
       logger.debug("will not remove dead servers: there would be fewer than min_quorum", {
@@ -185,10 +220,12 @@ export class Autopilot implements Disposable {
       return;
     }
     for (const server of failedVoters) await this.#removeFailed(server);
-    for (const { id, address } of staleMembers) {
-      logger.info("Attempting removal of stale server", { id, address });
-      await consensus.change({ kind: "remove", id });
-    }
+    for (const member of staleVoters) await this.#removeStale(member);
+  }
+
+  async #removeStale({ id, address }: Peer): Promise<void> {
+    this.#options.logger.info("Attempting removal of stale server", { id, address });
+    await this.#options.consensus.change({ kind: "remove", id });
   }
 
   #isResponsive({ id, address }: Peer, servers: readonly KnownServer[]): boolean {
@@ -233,6 +270,7 @@ export function statesOf(
       Version: server?.tags.Version ?? "",
       Leader: leader?.id === id,
       Voter: isVoter,
+      ReadReplica: server?.tags.NonVoter === true,
       RaftProtocol: String(server?.tags.RaftVersion ?? 0),
       LastContactMs: 0,
       LastTerm: 0,

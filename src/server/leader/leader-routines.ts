@@ -252,7 +252,7 @@ export class LeaderRoutines {
       servers: () => lookup.all,
       statsOf: async (server, timeoutMs) =>
         server.id === nodeId
-          ? raftStatsOf(consensus)
+          ? raftStatsOf(consensus, config.isReadReplica)
           : rpc.call(server, "Status.RaftStats", {}, { timeoutMs }),
       isDifferent: (id) => this.#options.verifier.isDifferent(id),
       forceLeave: (name) => pool.forceLeave(name),

@@ -171,7 +171,7 @@ export async function bootstrapCluster(
     peersOf: (server) => rpc.call(server, "Status.Peers", { Datacenter: datacenter }, {}),
   });
   if (bootstrap || bootstrapExpect === 1) await consensus.bootstrap([self]);
-  if (bootstrap || bootstrapExpect <= 1) expect[Symbol.dispose]();
+  if (bootstrap || bootstrapExpect <= 1 || config.isReadReplica) expect[Symbol.dispose]();
   else expect.check();
   return expect;
 }

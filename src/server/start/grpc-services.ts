@@ -35,8 +35,9 @@ export async function loadGrpcServices(
     logger: logger.named("grpc"),
     findInstance: instances.find,
     readyServers: () =>
-      raft.consensus.members
-        .flatMap(({ id, isVoter }) => (isVoter && lookup.byId(id)) || [])
-        .filter(({ status }) => status === "alive"),
+      raft.consensus.members.flatMap(({ id, isVoter }) => {
+        const server = lookup.byId(id);
+        return server?.status === "alive" && (isVoter || server.tags.NonVoter) ? [server] : [];
+      }),
   });
 }

@@ -66,7 +66,7 @@ export function openRpcPort(
         : delegate.call(method, args, options),
     ),
     hooks: {
-      raftStats: () => raftStatsOf(raft.consensus),
+      raftStats: () => raftStatsOf(raft.consensus, config.isReadReplica),
       // A new leader writes the first tokens and config entries before it is ready. Until then, followers forward their reads.
       readIndex: ({ ID: follower, Term: term, Consistent }) =>
         leaderLoop.isReady

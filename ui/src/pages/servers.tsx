@@ -13,7 +13,7 @@ import { Command, Failure, Loading } from "../parts/states.tsx";
 import { StatusIcon } from "../parts/status-icon.tsx";
 import { programOf } from "../programs.ts";
 import { serverHealth } from "../server-state.ts";
-import { noLeaderTitle, serverMembers, serversTitle } from "../servers.ts";
+import { isReadReplica, noLeaderTitle, serverMembers, serversTitle } from "../servers.ts";
 import { duration } from "../time.ts";
 
 /** After an election, the new leader reports all servers as unhealthy until it has asked them. */
@@ -53,8 +53,13 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
   const dc = datacenter.value;
   const round = Math.floor(serverHealth.value.loadedMs / MEMBERS_EVERY_MS);
   const pool = useLoaded(() => readMembers(dc), `${dc} ${round}`).value;
+  const memberOf = (id: string) => pool?.members.find(({ Tags }) => Tags?.["id"] === id);
+  const roleOfNonvoter = (id: string): string => {
+    const member = memberOf(id);
+    return member !== undefined && isReadReplica(member) ? "read replica" : "not a voter yet";
+  };
   const programOfServer = (id: string, version: string): string => {
-    const member = pool?.members.find(({ Tags }) => Tags?.["id"] === id);
+    const member = memberOf(id);
     if (member !== undefined) return programOf(member);
     return version === "" ? "" : `API of Consul ${version}`;
   };
@@ -73,7 +78,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
       </div>
       {health.FailureTolerance === 0 && (
         <p class="detail">
-          {servers.length < 3
+          {servers.filter(({ Voter }) => Voter).length < 3
             ? "With three servers, one may fail."
             : "If another server fails, nothing can be written."}
         </p>
@@ -91,7 +96,7 @@ function Healths({ health }: { readonly health: OperatorHealthReply }) {
                   {Name}
                 </a>
               </span>
-              <span role="cell">{Leader ? "leader" : Voter ? "" : "not a voter yet"}</span>
+              <span role="cell">{Leader ? "leader" : Voter ? "" : roleOfNonvoter(ID)}</span>
               <span role="cell">
                 {SerfStatus === "alive"
                   ? Leader

@@ -36,9 +36,16 @@ export class Program {
 
   /** Returns the resident set size, including the pages of the executable, in millions of bytes. */
   residentMB() {
-    return (
-      (/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${this.pid}/status`, "latin1"))[1] * 1024) / 1e6
-    );
+    return this.#statusMB("VmRSS");
+  }
+
+  peakResidentMB() {
+    return this.#statusMB("VmHWM");
+  }
+
+  #statusMB(field) {
+    const status = readFileSync(`/proc/${this.pid}/status`, "latin1");
+    return (new RegExp(`${field}:\\s+(\\d+)`).exec(status)[1] * 1024) / 1e6;
   }
 
   descriptors() {

@@ -4,8 +4,7 @@
  * First runs are spread evenly over the interval: each check starts a golden section after the previous one. The first
  * position is random, so that agents that start together do not check at the same time.
  *
- * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 % more CPU time (R10 in
- * bench/RESULTS.md).
+ * Runs due at nearly the same time share a timer. With a timer for each run, the checks use 50 % more CPU time.
  */
 import type { Clock, Instant, Platform, Random } from "../platform/index.ts";
 import { RunLimit } from "./run-limit.ts";

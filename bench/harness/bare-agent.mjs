@@ -1,27 +1,26 @@
 /**
- * A bare program with the minimum work of the benchmark's rows R1, R2, R3 and R7 for keys. Its figures show what Node permits.
+ * The bare Node program: the minimum work for each workload. Its figures show what Node permits.
  *
- *     ROLLCALL_BIN="node bench/bare-agent.mjs" bench run R3 --case cluster
- *
- * It has keys in a Map, a log with group commit, and a fixed leader that waits for one follower. It has no elections, checksums,
- * validation, access control, ordered keys or msgpack. Messages between servers: | length: u32 | kind: u8 | id: u32 | payload |
+ * It has keys in a Map, a log with group commit, a read index, and a fixed leader that waits for one follower. For the catalog and DNS,
+ * it repeats responses that the benchmark has stored with `PUT /bare/…`. It has no elections, gossip, checksums, validation, access
+ * control, ordered keys or msgpack. Messages between servers: | length: u32 | kind: u8 | id: u32 | payload |
  */
+import { createSocket } from "node:dgram";
 import { fdatasync, mkdirSync, openSync, readFileSync, writevSync } from "node:fs";
 import { connect, createServer } from "node:net";
 
-if (process.argv[2] === "version") {
-  process.stdout.write(`bare Node ${process.version}\n`);
-  process.exit();
-}
-
 const HEAD_BYTES = 9;
-const [APPEND, READ, WRITE, REPLY] = [0, 1, 2, 3];
+const [APPEND, READ_INDEX, HEARTBEAT, WRITE, REPLY] = [0, 1, 2, 3, 4];
+const DNS_HEAD_BYTES = 12;
+const EMPTY = Buffer.alloc(0);
 
 const config = JSON.parse(readFileSync(process.argv.at(-1), "utf8"));
 const host = config.client_addr;
 const [leader = host, ...followers] = (config.retry_join ?? []).map((one) => one.split(":")[0]);
 const entries = new Map();
 const watchers = new Map();
+/** By the target of an HTTP request, or by the question of a DNS query. */
+const storedResponses = new Map();
 let index = 1;
 
 /** Returns a function that appends bytes to the log, and calls back when they are durable. */
@@ -71,14 +70,15 @@ function serveMessages(socket) {
     unsent.push(head, payload);
   };
   const receive = (kind, id, payload) => {
-    const reply = (bytes = payload.subarray(0, 0)) => send(REPLY, id, bytes);
-    if (kind === READ) reply(Buffer.from(listJson(payload.toString())));
+    const reply = () => send(REPLY, id, EMPTY);
+    if (kind === HEARTBEAT) reply();
+    else if (kind === READ_INDEX) peers.get(followers[0])(HEARTBEAT, EMPTY, reply);
     else if (kind === WRITE) commit(payload, reply);
     else if (kind === APPEND) {
       appendToLog(payload, reply);
       apply(payload);
     } else {
-      calls.get(id)(payload);
+      calls.get(id)();
       calls.delete(id);
     }
   };
@@ -132,7 +132,7 @@ function apply(command) {
     const sockets = watchers.get(key);
     if (sockets === undefined) continue;
     watchers.delete(key);
-    const bytes = Buffer.from(responseOf(listJson(key)));
+    const bytes = Buffer.from(responseOf(storedResponses.get(key)?.json ?? listJson(key)));
     for (const socket of sockets) socket.write(bytes);
   }
 }
@@ -169,21 +169,58 @@ function runTransaction(body, respond) {
   else commit(encodeCommand(operations), done);
 }
 
+let waitingReads = [];
+let isConfirming = false;
+/** Asks the leader for one read index for all waiting reads. */
+function confirmReads() {
+  const reads = waitingReads;
+  waitingReads = [];
+  isConfirming = reads.length > 0;
+  if (!isConfirming) return;
+  peers.get(leader)(READ_INDEX, EMPTY, () => {
+    for (const read of reads) read();
+    confirmReads();
+  });
+}
+
 function handle(socket, head, body) {
   const respond = (json) => socket.write(responseOf(json), "latin1");
   const [method, target] = head.split(" ", 2);
   const [path, query = ""] = target.split("?");
-  const key = path.slice("/v1/kv/".length);
-  if (path === "/v1/status/leader") {
-    respond(peers.size < followers.length ? '""' : `"${leader}:8300"`);
-  } else if (path === "/v1/txn") runTransaction(body, respond);
-  else if (method === "PUT")
-    commit(encodeCommand([{ Key: key, Value: body }]), () => respond("true"));
+  const key = path.startsWith("/v1/kv/") ? path.slice("/v1/kv/".length) : path;
+  if (method === "PUT") write(key, body, respond);
   else if (query.includes("index="))
     watchers.set(key, (watchers.get(key) ?? new Set()).add(socket));
-  else if (host === leader || query === "stale") respond(listJson(key));
-  else peers.get(leader)(READ, Buffer.from(key), (json) => respond(json.toString("latin1")));
+  else if (query === "consistent") {
+    waitingReads.push(() => respond(listJson(key)));
+    if (!isConfirming) confirmReads();
+  } else if (storedResponses.has(key)) socket.write(storedResponses.get(key).bytes);
+  else if (path === "/v1/status/leader")
+    respond(peers.size < followers.length ? '""' : `"${leader}:8300"`);
+  else respond(listJson(key));
 }
+
+function write(key, body, respond) {
+  if (key === "/v1/txn") runTransaction(body, respond);
+  else if (key.startsWith("/bare/")) {
+    const json = body.toString();
+    if (key === "/bare/dns") storedResponses.set(questionOf(body), body);
+    else
+      storedResponses.set(key.slice("/bare".length), {
+        json,
+        bytes: Buffer.from(responseOf(json)),
+      });
+    respond("true");
+  } else {
+    const Key = key.endsWith("/register") ? healthPathOf(JSON.parse(body)) : key;
+    commit(encodeCommand([{ Key, Value: body }]), () => respond("true"));
+  }
+}
+
+const healthPathOf = ({ Name, Service }) => `/v1/health/service/${Name ?? Service.Service}`;
+/** Returns the name and the type. */
+const questionOf = (packet) =>
+  packet.toString("latin1", DNS_HEAD_BYTES, packet.indexOf(0, DNS_HEAD_BYTES) + 3);
 
 function serveHttp(socket) {
   let received = Buffer.alloc(0);
@@ -203,3 +240,10 @@ function serveHttp(socket) {
 createServer(serveMessages).listen(8300, host);
 createServer({ noDelay: true }, serveHttp).listen(8500, host);
 for (const peer of [leader, ...followers]) if (peer !== host) connectTo(peer);
+
+const dns = createSocket("udp4", (query, { port, address }) => {
+  const response = Buffer.from(storedResponses.get(questionOf(query)));
+  query.copy(response, 0, 0, 2);
+  dns.send(response, port, address);
+});
+dns.bind(8600, host);

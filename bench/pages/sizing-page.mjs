@@ -1,0 +1,83 @@
+/** Generates the figures of docs/sizing.md, which also explains the rules below. */
+import { median } from "../harness/statistics.mjs";
+import { INSTANCES_PER_NODE, NODE_COUNTS } from "../workloads/sizing.mjs";
+import { markdownTable, trialWarning } from "./comparison.mjs";
+
+/** The storage quota is a quarter of 75 % of the memory. */
+const QUOTA_SHARE = 0.75 / 4;
+/** docs/limits.md: 4 GB suffice for 10,000 connections of 8 KiB with two queries of 5 KiB each. A node has four queries. */
+const CONNECTIONS_MB_PER_NODE = (4000 * (8 + 4 * 5)) / (10_000 * (8 + 2 * 5));
+/** The production mix has 5,000 instances. */
+const MIX_NODES = 5000 / INSTANCES_PER_NODE;
+/** The CPU time, in percent of a core, that leaves a leader room for bursts. */
+const LEADER_CPU_MAX = 70;
+
+/** Returns the median of a field of Rollcall's samples; NaN without any. */
+function figureOf(entry, row, field = "value") {
+  const samples = entry?.rows[row]?.rollcall ?? [];
+  return median(samples.flatMap((sample) => sample[field] ?? []));
+}
+
+const format = (value, unit) =>
+  Number.isNaN(value)
+    ? "(not measured)"
+    : `${value.toLocaleString("en-US", { maximumSignificantDigits: 2 })} ${unit}`;
+
+const tableByNodes = (title, rows) =>
+  markdownTable([
+    [title, ...NODE_COUNTS.map((nodes) => `${nodes.toLocaleString("en-US")} nodes`)],
+    ...Object.entries(rows).map(([name, cellOf]) => [name, ...NODE_COUNTS.map(cellOf)]),
+  ]);
+
+function partsOf({ sizing, mix, start }) {
+  const measured = (nodes, field) => figureOf(sizing, `nodes-${nodes}`, field);
+  const megabytes = (field) => (nodes) => format(measured(nodes, field), "MB");
+  const memoryGB = (nodes) => {
+    const needs = [
+      2 * measured(nodes, "peakMB"),
+      (2 * measured(nodes, "dataMB")) / QUOTA_SHARE,
+      nodes * CONNECTIONS_MB_PER_NODE,
+    ];
+    return 2 ** Math.ceil(Math.log2(Math.max(1000, ...needs) / 1000));
+  };
+  const cpu = (role) => (nodes) =>
+    (nodes === MIX_NODES ? "" : "≈ ") +
+    format((figureOf(mix, "mix-cpu", role) * nodes) / MIX_NODES, "%");
+  const leaderFullAt = (MIX_NODES * LEADER_CPU_MAX) / figureOf(mix, "mix-cpu", "leader");
+  const warning = trialWarning([sizing, mix, start].filter(Boolean));
+  return {
+    recommendations: [
+      tableByNodes("Each server", {
+        Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
+        Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
+      }),
+      `A client agent needs ${format(figureOf(start, "idle-client"), "MB")} while it is idle. In the production mix, with hundreds of checks and blocking queries, it needs ` +
+        `${format(figureOf(mix, "mix-client-memory"), "MB")} and ${format(figureOf(mix, "mix-cpu", "client"), "%")} of a core.`,
+      ...(warning === undefined
+        ? []
+        : [`**${warning}** The figures of this page are preliminary.`]),
+    ].join("\n\n"),
+    measurements: tableByNodes("One server", {
+      "Data, as the quota counts it": megabytes("dataMB"),
+      "Resident memory": megabytes("value"),
+      "Resident memory, peak with a restore": megabytes("peakMB"),
+      "Data directory, with one snapshot": megabytes("diskMB"),
+      "File of `snapshot save`": megabytes("snapshotMB"),
+      "Time of a restore": (nodes) => format(measured(nodes, "restoreMs") / 1000, "s"),
+      "CPU of the leader, of one core": cpu("leader"),
+      "CPU of a follower, of one core": cpu("follower"),
+    }),
+    mix:
+      `Under that mix, a server has ${format(figureOf(mix, "mix-server-memory"), "MB")} of resident memory. The leader would reach ${LEADER_CPU_MAX} % of its core at ` +
+      `≈ ${format(leaderFullAt, "nodes")}, on this processor: ${mix?.run.machine.cpu ?? "(not measured)"}. From there on, see [when that is not enough](#when-that-is-not-enough).`,
+  };
+}
+
+/** Returns the page with new text between each `<!-- generated: NAME -->` and `<!-- end -->`. */
+export function sizingPage(results, markdown) {
+  const parts = partsOf(results);
+  return markdown.replace(
+    /(<!-- generated: (\S+) -->\n).*?(<!-- end -->)/gs,
+    (_, start, name, end) => `${start}\n${parts[name]}\n\n${end}`,
+  );
+}

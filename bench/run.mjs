@@ -1,0 +1,201 @@
+/**
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 20 minutes. Writes the samples to
+ * bench/results.json, and generates bench/RESULTS.md, its chart, and the figures of docs/sizing.md from that file.
+ *
+ *   CONSUL_1_16=/path/to/consul node bench/run.mjs [WORKLOAD...] [OPTION...]
+ *
+ *   WORKLOAD: replaces only the samples of these workloads (bench/workloads/); default: all
+ *   --rounds N: default 5; the pages call fewer rounds a trial
+ *   --program PATH: the executable of Rollcall; default: dist/rollcall, which `npm run bench` builds
+ *   --without NAME: omits consul, etcd or bare
+ *   --output DIRECTORY: reads and writes the results below this directory instead of the checkout
+ *   --pages: only generates the pages
+ *
+ * Needs Linux, wrk and dnsperf. The data directories are in TMPDIR, or else in /var/tmp, which must be on a disk.
+ */
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpus, release, totalmem } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { HOST, nodeProgram } from "../scripts/node-programs.mjs";
+import { chart } from "./pages/chart.mjs";
+import { FULL_ROUNDS } from "./pages/comparison.mjs";
+import { resultsPage } from "./pages/results-page.mjs";
+import { sizingPage } from "./pages/sizing-page.mjs";
+import { WORKLOADS } from "./workloads/index.mjs";
+
+const inCheckout = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const { values: options, positionals: selected } = parseArgs({
+  allowPositionals: true,
+  options: {
+    rounds: { type: "string", default: String(FULL_ROUNDS) },
+    program: { type: "string", default: inCheckout("dist/rollcall") },
+    without: { type: "string", multiple: true, default: [] },
+    output: { type: "string", default: inCheckout("") },
+    pages: { type: "boolean" },
+  },
+});
+const RESULTS = "bench/results.json";
+
+function write(path, text) {
+  mkdirSync(dirname(join(options.output, path)), { recursive: true });
+  writeFileSync(join(options.output, path), text);
+}
+
+function writePages(results) {
+  write("bench/RESULTS.md", resultsPage(results));
+  write("docs/drawings/benchmark.svg", chart(results));
+  write("docs/sizing.md", sizingPage(results, readFileSync(inCheckout("docs/sizing.md"), "utf8")));
+}
+
+function readResults() {
+  const file = join(options.output, RESULTS);
+  return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : {};
+}
+
+/** Puts each sample, and each other object without objects in it, on one line. */
+const formatJson = (value) =>
+  `${JSON.stringify(value, undefined, 1).replace(/\{\n[^{}]*\}/g, (object) => object.replace(/\n */g, " "))}\n`;
+
+function exitWith(message) {
+  process.stderr.write(`${message}\n`);
+  process.exit(2);
+}
+
+const outputOf = (program, ...args) =>
+  execFileSync(program, args, { encoding: "utf8", cwd: inCheckout("") }).trim();
+
+function findProducts() {
+  const finders = {
+    rollcall: () => [resolve(options.program)],
+    consul: () => [
+      resolve(
+        process.env.CONSUL_1_16 ?? exitWith("Set CONSUL_1_16 to the program of Consul 1.16.4."),
+      ),
+    ],
+    etcd: () => [join(outputOf("bash", "scripts/peers.sh", "etcd"), "etcd")],
+    bare: () => [nodeProgram(HOST), inCheckout("bench/harness/bare-agent.mjs")],
+  };
+  return Object.entries(finders)
+    .filter(([name]) => !options.without.includes(name))
+    .map(([name, find]) => {
+      const command = find();
+      if (!existsSync(command[0])) exitWith(`The program of ${name} is missing: ${command[0]}`);
+      const flag = name === "rollcall" || name === "consul" ? "version" : "--version";
+      return { name, command, version: /\d+\.\d+\.\d+/.exec(outputOf(command[0], flag))[0] };
+    });
+}
+
+/** Returns the words before a command that give it a network namespace with only loopback; none without the privilege. */
+function findIsolation() {
+  const words = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-"];
+  return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
+}
+
+/** Returns the CPU seconds so far of all but this process and its finished descendants, including those that the host took. */
+function otherCpuSeconds() {
+  const numbers = (text) => text.trim().split(/\s+/).map(Number);
+  const [, user, nice, system, , , irq, softIrq, steal] = numbers(
+    readFileSync("/proc/stat", "latin1"),
+  );
+  const own = numbers(readFileSync("/proc/self/stat", "latin1").split(") ").pop()).slice(11, 15);
+  return (
+    own.reduce((rest, ticks) => rest - ticks, user + nice + system + irq + softIrq + steal) / 100
+  );
+}
+
+/** Runs a workload in its own process group, and returns its entry of the results. */
+async function runWorkload({ name, rows, limitSeconds, compares = [] }, allProducts, rounds) {
+  const products = allProducts.filter((one) =>
+    ["rollcall", "consul", ...compares].includes(one.name),
+  );
+  const parent = mkdtempSync(join(process.env.TMPDIR ?? "/var/tmp", "rollcall-bench-"));
+  const [directory, samplesFile] = [join(parent, "data"), join(parent, "samples")];
+  mkdirSync(directory);
+  writeFileSync(samplesFile, "");
+  const task = JSON.stringify({ name, products, rounds, directory, samplesFile });
+  const [program, ...args] = [
+    ...findIsolation(),
+    process.execPath,
+    inCheckout("bench/harness/run-workload.mjs"),
+    task,
+  ];
+  const [start, otherBefore] = [performance.now(), otherCpuSeconds()];
+  const child = spawn(program, args, { stdio: ["ignore", "inherit", "inherit"], detached: true });
+  const kill = () => spawnSync("sh", ["-c", `kill -9 -${child.pid}`]);
+  const cleanUp = () => {
+    kill();
+    rmSync(parent, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.on("exit", cleanUp);
+  const timer = setTimeout(
+    kill,
+    (1000 * limitSeconds * Math.max(rounds, FULL_ROUNDS)) / FULL_ROUNDS,
+  );
+  const [status] = await once(child, "exit");
+  clearTimeout(timer);
+  const seconds = Math.ceil((performance.now() - start) / 1000);
+  const otherCores = Math.max(
+    0,
+    Math.round((100 * (otherCpuSeconds() - otherBefore)) / seconds) / 100,
+  );
+  const lines = readFileSync(samplesFile, "utf8").split("\n").slice(0, -1);
+  process.off("exit", cleanUp);
+  cleanUp();
+
+  const entry = { rounds, seconds, otherCores, error: undefined, rows: {} };
+  if (status !== 0) entry.error = `crashed, or reached its time limit, after ${seconds} s`;
+  for (const { row, product, ...sample } of lines.map((line) => JSON.parse(line))) {
+    if (row === undefined) entry.error = sample.error;
+    else ((entry.rows[row] ??= { unit: rows[row].unit })[product] ??= []).push(sample);
+  }
+  return entry;
+}
+
+const hasFailure = ({ error, rows }) =>
+  error !== undefined ||
+  Object.values(rows).some((row) =>
+    Object.values(row)
+      .flat()
+      .some((sample) => sample.error),
+  );
+
+async function measure() {
+  const rounds = Number(options.rounds);
+  const names = WORKLOADS.map(({ name }) => name);
+  if (!Number.isInteger(rounds) || rounds < 1) exitWith("--rounds needs a positive number.");
+  if (selected.some((name) => !names.includes(name)))
+    exitWith(`The workloads are: ${names.join(", ")}.`);
+  for (const tool of ["wrk", "dnsperf"]) {
+    if (spawnSync(tool, ["-h"]).error) exitWith(`Install ${tool}: scripts/tools.sh wrk dnsperf`);
+  }
+  const products = findProducts();
+  const run = {
+    startedAt: new Date().toISOString(),
+    commit: outputOf("git", "rev-parse", "--short=8", "HEAD"),
+    versions: Object.fromEntries(products.map(({ name, version }) => [name, version])),
+    machine: {
+      cpu: cpus()[0].model,
+      cores: cpus().length,
+      memoryGB: Math.round(totalmem() / 2 ** 30),
+      linux: release(),
+    },
+  };
+  const results = selected.length > 0 ? readResults() : {};
+  for (const workload of WORKLOADS) {
+    if (selected.length > 0 && !selected.includes(workload.name)) continue;
+    const entry = { run, ...(await runWorkload(workload, products, rounds)) };
+    results[workload.name] = entry;
+    write(RESULTS, formatJson(results));
+    if (hasFailure(entry)) process.exitCode = 1;
+    process.stdout.write(
+      `${workload.name}: ${hasFailure(entry) ? "FAILED" : "ok"}, ${entry.seconds} s\n`,
+    );
+  }
+}
+
+if (!options.pages) await measure();
+writePages(readResults());

@@ -1,0 +1,87 @@
+/** Durable writes, transactions and linearizable reads in a cluster of three servers. */
+import assert from "node:assert/strict";
+import { startClusters } from "../harness/cluster.mjs";
+import { loadHttp, measureInTurns } from "../harness/load.mjs";
+import { send, sendAll } from "../harness/requests.mjs";
+import { KEYS, range, VALUE } from "../harness/workload-data.mjs";
+
+let lastVersion = 0;
+/** Each key alternates between two new values, so that every write is a change. */
+const newValues = () => range(2).map(() => String(++lastVersion).padEnd(VALUE.length, "x"));
+const writes = (kv) => newValues().flatMap((value) => KEYS.map((key) => kv.put(key, value)));
+const transaction = (kv, group, value) =>
+  kv.putAll(range(64).map((i) => [`txn/${group}/${i}`, value]));
+const transactions = (kv) =>
+  newValues().flatMap((value) => range(20).map((group) => transaction(kv, group, value)));
+const consistentReads = (kv) => KEYS.map((key) => kv.get(key, "consistent"));
+
+async function prepare(cluster) {
+  const { kv } = cluster;
+  const { url } = await cluster.leader();
+  await sendAll(
+    url,
+    KEYS.map((key) => kv.put(key, VALUE)),
+    64,
+  );
+  assert.equal(kv.resultsOf((await send(url, transaction(kv, 0, VALUE))).json()).length, 64);
+  const read = await send((await cluster.follower()).url, kv.get("txn/0/63", "consistent"));
+  assert.equal(kv.valueOf(read.json()), VALUE);
+}
+
+const rate = (title, role, connections, requestsOf) => ({
+  title,
+  unit: "/s",
+  better: "higher",
+  measure: async (cluster, seconds) =>
+    loadHttp(await cluster[role](), requestsOf(cluster.kv), connections, seconds),
+});
+
+const followerReads = rate(
+  "Consistent read at a follower, 64 clients",
+  "follower",
+  64,
+  consistentReads,
+);
+
+const cases = {
+  "write-1": rate("Durable write, 1 client", "leader", 1, writes),
+  "write-64": rate("Durable write, 64 clients", "leader", 64, writes),
+  transaction: rate("Transaction of 64 writes, 4 clients", "leader", 4, transactions),
+  "follower-read-1": rate(
+    "Consistent read at a follower, 1 client",
+    "follower",
+    1,
+    consistentReads,
+  ),
+  "follower-read-64": {
+    ...followerReads,
+    async measure(cluster, seconds) {
+      const { program } = await cluster.leader();
+      const before = program.cpuSeconds();
+      const sample = await followerReads.measure(cluster, seconds);
+      const leaderUs = ((program.cpuSeconds() - before) * 1e6) / sample.count;
+      return { ...sample, otherRows: { "follower-read-leader": leaderUs } };
+    },
+  },
+};
+
+export default {
+  name: "cluster",
+  title: "Three servers",
+  description: `Values have 256 B. Writes go to the leader, and a majority syncs each before its response.`,
+  limitSeconds: 240,
+  compares: ["etcd", "bare"],
+  rows: {
+    ...cases,
+    "follower-read-leader": {
+      title: "CPU of the leader for each of these reads",
+      unit: "µs",
+      better: "lower",
+    },
+  },
+  async run(context) {
+    const clusters = await startClusters(context.products, context.directory, { servers: 3 });
+    for (const cluster of clusters) await prepare(cluster);
+    await measureInTurns(context, clusters, cases);
+  },
+};

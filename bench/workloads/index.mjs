@@ -1,0 +1,18 @@
+/**
+ * All workloads, in the order of the page. A workload has:
+ *
+ * - `name`, and for the page `title` and `description`
+ * - `rows`: `title`, `unit` and `better` ("higher" or "lower") by the ID of a row
+ * - `compares`: the products that it measures besides Rollcall and Consul
+ * - `limitSeconds`: the time after which it counts as failed
+ * - `run(context)`, which calls `record` once for each row, product and round; harness/run-workload.mjs has the context
+ */
+import cluster from "./cluster.mjs";
+import cold from "./cold.mjs";
+import failover from "./failover.mjs";
+import server from "./server.mjs";
+import sizing from "./sizing.mjs";
+import start from "./start.mjs";
+
+export const COMPARISONS = [server, cluster, failover, start, cold];
+export const WORKLOADS = [...COMPARISONS, sizing];

@@ -14,6 +14,8 @@ type Safety = ReadIndexRequest["safety"];
 
 /** Reads that wait for one request. */
 const BATCH_MAX = 16_384;
+/** Iterations of the event loop by which a request is delayed at most. */
+const COLLECTING_ITERATIONS_MAX = 4;
 /** Time limit of a request, in heartbeat timeouts. A failed leader is detected earlier, so that the reads go to its successor. */
 const REQUEST_TIMEOUTS = 2;
 /** Time limit for applying the read index, in heartbeat timeouts. */
@@ -66,12 +68,22 @@ export class FollowerReads {
     this.#lateIndex = 0;
   }
 
-  /** Sends the request after this iteration of the event loop, so that it serves all reads of the iteration. */
   #scheduleRequest(): void {
     const batch = this.#next;
     if (this.#isRequesting || batch === undefined) return;
     this.#isRequesting = true;
-    this.#options.clock.after(0, () => void this.#request(batch));
+    this.#collect(batch, 1, COLLECTING_ITERATIONS_MAX);
+  }
+
+  /**
+   * Sends the request after an iteration of the event loop that adds no read. A request costs the leader as much as several forwarded
+   * reads, so a busy follower collects the next reads of the clients that it has just answered.
+   */
+  #collect(batch: Batch, earlierSize: number, iterationsLeft: number): void {
+    this.#options.clock.after(0, () => {
+      if (batch.size === earlierSize || iterationsLeft === 1) void this.#request(batch);
+      else this.#collect(batch, batch.size, iterationsLeft - 1);
+    });
   }
 
   async #request(batch: Batch): Promise<void> {

@@ -94,7 +94,7 @@ export function drawReadSwarm(random: SimRandom): Swarm {
     clientCount: random.between(3, 5),
     keyCount: 1,
     thinkTimeMs: heartbeatTimeoutMs * (0.02 + 0.2 * random.float()),
-    faultsMs: heartbeatTimeoutMs * random.between(4, 8),
+    faultsMs: heartbeatTimeoutMs * random.between(3, 6),
   };
 }
 

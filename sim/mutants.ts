@@ -24,12 +24,12 @@ export const MUTANTS: readonly Mutant[] = [
   withRule("half of the voters are a majority", 1, {
     quorumSize: (voterCount) => Math.max(1, Math.floor(voterCount / 2)),
   }),
-  withRule("nonvoters count for the majority", 48, { countsForMajority: () => true }),
+  withRule("nonvoters count for the majority", 33, { countsForMajority: () => true }),
   withRule("votes twice in a term", 2, { mayVoteFor: () => true }),
   withRule("votes for candidates with missing entries", 2, { isUpToDate: () => true }),
   withRule("does not compare the previous entry", 1, { matchesPrevious: () => true }),
   withRule("truncates the log at every request", 1, { conflicts: () => true }),
-  withRule("commits entries that the leader has not verified", 75, {
+  withRule("commits entries that the leader has not verified", 145, {
     followerCommit: (leaderCommit, _lastVerified, lastIndex) => Math.min(leaderCommit, lastIndex),
     // The bug has no effect if the leader only sends commit indexes that the follower has verified.
     commitToSend: (commitIndex) => commitIndex,
@@ -63,7 +63,7 @@ export const MUTANTS: readonly Mutant[] = [
     wal: (wal) => override(wal, { truncateFrom: () => Promise.resolve() }),
   }),
   inReads("a follower reads without waiting for its read index", 1, { hasApplied: () => true }),
-  inReads("a read joins a request that is already sent", 1, { joinsSentRequest: () => true }),
+  inReads("a read joins a request that is already sent", 14, { joinsSentRequest: () => true }),
 ];
 
 /** @returns the violation found with that seed, if any */

@@ -80,7 +80,8 @@ export function onLoaded(core: CoreState, to: ServerId, entries: readonly Entry[
 /** Sends a heartbeat for reads that arrived while too many heartbeats were in flight. */
 function sendMissedRound(core: CoreState, to: ServerId, peer: Progress): void {
   const { reads = [], round = 0 } = core.leadership ?? {};
-  if (reads.length > 0 && peer.sentRound < round) sendHeartbeat(core, to);
+  if (reads.length === 0 || peer.sentRound >= round) return;
+  if (core.voters.some(({ id }) => id === to)) sendHeartbeat(core, to);
 }
 
 /** Decrements the in-flight count. It can be 0 already if the server was removed and added again. */

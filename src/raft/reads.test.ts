@@ -79,6 +79,9 @@ describe("the read index for another server", () => {
     cluster.elect("a");
     const call = cluster.followerRead("a", follower, "round");
     expect(cluster.answer("a", call) !== undefined).toBe(isMajority);
+    expect(
+      cluster.messages.filter(({ to, sent }) => to === "n" && sent.kind === "heartbeat"),
+    ).toEqual([]);
     cluster.settle();
     expect(cluster.answer("a", call)).toEqual({ kind: "done", call, index: 2 });
   });

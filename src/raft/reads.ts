@@ -14,7 +14,7 @@
 import type { CoreState, Leadership } from "./core-state.ts";
 import type { CallId, Input, ReadSafety } from "./effects.ts";
 import { becomeFollower } from "./election.ts";
-import { sendCommitIndex, sendHeartbeats } from "./replication.ts";
+import { sendCommitIndex, sendHeartbeat } from "./replication.ts";
 
 /** Reads that wait for a round. */
 const READS_MAX = 16_384;
@@ -36,7 +36,7 @@ export function onRead(core: CoreState, calls: readonly CallId[], safety: ReadSa
   const { round } = leadership;
   const needsCommit = safety !== "verify";
   leadership.reads.push(...calls.map((call) => ({ call, round, needsCommit })));
-  sendHeartbeats(core);
+  for (const { id } of core.voters) sendHeartbeat(core, id);
 }
 
 export function onFollowerRead(

@@ -4,7 +4,7 @@
  * `start` runs the phases in order, and contains every await. The functions that it calls are synchronous; each creates
  * the components of one phase.
  */
-import type { RuntimeConfig } from "../config/index.ts";
+import { recordDataFormat, type RuntimeConfig } from "../config/index.ts";
 import { dnsSelection, startDnsServer } from "../dns/index.ts";
 import { startHttpServer, type LocalAgent } from "../http/index.ts";
 import { messageOf } from "../errors/index.ts";
@@ -100,6 +100,7 @@ async function start(given: StartAgentOptions, scope: DisposableScope): Promise<
   if (!devMode) await serverModule?.refuseConsulLog(platform.disk, dataDir);
   // First, so that it is released last.
   if (!devMode) scope.use(await lockDataDir(platform, dataDir, onFailure));
+  if (!devMode) await recordDataFormat(platform.disk, dataDir);
   const isDurableServer = given.loaded.config.server && !devMode;
   if (isDurableServer) await validateLastSeen(platform, given.loaded.config);
   const { metrics, setGauges } = startMetrics(given, scope, logger);

@@ -5,7 +5,7 @@
  * Ports, sockets, the log file and the PID file are not checked, because `rollcall validate` can run on another machine than
  * the agent.
  */
-import type { RuntimeConfig } from "../config/index.ts";
+import { validateDataFormat, type RuntimeConfig } from "../config/index.ts";
 import { extensionsOfEntry, parseBootstrapEntries } from "../connect/config-entries/index.ts";
 import { parseSettings } from "../dns/index.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
@@ -25,6 +25,9 @@ import { parseWatches } from "./watches/index.ts";
 /** @throws {RollcallError} `config/invalid`, or another code with the text of the failed start */
 export async function validateStart(platform: Platform, config: RuntimeConfig): Promise<void> {
   const { disk } = platform;
+  const dataDir = config.devMode ? "" : config.dataDir;
+  // First: the files of a newer format would cause misleading errors.
+  if (dataDir !== "") await ifReadable(validateDataFormat(disk, dataDir));
   await validateDiscoveries(config);
   const nodeId = await ifReadable(readNodeId(disk, config));
   await ifReadable(loadTls(disk, config.tls));
@@ -42,7 +45,6 @@ export async function validateStart(platform: Platform, config: RuntimeConfig): 
     validateMemberName(poolNodeName(config, pool));
     encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool));
   }
-  const dataDir = config.devMode ? "" : config.dataDir;
   await validateReload(platform, config, () => readStoredServices(disk, dataDir));
 }
 

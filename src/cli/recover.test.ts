@@ -114,6 +114,16 @@ test.each([
   expect(stdout.includes("one at new:8300")).toBe(exitCode === 0);
 });
 
+test("recovers nothing if one directory has a newer format", async () => {
+  const platform = await twoDataDirs();
+  await platform.disk.replace("/two/format.json", Buffer.from('{"format":2,"written_by":"2.0.0"}'));
+  expect(await recover(platform, ["-apply", "-yes", "/one", "/two"])).toMatchObject({
+    exitCode: 1,
+    stdout: "",
+    stderr: expect.stringContaining("Use Rollcall 2.0.0 or later") as unknown,
+  });
+});
+
 test("reports missing arguments and files", async () => {
   const platform = simPlatform({ seed: 1 });
   expect((await recover(platform, [])).stderr).toBe("Missing DATA-DIR argument");

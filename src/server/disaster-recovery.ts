@@ -7,6 +7,7 @@
  * Entries that only the lost servers had may have been.
  */
 import { basename, join } from "node:path";
+import { validateDataFormat } from "../config/index.ts";
 import { RollcallError, messageOf } from "../errors/index.ts";
 import { noLogger, overlayDisk, type Logger, type Platform } from "../platform/index.ts";
 import {
@@ -61,12 +62,16 @@ export interface DataDirComparison {
 
 const LISTED_MAX = 20;
 
-/** Inspects a data directory through an overlay, so that repairs at opening do not reach the disk. */
+/**
+ * Inspects a data directory through an overlay, so that repairs at opening do not reach the disk.
+ * @throws {RollcallError} `config/invalid` for a newer format: without this directory, a recovery could lose its writes
+ */
 export async function inspectDataDir(
   platform: Platform,
   dataDir: string,
 ): Promise<DataDirInspection> {
   const disk = overlayDisk(platform.disk);
+  await validateDataFormat(disk, dataDir);
   const idFile = await disk.read(join(dataDir, "node-id"));
   const nodeId = new TextDecoder().decode(idFile).replaceAll("\0", "").trim() || undefined;
   const raftDir = join(dataDir, "raft");

@@ -1,0 +1,65 @@
+/**
+ * The format version of a data directory, in its file `format.json`. A directory without the file has format 1: it is new, or
+ * Consul or Rollcall 0.1.0 has written it.
+ *
+ * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it before the first such file.
+ *
+ * | Format | Since |
+ * | ------ | ----- |
+ * | 1      | 0.1.0 |
+ */
+import { join } from "node:path";
+import { RollcallError } from "../errors/index.ts";
+import { VERSION } from "../model/index.ts";
+import type { Disk } from "../platform/index.ts";
+
+const FORMAT = 1;
+
+/** All later releases keep these fields. */
+interface StoredFormat {
+  readonly format: number;
+  /** The release that has given the directory this format. */
+  readonly written_by: string;
+}
+
+const pathOf = (dataDir: string): string => join(dataDir, "format.json");
+
+/**
+ * Changes nothing.
+ * @returns whether the directory states its format
+ * @throws {RollcallError} `config/invalid` if the format is newer than this program's, or unknown; `disk/failed`
+ */
+export async function validateDataFormat(disk: Disk, dataDir: string): Promise<boolean> {
+  const bytes = await disk.read(pathOf(dataDir));
+  if (bytes === undefined) return false;
+  const stored = parseFormat(new TextDecoder().decode(bytes));
+  if (stored === undefined) {
+    throw new RollcallError(
+      "config/invalid",
+      `${pathOf(dataDir)} is damaged. Nothing was changed. If no Rollcall after ${VERSION} has used this directory, delete the file`,
+    );
+  }
+  if (stored.format <= FORMAT) return true;
+  throw new RollcallError(
+    "config/invalid",
+    `the data directory ${dataDir} has format ${stored.format}, and Rollcall ${VERSION} reads formats up to ${FORMAT}. Nothing was changed. ` +
+      `Use Rollcall ${stored.written_by} or later, or follow "Go back" in docs/upgrading.md of that version`,
+  );
+}
+
+/** Writes the format if the directory does not state it. The caller holds the lock. @throws like `validateDataFormat` */
+export async function recordDataFormat(disk: Disk, dataDir: string): Promise<void> {
+  if (await validateDataFormat(disk, dataDir)) return;
+  const stored: StoredFormat = { format: FORMAT, written_by: VERSION };
+  await disk.replace(pathOf(dataDir), new TextEncoder().encode(`${JSON.stringify(stored)}\n`));
+}
+
+function parseFormat(text: string): StoredFormat | undefined {
+  try {
+    const stored = JSON.parse(text) as StoredFormat;
+    const isValid = Number.isInteger(stored.format) && typeof stored.written_by === "string";
+    return isValid && stored.format >= 1 ? stored : undefined;
+  } catch {
+    return undefined;
+  }
+}

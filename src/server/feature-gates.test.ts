@@ -9,8 +9,8 @@ import {
   systemMetadataCommand,
 } from "./state/index.ts";
 
-const server = (id: string, Version: string, Features = {}) =>
-  ({ id, name: `${id}-name`, tags: { Version, Features } }) as KnownServer;
+const server = (id: string, Version: string, Features = {}, RollcallVersion?: string) =>
+  ({ id, name: `${id}-name`, tags: { Version, Features, RollcallVersion } }) as KnownServer;
 const ROLLCALL = server("own", "1.16.4", { pv: 1 });
 
 function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []) {
@@ -48,7 +48,29 @@ test("a gate stays open once the state uses it, and then names what an old Consu
   store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
   expect(gates.isOpen("virtual IPs")).toBe(true);
   expect(gates.featureMissingOn(old)).toBe("system metadata");
-  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }))).toBeUndefined();
+  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }, "1.0.0"))).toBeUndefined();
+});
+
+test.each([
+  "config entries of Consul 1.16",
+  "config entries after Consul 1.16",
+  "file-system-certificate",
+  "unvalidated config entries",
+  "templated policies",
+  "default weights",
+] as const)("Rollcall 0.1.0 keeps the gate %s closed", (name) => {
+  const blockerBeside = (version?: string) =>
+    gatesOf([server("a", "1.8.7", { pv: 1 }, version)]).gates.blockerOf(name);
+  expect([undefined, "1.0.0"].map(blockerBeside)).toEqual(["a-name", undefined]);
+});
+
+test("Rollcall 0.1.0 cannot join, or receive a snapshot, once the state has later records", () => {
+  const old = server("a", "1.8.7", { pv: 1 });
+  const { gates, store } = gatesOf([old]);
+  expect(gates.featureMissingOn(old)).toBeUndefined();
+  store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
+  expect(gates.featureMissingOn(old)).toBe("system metadata");
+  expect(() => gates.requireRestorable(store.view())).toThrow("a-name with Rollcall 0.1.0");
 });
 
 test("refuses a snapshot at which an old Consul server would stop", () => {

@@ -5,7 +5,7 @@
  * To add a gate, add a row. A gate with `openedBy` stays open once the state has that mark, as in Consul.
  */
 import { refused } from "../errors/index.ts";
-import { isAtLeast, SYSTEM_METADATA } from "../model/index.ts";
+import { isAtLeast, SYSTEM_METADATA, VERSION } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
 import type { ReadView, Store } from "./state/index.ts";
 
@@ -26,6 +26,13 @@ const hasKey =
   (view: ReadView): boolean =>
     view.systemMetadata(key) !== undefined;
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
+const rollcallVersionOf = (tags: ServerTags): string => tags.RollcallVersion ?? "0.1.0";
+const sinceRollcall =
+  (version: string) =>
+  (tags: ServerTags): boolean =>
+    isRollcall(tags) && isAtLeast(rollcallVersionOf(tags), version);
+/** Rollcall 0.1.0 has the records of Consul 1.8, and skips the commands that it does not know. */
+const isRollcall1 = sinceRollcall("1.0.0");
 
 const GATES = {
   /** Consul has no such gate. Consul 1.8 stops at a log command or snapshot record of type 31. */
@@ -47,23 +54,27 @@ const GATES = {
       intentions.origin === "legacy" && intentions.all().some((one) => one.Permissions?.length),
   },
   /** Consul 1.8 stops at an unknown kind of config entry, and drops unknown fields. */
-  "config entries of Consul 1.16": { isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags) },
+  "config entries of Consul 1.16": {
+    isMetBy: (tags) => isRollcall1(tags) || since("1.16.0")(tags),
+  },
   /** Earlier versions search the private key of the CA under another ID, and create another root if it is not there. */
   "ID of the CA's key": { isMetBy: since("1.11.0") },
   "config entries after Consul 1.16": {
-    isMetBy: (tags) => isRollcall(tags) || since("1.22.0")(tags),
+    isMetBy: (tags) => isRollcall1(tags) || since("1.22.0")(tags),
   },
   /** Earlier versions stop at this kind of config entry. */
   "file-system-certificate": {
-    isMetBy: (tags) => isRollcall(tags) || since("1.19.0")(tags),
+    isMetBy: (tags) => isRollcall1(tags) || since("1.19.0")(tags),
     openedBy: (view) => view.configEntries.list("file-system-certificate").length > 0,
   },
   /** Consul's state machine refuses an entry that contradicts others, also in a secondary datacenter. */
-  "unvalidated config entries": { isMetBy: isRollcall },
+  "unvalidated config entries": { isMetBy: isRollcall1 },
   /** Legacy tokens no longer exist, and leaders write the token of the servers and the policy `builtin/global-read-only`. */
   "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), openedBy: (view) => view.hasSystemMetadata() },
   /** Earlier versions drop them from tokens and roles, and fail logins whose binding rules name a policy. */
-  "templated policies": { isMetBy: (tags) => isRollcall(tags) || since("1.17.0")(tags) },
+  "templated policies": { isMetBy: (tags) => isRollcall1(tags) || since("1.17.0")(tags) },
+  /** The state machine of Rollcall 0.1.0 stores missing weights as 0. */
+  "default weights": { isMetBy: (tags) => !isRollcall(tags) || isRollcall1(tags) },
   /** Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall },
 } as const satisfies Readonly<Record<string, Gate>>;
@@ -103,16 +114,18 @@ export class FeatureGates implements Gates {
     const known = servers();
     // A development agent does not advertise pre-votes.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
-      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
+      id === ownId
+        ? { ...tags, RollcallVersion: VERSION, Features: { ...tags.Features, pv: 1 } }
+        : tags;
     return (
       known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
       [ownId, ...peerIds()].find((id) => !known.some((server) => server.id === id))
     );
   }
 
-  /** Returns a feature of the state at which this server would stop, or diverge. Rollcall refuses such records by itself. */
+  /** Returns a feature of the state at which this server would stop, or diverge. Rollcall 1.0 refuses such records by itself. */
   featureMissingOn({ tags }: KnownServer, view = this.#options.store.view()): GateName | undefined {
-    if (isRollcall(tags)) return undefined;
+    if (isRollcall1(tags)) return undefined;
     return (Object.keys(GATES) as GateName[]).find((name) => {
       const gate: Gate = GATES[name];
       return gate.openedBy?.(view) === true && !gate.isMetBy(tags);
@@ -125,11 +138,14 @@ export class FeatureGates implements Gates {
       const feature = this.featureMissingOn(server, state);
       if (feature === undefined) continue;
       throw refused(
-        `The snapshot uses ${feature}, which the server ${server.name} with Consul ${server.tags.Version} does not know. Replace that server first.`,
+        `The snapshot uses ${feature}, which the server ${server.name} with ${programOf(server)} does not know. Replace that server first.`,
       );
     }
   }
 }
+
+const programOf = ({ tags }: KnownServer): string =>
+  isRollcall(tags) ? `Rollcall ${rollcallVersionOf(tags)}` : `Consul ${tags.Version}`;
 
 /** Returns false for an unknown server. */
 export const runsConsul = (server: KnownServer | undefined): boolean =>

@@ -3,6 +3,7 @@ import type { ResolvedToken } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../go/index.ts";
 import {
+  DEFAULT_SERVICE,
   catalogCheckType,
   COMMAND_BYTES_MAX,
   commandTooLarge,
@@ -25,7 +26,7 @@ import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
-import { valueOf, type Handlers } from "./handler.ts";
+import { valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import {
   selectComparableNodes,
   FilterCache,
@@ -62,7 +63,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       const fault = validateUuid(request.ID);
       if (fault !== undefined) throw refused(`Bad node ID: ${fault}`);
     }
-    const service = request.Service && serviceWithDefaults(request.Service);
+    const service = request.Service && serviceWithDefaults(request.Service, context.gates);
     const Checks = checksWithDefaults(request);
     // A deregistration with an empty ID would remove the whole node.
     if (service?.ID === "") throw refused(describeMissingId("service"));
@@ -245,13 +246,15 @@ export const ANY_ADDRESSES = new Set(["0.0.0.0", "::", "[::]"]);
 const describeMissingId = (kind: "service" | "check"): string =>
   `failed inserting ${kind}: failed inserting ${kind}: object missing primary index`;
 
-function serviceWithDefaults(given: NodeService): NodeService {
+function serviceWithDefaults(given: NodeService, gates: EndpointContext["gates"]): NodeService {
   const fault = validateMeshFields(given) ?? validatePorts(given);
   if (fault !== undefined) throw refused(fault);
   const service = withDefaultPort(given);
   const ID = service.ID === "" ? service.Service : service.ID;
   if (ID !== "" && service.Service === "") throw refused("Must provide service name with ID");
   if (ANY_ADDRESSES.has(service.Address)) throw refused("Invalid service address");
+  if (service.Weights.Passing < 1 && !gates.isOpen("default weights"))
+    return { ...service, ID, Weights: DEFAULT_SERVICE.Weights };
   return ID === service.ID ? service : { ...service, ID };
 }
 

@@ -68,7 +68,9 @@ test("keeps its records, converts its intentions, and assigns virtual IPs", asyn
   expect(await get("agent/service/local-sidecar-proxy")).toMatchObject({
     Proxy: { TransparentProxy: { OutboundListenerPort: 15_003 }, AccessLogs: { Enabled: true } },
   });
-  expect(await get("agent/connect/ca/leaf/web")).toMatchObject({ Service: "web" });
+  // The stored root expires at the end of 2036.
+  if (new Date().getUTCFullYear() < 2036)
+    expect(await get("agent/connect/ca/leaf/web")).toMatchObject({ Service: "web" });
   expect(await get("connect/ca/roots")).toMatchObject({
     Roots: [{ ID: "40:0e:98:0f:6e:61:a5:38:96:09:d1:bf:03:13:0e:b5:bf:70:bf:d7", Active: true }],
   });

@@ -14,7 +14,8 @@ jobs:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y gh rpm
       - run: npm run release
-      - run: gh release create "$GITHUB_REF_NAME" release/*
+      - run: gh release create "$GITHUB_REF_NAME" release/* --notes "See the [release notes]($NOTES)."
         env:
+          NOTES: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/docs/release-notes.md
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

@@ -1,0 +1,15 @@
+name: Documentation
+description: A page is wrong or unclear, or you did not find an answer.
+labels: [documentation]
+body:
+  - type: input
+    id: page
+    attributes:
+      label: Page
+      placeholder: docs/upgrading.md
+  - type: textarea
+    id: problem
+    attributes:
+      label: What did you try to do, and where did you get stuck?
+    validations:
+      required: true

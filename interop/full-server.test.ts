@@ -34,7 +34,7 @@ function limitMemory(): Limited {
     const command = ["sh", "-c", `echo $$ >${group}/cgroup.procs && exec "$@"`, "sh", ROLLCALL];
     return { command, method: "control group", [Symbol.dispose]: remove };
   } catch {
-    const flags = [`--max-old-space-size=${0.75 * 512}`, "--max-semi-space-size=16"];
+    const flags = [`--max-old-space-size=${0.75 * 512}`, "--max-semi-space-size=8"];
     const command = [AGENT_NODE, ...flags, join(dirname(ROLLCALL), "launch.cjs")];
     return { command, method: "heap flags", [Symbol.dispose]: remove };
   }

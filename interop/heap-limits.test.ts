@@ -35,7 +35,7 @@ const PROGRAM = `
 test("a large heap stays below its limit when the process becomes idle", async () => {
   const node = await downloadNode();
   const flags = [
-    "--max-semi-space-size=16",
+    "--max-semi-space-size=8",
     "--expose-gc",
     "--trace-gc",
     "--allow-natives-syntax",

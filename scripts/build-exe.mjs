@@ -91,8 +91,9 @@ function blobIn(directory) {
     execArgv: [
       // Of the memory of the container or machine. By default, the heap ends at 4 GiB.
       "--max-old-space-size-percentage=75",
-      // As in Node 20. With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms.
-      "--max-semi-space-size=16",
+      // With the 64 MB of Node 24, a minor collection during a restore blocks for up to 120 ms. With 16 MB, a busy agent needs
+      // 10 to 50 MB more memory, and a server saves 5 to 10 % of its time at the highest rate of writes.
+      "--max-semi-space-size=8",
       // One thread less than there are cores, instead of four. On two cores, the threads of V8 would displace the event loop.
       "--v8-pool-size=0",
       // See bin/rollcall. With `--disable-sigusr1`, the agent would not receive the signal either.

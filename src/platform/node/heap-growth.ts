@@ -54,7 +54,7 @@ function flagsOf(state: HeapState): readonly string[] {
     "--external-memory-accounted-in-global-limit",
     `--${isLarge ? "no-" : ""}memory-reducer-favors-memory`,
     // During a restore nearly all young objects survive, and copying them blocks for up to 50 ms. Earlier collections are shorter.
-    `--minor-gc-task-trigger=${isLarge ? 30 : 80}`,
+    `--minor-gc-task-trigger=${isLarge ? 60 : 80}`,
   ];
 }
 

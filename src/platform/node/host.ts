@@ -82,7 +82,7 @@ export function memoryLimitBytes(): number {
   ));
 }
 
-/** V8's limit includes the young generation, which old objects cannot use. */
+/** V8's limit includes the young generation, which old objects cannot use. It has 24 MB in the command, and 48 MB by default in Node 20. */
 const YOUNG_GENERATION_BYTES = 48 * 1024 * 1024;
 
 function heapBytes(): number {

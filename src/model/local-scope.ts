@@ -43,9 +43,9 @@ const QUOTED_CHARS = 200;
 
 /** @throws {RollcallError} `request/bad` if one of the fields names another scope than the local one */
 export function requireLocalScope(fields: { readonly [F in ScopeField]?: string }): void {
-  for (const field of Object.keys(fields).filter(isScopeField)) {
-    const value = fields[field] ?? "";
-    if (isLocalScope(SCOPES[field], value)) continue;
+  for (const field in fields) {
+    const value = fields[field as ScopeField] ?? "";
+    if (value === "" || !isScopeField(field) || isLocalScope(SCOPES[field], value)) continue;
     const text = `Invalid ${field} ${goQuote(value.slice(0, QUOTED_CHARS))}`;
     throw new RollcallError("request/bad", `${text}: ${SCOPE_REASONS[SCOPES[field]]}`);
   }

@@ -55,7 +55,7 @@ export class ChangeLog implements StoreObserver {
     if (this.#election !== undefined) this.#add({ Index: index, ...this.#election });
     this.#election = undefined;
     const Time = timeAt(this.#options.clock.wallMs());
-    for (const change of described) this.#add({ Index: index, Time, ...change });
+    for (const change of described) this.#add({ ...change, Index: index, Time });
     return true;
   }
 

@@ -64,21 +64,19 @@ export class KeyVersions implements StoreObserver {
   #record(key: string, before: DirEntry | undefined, version: KeyVersion): void {
     let versions = this.#versions.get(key);
     if (versions === undefined) {
-      versions = [];
-      this.#sizeBytes += sizeOfKey(key);
-      if (before !== undefined) this.#add(versions, versionOf(before, before.ModifyIndex, null));
+      const first = before === undefined ? version : versionOf(before, before.ModifyIndex, null);
+      // Most keys never get a second version, and `push` reserves 17 elements.
+      this.#versions.set(key, (versions = [first]));
+      this.#sizeBytes += sizeOfKey(key) + sizeOf(first);
+      if (first === version) return;
     } else this.#versions.delete(key);
     // A transaction can write a key twice.
     if (versions.at(-1)?.Index === version.Index) this.#subtract(versions.pop());
-    this.#add(versions, version);
+    versions.push(version);
+    this.#sizeBytes += sizeOf(version);
     if (versions.length > this.#options.maxPerKey) this.#subtract(versions.shift());
     // Moves the key to the end of the map.
     this.#versions.set(key, versions);
-  }
-
-  #add(versions: KeyVersion[], version: KeyVersion): void {
-    versions.push(version);
-    this.#sizeBytes += sizeOf(version);
   }
 
   #subtract(version: KeyVersion | undefined): void {

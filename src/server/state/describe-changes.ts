@@ -60,42 +60,27 @@ export function describeChanges(
   return [...found, ...keys.map((one) => change("key", keyAction(one), one.key))];
 }
 
-const NOTHING: ChangeDescription = {
-  Kind: "key",
-  Action: "",
-  Name: "",
-  Node: "",
-  Service: "",
-  ServiceID: "",
-  CheckID: "",
-  Before: "",
-  Status: "",
-  Output: "",
-  Count: 0,
-};
 const change = (
   Kind: StateChange["Kind"],
   Action: string,
   name: string,
-  rest: Partial<ChangeDescription> = {},
-): ChangeDescription => {
-  const described = { ...NOTHING, Kind, Action, Name: name, ...rest };
-  for (const field of TEXT_FIELDS) described[field] = startOf(described[field], NAME_MAX_CHARS);
-  return described;
-};
+  details: Partial<ChangeDescription> = {},
+): ChangeDescription => ({
+  Kind,
+  Action,
+  Name: shortened(name),
+  Node: shortened(details.Node),
+  Service: shortened(details.Service),
+  ServiceID: shortened(details.ServiceID),
+  CheckID: shortened(details.CheckID),
+  Before: shortened(details.Before),
+  Status: shortened(details.Status),
+  Output: details.Output ?? "",
+  Count: details.Count ?? 0,
+});
 
-const TEXT_FIELDS = [
-  "Name",
-  "Node",
-  "Service",
-  "ServiceID",
-  "CheckID",
-  "Before",
-  "Status",
-] as const;
-
-const startOf = (text: string, length: number): string =>
-  text.length <= length ? text : copyOf(text.slice(0, length));
+const shortened = (name = ""): string =>
+  name.length <= NAME_MAX_CHARS ? name : copyOf(name.slice(0, NAME_MAX_CHARS));
 
 /** A part of a text keeps the whole text in memory. */
 const copyOf = (part: string): string => Buffer.from(part, "utf16le").toString("utf16le");

@@ -189,7 +189,9 @@ export class WriteTx {
 
   #setIndex(row: string, index: number): void {
     const { indexes } = this.tables;
-    this.#undo.push({ table: indexes, key: row, previous: indexes.get(row), next: index });
+    const previous = indexes.get(row);
+    if (previous === index) return;
+    this.#undo.push({ table: indexes, key: row, previous, next: index });
     indexes.set(row, index);
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { paced, pacedBytes } from "./long-loops.ts";
+import { paced } from "./long-loops.ts";
 import { simPlatform } from "./sim/index.ts";
 
 test("the time that the consumer of an item takes ends the slice", async () => {
@@ -17,16 +17,4 @@ test("the time that the consumer of an item takes ends the slice", async () => {
   expect(consumed).toEqual([1, 2, 3]);
   await clock.until(done);
   expect(consumed).toHaveLength(6);
-});
-
-test("splits slices for their decoding, and loses no byte", async () => {
-  const { scheduler, random } = simPlatform({ seed: 1 });
-  const sent = [20_000, 0, 8192, 1].map((sizeBytes) => random.bytes(sizeBytes));
-  async function* slices(): AsyncGenerator<Uint8Array, void> {
-    yield* sent;
-  }
-  const parts: Uint8Array[] = [];
-  for await (const part of pacedBytes(slices(), scheduler)) parts.push(part);
-  expect(parts.map(({ length }) => length)).toEqual([8192, 8192, 3616, 8192, 1]);
-  expect(Buffer.concat(parts).equals(Buffer.concat(sent))).toBe(true);
 });

@@ -13,22 +13,6 @@ export async function* paced<T>(
   }
 }
 
-/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding a slice of 64 KB would then take 50 ms. */
-const DECODED_PART_BYTES = 8192;
-
-/** Like `paced`, for a consumer that decodes the bytes: passes on smaller parts. */
-export async function* pacedBytes(
-  slices: AsyncIterable<Uint8Array>,
-  scheduler: Scheduler,
-): AsyncGenerator<Uint8Array, void> {
-  for await (const slice of slices) {
-    for (let at = 0; at < slice.length; at += DECODED_PART_BYTES) {
-      yield slice.subarray(at, at + DECODED_PART_BYTES);
-      await scheduler.yield("bulk", "decoding");
-    }
-  }
-}
-
 /** Each operation needs a file or a stream. Those of a batch share their syncs of the disk. */
 const BATCH_SIZE = 64;
 

@@ -41,10 +41,11 @@ export class Crc64 {
   update(bytes: Uint8Array): void {
     let high = this.#high;
     let low = this.#low;
+    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
     for (const last = bytes.length - SLICES; at <= last; at += SLICES) {
-      const first = low ^ word(bytes, at);
-      const second = high ^ word(bytes, at + 4);
+      const first = low ^ words.getInt32(at, true);
+      const second = high ^ words.getInt32(at + 4, true);
       const a = 1792 + (first & 0xff);
       const b = 1536 + ((first >>> 8) & 0xff);
       const c = 1280 + ((first >>> 16) & 0xff);
@@ -79,13 +80,4 @@ export class Crc64 {
 
 function of(table: Int32Array, at: number): number {
   return table[at] as number;
-}
-
-function word(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] as number) |
-    ((bytes[at + 1] as number) << 8) |
-    ((bytes[at + 2] as number) << 16) |
-    ((bytes[at + 3] as number) << 24)
-  );
 }

@@ -14,8 +14,8 @@ import type { Index, Term } from "./entry.ts";
 import type { InstallSnapshotRequest, InstallSnapshotResponse } from "./messages.ts";
 import type { SnapshotMeta } from "./raft-log.ts";
 
-/** Length of the slices in which snapshots are stored, whatever their source. */
-export const SLICE_BYTES = 64 * 1024;
+/** Length of the slices in which snapshots are stored, whatever their source. Each read or write waits for the thread pool. */
+export const SLICE_BYTES = 256 * 1024;
 
 export class Slicer {
   #slice = new Uint8Array(0);

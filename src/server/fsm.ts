@@ -1,13 +1,7 @@
 /** Raft's finite state machine over the state store: decodes and applies commands, saves and restores snapshots. */
 import { messageOf, RollcallError } from "../errors/index.ts";
 import type { Command } from "../model/index.ts";
-import {
-  noLogger,
-  pacedBytes,
-  type Logger,
-  type Random,
-  type Scheduler,
-} from "../platform/index.ts";
+import { noLogger, type Logger, type Random, type Scheduler } from "../platform/index.ts";
 import type { Entry, StateMachine } from "../raft/index.ts";
 import { SERVER_RULES, type ServerRules } from "./server-rules.ts";
 import {
@@ -101,7 +95,7 @@ export function createFsm({
   });
 
   const decode = (slices: AsyncIterable<Uint8Array>): Promise<SnapshotContent> =>
-    decodeSnapshot(scheduler === undefined ? slices : pacedBytes(slices, scheduler));
+    decodeSnapshot(slices, { scheduler });
   const install = (content: SnapshotContent): void => {
     store.restore(content);
     chunks.restore(content.chunks);

@@ -6,7 +6,6 @@
 import { messageOf, refused, RollcallError } from "../errors/index.ts";
 import {
   paced,
-  pacedBytes,
   pause,
   type Clock,
   type Disk,
@@ -135,7 +134,7 @@ export class ServerSnapshots implements Snapshots {
     const { consensus, scheduler, logger, openSpool, install, onRestored } = this.#options;
     await using spool = await openSpool();
     const decode = (slices: AsyncIterable<Uint8Array>) =>
-      decodeSnapshot(pacedBytes(slices, scheduler), this.#options.requireRoom);
+      decodeSnapshot(slices, { scheduler, requireRoom: this.#options.requireRoom });
     const { meta, content } = await decodeArchive(archive, decode, spool);
     this.#options.requireRestorable(content);
     const { Index: index } = meta;
@@ -233,7 +232,7 @@ function metaOf(
   };
 }
 
-const SLICE_BYTES = 65_536;
+const SLICE_BYTES = 256 * 1024;
 /** The state is on disk twice until it is restored: in the spool, and as a Raft snapshot. */
 const COPIES = 2;
 

@@ -213,7 +213,9 @@ test("the decoding of a snapshot stops once its state exceeds the quota", async 
       yield slice;
     }
   }
-  const decoding = decodeSnapshot(slices(), (bytes) => quota.requireRoomForState(bytes));
+  const decoding = decodeSnapshot(slices(), {
+    requireRoom: (bytes) => quota.requireRoomForState(bytes),
+  });
   await expect(decoding).rejects.toMatchObject({ status: 507 });
   expect(readBytes).toBeLessThan(500_000);
 });

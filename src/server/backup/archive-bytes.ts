@@ -1,5 +1,5 @@
 /** Snapshot archives in memory. Large ones are processed in slices, so that the event loop is never blocked for long. */
-import { paced, pacedBytes, type Scheduler } from "../../platform/index.ts";
+import { paced, type Scheduler } from "../../platform/index.ts";
 import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, Store } from "../state/index.ts";
 
@@ -46,7 +46,7 @@ export async function restoreToScratch(
   scheduler: Scheduler,
 ): Promise<RestoredBackup> {
   const { meta, content } = await decodeArchive(slicesOf(bytes), (state) =>
-    decodeSnapshot(pacedBytes(state, scheduler)),
+    decodeSnapshot(state, { scheduler }),
   );
   const store = new Store();
   store.restore(content);

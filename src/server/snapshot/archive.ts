@@ -94,6 +94,8 @@ export async function readArchive(
   }
 }
 
+/** Each part waits for the thread pool twice: to be decompressed, and to be written. Node's default is 16 KB. */
+const PART_BYTES = 256 * 1024;
 const GZIP_HEADER_BYTES = 10;
 const DECOMPRESS_ERROR = "failed to decompress snapshot: ";
 
@@ -117,7 +119,7 @@ async function* decompress(
   }
   const bytes = pipeline(
     Readable.from(source.readRest(head), { objectMode: false }),
-    createGunzip(),
+    createGunzip({ chunkSize: PART_BYTES }),
     () => {},
   );
   try {

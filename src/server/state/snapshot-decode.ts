@@ -1,8 +1,6 @@
 /**
  * Restores the state from a snapshot (Consul: agent/consul/fsm). Records may span slices. The result is a new state, so an
  * invalid snapshot leaves the store unchanged.
- *
- * Each slice is decoded synchronously: the caller chooses the size, and whether to yield to the event loop between slices.
  */
 import { RollcallError } from "../../errors/index.ts";
 import {
@@ -29,18 +27,34 @@ import {
 } from "./snapshot-encode.ts";
 import { restoreIndexRow } from "./snapshot-index-rows.ts";
 import { withSortedMeta } from "./peering-write.ts";
-import { emptyTables, indexRow, sizeOfTables, tablesOfPeer, type Tables } from "./tables.ts";
+import {
+  emptyTables,
+  indexRow,
+  listTables,
+  sizeOfTables,
+  tablesOfPeer,
+  type Tables,
+} from "./tables.ts";
 import { VALUE_CHUNK_BYTES } from "./value-arena.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/**
- * @param requireRoom gets the estimated memory of the state after each slice, and can throw to stop the decoding
- * @throws {RollcallError} `wire/malformed`, also for records of unknown type
- */
+/** While V8 marks a large heap, it adds 5 ms for each 64 KB of new objects. Decoding 64 KB in one step would then take 50 ms. */
+const STEP_BYTES = 8192;
+
+interface DecodeOptions {
+  /** The `Scheduler` of the platform. A server that answers requests needs it. */
+  readonly scheduler?:
+    | { yield(priority: "bulk", client: string): Promise<void> | undefined }
+    | undefined;
+  /** Gets the estimated memory of the state after each step, and can throw to stop the decoding. */
+  readonly requireRoom?: (sizeBytes: number) => void;
+}
+
+/** @throws {RollcallError} `wire/malformed`, also for records of unknown type */
 export async function decodeSnapshot(
   slices: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  requireRoom?: (sizeBytes: number) => void,
+  { scheduler, requireRoom }: DecodeOptions = {},
 ): Promise<SnapshotContent> {
   const content: Mutable<SnapshotContent> = {
     tables: emptyTables(),
@@ -55,12 +69,17 @@ export async function decodeSnapshot(
       hasHeader = true;
     }
   });
+  const listed = listTables(content.tables);
   for await (const slice of slices) {
     records.push(slice);
-    requireRoom?.(sizeOfTables(content.tables) + records.unreadBytes);
+    for (let hasMore = true; hasMore;) {
+      hasMore = records.read(STEP_BYTES);
+      requireRoom?.(sizeOfTables(content.tables, listed) + records.unreadBytes);
+      await scheduler?.yield("bulk", "decoding");
+    }
   }
   records.end();
-  requireRoom?.(sizeOfTables(content.tables));
+  requireRoom?.(sizeOfTables(content.tables, listed));
   if (!hasHeader) throw new RollcallError("wire/malformed", "the snapshot is empty");
   return content;
 }
@@ -85,22 +104,27 @@ export class RecordStream {
   push(slice: Uint8Array): void {
     this.#parts.push(slice);
     this.#partsBytes += slice.length;
-    if (this.#partsBytes >= this.#neededBytes) this.#readAll({ isLast: false });
+  }
+
+  /** Reads the complete records that start within the next `maxBytes`. @returns whether another call can read more */
+  read(maxBytes = Infinity): boolean {
+    if (this.#partsBytes >= this.#neededBytes) this.#readRecords(maxBytes, { isLast: false });
+    return this.#partsBytes >= this.#neededBytes;
   }
 
   end(): void {
-    if (this.#partsBytes > 0) this.#readAll({ isLast: true });
+    if (this.#partsBytes > 0) this.#readRecords(Infinity, { isLast: true });
   }
 
-  #readAll({ isLast }: { readonly isLast: boolean }): void {
+  #readRecords(maxBytes: number, { isLast }: { readonly isLast: boolean }): void {
     const [first] = this.#parts;
     const bytes =
       this.#parts.length === 1 && first !== undefined ? first : concatBytes(this.#parts);
+    // The number of elements is unlimited, because valid records can have any number.
+    const from = new MsgpackReader(bytes, 0, Number.POSITIVE_INFINITY, this.#copies);
     let done = 0;
     try {
-      while (done < bytes.length) {
-        // The number of elements is unlimited, because valid records can have any number.
-        const from = new MsgpackReader(bytes, done, Number.POSITIVE_INFINITY, this.#copies);
+      while (done < bytes.length && done < maxBytes) {
         this.#read(from);
         done = from.offset;
       }

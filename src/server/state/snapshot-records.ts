@@ -123,5 +123,9 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
       toJson: () => jsonEncoder(schema)(value),
     });
   });
-  return { push: (slice) => stream.push(slice), end: () => stream.end() };
+  const push = (slice: Uint8Array): void => {
+    stream.push(slice);
+    stream.read();
+  };
+  return { push, end: () => stream.end() };
 }

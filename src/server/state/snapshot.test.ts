@@ -4,7 +4,13 @@ import { describe, expect, test } from "vitest";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { registration } from "../endpoints/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { CONFIG_ENTRY_REQUEST, ZERO_CHECK, type Command } from "../../model/index.ts";
+import {
+  CONFIG_ENTRY_REQUEST,
+  DirEntry,
+  ZERO_CHECK,
+  zeroValue,
+  type Command,
+} from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../../msgpack/index.ts";
 import {
   ChunkCollector,
@@ -110,6 +116,20 @@ describe("a snapshot from Consul", () => {
     const bad = Buffer.concat([stateBin, Buffer.from([44, 0x80])]);
     await expect(decodeSnapshot([bad])).rejects.toThrow("Unrecognized msg type 44");
     expect(contentOf(store.snapshot())).toEqual(before);
+  });
+
+  test("yields to the scheduler after each 8 KB of a large slice", async () => {
+    const store = new Store();
+    const Value = new Uint8Array(1000);
+    for (let index = 1; index <= 100; index += 1) {
+      const DirEnt = { ...zeroValue(DirEntry), Key: `key${index}`, Value };
+      store.apply(index, { type: "KVS", body: { Datacenter: "dc1", Op: "set", DirEnt } });
+    }
+    const bytes = encoded(store);
+    let yieldCount = 0;
+    const scheduler = { yield: () => void (yieldCount += 1) };
+    expect((await decodeSnapshot([bytes], { scheduler })).tables.kv.size).toBe(100);
+    expect(yieldCount).toBeGreaterThanOrEqual(Math.floor(bytes.length / (8192 + 1100)));
   });
 
   test("is rejected if it is truncated", async () => {

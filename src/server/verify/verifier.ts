@@ -11,7 +11,6 @@
 import { messageOf, refused } from "../../errors/index.ts";
 import { zeroValue, ReplicaRequest, ReplicaResult, type Verification } from "../../model/index.ts";
 import {
-  pacedBytes,
   pause,
   type Clock,
   type Logger,
@@ -240,7 +239,7 @@ export class Verifier implements Disposable {
         }
         const state = await hashState(await recording.stateAt(index), scheduler);
         const { content } = await decodeArchive(archive, (slices) =>
-          decodeSnapshot(pacedBytes(slices, scheduler)),
+          decodeSnapshot(slices, { scheduler }),
         );
         const actual = await hashState(content.tables, scheduler);
         return await compare(server, actual, index, { server: self, state });

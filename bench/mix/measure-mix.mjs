@@ -1,0 +1,84 @@
+/**
+ * Measures R13 for one program. The rounds follow each other in one cluster, because a cluster in production has run for a
+ * while: its caches are filled, its heaps have grown, and V8 has compiled the code.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { percentile, sum } from "../harness/statistics.mjs";
+import { Load } from "./load.mjs";
+import { SecureCluster } from "./secure-cluster.mjs";
+import { FULL_SIZE, startMix } from "./start-mix.mjs";
+
+const LIMIT_MS = 10_000;
+/** A program must not save CPU time by running fewer checks. */
+const CHECKS_MIN_SHARE = 0.85;
+/** The setting that Consul recommends for production. */
+const CONFIG = { performance: { raft_multiplier: 1 } };
+
+const mean = (values) => sum(values) / values.length;
+
+/**
+ * Returns for each round: CPU time in percent of a core, the mean resident memory of one agent, and the time from a change to its last watcher.
+ *
+ * @param options.command the program, and its arguments before `agent`
+ * @param options.directory for the data of the servers, and the logs
+ * @param options.onRound called with the cluster before each round, for example to record a profile
+ * @throws if a request fails, or an answer is wrong or missing
+ */
+export async function measureMix(options) {
+  const settings = { ...FULL_SIZE, rounds: 5, warmUpSeconds: 60, seconds: 25, ...options };
+  const cluster = new SecureCluster({ config: CONFIG, ...settings });
+  let fail;
+  const failed = new Promise((_, reject) => (fail = (text) => reject(new Error(`R13: ${text}`))));
+  const load = new Load({ limitMs: LIMIT_MS, onError: fail, onWrong: fail });
+  try {
+    return await Promise.race([failed, measure(cluster, load, settings)]);
+  } finally {
+    load.stop();
+    await cluster.stop();
+  }
+}
+
+async function measure(cluster, load, settings) {
+  await cluster.start();
+  const { services } = await startMix(cluster, load, settings);
+  await sleep(settings.warmUpSeconds * 1000);
+  const rounds = [];
+  while (rounds.length < settings.rounds) {
+    settings.onRound?.(cluster);
+    rounds.push(await measureRound(cluster, load, services, settings));
+  }
+  await load.drain();
+  return rounds;
+}
+
+async function measureRound(cluster, load, services, settings) {
+  const { servers, clients, agents } = cluster;
+  const leader = await cluster.findLeader();
+  const readCpu = () => new Map(agents.map((agent) => [agent, agent.program.cpuSeconds()]));
+  const [startedAt, before, ownBefore] = [performance.now(), readCpu(), process.cpuUsage()];
+  const memory = [];
+  load.latenciesMs = [];
+  services.checkCount = 0;
+  for (let second = 0; second < settings.seconds; second += 1) {
+    await sleep(1000);
+    memory.push([servers, clients].map((group) => mean(group.map((a) => a.program.residentMB()))));
+  }
+  const [seconds, after] = [(performance.now() - startedAt) / 1000, readCpu()];
+  const { user, system } = process.cpuUsage(ownBefore);
+  const checksShare = services.checkCount / (services.checksPerSecond * seconds);
+  if (checksShare < CHECKS_MIN_SHARE) throw new Error(`R13: only ${checksShare} of the checks ran`);
+
+  const cpuOf = (group) => (100 * sum(group.map((a) => after.get(a) - before.get(a)))) / seconds;
+  return {
+    cpu: cpuOf(agents),
+    leaderCpu: cpuOf([leader]),
+    followerCpu: cpuOf(servers.filter((server) => server !== leader)) / (servers.length - 1),
+    clientCpu: cpuOf(clients) / clients.length,
+    loadCpu: (user + system) / 1e4 / seconds,
+    serverMB: mean(memory.map(([server]) => server)),
+    clientMB: mean(memory.map(([, client]) => client)),
+    p50Ms: percentile(load.latenciesMs, 50),
+    p99Ms: percentile(load.latenciesMs, 99),
+    changes: load.latenciesMs.length,
+  };
+}

@@ -1,0 +1,97 @@
+/** A service, key or lock with its blocking queries. Compares each response with the state that the load has written. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { HttpConnection } from "./http-connection.mjs";
+
+const RETRY_MS = 1000;
+
+export class WatchedState {
+  #load;
+  #path;
+  #stateOf;
+  #state;
+  #watchers = new Set();
+  /** The change that some watchers have not seen yet. */
+  #change;
+  #queue = Promise.resolve();
+
+  /** @param stateOf returns a text that identifies the state in the body of a response */
+  constructor(load, path, stateOf) {
+    this.#load = load;
+    this.#path = path;
+    this.#stateOf = stateOf;
+  }
+
+  /** Starts the blocking queries, and waits until all have `state`. @param watchers each with `agent` and `token` */
+  start(state, watchers) {
+    this.#watchers = new Set(watchers);
+    const seen = this.#expect(state);
+    for (const watcher of watchers) void this.#watch(watcher);
+    return seen;
+  }
+
+  /** Runs `action` after the earlier ones have ended, so that one change at a time is in progress. */
+  enqueue(action) {
+    const ended = this.#queue.then(action);
+    this.#queue = ended.catch(() => {});
+    return ended;
+  }
+
+  /** Calls `write`, and records the time until the last watcher has `state`. */
+  async change(state, write) {
+    const startedAt = performance.now();
+    const [seenAt] = await Promise.all([this.#expect(state), write()]);
+    if (seenAt !== undefined) this.#load.latenciesMs.push(seenAt - startedAt);
+  }
+
+  #expect(state) {
+    const previous = this.#state;
+    this.#state = state;
+    if (this.#watchers.size === 0) return undefined;
+    return new Promise((resolve) => {
+      const waiting = new Set(this.#watchers);
+      const timer = setTimeout(() => {
+        this.#load.onWrong(`${this.#path}: ${waiting.size} watchers missed a change`);
+        end(undefined);
+      }, this.#load.limitMs).unref();
+      const end = (at) => {
+        clearTimeout(timer);
+        this.#change = undefined;
+        resolve(at);
+      };
+      this.#change = { previous, waiting, end };
+    });
+  }
+
+  async #watch(watcher) {
+    const load = this.#load;
+    const { agent, token } = watcher;
+    let connection;
+    load.onStop(() => connection.close());
+    for (let index = 0; !load.isStopped;) {
+      if (connection?.isOpen !== true) connection = new HttpConnection(agent.address);
+      try {
+        const path = `${this.#path}${this.#path.includes("?") ? "&" : "?"}index=${index}`;
+        const response = await connection.send({ path, token });
+        if (response.status !== 200) throw new Error(`${response.status} ${response.text}`);
+        index = response.index;
+        this.#compare(watcher, response);
+      } catch (error) {
+        if (load.isStopped) return;
+        load.onError(`${this.#path}: ${error.message}`);
+        await sleep(RETRY_MS);
+      }
+    }
+  }
+
+  #compare(watcher, { text, at }) {
+    const state = this.#stateOf(text);
+    const change = this.#change;
+    if (state === this.#state) {
+      if (change?.waiting.delete(watcher) && change.waiting.size === 0) change.end(at);
+      return;
+    }
+    const isEarlier = change?.waiting.has(watcher) && (change.previous ?? state) === state;
+    if (isEarlier || this.#load.isDisturbed) return;
+    this.#load.onWrong(`${this.#path}: expected "${this.#state}", received "${state}"`);
+  }
+}

@@ -1,0 +1,30 @@
+/** R13, a production mix. Its cluster and its load are in bench/mix/. */
+import { join } from "node:path";
+import { measureMix } from "../mix/measure-mix.mjs";
+import { DESCRIPTION } from "../mix/start-mix.mjs";
+
+const row = (title, unit) => ({ title: `Production mix: ${title}`, unit, better: "lower" });
+
+export default {
+  name: "mix",
+  description: DESCRIPTION,
+  limitSeconds: 900,
+  rows: {
+    "mix-cpu": row("CPU of all agents", "% of a core"),
+    "mix-server-memory": row("memory of a server", "MB"),
+    "mix-client-memory": row("memory of a client", "MB"),
+    "mix-p99": row("from a change to its last watcher, p99", "ms"),
+  },
+  async run({ products, rounds, directory, record }) {
+    for (const { name, command } of products) {
+      const measured = await measureMix({ command, rounds, directory: join(directory, name) });
+      for (const figures of measured) {
+        const { leaderCpu: leader, followerCpu: follower, clientCpu: client, loadCpu } = figures;
+        record("mix-cpu", name, figures.cpu, { leader, follower, client, load: loadCpu });
+        record("mix-server-memory", name, figures.serverMB);
+        record("mix-client-memory", name, figures.clientMB);
+        record("mix-p99", name, figures.p99Ms, { p50: figures.p50Ms, changes: figures.changes });
+      }
+    }
+  },
+};

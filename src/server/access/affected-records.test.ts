@@ -186,6 +186,14 @@ test.each<readonly [title: string, rules: string, call: Call]>([
   expect(await outcomeOf(rules, call)).toBe("denied");
 });
 
+test("a transaction can write a new service together with its check", async () => {
+  const created = serviceOp("set", { ID: "web-2", Service: "web" });
+  const ofService = (ServiceID: string) => checkOp("set", { CheckID: "new", ServiceID });
+  expect(await outcomeOf(WEB, txn(created, ofService("WEB-2")))).toBe("written");
+  expect(await outcomeOf(WEB, txn(created, ofService("db-1")))).toBe("denied");
+  expect(await outcomeOf(WEB, txn(ofService("web-2"), created))).toContain("Unknown service");
+});
+
 test("a transaction of a client cannot delete sessions as one in the log can", async () => {
   const Session = { Verb: "delete", Session: { ...ZERO_SESSION, ID: SESSION } };
   expect(await outcomeOf("", txn({ Session }))).toContain("no operation specified");

@@ -132,7 +132,7 @@ function affectedByCheck(
   node: string,
   check: CheckIds,
   records: Records,
-  registered: NodeService | null = null,
+  registered: NodeService | null,
 ): Owner[] {
   const CheckID = idOfCheck(check);
   return [
@@ -217,12 +217,14 @@ function requireRemoval(
 
 /**
  * @param op writes a node, service or check
+ * @param registered the service of the check, if an earlier operation of the transaction writes it
  * @throws {RollcallError} `request/forbidden`; `request/refused` for a check of an unknown service
  */
 export function requireTxnWrite(
   caller: ResolvedToken,
   { Node, Service, Check }: TxnOp,
   records: Records,
+  registered: NodeService | null,
 ): void {
   if (Node !== null) {
     const isDeleted = Node.Verb.startsWith("delete");
@@ -238,6 +240,6 @@ export function requireTxnWrite(
       ? ownersOfCheck(check.Node, idOfCheck(check), records)
       : [];
     if (owners.length > 0) requireRemoval(caller, check.Node, owners);
-    else requireWrites(caller, affectedByCheck(check.Node, check, records));
+    else requireWrites(caller, affectedByCheck(check.Node, check, records, registered));
   }
 }

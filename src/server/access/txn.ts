@@ -5,6 +5,7 @@ import {
   foldCase,
   isKvWrite,
   type HealthCheck,
+  type NodeService,
   type TxnError,
   type TxnOp,
   type TxnResult,
@@ -12,7 +13,7 @@ import {
 import { hashableKeyOf } from "../../platform/index.ts";
 import { missingRecordText, type ReadView } from "../state/index.ts";
 import type { Records } from "./access-rule.ts";
-import { requireTxnWrite } from "./affected-records.ts";
+import { idOfService, requireTxnWrite } from "./affected-records.ts";
 import { canReadKey, requireKeyWrite } from "./kv.ts";
 
 /**
@@ -25,7 +26,13 @@ export function txnAccessFaults(
   records: Records,
 ): TxnError[] {
   const written = new Set<string>();
+  const services = new Map<string, NodeService>();
   return ops.flatMap((op, OpIndex) => {
+    const { Service, Check } = op;
+    if (Service?.Verb === "set" || Service?.Verb === "cas") {
+      services.set(keyOf([Service.Node, idOfService(Service.Service)]), Service.Service);
+    }
+    const registered = Check && services.get(keyOf([Check.Check.Node, Check.Check.ServiceID]));
     const key = recordKeyOf(op);
     const isWritten = written.has(key);
     if (!isRead(op)) written.add(key);
@@ -33,7 +40,7 @@ export function txnAccessFaults(
       ? !isWritten && isHidden(caller, op, records.view)
         ? missingRecordText(op)
         : undefined
-      : writeFault(caller, op, records);
+      : writeFault(caller, op, records, registered ?? null);
     return What === undefined ? [] : [{ OpIndex, What }];
   });
 }
@@ -51,6 +58,10 @@ function recordKeyOf({ Node, Service, Check }: TxnOp): string {
         : Check !== null
           ? [Check.Check.Node, "", Check.Check.CheckID]
           : [];
+  return keyOf(parts);
+}
+
+function keyOf(parts: readonly string[]): string {
   return hashableKeyOf(
     parts
       .map(foldCase)
@@ -59,9 +70,14 @@ function recordKeyOf({ Node, Service, Check }: TxnOp): string {
   );
 }
 
-function writeFault(caller: ResolvedToken, op: TxnOp, records: Records): string | undefined {
+function writeFault(
+  caller: ResolvedToken,
+  op: TxnOp,
+  records: Records,
+  registered: NodeService | null,
+): string | undefined {
   try {
-    if (op.KV === null) requireTxnWrite(caller, op, records);
+    if (op.KV === null) requireTxnWrite(caller, op, records, registered);
     else requireKvOp(caller, op.KV);
     return undefined;
   } catch (error) {

@@ -30,8 +30,6 @@ export async function forEachConcurrently(items, action) {
 export class Load {
   /** The time from each change to its last watcher. */
   latenciesMs = [];
-  /** Whether an agent restarts, so that its instances can be missing from answers. */
-  isDisturbed = false;
   isStopped = false;
   #isPaused = false;
   #running = new Set();
@@ -40,7 +38,7 @@ export class Load {
 
   /**
    * @param options.limitMs the time after which an answer is missing
-   * @param options.onError called with the text of a failed request; writes are then repeated
+   * @param options.onError called with the text of a failed request, or of a result that lacks instances; writes are repeated
    * @param options.onWrong called with the text of a wrong or missing answer
    */
   constructor(options) {

@@ -27,7 +27,7 @@ const LIMIT_MS = 120_000;
 const CYCLE_MINUTES = 5;
 /** Leaves the cluster more than three minutes to settle before the samples that are compared. */
 const DISTURBED_MINUTE = 1;
-/** The time after a restart in which gossip and anti-entropy can still change the catalog. */
+/** The time after a restart until the checks of the client are passing again. */
 const SETTLE_MINUTES = 0.5;
 const GROWTH_MAX = 0.1;
 const LEAF_CERTIFICATES = 10;
@@ -117,7 +117,6 @@ function transferLeadership(cluster, target) {
 /** The leader is the same after every third cycle, and so in minutes 15 and 60. */
 async function disturb(cluster, load, applications, cycle) {
   const { servers, clients } = cluster;
-  load.isDisturbed = true;
   try {
     await replaceAgentCertificates(cluster);
     await cluster.restart(servers.at(-1));
@@ -128,7 +127,6 @@ async function disturb(cluster, load, applications, cycle) {
   } catch (error) {
     load.onWrong(`cycle ${cycle + 1}: ${error.message}`);
   }
-  load.isDisturbed = false;
 }
 
 /** Returns the figures of each agent by its name. An agent that does not respond has none. */
@@ -165,6 +163,8 @@ function compare(cluster, first, last) {
 
 /** Returns whether the run has passed. */
 async function run(cluster) {
+  /** The cycles that are in progress or wait. */
+  let cycleCount = 0;
   let counts = { errors: 0, errorsInCycles: 0, wrong: 0 };
   const count = (kind, text) => {
     counts[kind] += 1;
@@ -173,7 +173,7 @@ async function run(cluster) {
   };
   const load = new Load({
     limitMs: LIMIT_MS,
-    onError: (text) => count(load.isDisturbed ? "errorsInCycles" : "errors", text),
+    onError: (text) => count(cycleCount > 0 ? "errorsInCycles" : "errors", text),
     onWrong: (text) => count("wrong", text),
   });
   await cluster.start();
@@ -197,7 +197,10 @@ async function run(cluster) {
     console.log(JSON.stringify(summary));
     if (minute % CYCLE_MINUTES === DISTURBED_MINUTE && minute < minutes) {
       const cycle = Math.floor(minute / CYCLE_MINUTES);
-      cycles = cycles.then(() => disturb(cluster, load, applications, cycle));
+      cycleCount += 1;
+      cycles = cycles
+        .then(() => disturb(cluster, load, applications, cycle))
+        .then(() => (cycleCount -= 1));
     }
   }
   await load.drain();
@@ -207,7 +210,7 @@ async function run(cluster) {
   const total = (name) => [...samples, counts].reduce((sum, row) => sum + (row[name] ?? 0), 0);
   console.log(
     `\n${total("changes")} changes, ${total("wrong")} wrong or missing answers. ` +
-      `Failed requests: ${total("errorsInCycles")} around restarts, ${total("errors")} at other times.`,
+      `Failed requests and incomplete results: ${total("errorsInCycles")} around restarts, ${total("errors")} at other times.`,
   );
   return isStable && total("wrong") === 0;
 }

@@ -34,7 +34,7 @@ export function runLookups(load, agents, services, perSecond) {
     if (code !== 0) throw new Error(`${name}: response code ${code}`);
     const addresses = addressesOf(response, query.length);
     const isRight = addresses.length > 0 && addresses.every((a) => passingUntil.get(a) > oldestAt);
-    if (!isRight && !load.isDisturbed) load.onWrong(`DNS: ${name} has addresses [${addresses}]`);
+    if (!isRight) load.onWrong(`DNS: ${name} has addresses [${addresses}]`);
   });
 }
 

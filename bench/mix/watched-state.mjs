@@ -14,7 +14,7 @@ export class WatchedState {
   #change;
   #queue = Promise.resolve();
 
-  /** @param stateOf returns a text that identifies the state in the body of a response */
+  /** @param stateOf returns the words that identify the state in the body of a response, as one text */
   constructor(load, path, stateOf) {
     this.#load = load;
     this.#path = path;
@@ -90,8 +90,12 @@ export class WatchedState {
       if (change?.waiting.delete(watcher) && change.waiting.size === 0) change.end(at);
       return;
     }
-    const isEarlier = change?.waiting.has(watcher) && (change.previous ?? state) === state;
-    if (isEarlier || this.#load.isDisturbed) return;
-    this.#load.onWrong(`${this.#path}: expected "${this.#state}", received "${state}"`);
+    const isWaiting = change?.waiting.has(watcher) === true;
+    if (isWaiting && (change.previous ?? state) === state) return;
+    const allowed = new Set(`${this.#state} ${isWaiting ? change.previous : ""} `.split(" "));
+    const unexpected = state.split(" ").filter((word) => !allowed.has(word));
+    // Instances are not passing while their agent restarts, or after it was too slow for gossip.
+    if (unexpected.length === 0) this.#load.onError(`${this.#path}: the result is incomplete`);
+    else this.#load.onWrong(`${this.#path}: the result contains ${unexpected.join(", ")}`);
   }
 }

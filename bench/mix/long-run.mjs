@@ -2,9 +2,10 @@
  * Runs R13 on Rollcall for a long time, to find leaks. Every five minutes, the last server and the last client restart, another
  * server becomes the leader, and the certificates of the agents and the root of the service mesh are replaced.
  *
- *     node bench/mix/long-run.mjs [--minutes 60] [--out DIRECTORY] [--minute-seconds 60] [--instances 5000]
+ *     node bench/mix/long-run.mjs [--minutes 60] [--out DIRECTORY] [--rate-factor 1] [--instances 5000] [--minute-seconds 60]
  *
  * Run `npm run build` first. DIRECTORY receives `samples.jsonl`, with a line for each minute, and the logs of the agents.
+ * The full rates need up to one core: lower them on a busy machine.
  * Exits with 1 after a wrong or missing answer, or if an agent grew by more than 10 % after the first quarter of the run.
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
@@ -43,6 +44,7 @@ const { values } = parseArgs({
     minutes: { type: "string", default: "60" },
     "minute-seconds": { type: "string", default: "60" },
     instances: { type: "string", default: String(FULL_SIZE.instances) },
+    "rate-factor": { type: "string", default: "1" },
     out: { type: "string" },
   },
 });
@@ -178,7 +180,8 @@ async function run(cluster) {
   });
   await cluster.start();
   const watchers = Math.ceil((FULL_SIZE.watchers * instances) / FULL_SIZE.instances);
-  const { applications } = await startMix(cluster, load, { instances, watchers });
+  const rateFactor = Number(values["rate-factor"]);
+  const { applications } = await startMix(cluster, load, { instances, watchers, rateFactor });
 
   const startedAt = performance.now();
   const samples = [];

@@ -33,10 +33,10 @@ const scaled = (numbers, scale) =>
   Object.fromEntries(Object.entries(numbers).map(([name, value]) => [name, scale(value)]));
 
 /** Fills a started cluster, and starts the operations, which run until `load` stops. */
-export async function startMix(cluster, load, { instances, watchers }) {
+export async function startMix(cluster, load, { instances, watchers, rateFactor = 1 }) {
   const share = instances / FULL_SIZE.instances;
   const counts = scaled(COUNTS, (count) => Math.ceil(count * share));
-  const rates = scaled(RATES, (rate) => rate * share);
+  const rates = scaled(RATES, (rate) => rate * share * rateFactor);
   const { clients } = cluster;
   const applications = planServices(instances);
   await createTokens(cluster, applications, counts.teams);

@@ -44,7 +44,7 @@ export interface RaftTimings {
   /** Maximum delay until followers learn of a new commit index. */
   readonly commitTimeoutMs: number;
   /**
-   * Followers learn of a commit at once if there was no other for this time. In a series of writes, the next entries carry the commit
+   * Followers learn of a commit at once if no proposal followed the previous commit for this time. In a series of writes, the next entries carry the commit
    * index. Default: never.
    */
   readonly commitPauseMs?: number;
@@ -144,6 +144,8 @@ export interface Leadership {
   commitAt: number;
   /** From this time on, the next commit index is sent at once. */
   promptCommitFrom: number;
+  /** When a follower last asked for a read index. */
+  followerReadAt: number;
 }
 
 /** A leader that sent an invalid request. */

@@ -280,7 +280,7 @@ export class RaftCore {
 
   #propose(proposals: readonly Proposal[]): void {
     const core = this.#state;
-    const { refusal, log, term } = core;
+    const { refusal, log, term, leadership } = core;
     const room = core.options.uncommittedEntriesMax - (log.lastIndex - core.commitIndex);
     const entries: Entry[] = [];
     for (const { call, type, data, extensions } of proposals) {
@@ -293,6 +293,10 @@ export class RaftCore {
       }
     }
     core.append(entries);
+    // These entries continue a series, however long their commit takes.
+    if (leadership !== undefined && core.now < leadership.promptCommitFrom) {
+      leadership.promptCommitFrom = Number.POSITIVE_INFINITY;
+    }
     replicateToAll(core);
   }
 

@@ -180,6 +180,7 @@ function becomeLeader(core: CoreState): void {
     hasSentTimeoutNow: false,
     heartbeatAt: core.now,
     commitAt: Number.POSITIVE_INFINITY,
+    followerReadAt: Number.NEGATIVE_INFINITY,
     promptCommitFrom: Number.POSITIVE_INFINITY,
   };
   syncProgress(core, core.leadership);

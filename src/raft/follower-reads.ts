@@ -14,8 +14,12 @@ type Safety = ReadIndexRequest["safety"];
 
 /** Reads that wait for one request. */
 const BATCH_MAX = 16_384;
-/** Iterations of the event loop by which a request is delayed at most. */
-const COLLECTING_ITERATIONS_MAX = 4;
+/**
+ * A request costs the leader as much as several forwarded reads. After this number of concurrent reads, the next request waits until as
+ * many have arrived again, at most for `COLLECT_MS`. Otherwise the clients split into small groups that take turns.
+ */
+const BUSY_READS = 8;
+const COLLECT_MS = 2;
 /** Time limit of a request, in heartbeat timeouts. A failed leader is detected earlier, so that the reads go to its successor. */
 const REQUEST_TIMEOUTS = 2;
 /** Time limit for applying the read index, in heartbeat timeouts. */
@@ -35,6 +39,9 @@ export class FollowerReads {
   /** The batch that new reads join. */
   #next: Batch | undefined;
   #isRequesting = false;
+  /** The number of reads that waited when the last response arrived. */
+  #concurrentReads = 0;
+  #collectTimer: Disposable | undefined;
   /** Ends the request in flight when the leader changes. */
   #aborting: AbortController | undefined;
   /** A read index that was not applied in time. Until it is applied, reads fail at once. */
@@ -69,21 +76,21 @@ export class FollowerReads {
   }
 
   #scheduleRequest(): void {
+    const { clock } = this.#options;
     const batch = this.#next;
     if (this.#isRequesting || batch === undefined) return;
+    if (this.#concurrentReads >= BUSY_READS && batch.size < this.#concurrentReads) {
+      this.#collectTimer ??= clock.after(COLLECT_MS, () => {
+        this.#concurrentReads = 0;
+        this.#scheduleRequest();
+      });
+      return;
+    }
+    this.#collectTimer?.[Symbol.dispose]();
+    this.#collectTimer = undefined;
     this.#isRequesting = true;
-    this.#collect(batch, 1, COLLECTING_ITERATIONS_MAX);
-  }
-
-  /**
-   * Sends the request after an iteration of the event loop that adds no read. A request costs the leader as much as several forwarded
-   * reads, so a busy follower collects the next reads of the clients that it has just answered.
-   */
-  #collect(batch: Batch, earlierSize: number, iterationsLeft: number): void {
-    this.#options.clock.after(0, () => {
-      if (batch.size === earlierSize || iterationsLeft === 1) void this.#request(batch);
-      else this.#collect(batch, batch.size, iterationsLeft - 1);
-    });
+    // The other reads of this iteration of the event loop join the batch.
+    clock.after(0, () => void this.#request(batch));
   }
 
   async #request(batch: Batch): Promise<void> {
@@ -106,6 +113,7 @@ export class FollowerReads {
       batch.settle(false);
     } finally {
       if (this.#next === batch) this.#next = undefined;
+      this.#concurrentReads = batch.size + (this.#next?.size ?? 0);
       this.#isRequesting = false;
       this.#scheduleRequest();
     }

@@ -1,6 +1,6 @@
 /** Updates the followers' progress from their responses, and the commit index from that progress. */
 import { isVoter, type ServerId } from "./configuration.ts";
-import type { CoreState, Progress } from "./core-state.ts";
+import type { CoreState, Leadership, Progress } from "./core-state.ts";
 import type { SentRequest } from "./effects.ts";
 import { becomeFollower } from "./election.ts";
 import type { Entry } from "./entry.ts";
@@ -13,6 +13,11 @@ import {
   sendHeartbeat,
   sendSnapshotInstead,
 } from "./replication.ts";
+
+/** Replaces the commit timeout while followers answer reads: blocking queries may wait there. */
+const READERS_COMMIT_MS = 1;
+/** For how long that applies after a request for a read index, in heartbeat timeouts. */
+const READERS_TIMEOUTS = 2;
 
 export function onAppendResponse(
   core: CoreState,
@@ -122,12 +127,16 @@ function onMatch(core: CoreState, id: ServerId, peer: Progress, lastIndex: numbe
 }
 
 /** Schedules an update for a follower that may have missed the latest commit index. */
-function scheduleCommitUpdate(
-  { leadership, now, commitIndex, options }: CoreState,
-  peer: Progress,
-): void {
+function scheduleCommitUpdate(core: CoreState, peer: Progress): void {
+  const { leadership, now, commitIndex } = core;
   if (leadership === undefined || peer.sentCommit >= commitIndex) return;
-  leadership.commitAt = Math.min(leadership.commitAt, now + options.commitTimeoutMs);
+  leadership.commitAt = Math.min(leadership.commitAt, now + commitDelayMs(core, leadership));
+}
+
+/** Returns for how long the leader waits for new entries, which would carry its commit index. */
+function commitDelayMs({ now, options }: CoreState, { followerReadAt }: Leadership): number {
+  const hasReaders = now - followerReadAt < READERS_TIMEOUTS * options.heartbeatTimeoutMs;
+  return hasReaders ? READERS_COMMIT_MS : options.commitTimeoutMs;
 }
 
 function onMismatch(
@@ -190,9 +199,9 @@ export function advanceCommit(core: CoreState): void {
   if (index <= core.commitIndex) return;
   if (!options.rules.mayCommit(log.termAt(index) ?? 0, core.term)) return;
   core.commitThrough(index);
-  const { commitTimeoutMs, commitPauseMs = Number.POSITIVE_INFINITY } = options;
-  leadership.commitAt = core.now + (core.now < leadership.promptCommitFrom ? commitTimeoutMs : 0);
-  leadership.promptCommitFrom = core.now + commitPauseMs;
+  const isPrompt = core.now >= leadership.promptCommitFrom;
+  leadership.commitAt = core.now + (isPrompt ? 0 : commitDelayMs(core, leadership));
+  leadership.promptCommitFrom = core.now + (options.commitPauseMs ?? Number.POSITIVE_INFINITY);
   if (log.configurationIndex <= index && !isVoter(log.configuration, options.id)) {
     // A leader steps down once a configuration without its vote is committed (thesis §4.2.2), after informing the others.
     sendCommitIndex(core);

@@ -110,7 +110,7 @@ describe("the read index for another server", () => {
     expect(cluster.answer("a", call)).toMatchObject({ kind: "done", index: 2 });
   });
 
-  test("sends the commit index, and the next one, without the commit timeout", () => {
+  test("sends the commit index, and the next ones, without the commit timeout", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.propose("a", "x");
@@ -124,5 +124,8 @@ describe("the read index for another server", () => {
     cluster.tick("a");
     cluster.settle();
     expect(cluster.at("b").core.commitIndex).toBe(4);
+    cluster.propose("a", "z");
+    cluster.run(2);
+    expect(cluster.at("b").core.commitIndex).toBe(5);
   });
 });

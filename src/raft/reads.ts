@@ -51,6 +51,7 @@ export function onFollowerRead(
   // The follower needs the commit index now, and a blocking query may wait there for the next one.
   sendCommitIndex(core);
   leadership.promptCommitFrom = core.now;
+  leadership.followerReadAt = core.now;
   const isMajority = core.quorumValue((id) => Number(id === options.id || id === follower)) === 1;
   if (isMajority && options.rules.knowsCommitIndex(commitIndex, leadership.firstIndex)) {
     core.emit({ kind: "done", call, index: commitIndex });

@@ -37,7 +37,6 @@ export {
   isLeaderRateLimited,
   serverRateLimited,
   isNoLeader,
-  isUnknownMethod,
   unknownOutcome,
   isOutage,
   noServers,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SYSTEM_METADATA, ZERO_INTENTION } from "../model/index.ts";
 import type { KnownServer } from "../rpc/index.ts";
-import { FeatureGates } from "./feature-gates.ts";
+import { FeatureGates, servesReadIndex } from "./feature-gates.ts";
 import {
   finishMigrationCommand,
   legacyIntentionCommand,
@@ -110,4 +110,13 @@ test("Consul 1.16 cannot join while a file-system-certificate exists", () => {
   store.apply(1, { type: "ConfigEntry", body: { Datacenter: "", Op: "upsert", Entry } });
   const missingOn = (version: string) => gates.featureMissingOn(server("a", version));
   expect(["1.16.4", "1.19.0"].map(missingOn)).toEqual(["file-system-certificate", undefined]);
+});
+
+test.each([
+  ["Consul", server("a", "1.16.4"), false],
+  ["Rollcall 0.1", server("a", "1.8.7", { pv: 1 }), false],
+  ["Rollcall 1.0", server("a", "1.16.4", { pv: 1 }, "1.0.0"), true],
+  ["a server that gossip does not know", undefined, false],
+])("asks %s for a read index only if it has the method", (_, leader, expected) => {
+  expect(servesReadIndex(leader)).toBe(expected);
 });

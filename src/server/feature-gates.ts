@@ -151,9 +151,8 @@ const programOf = ({ tags }: KnownServer): string =>
 export const runsConsul = (server: KnownServer | undefined): boolean =>
   server !== undefined && !isRollcall(server.tags);
 
-/** Consul has no such method. Earlier versions of Rollcall lack it too, which only their response shows. */
-export const mayServeReadIndex = (server: KnownServer | undefined): boolean =>
-  server !== undefined && isRollcall(server.tags);
+export const servesReadIndex = (server: KnownServer | undefined): boolean =>
+  server !== undefined && isRollcall1(server.tags);
 
 /** Consul 1.16 closes a connection that carries a pre-vote, and later versions have no tag for it. */
 export const supportsPreVote = (server: KnownServer | undefined): boolean =>

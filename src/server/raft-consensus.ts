@@ -27,10 +27,8 @@ import type { RaftStorage } from "./raft-storage.ts";
 const HEARTBEAT_TIMEOUT_MS = 1000;
 const ELECTION_TIMEOUT_MS = 1000;
 const LEASE_TIMEOUT_MS = 500;
-const CONTACT_MS = 50;
-
-/** Followers answer blocking queries, so they need the commit index sooner than after hashicorp/raft's 50 ms. */
-const COMMIT_TIMEOUT_MS = 1;
+const COMMIT_TIMEOUT_MS = 50;
+/** Wakes the blocking queries of followers at once, without an additional message for each write of a series. */
 const COMMIT_PAUSE_MS = 5;
 
 const LIMITS = {
@@ -165,7 +163,7 @@ export class RaftConsensus implements Consensus {
       commitTimeoutMs: COMMIT_TIMEOUT_MS,
       commitPauseMs: COMMIT_PAUSE_MS,
       // As in hashicorp/raft: autopilot treats a server as unhealthy after 200 ms without contact to the leader.
-      contactMs: CONTACT_MS,
+      contactMs: COMMIT_TIMEOUT_MS,
       snapshotIntervalMs: settings.snapshotIntervalMs,
       snapshotThreshold: settings.snapshotThreshold,
       trailingLogs: settings.trailingLogs,

@@ -8,7 +8,7 @@ import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { Store } from "./state/index.ts";
 
-/** Followers of Consul need about 50 ms, secondary datacenters about a second. */
+/** Followers need up to 50 ms, secondary datacenters about a second. */
 const WAIT_MS = 3000;
 const POLL_MS = 10;
 

@@ -26,7 +26,7 @@ import type { Consensus } from "../consensus.ts";
 import type { ServerRules } from "../server-rules.ts";
 import type { LocalReads } from "./local-reads.ts";
 
-/** Followers apply an entry up to 100 ms after a Consul leader has committed it. */
+/** Followers apply an entry up to about 50 ms after the leader has committed it. */
 const APPLY_WAIT_MS = 200;
 const APPLY_POLL_MS = 10;
 

@@ -32,7 +32,10 @@ const CA_READS: ReadonlySet<MethodName> = new Set([
   "DiscoveryChain.Get",
 ]);
 
-/** While queries block, the server checks at this interval that it still receives and applies the log. */
+/**
+ * While queries block, the server checks at this interval that it still receives and applies the log. These requests also make the leader
+ * send its commit indexes without delay.
+ */
 const CHECK_MS = 1000;
 /** The blocking queries end after this number of intervals without a successful check. */
 const MISSED_CHECKS_MAX = 3;

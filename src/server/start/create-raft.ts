@@ -2,11 +2,11 @@
 import { MILLISECOND } from "../../go/index.ts";
 import type { Command } from "../../model/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
-import { isUnknownMethod, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
+import type { RemoteServer, RpcPool } from "../../rpc/index.ts";
 import { BootstrapExpect } from "../bootstrap-expect.ts";
 import { inMemoryConsensus, type Consensus } from "../consensus.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
-import { FeatureGates, mayServeReadIndex, supportsPreVote } from "../feature-gates.ts";
+import { FeatureGates, servesReadIndex, supportsPreVote } from "../feature-gates.ts";
 import { createFsm, type Fsm } from "../fsm.ts";
 import { RaftConsensus } from "../raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../raft-storage.ts";
@@ -39,8 +39,6 @@ export function createRaft(
   const fsm = createStoreFsm(setup, state, onApplied);
   const transport = createTransport(setup, () => consensus.members);
   const nameOf = (id: string): string => lookup.byId(id)?.name ?? id;
-  /** The term of a leader that does not know `Status.ReadIndex`. After an upgrade, it can only lead in a later term. */
-  let termWithoutReadIndex = 0;
   const consensus: Consensus = config.devMode
     ? inMemoryConsensus({ store, self, apply: metrics.timeFsmApply(fsm.applyCommand) })
     : new RaftConsensus({
@@ -56,14 +54,9 @@ export function createRaft(
         settings: config.raft,
         addressOf: (id, configured) => lookup.addressOf(id, configured),
         supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
-        requestReadIndex: async ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
+        requestReadIndex: ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
           const args = { ID, Term, Consistent: safety === "round" };
-          try {
-            return await rpc.call({ name: nameOf(id), address }, "Status.ReadIndex", args, limits);
-          } catch (error) {
-            if (isUnknownMethod(error)) termWithoutReadIndex = Term;
-            throw error;
-          }
+          return rpc.call({ name: nameOf(id), address }, "Status.ReadIndex", args, limits);
         },
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
@@ -91,9 +84,10 @@ export function createRaft(
       return { name: nameOf(leader.id), address: leader.address };
     },
     hasReadIndex: () => {
-      const { leader, term } = consensus;
-      if (leader === undefined || leader.id === self.id) return false;
-      return term !== termWithoutReadIndex && mayServeReadIndex(lookup.byId(leader.id));
+      const { leader } = consensus;
+      return (
+        leader !== undefined && leader.id !== self.id && servesReadIndex(lookup.byId(leader.id))
+      );
     },
   };
 }

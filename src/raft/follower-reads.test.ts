@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { simPlatform } from "../platform/sim/index.ts";
+import type { RaftOptions, ReadIndexRequest } from "./api.ts";
+import { FollowerReads } from "./follower-reads.ts";
+
+const ROUND_TRIP_MS = 1;
+
+/** A follower in term 2 that has applied the leader's commit index. */
+function follower() {
+  const { clock } = simPlatform({ seed: 1 });
+  const requests: ReadIndexRequest["safety"][] = [];
+  const applier = { applied: { index: 7, term: 2 }, waitForIndex: () => Promise.resolve() };
+  const options: Partial<RaftOptions<unknown>> = {
+    id: "b",
+    clock,
+    heartbeatTimeoutMs: 1000,
+    requestReadIndex: (_, { safety }, { signal }) =>
+      new Promise((resolve, reject) => {
+        requests.push(safety);
+        clock.after(ROUND_TRIP_MS, () => resolve(7));
+        signal.addEventListener("abort", () => reject(signal.reason));
+      }),
+  };
+  const status = { role: "follower", term: 2, leader: "a" } as const;
+  const server = { status, leader: () => ({ id: "a", address: "a:8300" }) };
+  const reads = new FollowerReads(options as RaftOptions<unknown>, server, applier);
+  return { clock, requests, applier, reads };
+}
+
+test("one request serves the reads that arrived before it, with the strictest safety", async () => {
+  const { clock, requests, reads } = follower();
+  const early = [reads.wait("lease"), reads.wait("round"), reads.wait("lease")];
+  await clock.run(ROUND_TRIP_MS / 2);
+  const late = [reads.wait("lease"), reads.wait("lease")];
+  expect(await clock.until(Promise.all([...early, ...late]))).not.toContain(false);
+  expect(requests).toEqual(["round", "lease"]);
+});
+
+test("many clients share each request, also if their reads arrive one after the other", async () => {
+  const { clock, requests, reads } = follower();
+  const clients = Array.from({ length: 64 }, async (_, client) => {
+    for (let count = 0; count < 20; count += 1) {
+      await new Promise<void>((resolve) => clock.after(client / 50, resolve));
+      await reads.wait("round");
+    }
+  });
+  await clock.until(Promise.all(clients));
+  expect(requests.length).toBeLessThan(25);
+  // A single client waits for the others only once.
+  await clock.until(reads.wait("round"));
+  const startedAt = clock.now();
+  await clock.until(reads.wait("round"));
+  expect(clock.now() - startedAt).toBeCloseTo(ROUND_TRIP_MS);
+});
+
+test("a change of the leader ends the request in flight", async () => {
+  const { clock, reads } = follower();
+  const read = reads.wait("round");
+  await clock.run(ROUND_TRIP_MS / 2);
+  reads.reset();
+  expect(await read).toBe(false);
+});
+
+test("a state with a higher index from an earlier term is not read", async () => {
+  const { clock, applier, reads } = follower();
+  applier.applied = { index: 100, term: 1 };
+  expect(await clock.until(reads.wait("round"))).toBe(false);
+});

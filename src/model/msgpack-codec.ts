@@ -69,7 +69,10 @@ const WIRE_SCHEMAS: Readonly<
   duration: () => wireDuration,
   float: (schema) => (schema["x-bits"] === 32 ? float32 : float64),
   int: () => int64,
-  list: ({ items = {} }, isStored) => list(wireSchema(items, isStored)),
+  list: ({ items = {}, "x-repeated": isRepeated }, isStored) => {
+    const of = list(wireSchema(items, isStored));
+    return isRepeated === true ? { kind: "repeated", of } : of;
+  },
   map: (schema, isStored) => map(wireSchema(valuesOf(schema), isStored)),
   struct: ({ properties = {}, "x-wire-only": wireOnly = {} }, isStored) => ({
     keepsUnknown: isStored,

@@ -41,6 +41,8 @@ export interface FieldSchema extends TSchema {
   "x-wire-only"?: Readonly<Record<string, FieldSchema>>;
   /** The field does not exist in Consul's struct. Messages omit it if it is zero. */
   "x-extra"?: boolean;
+  /** See `repeated`. */
+  "x-repeated"?: boolean;
   /** See `reportingUnknownFields`. */
   "x-unknown"?: boolean;
   /** See `formerlyFreeForm`. */
@@ -211,6 +213,9 @@ export const omitZero = <T extends TSchema>(field: T): T => ({ ...field, "x-omit
 export function extension<T extends TSchema>(field: T): T {
   return { ...(field as object), "x-extra": true } as unknown as T;
 }
+
+/** Marks a field whose list, if it is one, several messages in a row can contain. They share its encoding, and the decoded list. */
+export const repeated = <T extends TSchema>(field: T): T => ({ ...field, "x-repeated": true });
 
 /** Marks a record of the state store. It keeps the fields of later Consul versions, also in the structs in it, and encodes them again. */
 export const stored = <T extends TSchema>(record: T): T =>

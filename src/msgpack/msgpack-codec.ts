@@ -10,6 +10,7 @@ import { decodeGoTime, encodeGoTime, ZERO_TIME } from "./go-time.ts";
 import { isBin, isRaw, malformed, MsgpackReader, unexpected } from "./msgpack-reader.ts";
 import type { AnyValue, Schema, ValueOf } from "./msgpack-schema.ts";
 import { MsgpackWriter } from "./msgpack-writer.ts";
+import { repeatedListCodec } from "./repeated-list.ts";
 import { structCodec, type ValueCodec } from "./struct-codec.ts";
 
 export interface Codec<T> {
@@ -91,6 +92,8 @@ const COMPILERS: { readonly [K in Schema["kind"]]: (schema: Of<K>) => ValueCodec
     ),
   any: () => valueCodec<AnyValue>(null, readAny, writeAny),
   list: ({ of }) => listCodec(compile(of)),
+  repeated: ({ of }) =>
+    repeatedListCodec(compile(of) as ValueCodec<readonly unknown[]>) as ValueCodec<never>,
   map: ({ of }) => mapCodec(compile(of)),
   nullable: ({ of }) => nullableCodec(compile(of)),
   omitEmpty: ({ of }) => compile(of) as ValueCodec<never>,

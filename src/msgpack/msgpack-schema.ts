@@ -22,6 +22,8 @@ export type Schema =
   /** `shared`: a view into the message instead of a copy. */
   | Readonly<{ kind: "bytes"; shared: boolean }>
   | Readonly<{ kind: "list" | "map" | "nullable" | "omitEmpty" | "sparse"; of: Schema }>
+  /** A list that is encoded and decoded once for several messages (repeated-list.ts). `ValueOf` does not support it. */
+  | Readonly<{ kind: "repeated"; of: Schema }>
   /** A nil or a missing field decodes to `nil`. */
   | Readonly<{ kind: "withNilValue"; of: Schema; nil: unknown }>
   /** `read` replaces the decoder of `of`, and can call it. `ValueOf` does not support it. */

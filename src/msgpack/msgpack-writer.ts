@@ -25,6 +25,8 @@ interface WriterOptions {
 }
 
 export class MsgpackWriter {
+  /** Whether structs leave out the fields that have their zero value, until `reset`. A decoder of Go would keep the previous values. */
+  omitsZeros = false;
   readonly #extended: boolean;
   readonly #maxBytes: number;
   readonly #tooLarge: () => Error;
@@ -44,6 +46,7 @@ export class MsgpackWriter {
 
   reset(): this {
     this.#length = 0;
+    this.omitsZeros = false;
     if (this.#buffer.length > REUSED_MAX_BYTES) this.#resize(INITIAL_BYTES);
     return this;
   }
@@ -55,11 +58,14 @@ export class MsgpackWriter {
    */
   finish(arena?: ByteArena): Uint8Array {
     const written =
-      arena === undefined
-        ? Uint8Array.prototype.slice.call(this.#buffer, 0, this.#length)
-        : arena.copy(this.#buffer, 0, this.#length);
+      arena === undefined ? this.copyFrom(0) : arena.copy(this.#buffer, 0, this.#length);
     if (this.#buffer.length > REUSED_MAX_BYTES) this.reset();
     return written;
+  }
+
+  /** Returns a copy of the bytes that were written after this length. */
+  copyFrom(start: number): Uint8Array {
+    return Uint8Array.prototype.slice.call(this.#buffer, start, this.#length);
   }
 
   nil(): void {

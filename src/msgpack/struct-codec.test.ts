@@ -18,6 +18,7 @@ import {
   wideUint64,
   withNilValue,
 } from "./msgpack-schema.ts";
+import { MsgpackWriter } from "./msgpack-writer.ts";
 import { arbitraryOf, hex } from "./testkit.ts";
 
 const RECORD = struct({
@@ -63,6 +64,25 @@ test("generated code writes the same bytes", () => {
   fc.assert(
     fc.property(records, (record) => hex(used.encode(record)) === hex(newCodec().encode(record))),
     { numRuns: 500 },
+  );
+});
+
+test("a record without its zero values decodes to the same record", () => {
+  const used = usedCodec();
+  const withoutZeros = (codec: Codec<unknown>, record: unknown): Uint8Array => {
+    const into = new MsgpackWriter();
+    into.omitsZeros = true;
+    codec.write(into, record);
+    return into.finish();
+  };
+  for (const codec of [used, newCodec()]) expect(hex(withoutZeros(codec, codec.zero))).toBe("80");
+  fc.assert(
+    fc.property(records, (record) => {
+      const encoded = withoutZeros(used, record);
+      expect(hex(withoutZeros(newCodec(), record))).toBe(hex(encoded));
+      expect(used.decode(encoded)).toEqual(used.decode(used.encode(record)));
+    }),
+    { numRuns: 200, seed: 1 },
   );
 });
 

@@ -109,7 +109,9 @@ export function structCodec(
   const write = (into: MsgpackWriter, values: Readonly<Values>): void => {
     const hasOptional = optional.some(({ name }) => values[name] !== undefined);
     const present = hasOptional ? sorted : required;
-    const written = mayOmit ? present.filter((field) => !isOmitted(field, values)) : present;
+    const isWritten = (field: Field): boolean =>
+      !isOmitted(field, values) && !(into.omitsZeros && isZero(field, values));
+    const written = mayOmit || into.omitsZeros ? present.filter(isWritten) : present;
     const kept = values[KEPT_FIELDS] as KeptFields | undefined;
     into.mapHeader(written.length + (kept?.count ?? 0));
     for (const { name, key, codec, isSparse } of written) {
@@ -206,20 +208,25 @@ function generateWrite(sorted: readonly Field[], writeKept: unknown): GeneratedC
     if (isOptional) return "hasOptional";
     return isOmittedIfZero ? `!isOmitted(field${at}, values)` : "true";
   });
-  const writes = sorted.map((field, at) => {
+  const declarations = sorted.map((field, at) => {
     const value = valueOf(field);
     const given = field.isSparse ? `${value} === undefined ? zero${at} : ${value}` : value;
+    return `const value${at} = ${given};
+      const has${at} = ${conditions[at]} && !(omitsZeros && value${at} === zero${at});`;
+  });
+  const writes = sorted.map((field, at) => {
     const write = `{ ${generateConstantWrite(field.key)} write${at}(into, value); }`;
     const shortcut =
       field.zeroByte === undefined
         ? ""
         : `if (value === zero${at}) { ${generateConstantWrite([...field.key, field.zeroByte])} } else`;
-    return `if (has${at}) { const value = ${given}; ${shortcut} ${write} }`;
+    return `if (has${at}) { const value = value${at}; ${shortcut} ${write} }`;
   });
   const source = `(into, values) => {
     ${writeKept === undefined ? "" : `if (values.${KEPT_FIELDS} !== undefined) return writeKept(into, values);`}
     const hasOptional = false ${optional.map((field) => `|| ${valueOf(field)} !== undefined`).join(" ")};
-    ${conditions.map((condition, at) => `const has${at} = ${condition};`).join("\n")}
+    const { omitsZeros } = into;
+    ${declarations.join("\n")}
     into.mapHeader(0 ${sorted.map((_, at) => `+ (has${at} ? 1 : 0)`).join(" ")});
     ${writes.join("\n")}
   }`;
@@ -241,6 +248,9 @@ function readField(field: Field, from: MsgpackReader, values: Values): void {
   const value = field.codec.read(from);
   if (!field.isSparse || value !== field.codec.zero) values[field.name] = value;
 }
+
+const isZero = ({ name, codec, isSparse }: Field, values: Readonly<Values>): boolean =>
+  values[name] === codec.zero || (isSparse && values[name] === undefined);
 
 function isOmitted(
   { name, codec: { zero }, isOmittedIfZero }: Field,

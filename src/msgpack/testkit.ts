@@ -77,6 +77,7 @@ function arbitrary(schema: Schema): fc.Arbitrary<unknown> {
       });
     case "nullable":
       return fc.option(arbitrary(schema.of));
+    case "repeated":
     case "omitEmpty":
     case "sparse":
     case "withNilValue":

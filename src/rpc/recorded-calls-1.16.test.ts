@@ -1,7 +1,7 @@
 /** Compares the methods and fields of Consul 1.16.4 with ours. testdata/README.md describes the recording. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { usageOf, type ServerWithMeta } from "../model/index.ts";
+import { CheckServiceNode, usageOf, zeroValue, type ServerWithMeta } from "../model/index.ts";
 import { MsgpackReader, MsgpackWriter } from "../msgpack/index.ts";
 import { UNKNOWN_HEALTH } from "./methods/operator.ts";
 import { decodeCall, isKnownMethod, serverCodecOf } from "./methods/server-codecs.ts";
@@ -140,4 +140,13 @@ test("a query that allows a reply without a result gets the result", async () =>
 
 test("refuses Internal.ServiceTopology", async () => {
   await expect(replyTo("Internal.ServiceTopology", {}, () => {})).rejects.toThrow("not provide");
+});
+
+test("only the instances for a Rollcall agent lack the fields with zero values", async () => {
+  const value = { Nodes: [zeroValue(CheckServiceNode)], Excluded: [] };
+  const replyFor = (args: object) => replyTo("Health.ServiceNodes", args, () => ({ value, meta }));
+  expect(await replyFor({})).toHaveProperty("Nodes.0.Service.Port", 0);
+  const short = await replyFor({ Status: "passing" });
+  expect(short).toHaveProperty("Nodes.0.Service");
+  expect(short).not.toHaveProperty("Nodes.0.Service.Port");
 });

@@ -7,6 +7,7 @@
  * they wait for the blocking query. Each caller has its own timeout and can
  * abort; the blocking query ends with the last caller.
  */
+import { RollcallError } from "../errors/index.ts";
 import {
   clientOfToken,
   hashableKeyOf,
@@ -22,6 +23,9 @@ import { METHODS, type Delegate } from "./methods/table.ts";
 const DEFAULT_WAIT_MS = 300_000;
 /** As on servers: timeouts are extended by up to this fraction, so that many queries do not end at once. */
 const JITTER_FRACTION = 1 / 16;
+
+/** Without a reason, `abort` would create an error with its stack for each query. */
+const NO_CALLERS = new RollcallError("request/aborted");
 
 export interface SharingOptions {
   readonly clock: Clock;
@@ -231,6 +235,6 @@ class SharedQuery {
     this.#unchecked.delete(caller);
     if (this.#callers.size > 0) return;
     this.#onEmpty();
-    this.#aborting.abort();
+    this.#aborting.abort(NO_CALLERS);
   }
 }

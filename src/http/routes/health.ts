@@ -67,8 +67,9 @@ type Instances = {
 const checksBody = cachedJsonBody(CHECKS, (value: Checks) =>
   value.HealthChecks.map(checkWithNonNullTags),
 );
-const instancesBody = cachedJsonBody(INSTANCES, (value: Instances) =>
-  value.Nodes.map(instanceWithNonNullLists),
+/** By the list, which the replies to several callers of a client agent share. */
+const instancesBody = cachedJsonBody(INSTANCES, (nodes: Instances["Nodes"]) =>
+  nodes.map(instanceWithNonNullLists),
 );
 const explainedBody = cachedJsonBody(EXPLAINED, ({ Nodes, Excluded }: Instances) => ({
   Instances: Nodes.map(instanceWithNonNullLists),
@@ -200,7 +201,7 @@ function requestedStatus(request: HttpRequest): HealthServiceQuery["Status"] {
 }
 
 function serviceBody(request: HttpRequest, value: Instances): Body {
-  if (!request.query.has("explain")) return instancesBody(value);
+  if (!request.query.has("explain")) return instancesBody(value.Nodes);
   if (!isForDns(request)) return explainedBody(value);
   const { Nodes: nodes, Excluded: excluded } = value;
   const selection = request.context.dnsSelection({ nodes, excluded });

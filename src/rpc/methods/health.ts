@@ -173,6 +173,8 @@ export const HEALTH = {
     args: instanceArgs("service"),
     reply: INSTANCES,
     targetFor: methodOf,
+    // Only Rollcall sends `Status`. Most fields of an instance have zero values.
+    omitsZerosFor: ({ Status }: WireInstanceQuery) => Status !== "",
   }),
   /** The instances through which the service is reached over the mesh. */
   "Health.ConnectNodes": query<HealthServiceQuery, Instances>({

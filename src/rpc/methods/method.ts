@@ -8,6 +8,7 @@ import {
   bool,
   list,
   msgpackCodec,
+  repeated,
   struct,
   text,
   type Codec,
@@ -60,6 +61,8 @@ export interface Method<A, R> extends Encoding<A, R> {
   readonly isIdempotent?: boolean;
   /** Returns the method that handles a request, where one method of Consul corresponds to two of ours. */
   targetFor?(wire: unknown): string;
+  /** Returns whether the caller is Rollcall, whose decoder needs no fields with zero values. */
+  omitsZerosFor?(wire: unknown): boolean;
   /** Calls older methods instead, on a server that does not have this one. */
   readonly fallback?: Fallback<A, R>;
 }
@@ -223,7 +226,9 @@ export const listReply = <T extends TSchema>(
 
 export type WireAnswer<F extends Fields> = WireMeta & Values<F>;
 export function answerCodec<F extends Fields>(fields: F): Codec<WireAnswer<F>> {
-  return msgpackCodec(struct("QueryResponse", { ...QUERY_META, ...fields }));
+  const entries = Object.entries(fields).map(([name, field]) => [name, repeated(field)]);
+  const result = Object.fromEntries(entries) as F;
+  return msgpackCodec(struct("QueryResponse", { ...QUERY_META, ...result }));
 }
 
 /** The reply to a query, with fields that are converted, and with the metadata that all queries have. */

@@ -20,6 +20,7 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
     args: args.codec,
     reply: reply.codec,
     toWire: reply.toWire?.bind(reply),
+    omitsZerosFor: definition.omitsZerosFor?.bind(definition),
     kind: definition.isQuery === true && name !== "Txn.Read" ? "query" : "write",
     respond: (server, wire, signal) => {
       const given = args.fromWire(wire);
@@ -92,8 +93,10 @@ export function decodeCall(codec: ServerCodec, from: MsgpackReader): DecodedCall
     checkRequest(args, sizeBytes, kind);
     const reply = await codec.respond(server, args, signal);
     // Converts only when it writes, so that waiting replies share a cached result.
-    const write: WriteReply = (into) =>
+    const write: WriteReply = (into) => {
+      into.omitsZeros = codec.omitsZerosFor?.(args) === true;
       codec.reply.write(into, codec.toWire === undefined ? reply : codec.toWire(reply, args));
+    };
     write.reply = reply;
     return write;
   };

@@ -121,6 +121,8 @@ export interface ServerCodec<A = unknown, R = unknown> {
   respond(server: RpcHandlers, args: A, signal: AbortSignal): unknown;
   /** Converts the result of `respond`, unless `reply` encodes it as it is. */
   readonly toWire?: ((result: unknown, args: unknown) => R) | undefined;
+  /** See `Method`. */
+  readonly omitsZerosFor?: ((args: unknown) => boolean) | undefined;
 }
 
 /** Returns the priority of a call that must wait. */

@@ -1,0 +1,60 @@
+/**
+ * The codec of a list that several messages in a row contain: one write ends all blocking queries for a result, and each has its own
+ * reply. The codec encodes the same list once, and decodes the same bytes once. Callers that cache by the identity of the decoded list
+ * then also work once.
+ */
+import { viewOf } from "./byte-arena.ts";
+import type { ValueCodec } from "./struct-codec.ts";
+
+type List = readonly unknown[];
+
+/** A shorter list would only displace a longer one. */
+const ITEMS_MIN = 8;
+/** No account has the copy of the bytes. */
+const BYTES_MAX = 4 * 1024 * 1024;
+
+interface EncodedList {
+  readonly list: List;
+  readonly bytes: Uint8Array;
+}
+
+/** Lists must not change after they were written or read. */
+export function repeatedListCodec({ zero, read, write }: ValueCodec<List>): ValueCodec<List> {
+  // Weak, so that the next full collection frees them.
+  let lastRead: WeakRef<EncodedList> | undefined;
+  let lastWritten: WeakRef<EncodedList & { readonly omitsZeros: boolean }> | undefined;
+  return {
+    zero,
+    read: (from) => {
+      const { bytes, offset } = from;
+      const last = lastRead?.deref();
+      // No encoded value is the start of another one.
+      if (last !== undefined && startsWith(bytes, offset, last.bytes)) {
+        from.offset += last.bytes.length;
+        return last.list;
+      }
+      const list = read(from);
+      if (isWorthKeeping(list, from.offset - offset)) {
+        lastRead = new WeakRef({ list, bytes: viewOf(bytes, offset, from.offset).slice() });
+      }
+      return list;
+    },
+    write: (into, list) => {
+      const { lengthBytes: start, omitsZeros } = into;
+      const last = lastWritten?.deref();
+      if (last?.list === list && last.omitsZeros === omitsZeros) return into.bytes(last.bytes);
+      write(into, list);
+      if (isWorthKeeping(list, into.lengthBytes - start)) {
+        lastWritten = new WeakRef({ list, omitsZeros, bytes: into.copyFrom(start) });
+      }
+    },
+  };
+}
+
+const isWorthKeeping = ({ length }: List, sizeBytes: number): boolean =>
+  length >= ITEMS_MIN && sizeBytes <= BYTES_MAX;
+
+function startsWith(bytes: Uint8Array, offset: number, start: Uint8Array): boolean {
+  const end = offset + start.length;
+  return end <= bytes.length && Buffer.compare(viewOf(bytes, offset, end), start) === 0;
+}

@@ -308,3 +308,14 @@ test("names the permission that the token lacks", async () => {
     [1, 'node_prefix "" { policy = "read" }'],
   ]);
 });
+
+test("asks to wait while Consul takes no snapshot after a change of the servers", async () => {
+  const body =
+    "Raft error when taking snapshot: cannot take snapshot now, wait until the configuration entry at 47 has been applied (have applied 46)";
+  const result = await runScripted({
+    args: ["migrate", "check"],
+    responses: [{ status: 500, body }],
+  });
+  expect(result.exitCode).toBe(2);
+  expect(result.stderr).toContain("Do not stop a server now");
+});

@@ -11,6 +11,7 @@ import {
   text,
 } from "../../model/index.ts";
 import { unexpectedStatus, type ApiClient } from "../api-client.ts";
+import { Failure } from "../command.ts";
 
 export interface ClusterAgent {
   readonly name: string;
@@ -58,13 +59,24 @@ const FAILED = 4;
 /** The status of `/v1/operator/autopilot/health` while a server is unhealthy. */
 const UNHEALTHY = 429;
 
-/** @throws {RollcallError} that names the permission, if the token lacks it */
+/**
+ * @throws {RollcallError} that names the permission, if the token lacks it
+ * @throws {Failure} with the exit code 2 between a change of the servers and the next write, when Consul takes no snapshot
+ */
 export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
   try {
     return await api.fetchBytes({ method: "GET", path: "/v1/snapshot" });
   } catch (error) {
-    const isDenied = error instanceof RollcallError && error.message.includes("Permission denied");
-    throw isDenied ? missingPermission('acl = "write"', "download a snapshot") : error;
+    const text = error instanceof RollcallError ? error.message : "";
+    if (text.includes("cannot take snapshot now")) {
+      throw new Failure(
+        "The servers have just changed. Do not stop a server now. Repeat this check in a few seconds, or after any write.",
+        2,
+      );
+    }
+    throw text.includes("Permission denied")
+      ? missingPermission('acl = "write"', "download a snapshot")
+      : error;
   }
 }
 

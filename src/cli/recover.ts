@@ -85,8 +85,7 @@ async function apply(
   const recovering = recoverAsSingleServer(platform, { dataDir, id: nodeId, address });
   const { id } = await prefixErrors(`Error recovering ${dataDir}`, recovering);
   stdout(
-    `\nRecovered ${dataDir} with snapshot ${id}. Start the server:\n\n` +
-      `    rollcall agent -server -data-dir=${dataDir} ...\n\n` +
+    `\nRecovered ${dataDir} with snapshot ${id}. Start the server as usual, with its configuration.\n` +
       `Then join new servers with empty data directories.\n`,
   );
   return 0;

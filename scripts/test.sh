@@ -56,7 +56,7 @@ rest() {
   # The tests of each configuration key must fail without it.
   KEY_EFFECTS=1 run_tests key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)
   # Without FUZZ_RUNS each test has its own number of runs, up to 100,000.
-  run_tests slow --project unit $(grep -rlE 'FUZZ_RUNS|tags: "slow"|@module-tag slow' src sim --include '*.test.ts')
+  run_tests slow --project unit $(grep -rlE 'FUZZ_RUNS|tags: "slow"|@module-tag slow' src sim codegen --include '*.test.ts')
 }
 
 scripts/install.sh || exit 1

@@ -80,6 +80,13 @@ async function measureServices(products, { directory, record }) {
   await Promise.all(clusters.map((cluster) => cluster.stop()));
 }
 
+/** Lets V8 compile the load generator, which would otherwise slow the first product down. */
+async function warmUpLoadGenerator({ products, directory }) {
+  const [cluster] = await startClusters(products.slice(0, 1), directory);
+  await sendAll(cluster.servers[0].url, SERVICES, 32);
+  await cluster.stop();
+}
+
 export default {
   name: "cold",
   title: "A new process, without a warm-up",
@@ -96,6 +103,7 @@ export default {
     restore: { title: "Restore a snapshot of 20,000 keys", unit: "ms", better: "lower" },
   },
   async run(context) {
+    await warmUpLoadGenerator(context);
     for (let round = 1; round <= context.rounds; round++) {
       const products = context.inOrder(round, context.products);
       await measureKeys(products, context);

@@ -1,5 +1,6 @@
 /** Generates the figures of docs/sizing.md, which also explains the rules below. */
 import { median } from "../harness/statistics.mjs";
+import { FULL_SIZE } from "../mix/start-mix.mjs";
 import { INSTANCES_PER_NODE, NODE_COUNTS } from "../workloads/sizing.mjs";
 import { markdownTable, trialWarning } from "./comparison.mjs";
 
@@ -7,8 +8,7 @@ import { markdownTable, trialWarning } from "./comparison.mjs";
 const QUOTA_SHARE = 0.75 / 4;
 /** docs/limits.md: 4 GB suffice for 10,000 connections of 8 KiB with two queries of 5 KiB each. A node has four queries. */
 const CONNECTIONS_MB_PER_NODE = (4000 * (8 + 4 * 5)) / (10_000 * (8 + 2 * 5));
-/** The production mix has 5,000 instances. */
-const MIX_NODES = 5000 / INSTANCES_PER_NODE;
+const MIX_NODES = FULL_SIZE.instances / INSTANCES_PER_NODE;
 /** The CPU time, in percent of a core, that leaves a leader room for bursts. */
 const LEADER_CPU_MAX = 70;
 

@@ -10,9 +10,10 @@
 import cluster from "./cluster.mjs";
 import cold from "./cold.mjs";
 import failover from "./failover.mjs";
+import mix from "./mix.mjs";
 import server from "./server.mjs";
 import sizing from "./sizing.mjs";
 import start from "./start.mjs";
 
-export const COMPARISONS = [server, cluster, failover, start, cold];
+export const COMPARISONS = [mix, server, cluster, failover, start, cold];
 export const WORKLOADS = [...COMPARISONS, sizing];

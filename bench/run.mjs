@@ -95,16 +95,17 @@ function findIsolation() {
   return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
 }
 
-/** Returns the CPU seconds so far of all but this process and its finished descendants, including those that the host took. */
+/**
+ * Returns the CPU seconds so far of all but this process and its finished descendants. Only user mode counts, since the threads of
+ * the kernel also work for the benchmark.
+ */
 function otherCpuSeconds() {
   const numbers = (text) => text.trim().split(/\s+/).map(Number);
-  const [, user, nice, system, , , irq, softIrq, steal] = numbers(
-    readFileSync("/proc/stat", "latin1"),
-  );
-  const own = numbers(readFileSync("/proc/self/stat", "latin1").split(") ").pop()).slice(11, 15);
-  return (
-    own.reduce((rest, ticks) => rest - ticks, user + nice + system + irq + softIrq + steal) / 100
-  );
+  const [, user, nice] = numbers(readFileSync("/proc/stat", "latin1"));
+  const [own, , descendants] = numbers(
+    readFileSync("/proc/self/stat", "latin1").split(") ").pop(),
+  ).slice(11);
+  return (user + nice - own - descendants) / 100;
 }
 
 /** Runs a workload in its own process group, and returns its entry of the results. */

@@ -48,6 +48,8 @@ function partsOf({ sizing, mix, start }) {
   return {
     recommendations: [
       tableByNodes("Each server", {
+        Cores: (nodes) =>
+          nodes > leaderFullAt ? "≈ 2, and [further steps](#when-that-is-not-enough)" : "≈ 2",
         Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
         Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
       }),

@@ -110,7 +110,6 @@ async function readAfterChange({ servers: [{ url }] }, seconds) {
 const rows = {
   "kv-read": rate("KV read", 16, ({ kv }) => KEYS.map((key) => kv.get(key)), []),
   "health-20": list("Health, 20 instances", `${health(20)}?passing`),
-  "health-200": list("Health, 200 instances", `${health(200)}?passing`),
   "health-changed": {
     title: "Health, 200 instances, after a change",
     unit: "ms",

@@ -34,6 +34,14 @@ export class Program {
     return cpuSecondsOf(this.pid);
   }
 
+  /** Returns the CPU time to the nanosecond, but omits threads that have ended. */
+  exactCpuSeconds() {
+    const threads = `/proc/${this.pid}/task`;
+    const nanosecondsOf = (thread) =>
+      Number.parseInt(readFileSync(`${threads}/${thread}/schedstat`, "latin1"));
+    return readdirSync(threads).reduce((total, thread) => total + nanosecondsOf(thread), 0) / 1e9;
+  }
+
   /** Returns the resident set size, including the pages of the executable, in millions of bytes. */
   residentMB() {
     return this.#statusMB("VmRSS");

@@ -57,9 +57,9 @@ const cases = {
     ...followerReads,
     async measure(cluster, seconds) {
       const { program } = await cluster.leader();
-      const before = program.cpuSeconds();
+      const before = program.exactCpuSeconds();
       const sample = await followerReads.measure(cluster, seconds);
-      const leaderUs = ((program.cpuSeconds() - before) * 1e6) / sample.count;
+      const leaderUs = ((program.exactCpuSeconds() - before) * 1e6) / sample.count;
       return { ...sample, otherRows: { "follower-read-leader": leaderUs } };
     },
   },

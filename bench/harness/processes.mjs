@@ -56,10 +56,6 @@ export class Program {
     return (new RegExp(`${field}:\\s+(\\d+)`).exec(status)[1] * 1024) / 1e6;
   }
 
-  descriptors() {
-    return readdirSync(`/proc/${this.pid}/fd`).length;
-  }
-
   endOfLog() {
     return readFileSync(this.log, "utf8").slice(-600);
   }

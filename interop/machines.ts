@@ -94,6 +94,23 @@ export class Machines implements AsyncDisposable {
     );
   }
 
+  /**
+   * Drops all packets between one machine and the others until the result is disposed. Unlike after `isolate`, the test still reaches it.
+   */
+  async cutOff(name: string): Promise<AsyncDisposable> {
+    const others = [...this.#addresses.keys()].filter((other) => other !== name);
+    const forEachLink = async (commandFor: (address: string) => string): Promise<void> => {
+      const commands = others.map((other) => commandFor(this.address(other)));
+      await ipInside(netns(name), commands);
+      for (const other of others) await ipInside(netns(other), [commandFor(this.address(name))]);
+    };
+    // No interface has this hardware address.
+    await forEachLink(
+      (to) => `neigh replace ${to} dev eth0 lladdr 02:00:00:00:00:00 nud permanent`,
+    );
+    return { [Symbol.asyncDispose]: () => forEachLink((to) => `neigh del ${to} dev eth0`) };
+  }
+
   /** Returns the command to put before another one to run it on a machine. */
   commandPrefix(name: string): readonly string[] {
     return ["ip", "netns", "exec", netns(name)];

@@ -9,6 +9,7 @@ const SIMULATIONS = [
   "sim/explore.test.ts",
   "sim/federation.test.ts",
   "sim/hostile-weaknesses.test.ts",
+  "sim/long-run.test.ts",
   "sim/mixed-versions.test.ts",
   "sim/mutants.test.ts",
   "sim/peering.test.ts",

@@ -335,3 +335,14 @@ describe.each([
     ]);
   });
 });
+
+test.each([2 ** 31, Infinity])(
+  "a timeout of %d ms does not end a call at once",
+  async (delayMs) => {
+    let hasFired = false;
+    const timer = systemRuntime.after(delayMs, () => (hasFired = true));
+    await new Promise<void>((resolve) => systemRuntime.after(5, resolve));
+    timer.cancel();
+    expect(hasFired).toBe(false);
+  },
+);

@@ -2,7 +2,7 @@
 import { loadServer, startAgent, type Agent } from "../src/agent/index.ts";
 import { loadConfig, type ReceivedSettings } from "../src/config/index.ts";
 import { messageOf } from "../src/errors/index.ts";
-import { noLogger, type Logger } from "../src/platform/index.ts";
+import { noLogger, type Clock, type Logger } from "../src/platform/index.ts";
 import {
   ProcessLifetime,
   processPlatform,
@@ -25,6 +25,8 @@ export interface SimAgentOptions {
   /** Returns the rules of a server for its next start. */
   readonly rulesOf: (agent: SimAgent, lifetime: ProcessLifetime) => Partial<ServerRules>;
   readonly onEvent: (agent: SimAgent, event: AgentEvent) => void;
+  /** For long runs: changes the timers of the process, and sets a `raft_multiplier` beyond what the configuration allows. */
+  readonly stretch?: { readonly clockOf: (clock: Clock) => Clock; readonly raftMultiplier: number };
 }
 /** `exited`: the agent stopped because of an error. */
 export type AgentEvent = "is leader" | "lost leadership" | "exited";
@@ -84,7 +86,7 @@ export class SimAgent {
   }
 
   async #start(): Promise<void> {
-    const { name, isServer, settings, rulesOf, clockRate } = this.#options;
+    const { name, isServer, settings, rulesOf, clockRate, stretch } = this.#options;
     const lifetime = new ProcessLifetime();
     this.#lifetime = lifetime;
     this.startCount += 1;
@@ -93,7 +95,8 @@ export class SimAgent {
     this.exitMessage = undefined;
     this.failedUntilMs.clear();
     const { host, machine } = this;
-    const platform = processPlatform({ life: lifetime, machine, host, clockRate });
+    const own = processPlatform({ life: lifetime, machine, host, clockRate });
+    const platform = { ...own, clock: stretch?.clockOf(own.clock) ?? own.clock };
     const argv = [
       ...(isServer ? ["-server"] : []),
       "-data-dir=/data",
@@ -105,7 +108,14 @@ export class SimAgent {
       "-hcl=peering { enabled = false }",
       `-hcl=${settings} ${this.moreSettings}`,
     ];
-    const readConfig = (received?: ReceivedSettings) => loadConfig({ argv, platform, received });
+    const readConfig = (received?: ReceivedSettings) => {
+      const loading = loadConfig({ argv, platform, received });
+      if (stretch === undefined) return loading;
+      return loading.then(({ config, ...loaded }) => {
+        const raft = { ...config.raft, multiplier: stretch.raftMultiplier };
+        return { ...loaded, config: { ...config, raft } };
+      });
+    };
     try {
       const agent = await startAgent({
         platform,

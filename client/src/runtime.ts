@@ -35,12 +35,15 @@ interface NodeProcess {
 }
 const { process } = globalThis as unknown as { readonly process?: NodeProcess };
 
+/** 24.8 days. `setTimeout` treats longer delays as 1 ms. */
+const TIMEOUT_MAX_MS = 2 ** 31 - 1;
+
 export const systemRuntime: Runtime = {
   fetch: (url, init) => fetch(url, init),
   nowMs: () => performance.now(),
   random: () => Math.random(),
   after: (delayMs, fire) => {
-    const timer: unknown = setTimeout(fire, delayMs);
+    const timer: unknown = setTimeout(fire, Math.min(delayMs, TIMEOUT_MAX_MS));
     return {
       unref: () => (timer as { readonly unref?: () => void }).unref?.(),
       cancel: () => clearTimeout(timer as number),

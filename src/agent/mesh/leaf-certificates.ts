@@ -11,7 +11,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../go/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import type { IssuedCertificate } from "../../model/index.ts";
-import { Deadline, type Platform } from "../../platform/index.ts";
+import { Deadline, onThreads, type Platform } from "../../platform/index.ts";
 import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
 import type { BlockingOptions, CaRootsCache } from "./ca-roots.ts";
 
@@ -67,6 +67,8 @@ export class LeafCertificates implements Disposable {
   /** By token and service. */
   readonly #entries = new Map<string, Entry>();
   readonly #pendingCountByToken = new Map<string, number>();
+  /** Doubles with the entries, so that the search for expired ones takes linear time in all. */
+  #sweepAtSize = 1;
   #pendingCount = 0;
   #signingCount = 0;
   /** Requests that wait until a running one has ended, oldest first. */
@@ -108,10 +110,21 @@ export class LeafCertificates implements Disposable {
     if (key.length > NAMES_MAX_CHARS) throw refused("the names of the certificate are too long");
     const known = this.#entries.get(key);
     if (known !== undefined) return known;
+    if (this.#entries.size >= this.#sweepAtSize) this.#removeExpired();
     if (this.#entries.size >= LIMITS.pending_certificates.value) this.#removeUnused();
     const entry: Entry = { leaf: undefined, issuing: undefined, waiters: new Set() };
     this.#entries.set(key, entry);
     return entry;
+  }
+
+  /** Removes the keys and certificates of past services and tokens. */
+  #removeExpired(): void {
+    const nowMs = this.#options.platform.clock.wallMs();
+    for (const [key, { leaf, issuing, waiters }] of this.#entries) {
+      const isValid = leaf !== undefined && wallMsOf(leaf.certificate.ValidBefore) > nowMs;
+      if (!isValid && issuing === undefined && waiters.size === 0) this.#entries.delete(key);
+    }
+    this.#sweepAtSize = 2 * this.#entries.size + 1;
   }
 
   /** Removes the certificates that nobody has requested since they were due, or else the oldest one. */
@@ -172,7 +185,10 @@ export class LeafCertificates implements Disposable {
     if (rootId === "") throw refused("internal error: CA root is nil");
     const kind = isMeshGateway === true ? "mesh-gateway" : "service";
     const id = { kind, trustDomain, datacenter, service } as const;
-    const { privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: "P-256" });
+    const { privateKey } = await onThreads(
+      platform.clock,
+      promisify(generateKeyPair)("ec", { namedCurve: "P-256" }),
+    );
     const CSR = createCertificateRequest({ uris: [spiffeUri(id)], dnsNames }, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };
     const issued = await this.#sign(args);

@@ -39,6 +39,8 @@ const tooManyElements = (): RollcallError => malformed("too many elements");
 
 /** Total elements of all lists and maps in a message. A push/pull sync of 50,000 members needs half of it. */
 export const ELEMENTS_MAX = 1_048_576;
+/** Replaces Infinity, after which V8 would discard the optimized code of all readers. So many elements need 16 GB of memory. */
+const UNLIMITED_ELEMENTS = 0x7fff_ffff;
 /** Maximum nesting of free-form values: a fifth of what the call stack allows. Schemas limit their own nesting. */
 const DEPTH_MAX = 256;
 
@@ -81,7 +83,7 @@ export class MsgpackReader {
     this.bytes = bytes;
     this.offset = offset;
     this.#end = bytes.byteLength;
-    this.#elementsLeft = elementsMax;
+    this.#elementsLeft = elementsMax < UNLIMITED_ELEMENTS ? elementsMax : UNLIMITED_ELEMENTS;
   }
 
   get leftBytes(): number {

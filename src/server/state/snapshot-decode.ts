@@ -9,7 +9,7 @@ import {
   type RegisterRequest,
   type ServiceVirtualIp,
 } from "../../model/index.ts";
-import { TruncatedError, MsgpackReader, ByteArena } from "../../msgpack/index.ts";
+import { TruncatedError, MsgpackReader, ByteArena, viewOf } from "../../msgpack/index.ts";
 import { tokenOfLegacy } from "./acl-write.ts";
 import { nodeOf } from "./catalog-write.ts";
 import { concatBytes, readChunkingState } from "./command-chunks.ts";
@@ -102,11 +102,15 @@ export class RecordStream {
   }
 
   push(slice: Uint8Array): void {
-    this.#parts.push(slice);
+    // The reader is faster if it gets no Buffers besides plain arrays.
+    this.#parts.push(viewOf(slice, 0));
     this.#partsBytes += slice.length;
   }
 
-  /** Reads the complete records that start within the next `maxBytes`. @returns whether another call can read more */
+  /**
+   * Reads the complete records that start within the next `maxBytes`. Up to twice as many bytes can stay unread until `push` or `end`.
+   * @returns whether another call can read more
+   */
   read(maxBytes = Infinity): boolean {
     if (this.#partsBytes >= this.#neededBytes) this.#readRecords(maxBytes, { isLast: false });
     return this.#partsBytes >= this.#neededBytes;
@@ -128,7 +132,8 @@ export class RecordStream {
         this.#read(from);
         done = from.offset;
       }
-      this.#neededBytes = 1;
+      // The end of a large slice waits for the next one: an attempt to read a truncated record deoptimizes the codecs.
+      this.#neededBytes = done < bytes.length ? 2 * maxBytes : 1;
     } catch (error) {
       if (!(error instanceof TruncatedError) || isLast) throw error;
       // Wait for twice as much, so that a long record is not read again with every slice.

@@ -125,11 +125,10 @@ describe("a snapshot from Consul", () => {
       const DirEnt = { ...zeroValue(DirEntry), Key: `key${index}`, Value };
       store.apply(index, { type: "KVS", body: { Datacenter: "dc1", Op: "set", DirEnt } });
     }
-    const bytes = encoded(store);
     let yieldCount = 0;
     const scheduler = { yield: () => void (yieldCount += 1) };
-    expect((await decodeSnapshot([bytes], { scheduler })).tables.kv.size).toBe(100);
-    expect(yieldCount).toBeGreaterThanOrEqual(Math.floor(bytes.length / (8192 + 1100)));
+    expect((await decodeSnapshot([encoded(store)], { scheduler })).tables.kv.size).toBe(100);
+    expect(yieldCount).toBeGreaterThanOrEqual(10);
   });
 
   test("is rejected if it is truncated", async () => {

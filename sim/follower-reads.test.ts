@@ -25,12 +25,12 @@ test("reads on followers and nonvoters are linearizable under faults", SLOW, asy
   expect(Math.min(followerReads, nonvoterReads)).toBeGreaterThan(50);
 });
 
-async function startDatacenter(serverCount = 3) {
+async function startDatacenter(serverCount = 3, raftMultiplier = 1) {
   const swarm = {
     ...drawDatacenterSwarm(new SimRandom(1)),
     serverCount,
     clientCount: 0,
-    raftMultiplier: 1,
+    raftMultiplier,
     snapshotThreshold: 16_384,
     lossRatio: 0,
     drift: 0,
@@ -101,6 +101,9 @@ test.each([3, 5])("a follower among %i servers answers reads itself", SLOW, asyn
   expect((await dc.call(dc.follower, "/v1/kv/mark?versions")).body.trim()).toBe("[]");
   // The leader creates the authority at the first read.
   expect((await dc.call(dc.follower, "/v1/connect/ca/roots")).body).toContain("BEGIN CERTIFICATE");
+  // Once the leader knows that the follower's state differs, the follower forwards.
+  await dc.call(dc.leader, "/v1/operator/verify", "PUT");
+  expect((await dc.call(dc.follower, "/v1/kv/mark")).status).toBe(404);
 });
 
 test("a blocking query on a follower wakes one message after the leader's", SLOW, async () => {
@@ -113,7 +116,7 @@ test("a blocking query on a follower wakes one message after the leader's", SLOW
 });
 
 test("a blocking query on a follower continues under the next leader", SLOW, async () => {
-  await using dc = await startDatacenter();
+  await using dc = await startDatacenter(3, 5);
   const watches = [await dc.watch(dc.follower), await dc.watch(dc.follower, "&consistent")];
   dc.datacenter.crash(dc.leader);
   await dc.clock.run(20_000);

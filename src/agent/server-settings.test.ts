@@ -288,9 +288,10 @@ test("limits.rpc_client_timeout ends a call to a server that does not respond, b
   const leader = await cluster.leader();
   const [follower = leader] = othersThan(cluster.agents, leader);
   const send = (path: string) => clock.until(follower.send({ path }, follower.host));
-  expect((await send("/v1/kv/a?index=999&wait=5s")).status).toBe(404);
+  // Followers forward the reads of versions.
+  expect((await send("/v1/kv/a?versions&index=999&wait=5s")).status).toBe(200);
   using _partition = network.links.partition([follower.host], [leader.host]);
   const startedAt = clock.now();
-  expect((await send("/v1/kv/a")).body).toContain("i/o deadline reached");
+  expect((await send("/v1/kv/a?versions")).body).toContain("i/o deadline reached");
   expect(clock.now() - startedAt).toBeLessThan(2000);
 });

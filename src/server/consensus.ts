@@ -53,8 +53,9 @@ export interface Consensus extends AsyncDisposable {
   /**
    * Resolves once this server has confirmed its leadership after the call, and its store contains all acknowledged
    * writes.
+   * @param safety "lease" needs no messages while the leader's lease is valid; default: "round"
    */
-  confirm(): Promise<void>;
+  confirm(safety?: ReadIndexRequest["safety"]): Promise<void>;
   /** Like `confirm`, on a server that does not lead. Resolves to false if no leader responds, or this server is too far behind. */
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean>;
   /** Returns the index that a follower must apply before it reads. @throws {RollcallError} `raft/no-leader` */

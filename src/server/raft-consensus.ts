@@ -216,8 +216,8 @@ export class RaftConsensus implements Consensus {
     return this.#call((raft) => raft.barrier());
   }
 
-  async confirm(): Promise<void> {
-    await this.#call((raft) => raft.readIndex("round"));
+  async confirm(safety: ReadIndexRequest["safety"] = "round"): Promise<void> {
+    await this.#call((raft) => raft.readIndex(safety));
   }
 
   followerRead(safety: ReadIndexRequest["safety"]): Promise<boolean> {

@@ -16,6 +16,7 @@ const NO_LOCAL_READS = {
 function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex = 0) {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
   const state = {
+    isLeader: false,
     appliedIndex: 5,
     isCaughtUp: true,
     lastIndex,
@@ -40,7 +41,7 @@ function follower(callRemote?: (...call: unknown[]) => Promise<never>, lastIndex
     localReads: NO_LOCAL_READS,
     leader: () => state.leader,
     callRemote: callRemote ?? (async () => answerOf("leader's", 10)),
-    isReady: () => false,
+    isReady: () => state.isLeader,
     waitUntilReady: () => Promise.resolve(),
     noLeader: () => new RollcallError("raft/no-leader"),
     isLeaving: () => false,
@@ -172,6 +173,17 @@ test("long consistent reads that one heartbeat confirms start in portions, round
   expect(started).toEqual(["a"]);
   await clock.until(Promise.all(replies));
   expect(started.join("")).toBe("abaaaa");
+});
+
+test("a default read on the leader waits for the committed entries, and a stale one does not", async () => {
+  const { clock, state, delegate, query } = follower();
+  const confirm = () =>
+    new Promise((resolve) => clock.after(10, () => resolve((state.appliedIndex = 8))));
+  Object.assign(state, { isLeader: true, commitIndex: 8, leader: undefined, confirm });
+  expect(await query()).toEqual(["own"]);
+  expect(state.appliedIndex).toBe(5);
+  const read = delegate.call("Catalog.ListNodes", { ...DEFAULT_QUERY, NodeMetaFilters: {} });
+  expect((await clock.until(read)).meta.Index).toBe(8);
 });
 
 test("an index that a client has chosen does not make a follower forward later queries", async () => {

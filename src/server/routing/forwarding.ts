@@ -11,6 +11,7 @@ import {
   isNoLeader,
   outcomeOf,
   priorityOf,
+  routingOf,
   sharingDelegate,
   type LeaderRetryOptions,
 } from "../../rpc/index.ts";
@@ -128,7 +129,8 @@ export function forwardingDelegate(forwarding: ForwardingOptions): Delegate {
       const isLeaderNeeded =
         wouldGoBack() || isReplaying() || (isBehind() && leader() !== undefined);
       const hasContact = hasState() && !isLeaderNeeded;
-      const call = { method, consistency, isLeader: forwarding.isReady(), hasContact };
+      const isLeader = forwarding.isReady() && !mustApplyFirst(consensus, method, consistency);
+      const call = { method, consistency, isLeader, hasContact };
       if (answersLocally(call)) return local.call(method, args, options);
       const { signal } = options;
       /** Whether this server may answer the query itself if the leader cannot be reached. */
@@ -174,6 +176,14 @@ function waitForTurn(
   return scheduler.wait(priorityOf(method), clientOfToken(Token), signal);
 }
 
+/** Followers may have applied the committed entries already. A default read on the leader must not return an older state than theirs. */
+const mustApplyFirst = (
+  { appliedIndex, commitIndex }: Consensus,
+  method: MethodName,
+  consistency: QueryOptions["Consistency"] = "default",
+): boolean =>
+  appliedIndex < commitIndex && consistency === "default" && routingOf(method) === "by-consistency";
+
 async function callAsLeader<M extends MethodName>(
   forwarding: ForwardingOptions,
   method: M,
@@ -183,10 +193,12 @@ async function callAsLeader<M extends MethodName>(
 ): Promise<Methods[M]["reply"]> {
   const { local, consensus, waitUntilReady } = forwarding;
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
-  const mustWait = isRetry || !forwarding.isReady() || Consistency === "consistent";
+  const isApplying = mustApplyFirst(consensus, method, Consistency);
+  const mustWait = isRetry || isApplying || !forwarding.isReady() || Consistency === "consistent";
   // A new leader has not applied all committed entries yet. Writes wait too: they check sessions and lock delays.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
+  else if (isApplying) await consensus.confirm("lease");
   if (mustWait) await waitForTurn(forwarding, method, args, options.signal);
   // This server can lose its leadership during the wait.
   if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");

@@ -37,13 +37,14 @@ const CA_READS: ReadonlySet<MethodName> = new Set([
  * send its commit indexes without delay.
  */
 const CHECK_MS = 1000;
-/** The blocking queries end after this number of intervals without a successful check. */
-const MISSED_CHECKS_MAX = 3;
+/** The blocking queries end if no check succeeds for longer than an election takes: this time, times `raft_multiplier`. */
+const ELECTION_MS = 2000;
 
 interface LocalReadsOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly consensus: Pick<Consensus, "isLeader" | "isCaughtUp" | "followerRead">;
+  readonly raftMultiplier: number;
   readonly store: Pick<Store, "view">;
   /** Handles calls with this server's own store. */
   readonly local: Delegate;
@@ -120,9 +121,9 @@ export class LocalReads {
   }
 
   #check(): void {
-    const { clock, scheduler } = this.#options;
+    const { clock, scheduler, raftMultiplier } = this.#options;
     this.#missedChecks += 1;
-    if (this.#missedChecks > MISSED_CHECKS_MAX) {
+    if (this.#missedChecks * CHECK_MS > ELECTION_MS * raftMultiplier + CHECK_MS) {
       const error = notCurrent();
       for (const query of this.#blocking) {
         scheduler.add({ kind: "blocking queries", run: () => query.abort(error) });

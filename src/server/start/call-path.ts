@@ -76,6 +76,7 @@ function toLeader(
         clock,
         scheduler,
         consensus,
+        raftMultiplier: config.raft.multiplier,
         store,
         local,
         hasReadIndex: raft.hasReadIndex,

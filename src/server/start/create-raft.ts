@@ -56,7 +56,13 @@ export function createRaft(
         supportsPreVote: (id) => supportsPreVote(lookup.byId(id)),
         requestReadIndex: ({ id, address }, { follower: ID, term: Term, safety }, limits) => {
           const args = { ID, Term, Consistent: safety === "round" };
-          return rpc.call({ name: nameOf(id), address }, "Status.ReadIndex", args, limits);
+          const { rpcClientTimeoutMs } = setup.currentConfig().limits;
+          const timeoutMs = Math.min(
+            limits.timeoutMs,
+            rpcClientTimeoutMs > 0 ? rpcClientTimeoutMs : Infinity,
+          );
+          const server = { name: nameOf(id), address };
+          return rpc.call(server, "Status.ReadIndex", args, { ...limits, timeoutMs });
         },
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });

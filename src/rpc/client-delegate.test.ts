@@ -54,3 +54,34 @@ test("reports the missing servers that a server without a quorum names", async (
     message: text,
   });
 });
+
+test.each([
+  ["KVS.Apply", {}, "voter"],
+  ["ACL.TokenSet", { Create: true }, "voter"],
+  ["ACL.TokenRead", {}, "replica"],
+  ["ACL.TokenSet", { Create: false }, "replica"],
+  ["ACL.PolicySet", {}, "replica"],
+  ["ACL.RoleSet", {}, "replica"],
+] as const)(
+  "a client that reads from a replica sends %s %j to the %s",
+  async (method, args, to) => {
+    const { clock, random } = simPlatform({ seed: "client" });
+    using servers = new ServerList({ clock, random, memberCount: () => 3, ping: async () => {} });
+    const voter = { name: "voter", address: "voter:8300" };
+    servers.add({ name: "replica", address: "replica:8300", tags: { NonVoter: true } });
+    servers.add(voter);
+    servers.demote(voter);
+    const called: string[] = [];
+    const delegate = clientDelegate({
+      clock,
+      random,
+      logger: noLogger,
+      holdTimeoutMs: 7000,
+      servers,
+      pool: { call: async ({ name }) => void called.push(name) },
+      isLeaving: () => false,
+    });
+    await clock.until(delegate.call(method, args as never));
+    expect(called).toEqual([to]);
+  },
+);

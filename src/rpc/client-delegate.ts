@@ -7,7 +7,13 @@ import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/i
 import { isNoLeader, isServerRateLimited, noServers, outcomeOf } from "./call-failure.ts";
 import type { RemoteServer } from "./known-server.ts";
 import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
-import { routingOf, type Delegate, type MethodName, type Methods } from "./methods/table.ts";
+import {
+  changesPermissions,
+  routingOf,
+  type Delegate,
+  type MethodName,
+  type Methods,
+} from "./methods/table.ts";
 import type { RpcPool } from "./rpc-pool.ts";
 
 export interface ClientDelegateOptions {
@@ -63,7 +69,9 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
         args,
         signal,
         attempt: (current) => {
-          const server = routingOf(method) === "leader" ? servers.voter : servers.current;
+          // Tokens are resolved with stale reads on the current server, so that server must apply a change of permissions first.
+          const needsVoter = routingOf(method) === "leader" && !changesPermissions(method, current);
+          const server = needsVoter ? servers.voter : servers.current;
           if (server !== undefined) return send(server, method, current, signal);
           if (servers.isJoining) return undefined;
           throw noServers();

@@ -29,7 +29,7 @@ export type {
 } from "./methods/server-hooks.ts";
 export { PEERING, type GrpcCounterpart } from "./methods/peering.ts";
 export type { Sessions } from "./methods/session.ts";
-export { consulNameOf, priorityOf, routingOf } from "./methods/table.ts";
+export { changesPermissions, consulNameOf, priorityOf, routingOf } from "./methods/table.ts";
 export type { RpcHandlers, Delegate, MethodName, Methods, RemoteMethods } from "./methods/table.ts";
 export { AclClient } from "./acl-client.ts";
 export {

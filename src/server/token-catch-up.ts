@@ -4,7 +4,7 @@
  */
 import { RollcallError } from "../errors/index.ts";
 import type { Clock } from "../platform/index.ts";
-import { DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
+import { changesPermissions, DEFAULT_QUERY, type Delegate } from "../rpc/index.ts";
 import type { Consensus } from "./consensus.ts";
 import type { Store } from "./state/index.ts";
 
@@ -110,8 +110,7 @@ export function withAppliedPermissions(delegate: Delegate, catchUp: TokenCatchUp
   return {
     call(method, args, options) {
       const replying = delegate.call(method, args, options);
-      const isUpdate = method === "ACL.TokenSet" && "Create" in args && !args.Create;
-      if (!isUpdate && method !== "ACL.PolicySet" && method !== "ACL.RoleSet") return replying;
+      if (!changesPermissions(method, args)) return replying;
       return replying.then((reply) => catchUp.waitForLeader().then(() => reply));
     },
   };

@@ -90,6 +90,12 @@ export function isRepeatable(method: MethodName): boolean {
   return routing !== "leader" || isIdempotent;
 }
 
+/** Whether a call can change the permissions of an existing token. A server replies to it after it has applied the change itself. */
+export function changesPermissions(method: MethodName, args: object): boolean {
+  if (method === "ACL.TokenSet") return "Create" in args && !args.Create;
+  return method === "ACL.PolicySet" || method === "ACL.RoleSet";
+}
+
 /** Calls methods: on a server locally or on the leader, on a client agent over the network. */
 export interface Delegate {
   /**

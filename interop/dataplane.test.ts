@@ -285,5 +285,23 @@ describe.each([
       void http(leader, "/v1/agent/leave", { method: "PUT" }).catch(() => {});
       await expect.poll(lan, POLL).toEqual([follower]);
     }, 120_000);
+
+    test.runIf(program === ROLLCALL)(
+      "is unavailable at a read replica until it has the state",
+      async () => {
+        const host = `${network}.3`;
+        const own = ["-node=replica", `-bind=${host}`, `-client=${host}`, "-read-replica"];
+        own.push(`-data-dir=${join(directory, host)}`, `-hcl=${CONFIG}`);
+        await using _replica = new Program([ROLLCALL, "agent", ...own]);
+        await eventually("the replica", () => http(host, "/v1/status/leader"), Boolean);
+        using dataplane = new DataplaneClient(`${host}:8503`, pem("ca.pem"));
+        const query = { nodeName: "pods", id: "db-1" };
+        const read = () => dataplane.start("GetEnvoyBootstrapParams", query, ROOT).ended;
+        await expect.poll(read, POLL).toContain("UNAVAILABLE this server has not caught up");
+        const add = () => http(follower, `/v1/agent/join/${host}`, { method: "PUT" });
+        await eventually("the join", add, ({ status }) => status === 200);
+        await expect.poll(read, POLL).toBe("OK");
+      },
+    );
   });
 });

@@ -22,7 +22,9 @@ export interface DataplaneContext {
   readonly delegate: Delegate;
   /** Undefined if access control is disabled. */
   readonly tokens: Pick<PermissionSource, "resolve"> | undefined;
-  /** Returns the voters that are alive. */
+  /** Whether the store follows the log of the leader. */
+  readonly isCaughtUp: () => boolean;
+  /** Returns the voters and read replicas that are alive. */
   readonly readyServers: () => readonly KnownServer[];
   /** Returns an instance of the catalog; a proxy with the settings of config entries. */
   readonly findInstance: (node: string, id: string) => NodeService | undefined;

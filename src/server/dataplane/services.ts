@@ -1,5 +1,5 @@
 /** Groups the methods for dataplanes into services, behind the limits of the server. */
-import { routeCalls, type GrpcService, type Route } from "../../grpc/index.ts";
+import { GrpcError, routeCalls, type GrpcService, type Route } from "../../grpc/index.ts";
 import { checkRequest, heapFull, LimitLog, type MemoryBudget } from "../../limits/index.ts";
 import type { Logger, Meter, Scheduler } from "../../platform/index.ts";
 import type { DataplaneContext } from "./dataplane-context.ts";
@@ -23,10 +23,20 @@ export function dataplaneServices(options: DataplaneOptions): readonly GrpcServi
   return [...names].map((name) => ({ name, start }));
 }
 
-const withLimits = (route: Route, { memory, requestLimits }: DataplaneOptions): Route => ({
+const withLimits = (
+  route: Route,
+  { memory, requestLimits, isCaughtUp }: DataplaneOptions,
+): Route => ({
   ...route,
   handle: async (request, call, signal) => {
     if (memory.isHeapFull) throw heapFull();
+    // A read replica is listed before it has any data. A dataplane tries the next server after this status.
+    if (!isCaughtUp()) {
+      throw new GrpcError(
+        "unavailable",
+        "this server has not caught up with the leader: use another one",
+      );
+    }
     // Before the request is decoded: the port accepts the much larger ones of Envoy.
     checkRequest(undefined, request.length, "query");
     return requestLimits.run(route.path, () => route.handle(request, call, signal), call.from);

@@ -34,6 +34,7 @@ export async function loadGrpcServices(
     config,
     logger: logger.named("grpc"),
     findInstance: instances.find,
+    isCaughtUp: () => raft.consensus.isCaughtUp,
     readyServers: () =>
       raft.consensus.members.flatMap(({ id, isVoter }) => {
         const server = lookup.byId(id);

@@ -17,6 +17,8 @@ interface HeapSnapshot {
 
 const COLLECTIONS = new Set(["Map", "Set", "Array"]);
 const POINTER_BYTES = 8;
+/** V8 allocates this much for an empty Map, and for an array with one element. */
+const SMALLEST_STORE_BYTES = 152;
 
 /**
  * Returns the number of references in the Maps, Sets and arrays of each `Class.field` and `closure.variable`, including nested ones.
@@ -25,7 +27,8 @@ const POINTER_BYTES = 8;
 export async function takeHeapCensus(): Promise<ReadonlyMap<string, number>> {
   const heap = new Heap((await json(getHeapSnapshot())) as HeapSnapshot);
   const sizes = new Map<string, number>();
-  const add = (name: string, size: number) => sizes.set(name, (sizes.get(name) ?? 0) + size);
+  /** Many closures can refer to one collection. */
+  const counted = new Set<string>();
   for (let node = 0; node < heap.nodeCount; node += 1) {
     const name = heap.classOf(node);
     if (name === "" || COLLECTIONS.has(name)) continue;
@@ -33,7 +36,11 @@ export async function takeHeapCensus(): Promise<ReadonlyMap<string, number>> {
     heap.forEachEdge(node, (type, field, to) => {
       if ((type !== "property" && type !== "context") || field === "__proto__") return;
       const size = sizeOf(heap, to, 0);
-      if (size > 0) add(`${owner}.${field}`, size);
+      if (size === 0) return;
+      const table = `${owner}.${field}`;
+      if (counted.has(`${table} ${to}`)) return;
+      counted.add(`${table} ${to}`);
+      sizes.set(table, (sizes.get(table) ?? 0) + size);
     });
   }
   return sizes;
@@ -44,9 +51,12 @@ function sizeOf(heap: Heap, node: number, depth: number): number {
   let size = 0;
   heap.forEachEdge(node, (_, field, store) => {
     if (field !== "table" && field !== "elements") return;
-    heap.forEachEdge(store, (_type, _field, entry) => (size += 1 + sizeOf(heap, entry, depth + 1)));
+    heap.forEachEdge(store, (_type, _field, entry) => {
+      if (!heap.isDeletedEntry(entry)) size += 1 + sizeOf(heap, entry, depth + 1);
+    });
     // A snapshot has no edges to small numbers, so their capacity counts.
-    if (heap.edgeCountOf(store) <= 1) size += Math.floor(heap.bytesOf(store) / POINTER_BYTES);
+    const addedBytes = Math.max(0, heap.bytesOf(store) - SMALLEST_STORE_BYTES);
+    if (heap.edgeCountOf(store) <= 1) size += Math.floor(addedBytes / POINTER_BYTES);
   });
   return size;
 }
@@ -72,6 +82,11 @@ class Heap {
     const { snapshot, strings } = this.#data;
     const isObject = snapshot.meta.node_types[0][this.#read(node, "type")] === "object";
     return isObject ? (strings[this.#read(node, "name")] ?? "") : "";
+  }
+
+  /** A Map or Set keeps a marker for a deleted entry until it is rebuilt. */
+  isDeletedEntry(node: number): boolean {
+    return this.#data.strings[this.#read(node, "name")] === "system / Hole";
   }
 
   edgeCountOf(node: number): number {

@@ -12,9 +12,10 @@ const BOUNDED: Readonly<Record<string, RegExp>> = {
   "5,000 changes": /^ChangeLog\./,
   "32 MB of earlier values": /^KeyVersions\./,
   "256 events, and 512 in Serf": /^(UserEvents\.|RecentMessages\.|Object\.messages$)/,
-  "2,048 sets of labels, with 256 values each": /^(Aggregates\.|Object\.(labels|values)$)/,
+  "2,048 sets of labels, with 256 values each": /^(Aggregates\.|Object\.(labels|values|next)$)/,
   "8 MB of recent entries, and a segment of 16 MB": /^(RaftLog|EntryBuffer)\.|#appendMarks$/,
   "the memory budget for results": /^(ResultCache|CachedResult|WatchRegistry)\./,
+  "256 blocks of headers, and 256 names without instances": /#headerCache$|^EmptyLookups\./,
   "the memory budget for tokens":
     /^(AclClient|ResourceRules)\.|^Object\.(byPolicies|policies|rules|ServiceIdentities)$/,
   "none: the simulator, with its parsed certificates":

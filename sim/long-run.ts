@@ -44,6 +44,8 @@ interface Roots {
 }
 
 const NAMES = ["s1", "s2", "s3", "t1", "e1", "a1"];
+/** A client with a new name visits once in this many days. */
+const VISIT_DAYS = 10;
 
 const DIRECTORIES = [
   "/backups",
@@ -95,7 +97,7 @@ class LongRun {
     for (this.#day = 1; this.#day <= days; this.#day += 1) {
       const day = this.#day;
       await this.#startJob();
-      if (day % 10 === 1) await this.#visit();
+      if (day % VISIT_DAYS === 1) await this.#visit();
       if (day % 100 === 1) await this.#rotateRoot();
       if (day % period === 0 && !isOperatorAbsent) {
         for (const server of agents.servers) await agents.writeCertificate(server, period + 5);
@@ -278,11 +280,13 @@ function pathOf(agent: string, pem: string): readonly X509Certificate[] {
   return path.map((one) => new X509Certificate(one));
 }
 
-/** Returns the tables that have grown in each period, at least by one entry in four days. */
+/** Returns the tables that have grown in each period, at least by one entry for each visiting client. */
 function findGrowing(censuses: readonly ReadonlyMap<string, number>[], periodDays: number) {
   const growing = [...(censuses.at(-1)?.keys() ?? [])].flatMap((name) => {
     const sizes = censuses.map((census) => census.get(name) ?? 0);
-    const grows = sizes.slice(1).every((size, at) => size - (sizes[at] ?? 0) >= periodDays / 4);
+    const grows = sizes
+      .slice(1)
+      .every((size, at) => size - (sizes[at] ?? 0) >= periodDays / VISIT_DAYS);
     return grows ? [[name, sizes] as const] : [];
   });
   return Object.fromEntries(growing);

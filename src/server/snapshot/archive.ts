@@ -8,7 +8,7 @@
  */
 import { createHash, type Hash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
-import { createGunzip, createGzip } from "node:zlib";
+import { createGunzip, createGzip, type ZlibOptions } from "node:zlib";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import type { SnapshotMetaJson } from "../../raft/wire/index.ts";
 import { ByteSource } from "./byte-source.ts";
@@ -119,7 +119,8 @@ async function* decompress(
   }
   const bytes = pipeline(
     Readable.from(source.readRest(head), { objectMode: false }),
-    createGunzip({ chunkSize: PART_BYTES }),
+    // Without a queue, the end follows the last bytes separately. Their output then precedes the error of a truncated archive.
+    createGunzip({ chunkSize: PART_BYTES, writableHighWaterMark: 1 } as ZlibOptions),
     () => {},
   );
   try {

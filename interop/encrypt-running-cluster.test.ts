@@ -215,9 +215,11 @@ test("a running cluster requires encryption after three steps, and no request fa
   for (const name of NAMES) await traffic.without(name, () => restart(name));
   expect(traffic.failures).toEqual([]);
 
-  const leader = await waitForLeader(Object.values(SERVERS));
-  const others = Object.values(AGENTS).filter((address) => address !== leader);
-  const blocking = others.map((address) => http(address, "/v1/kv/other?index=1000000&wait=10m"));
+  await waitForLeader(Object.values(SERVERS));
+  // Servers answer these themselves, without a connection.
+  const blocking = Object.values(CLIENTS).map((address) =>
+    http(address, "/v1/kv/other?index=1000000&wait=10m"),
+  );
   const plaintext = rpcConnections();
   useStep(2);
   await reloadAll();

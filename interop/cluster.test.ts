@@ -31,8 +31,13 @@ const nameOf = (address: string): string =>
 
 let electedAfterMs = 0;
 beforeAll(async () => {
-  const began = performance.now();
   for (const i of ADDRESSES.keys()) start(i);
+  // The start of a process depends on the speed of the machine; the election depends on timers.
+  for (const address of ADDRESSES) {
+    const readLeader = () => http(address, "/v1/status/leader");
+    await eventually(`${address} responds`, readLeader, ({ status }) => status === 200);
+  }
+  const began = performance.now();
   await waitForLeader(ADDRESSES);
   electedAfterMs = performance.now() - began;
 });

@@ -141,7 +141,7 @@ test.skipIf(!hasPreviousRelease)(
     // After the last server, the way back is the snapshot.
     await Promise.all(SERVERS.map((address) => cluster.stop(address, "SIGKILL")));
     for (const address of SERVERS) {
-      for (const name of ["raft", "format.json"])
+      for (const name of ["raft", "data-format"])
         rmSync(join(cluster.dataDir(address), name), { recursive: true });
       cluster.start(address, previous);
     }

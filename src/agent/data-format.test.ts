@@ -5,7 +5,7 @@ import { startTestAgent, writeFile } from "./testkit.ts";
 
 const CLIENT = ["-data-dir=/data", "-bind=127.0.0.1"];
 const ROLES = { client: CLIENT, server: [...CLIENT, "-server", "-bootstrap-expect=3"] };
-const PATH = "/data/format.json";
+const PATH = "/data/data-format";
 
 async function readFormatAfterStart(platform: SimPlatform, argv: string[]): Promise<unknown> {
   await using _agent = await startTestAgent("", { platform, argv });
@@ -26,9 +26,9 @@ test("an agent accepts its own format from a later release, and keeps the file",
 
 test.each([
   ['{"format":2,"written_by":"2.0.0"}', /has format 2, .* Use Rollcall 2\.0\.0 or later/],
-  ['{"format":"2","written_by":"2.0.0"}', /format\.json is damaged/],
-  ["null", /format\.json is damaged/],
-  ["", /format\.json is damaged/],
+  ['{"format":"2","written_by":"2.0.0"}', /data-format is damaged/],
+  ["null", /data-format is damaged/],
+  ["", /data-format is damaged/],
 ])(
   "an agent refuses the format '%s' before it reads or writes other files",
   async (text, error) => {

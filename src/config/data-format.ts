@@ -1,5 +1,5 @@
 /**
- * The format version of a data directory, in its file `format.json`. A directory without the file has format 1: it is new, or
+ * The format version of a data directory, in its file `data-format`. A directory without the file has format 1: it is new, or
  * Consul or Rollcall 0.1.0 has written it.
  *
  * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it before the first such file.
@@ -22,7 +22,8 @@ interface StoredFormat {
   readonly written_by: string;
 }
 
-const pathOf = (dataDir: string): string => join(dataDir, "format.json");
+/** Without an extension: a data directory can also be a `-config-dir`, whose `.json` files are loaded. */
+const pathOf = (dataDir: string): string => join(dataDir, "data-format");
 
 /**
  * Changes nothing.

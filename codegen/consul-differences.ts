@@ -5,7 +5,7 @@
 interface ConsulDifference {
   readonly difference: string;
   readonly reason: string;
-  /** Match the lines of interop/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
+  /** Match the lines of interop/consul-1.16/api-comparison/: `setup request | read | part: Consul → Rollcall`. */
   readonly http?: readonly RegExp[];
   /** Match the lines of the transcripts in src/cli/testdata that are not compared: `command => out| text`. */
   readonly commands?: readonly RegExp[];

@@ -9,7 +9,7 @@ import {
   isExamplePage,
   readMarkedCode,
   withoutGenerated,
-} from "../interop/page-blocks.ts";
+} from "../interop/docs/page-blocks.ts";
 import { buildDocs } from "../scripts/site/build.ts";
 import { CONTENTS, readContents } from "../scripts/site/contents.ts";
 import { slugOf } from "../scripts/site/page-html.ts";
@@ -130,7 +130,7 @@ test("each command is run by a test, or has a mark with the reason", () => {
         return reasonNotRun.split(" ").length < 2 ? [`no specific reason for ${block}`] : [];
       }
       const runner =
-        runBy ?? (path.startsWith("docs/runbooks/") ? "interop/runbooks.test.ts" : undefined);
+        runBy ?? (path.startsWith("docs/runbooks/") ? "interop/docs/runbooks.test.ts" : undefined);
       if (runner === undefined)
         return isSession && !isExamplePage(path) ? [`no test runs ${block}`] : [];
       const name = path.startsWith("docs/runbooks/") ? "docs/runbooks" : path;

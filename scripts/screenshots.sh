@@ -5,5 +5,5 @@ cd "$(dirname "$0")/.."
 pictures=$(mktemp -d)
 trap 'rm -rf "$pictures"' EXIT
 npm run --silent build
-SCREENSHOTS=$pictures npx vitest run interop/web-ui.test.ts -t "all pages"
+SCREENSHOTS=$pictures npx vitest run interop/ui/web-ui.test.ts -t "all pages"
 cp "$pictures/services-desktop-light.png" docs/drawings/web-ui.png

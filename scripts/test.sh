@@ -45,13 +45,13 @@ quick() {
   FUZZ_RUNS=${FUZZ_RUNS:-2000} run_tests unit --project unit --tags-filter '!slow'
   SEED=${SEED:-1} SEEDS=${SEEDS:-10} run_tests simulations --project simulations sim/cluster-run.test.ts sim/core-run.test.ts
   wait_for_background
-  PATH="$PWD/.cache/peers/bin:$PATH" run_tests smoke --project interop interop/smoke.test.ts
+  PATH="$PWD/.cache/peers/bin:$PATH" run_tests smoke --project interop interop/consul-1.8/smoke.test.ts
 }
 
 rest() {
   npm run --silent build || exit 1
   scripts/tools.sh chromium debootstrap iptables rpm runc umoci wine
-  PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/smoke.test.ts
+  PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/consul-1.8/smoke.test.ts
   run_tests simulations --project simulations
   # The tests of each configuration key must fail without it.
   KEY_EFFECTS=1 run_tests key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)

@@ -20,7 +20,7 @@
  *     new| backup.snap 600                       a file that the command has written
  *     $ GET /v1/kv/a 0.Value                     prints values of a response, when `until` matches; only after `direct`
  *
- * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8. `interop/cli-compatibility.test.ts`
+ * Bodies are JSON strings, with the prefix `latin1` if the bytes are not UTF-8. `interop/consul-1.16/cli-compatibility.test.ts`
  * records the transcripts in testdata/ from Consul 1.16.4. `legacy-*.txt` has commands that only Consul 1.8.7 has.
  */
 export interface Exchange {

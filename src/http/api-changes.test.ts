@@ -1,4 +1,4 @@
-/** The effects of `api_compatibility` on responses. interop/http-fixtures.test.ts compares all recorded responses. */
+/** The effects of `api_compatibility` on responses. interop/consul-1.8/http-fixtures.test.ts compares all recorded responses. */
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
 import type { ApiGeneration } from "./api-changes.ts";

@@ -1,4 +1,4 @@
-/** Checks that run through the proxy of their service. interop/envoy.test.ts runs them through Envoy. */
+/** Checks that run through the proxy of their service. interop/mesh/envoy.test.ts runs them through Envoy. */
 import { expect, test } from "vitest";
 import type { HealthCheck } from "../../model/index.ts";
 import { startAgentCluster, startTestAgent, type TestAgent } from "../testkit.ts";

@@ -1,4 +1,4 @@
-/** The resources of proxies for what a peer has sent. interop/peered-mesh.test.ts sends traffic through them. */
+/** The resources of proxies for what a peer has sent. interop/mesh/peered-mesh.test.ts sends traffic through them. */
 import { expect, test } from "vitest";
 import type { ResourceSet } from "../../connect/xds/index.ts";
 import { Mesh, sidecarOf, upstreamTo } from "../../connect/xds/testkit.ts";

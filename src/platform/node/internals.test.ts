@@ -1,4 +1,4 @@
-/** Each test fails if Node drops or changes a private interface. interop/node-internals.test.ts runs them on the installed Node too. */
+/** Each test fails if Node drops or changes a private interface. interop/agent/node-internals.test.ts runs them on the installed Node too. */
 import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage } from "node:http";
 import { connect as connectHttp2, performServerHandshake } from "node:http2";

@@ -1,0 +1,195 @@
+/**
+ * Faults of machines and networks, simulated with network namespaces (`machines.ts`). After each fault, the catalog must
+ * agree with every agent again, without lost registrations or duplicate nodes.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { fetchLeader, BackgroundWriters } from "../harness/server-fleet.ts";
+import { Machines, findNamespaceError } from "../harness/machines.ts";
+import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+
+const SERVERS = ["s1", "s2", "s3"];
+const CLIENTS = ["c1", "c2"];
+const ALL = [...SERVERS, ...CLIENTS];
+/** Time of two full syncs in a pool of this size. */
+const LIMIT_MS = 2 * 60_000;
+
+const namespaceError = await findNamespaceError();
+if (namespaceError !== undefined) {
+  console.log(`SKIPPED: machine faults need network namespaces: ${namespaceError}`);
+}
+/** Whether to run the slower tests as well. */
+const runsAll = process.env["FAULTS"] === "1";
+
+describe.skipIf(namespaceError !== undefined)("a datacenter of five machines recovers", () => {
+  const directory = mkdtempSync(join(tmpdir(), "rollcall-faults-"));
+  const programs = new Map<string, Program>();
+  /** IDs of the services that each client has acknowledged. */
+  const registered = new Map(CLIENTS.map((name) => [name, new Set<string>()]));
+  let machines: Machines;
+
+  const at = (name: string): string => machines.address(name);
+  function start(name: string): void {
+    const role = SERVERS.includes(name) ? ["-server", "-bootstrap-expect=3"] : [];
+    const program = new Program([
+      ...machines.commandPrefix(name),
+      ROLLCALL,
+      "agent",
+      `-node=${name}`,
+      `-bind=${at(name)}`,
+      "-client=0.0.0.0",
+      `-data-dir=${join(directory, name)}`,
+      "-retry-interval=1s",
+      ...SERVERS.map((server) => `-retry-join=${at(server)}`),
+      ...role,
+    ]);
+    programs.set(name, program);
+  }
+  const kill = async (names: readonly string[]): Promise<void> => {
+    await Promise.all(names.map(async (name) => programs.get(name)?.kill("SIGKILL")));
+  };
+  async function register(client: string, id: string, status = "passing"): Promise<void> {
+    const body = JSON.stringify({ Name: id, Port: 80, Check: { TTL: "1h", Status: status } });
+    const answer = await http(at(client), "/v1/agent/service/register", { method: "PUT", body });
+    expect(answer.status).toBe(200);
+    registered.get(client)?.add(id);
+  }
+  const registerEverywhere = (id: string): Promise<unknown> =>
+    Promise.all(CLIENTS.map((client) => register(client, `${id}-${client}`)));
+
+  type Records = Readonly<Record<string, { readonly Status?: string }>>;
+  /** Returns the node's name and address, services and checks according to its own agent. */
+  async function readAgent(name: string): Promise<string> {
+    const services = (await http(at(name), "/v1/agent/services")).json() as Records;
+    const checks = (await http(at(name), "/v1/agent/checks")).json() as Records;
+    const lost = [...(registered.get(name) ?? [])].filter((id) => !Object.hasOwn(services, id));
+    if (lost.length > 0) throw new Error(`${name} lost ${lost.join()}`);
+    const statuses = Object.entries(checks).map(([id, { Status }]) => `${id} ${Status}`);
+    return [name, at(name), ...[...Object.keys(services), ...statuses].sort()].join("\n");
+  }
+  /** Returns the same data from the catalog, through the agent `from`. */
+  async function readCatalog(name: string, from: string): Promise<string> {
+    const node = (await http(at(from), `/v1/catalog/node/${name}`)).json() as {
+      readonly Node: { readonly Address: string };
+      readonly Services: Records;
+    };
+    const checks = (await http(at(from), `/v1/health/node/${name}`)).json() as readonly {
+      readonly CheckID: string;
+      readonly Status: string;
+    }[];
+    const health = checks.find(({ CheckID }) => CheckID === "serfHealth")?.Status;
+    if (health !== "passing") return `${name} is ${health}`;
+    const services = Object.keys(node.Services).filter((id) => id !== "consul");
+    const statuses = checks
+      .filter(({ CheckID }) => CheckID !== "serfHealth")
+      .map(({ CheckID, Status }) => `${CheckID} ${Status}`);
+    return [name, node.Node.Address, ...[...services, ...statuses].sort()].join("\n");
+  }
+  async function waitForAgreement(after: string): Promise<void> {
+    const began = performance.now();
+    const expected = (await Promise.all(ALL.map(readAgent))).join("\n\n");
+    for (const from of ["s1", "c2"]) {
+      await eventually(
+        `the catalog agrees after ${after}`,
+        async () => (await Promise.all(ALL.map((name) => readCatalog(name, from)))).join("\n\n"),
+        (catalog) => catalog === expected,
+        LIMIT_MS - (performance.now() - began),
+      );
+      const nodes = (await http(at(from), "/v1/catalog/nodes")).json() as { Node: string }[];
+      expect(nodes.map(({ Node }) => Node).sort()).toEqual([...ALL].sort());
+    }
+    const tookS = ((performance.now() - began) / 1000).toFixed(1);
+    console.log(`after ${after}: the catalog agrees with all agents within ${tookS} s`);
+  }
+  async function waitForCommonLeader(): Promise<void> {
+    try {
+      await eventually(
+        "there is a leader",
+        () => Promise.all(SERVERS.map((name) => fetchLeader(at(name)))),
+        ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
+        LIMIT_MS,
+      );
+    } catch (error) {
+      const logs = SERVERS.map((name) => `== ${name}\n${programs.get(name)?.output.slice(-3000)}`);
+      throw new Error(logs.join("\n"), { cause: error });
+    }
+  }
+
+  beforeAll(async () => {
+    machines = await Machines.create(ALL);
+    ALL.forEach(start);
+    await waitForCommonLeader();
+    await registerEverywhere("first");
+    await waitForAgreement("the start");
+  }, 2 * LIMIT_MS);
+  afterAll(async () => {
+    await kill(ALL);
+    await machines[Symbol.asyncDispose]();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  test(
+    "after all servers restart: clients sync the changes that they made without a server",
+    async () => {
+      await kill(SERVERS);
+      await register("c1", "while-down", "critical");
+      const path = "/v1/agent/check/fail/service:first-c2";
+      expect((await http(at("c2"), path, { method: "PUT" })).status).toBe(200);
+      expect(await readAgent("c2")).toContain("service:first-c2 critical");
+      SERVERS.forEach(start);
+      await waitForCommonLeader();
+      await waitForAgreement("all servers were down");
+    },
+    2 * LIMIT_MS,
+  );
+
+  test(
+    "after every agent restarts with another address",
+    async () => {
+      await kill(ALL);
+      for (const name of ALL) await machines.changeAddress(name);
+      ALL.forEach(start);
+      await waitForCommonLeader();
+      await waitForAgreement("every address changed");
+    },
+    2 * LIMIT_MS,
+  );
+
+  test.runIf(runsAll)(
+    "after a rolling restart of the servers, while clients write and register",
+    async () => {
+      const writers = new BackgroundWriters(() => CLIENTS.map(at), 4);
+      for (const name of SERVERS) {
+        await kill([name]);
+        await registerEverywhere(`without-${name}`);
+        start(name);
+        await waitForCommonLeader();
+        await writers.waitForWrites(20);
+      }
+      await writers.stop();
+      await waitForAgreement("each server was restarted");
+      expect(await writers.findLostKeys(at("c1"))).toEqual([]);
+    },
+    3 * LIMIT_MS,
+  );
+
+  test.runIf(runsAll)(
+    "after a partition in which half of the clients are marked as failed",
+    async () => {
+      const half = CLIENTS.slice(0, 1);
+      await machines.isolate(half);
+      await eventually(
+        "the isolated clients are marked as failed",
+        () => Promise.all(half.map((name) => readCatalog(name, "s1"))),
+        (seen) => seen.every((text, i) => text === `${half[i]} is critical`),
+        60_000,
+      );
+      await register("c2", "while-isolated");
+      await machines.heal(half);
+      await waitForAgreement("half of the clients were isolated");
+    },
+    2 * LIMIT_MS,
+  );
+});

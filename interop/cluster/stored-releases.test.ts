@@ -1,0 +1,121 @@
+/**
+ * Loads the data directory and the snapshot of each release, from `testdata/releases/VERSION`. The server of the directory was killed:
+ * the records `early` are in its Raft snapshot, and the records `late` only in its log.
+ *
+ * `RECORD=1` adds the files of the current and the previous release if they are missing. It never replaces files.
+ */
+import { X509Certificate } from "node:crypto";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { VERSION } from "../../src/model/index.ts";
+import { send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
+import {
+  expectLeafOf,
+  readRoot,
+  readWhenAvailable,
+  ReleaseRecords,
+  waitForRaftSnapshot,
+} from "./release-records.ts";
+import { Program, ROLLCALL } from "../harness/testkit.ts";
+
+const RELEASES = fileURLToPath(new URL("../testdata/releases", import.meta.url));
+/** The stored Raft configurations have this address. */
+const ADDRESS = "127.0.64.10";
+const GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+const LOCAL = { Name: "local", Port: 80, Check: { TTL: "1h" } };
+const YEAR_MS = 365 * 86_400_000;
+const versions = readdirSync(RELEASES);
+
+let directory: string;
+beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), "rollcall-release-"))));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+const startServer = (command: string, name: string, ...flags: readonly string[]): Program =>
+  new Program([
+    command,
+    "agent",
+    "-server",
+    "-bootstrap",
+    `-node=${name}`,
+    `-bind=${ADDRESS}`,
+    `-client=${ADDRESS}`,
+    `-data-dir=${directory}/data`,
+    `-hcl=performance { raft_multiplier = 1 } connect { enabled = true }
+      acl { enabled = true default_policy = "deny" enable_token_persistence = true tokens { master = "${TOKEN}" } }`,
+    ...flags,
+  ]);
+
+const snapshot = (command: string, ...[action, file]: readonly [string, string]): Promise<string> =>
+  runOrThrow([command, "snapshot", action, `-http-addr=${ADDRESS}:8500`, `-token=${TOKEN}`, file]);
+
+async function expectRoot(version: string): Promise<void> {
+  const root = readFileSync(join(RELEASES, version, "root.pem"), "utf8");
+  const { Roots } = await readWhenAvailable<{ Roots: unknown }>(ADDRESS, "/v1/connect/ca/roots");
+  expect(Roots).toContainEqual(expect.objectContaining({ RootCert: root }));
+  // A root at the end of its ten years need not sign.
+  if (Date.parse(new X509Certificate(root).validTo) > Date.now() + YEAR_MS)
+    await expectLeafOf(root, ADDRESS, "web");
+}
+
+describe.each(versions)("release %s", (version) => {
+  test("a server starts on its data directory", async () => {
+    mkdirSync(`${directory}/data`);
+    const archive = join(RELEASES, version, "data-dir.tgz");
+    await runOrThrow(["tar", "-xzf", archive, "-C", `${directory}/data`]);
+    await using _server = startServer(ROLLCALL, "s1");
+    for (const name of ["early", "late"]) await new ReleaseRecords(name, version).expectAt(ADDRESS);
+    await expectRoot(version);
+    expect(await send(ADDRESS, "GET", "/v1/agent/checks")).toHaveProperty(["service:local"]);
+    expect(await send(ADDRESS, "GET", "/v1/operator/keyring")).toMatchObject([
+      { Keys: { [GOSSIP_KEY]: 1 } },
+      { Keys: { [GOSSIP_KEY]: 1 } },
+    ]);
+  });
+
+  test("a new server restores its snapshot", async () => {
+    await using _server = startServer(ROLLCALL, "s2");
+    await readRoot(ADDRESS);
+    await readWhenAvailable(ADDRESS, "/v1/acl/token/self");
+    await snapshot(ROLLCALL, "restore", join(RELEASES, version, "snapshot.snap"));
+    await new ReleaseRecords("early", version).expectAt(ADDRESS);
+    await expectRoot(version);
+  });
+});
+
+async function record(version: string, command: string): Promise<void> {
+  const files = join(directory, "files");
+  mkdirSync(files);
+  const snapshotsAtOnce = '-hcl=raft_snapshot_threshold = 1 raft_snapshot_interval = "1s"';
+  await using first = startServer(command, "s1", `-encrypt=${GOSSIP_KEY}`, snapshotsAtOnce);
+  writeFileSync(join(files, "root.pem"), await readRoot(ADDRESS));
+  await readWhenAvailable(ADDRESS, "/v1/acl/token/self");
+  await send(ADDRESS, "PUT", "/v1/agent/token/agent", { Token: TOKEN });
+  await send(ADDRESS, "PUT", "/v1/agent/service/register", LOCAL);
+  await new ReleaseRecords("early", version).write(ADDRESS);
+  await snapshot(command, "save", join(files, "snapshot.snap"));
+  await waitForRaftSnapshot(ADDRESS);
+  await first.kill("SIGTERM");
+  await using second = startServer(command, "s1");
+  await readRoot(ADDRESS);
+  await new ReleaseRecords("late", version).write(ADDRESS);
+  await second.kill("SIGKILL");
+  // With server_metadata.json, a server refuses to start after a week. The lock names this machine.
+  const omitted = ["--exclude=server_metadata.json", "--exclude=*lock*"];
+  const archive = join(files, "data-dir.tgz");
+  await runOrThrow(["tar", "-czf", archive, ...omitted, "-C", `${directory}/data`, "."]);
+  cpSync(files, join(RELEASES, version), { recursive: true });
+}
+
+test.for([
+  [PREVIOUS_RELEASE.version, buildPreviousRelease],
+  [VERSION, () => Promise.resolve(ROLLCALL)],
+] as const)("the repository has the files of release %s", async ([version, build]) => {
+  if (process.env["RECORD"] === "1" && !versions.includes(version))
+    await record(version, await build());
+  expect(readdirSync(RELEASES), 'see "Make a release" in CONTRIBUTING.md').toContain(version);
+});

@@ -1,0 +1,158 @@
+/** A secure cluster of the previous release follows the steps of docs/upgrading.md under load: the upgrade, and both ways back. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { VERSION } from "../../src/model/index.ts";
+import { LIMIT_MS, request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import {
+  buildPreviousRelease,
+  hasPreviousRelease,
+  PREVIOUS_RELEASE,
+  runOrThrow,
+} from "./previous-release.ts";
+import {
+  expectLeafOf,
+  readRoot,
+  readWhenAvailable,
+  ReleaseRecords,
+  waitForRaftSnapshot,
+} from "./release-records.ts";
+import { waitForLeader } from "../harness/server-fleet.ts";
+import { eventually, ROLLCALL, run } from "../harness/testkit.ts";
+import {
+  AGENTS,
+  CLIENT,
+  findLostKeys,
+  SERVERS,
+  UpgradeLoad,
+  UpgradingCluster,
+} from "./upgrading-cluster.ts";
+
+const { version, commit } = PREVIOUS_RELEASE;
+const CONNECTION = [`-http-addr=${CLIENT}:8500`, `-token=${TOKEN}`];
+const skipReason = hasPreviousRelease ? "" : ` (skipped: the git history lacks ${commit})`;
+
+async function acquireLock(): Promise<string> {
+  const session = { Node: "database", NodeChecks: [], Checks: [], TTL: "10m" };
+  const { ID } = await send<{ ID: string }>(CLIENT, "PUT", "/v1/session/create", session);
+  await send(CLIENT, "PUT", `/v1/kv/lock?acquire=${ID}`);
+  return ID;
+}
+
+async function waitForSidecars(name: string): Promise<void> {
+  const read = () => send<unknown[]>(CLIENT, "GET", `/v1/catalog/connect/${name}-app`);
+  await eventually(
+    `the sidecars of ${name}`,
+    read,
+    ({ length }) => length === AGENTS.length,
+    LIMIT_MS,
+  );
+}
+
+test.skipIf(!hasPreviousRelease)(
+  `an upgrade from ${version} loses no acknowledged write${skipReason}`,
+  { timeout: 600_000 },
+  async () => {
+    const previous = await buildPreviousRelease();
+    await using cluster = new UpgradingCluster();
+    await cluster.create(previous);
+    const root = await readRoot(CLIENT);
+    const first = new ReleaseRecords("first", version);
+    await first.write(CLIENT);
+    const records = [first];
+    const Session = await acquireLock();
+    await using load = new UpgradeLoad();
+    await load.waitForProgress();
+    const backup = join(cluster.directory, "before.snap");
+    const keysOfBackup = [...load.acknowledged];
+    await runOrThrow([previous, "snapshot", "save", ...CONNECTION, backup]);
+
+    let stepCount = 0;
+    const expectNoLoss = async (step: string): Promise<void> => {
+      await load.waitForProgress();
+      console.log(`${new Date().toISOString()} ${step}`);
+      expect(
+        [...load.violations, ...(await findLostKeys(load.acknowledged, CLIENT))],
+        step,
+      ).toEqual([]);
+      expect(await readWhenAvailable(CLIENT, "/v1/kv/lock"), step).toMatchObject([{ Session }]);
+      await expectLeafOf(root, CLIENT, `step-${(stepCount += 1)}`);
+    };
+    const replace = async (addresses: readonly string[], command: string): Promise<void> => {
+      for (const address of addresses) {
+        await cluster.replace(address, command);
+        await expectNoLoss(`${address} runs ${command}`);
+      }
+    };
+    const writeRecords = async (name: string, release: string = version): Promise<void> => {
+      const written = new ReleaseRecords(name, release);
+      await written.write(CLIENT);
+      records.push(written);
+      // Anti-entropy writes other fields than the catalog's API.
+      const service = { Name: `${name}-app`, Port: 80, Connect: { SidecarService: {} } };
+      for (const address of AGENTS)
+        await send(address, "PUT", "/v1/agent/service/register", service);
+      await waitForSidecars(name);
+    };
+    const expectRecords = async (): Promise<void> => {
+      for (const written of records) await written.expectAt(CLIENT);
+    };
+    const leaderLast = async (): Promise<readonly string[]> => {
+      const leader = await waitForLeader(AGENTS, LIMIT_MS);
+      return [...SERVERS.filter((address) => address !== leader), leader];
+    };
+
+    const lead = async (address: string): Promise<void> => {
+      await cluster.transferLeadership(address);
+      await expectNoLoss(`${address} leads`);
+    };
+
+    // Beside the previous release, a leader writes nothing that it does not know. So a server can go back with its data directory.
+    const [trial = ""] = await leaderLast();
+    await replace([trial], ROLLCALL);
+    await lead(trial);
+    await writeRecords("trial");
+    const later = { Kind: "jwt-provider", Name: "a", JSONWebKeySet: { Local: { Filename: "a" } } };
+    expect((await request(trial, "PUT", "/v1/config", later)).body).toContain("Rollcall 0.1");
+    await waitForRaftSnapshot(trial);
+    await replace([trial], previous);
+    await expectRecords();
+
+    const [one = "", two = "", last = ""] = await leaderLast();
+    await replace([one, two], ROLLCALL);
+    await writeRecords("old-leader");
+    await lead(one);
+    await writeRecords("new-leader");
+    await replace([last], ROLLCALL);
+    await expectRecords();
+    await writeRecords("client");
+    await replace([CLIENT], ROLLCALL);
+    await waitForSidecars("trial");
+    await writeRecords("final", VERSION);
+    await expectRecords();
+    // Exit code 1: a server could not be compared, which a repetition can change.
+    const verify = () => run([ROLLCALL, "operator", "verify", ...CONNECTION]);
+    const verified = await eventually("a comparison", verify, ({ code }) => code !== 1, LIMIT_MS);
+    expect(verified.code, verified.stdout).toBe(0);
+    await load[Symbol.asyncDispose]();
+    expect([...load.violations, ...(await findLostKeys(load.acknowledged, CLIENT))]).toEqual([]);
+    console.log(`${load.acknowledged.length} writes were acknowledged, and none was lost`);
+
+    // After the last server, the way back is the snapshot.
+    await Promise.all(SERVERS.map((address) => cluster.stop(address, "SIGKILL")));
+    for (const address of SERVERS) {
+      for (const name of ["raft", "data-format"])
+        rmSync(join(cluster.dataDir(address), name), { recursive: true });
+      cluster.start(address, previous);
+    }
+    await cluster.waitUntilHealthy();
+    await runOrThrow([previous, "snapshot", "restore", ...CONNECTION, backup]);
+    expect(await findLostKeys(keysOfBackup, CLIENT)).toEqual([]);
+    await cluster.replace(CLIENT, previous);
+    await first.expectAt(CLIENT);
+    expect(await send(CLIENT, "GET", "/v1/agent/services")).toHaveProperty(["final-app"]);
+    await expectLeafOf(root, CLIENT, "restored");
+
+    for (const { output } of cluster.programs) expect(output).not.toContain("skipped a log entry");
+  },
+);

@@ -1,0 +1,176 @@
+/** Three servers and a client agent with the files of `secure init`, whose programs change, and the applications that use them. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { LIMIT_MS, request, send, TOKEN } from "../consul-1.16/move-workload.ts";
+import { runOrThrow } from "./previous-release.ts";
+import { readWhenAvailable } from "./release-records.ts";
+import { waitForLeader } from "../harness/server-fleet.ts";
+import { eventually, Program } from "../harness/testkit.ts";
+
+export const SERVERS = ["127.0.64.1", "127.0.64.2", "127.0.64.3"] as const;
+export const CLIENT = "127.0.64.4";
+export const AGENTS = [...SERVERS, CLIENT];
+
+/** The times are generous, for a busy machine. With a short log, a restarted server receives a snapshot from the other release. */
+const SETTINGS = `
+  raft_snapshot_threshold = 20 raft_snapshot_interval = "1s" raft_trailing_logs = 20
+  connect { enabled = true }
+  performance { raft_multiplier = 2 leave_drain_time = "200ms" }
+  gossip_lan { probe_timeout = "900ms" suspicion_mult = 30 }
+  autopilot { server_stabilization_time = "1s" last_contact_threshold = "5s" }`;
+
+/** Agents are named by their addresses. */
+export class UpgradingCluster implements AsyncDisposable {
+  /** Every agent that has run. */
+  readonly programs: Program[] = [];
+  readonly directory = mkdtempSync(join(tmpdir(), "rollcall-upgrade-"));
+  readonly #running = new Map<string, Program>();
+
+  /** Writes the configuration with this program, and starts all agents with it. */
+  async create(command: string): Promise<void> {
+    const output = join(this.directory, "secure");
+    await runOrThrow([command, "secure", "init", `-output=${output}`, ...SERVERS]);
+    const environment = join(output, "operator/environment.sh");
+    const token = /CONSUL_HTTP_TOKEN='(.+)'/.exec(readFileSync(environment, "utf8"))?.[1] ?? "";
+    const edit = (path: string, change: (text: string) => string): void =>
+      writeFileSync(path, change(readFileSync(path, "utf8").replaceAll(token, TOKEN)));
+    edit(environment, (text) => text);
+    for (const address of AGENTS) {
+      const own = this.#configDir(address);
+      edit(join(own, "agent.hcl"), (text) =>
+        text
+          .replaceAll(/\/etc\/rollcall(\.d)?/g, own)
+          .replaceAll("/var/lib/rollcall", this.dataDir(address)),
+      );
+      const node = address === CLIENT ? `node_name = "client" bind_addr = "${address}"` : "";
+      writeFileSync(join(own, "test.hcl"), `client_addr = "${address}" ${node} ${SETTINGS}`);
+      this.start(address, command);
+    }
+    await this.waitUntilHealthy();
+    const script = `PATH="$1:$PATH"; . "$2/environment.sh"; . "$2/create-tokens.sh"`;
+    await runOrThrow(["sh", "-ec", script, "-", dirname(command), join(output, "operator")]);
+  }
+
+  dataDir(address: string): string {
+    return join(this.directory, address);
+  }
+
+  #configDir(address: string): string {
+    const name = address === CLIENT ? "client" : `server-${AGENTS.indexOf(address) + 1}`;
+    return join(this.directory, "secure", name);
+  }
+
+  start(address: string, command: string): void {
+    const config = `-config-dir=${this.#configDir(address)}`;
+    const program = new Program([command, "agent", config, "-retry-interval=1s"]);
+    this.#running.set(address, program);
+    this.programs.push(program);
+  }
+
+  async stop(address: string, signal: NodeJS.Signals): Promise<void> {
+    await this.#running.get(address)?.kill(signal);
+  }
+
+  /** Restarts an agent as systemd does, with another program. */
+  async replace(address: string, command: string): Promise<void> {
+    await runOrThrow([command, "validate", this.#configDir(address)]);
+    await this.stop(address, "SIGTERM");
+    this.start(address, command);
+    await this.waitUntilHealthy();
+  }
+
+  async waitUntilHealthy(): Promise<void> {
+    await waitForLeader(AGENTS, LIMIT_MS);
+    await eventually(
+      "autopilot tolerates a failure",
+      () => send<{ FailureTolerance: number }>(CLIENT, "GET", "/v1/operator/autopilot/health"),
+      ({ FailureTolerance }) => FailureTolerance === 1,
+      LIMIT_MS,
+    );
+  }
+
+  async transferLeadership(to: string): Promise<void> {
+    const { Servers } = await readWhenAvailable<{ Servers: { ID: string; Address: string }[] }>(
+      to,
+      "/v1/operator/raft/configuration",
+    );
+    const id = Servers.find(({ Address }) => Address === `${to}:8300`)?.ID;
+    const transfer = async (): Promise<string> => {
+      await request(to, "POST", `/v1/operator/raft/transfer-leader?id=${id}`);
+      return waitForLeader(AGENTS, LIMIT_MS);
+    };
+    await eventually(`${to} leads`, transfer, (leader) => leader === to, LIMIT_MS);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(AGENTS.map((address) => this.stop(address, "SIGKILL")));
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+}
+
+const OPERATIONS = ["write", "default read", "consistent read"] as const;
+const PAUSE_MS = 40;
+const PROGRESS_COUNT = 5;
+
+/**
+ * Writes keys through every agent, and reads the last acknowledged one through every agent. Requests may fail while an agent restarts;
+ * `violations` collects wrong responses.
+ */
+export class UpgradeLoad implements AsyncDisposable {
+  readonly acknowledged: string[] = [];
+  readonly violations: string[] = [];
+  /** Successful requests, by agent and operation. */
+  readonly #counts = new Map<string, number>();
+  readonly #loops: readonly Promise<void>[];
+  #isStopped = false;
+
+  constructor() {
+    this.#loops = AGENTS.flatMap((address) => OPERATIONS.map((one) => this.#repeat(address, one)));
+  }
+
+  /** Waits until every agent has answered each kind of request several more times. */
+  async waitForProgress(): Promise<void> {
+    const before = new Map(this.#counts);
+    const findLate = (): Promise<unknown[]> =>
+      Promise.resolve(
+        [...this.#counts].filter(
+          ([name, count]) => count < (before.get(name) ?? 0) + PROGRESS_COUNT,
+        ),
+      );
+    await eventually("requests to all agents", findLate, (late) => late.length === 0, LIMIT_MS);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  async #repeat(address: string, operation: (typeof OPERATIONS)[number]): Promise<void> {
+    const name = `${operation} at ${address}`;
+    this.#counts.set(name, 0);
+    for (let number = 0; !this.#isStopped; number += 1) {
+      await sleep(PAUSE_MS);
+      const isWrite = operation === "write";
+      const key = isWrite ? `load/${address}/${number}` : this.acknowledged.at(-1);
+      if (key === undefined) continue;
+      const path = `/v1/kv/${key}${operation === "consistent read" ? "?consistent" : ""}`;
+      const response = await request(address, isWrite ? "PUT" : "GET", path).catch(() => undefined);
+      if (response === undefined || response.status >= 500) continue;
+      if (response.status !== 200) {
+        this.violations.push(`${name}: ${key}: ${response.status} ${response.body}`);
+        continue;
+      }
+      if (isWrite) this.acknowledged.push(key);
+      this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+    }
+  }
+}
+
+/** Returns those of the keys that the cluster lacks. */
+export async function findLostKeys(keys: readonly string[], address: string): Promise<string[]> {
+  const expected = [...keys];
+  const found = new Set(await readWhenAvailable<string[]>(address, "/v1/kv/load/?keys&consistent"));
+  return expected.filter((key) => !found.has(key));
+}

@@ -1,0 +1,91 @@
+/**
+ * Sends the same requests to Consul 1.16.4 and to Rollcall. Status, headers and JSON must be equal, unless
+ * codegen/consul-differences.ts lists the difference.
+ *
+ * After a change of the cases, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this file.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
+import { beforeAll, describe, expect, test } from "vitest";
+import { CONSUL_DIFFERENCES } from "../../../codegen/consul-differences.ts";
+import { CONSUL_1_16 } from "../../harness/consul-1.16.ts";
+import { Program, startAgentWithFlags } from "../../harness/testkit.ts";
+import { casesOf, OPERATIONS, OWN_OPERATIONS } from "./cases.ts";
+import { listDifferences } from "./comparable.ts";
+import { BODIES, isConfigEntry, STRUCTS } from "./field-cases.ts";
+import type { Setup } from "./records.ts";
+import { runCases, type Responses } from "./run-cases.ts";
+import { SAMPLES } from "./samples.ts";
+
+const RECORDING = new URL("testdata/consul-1.16.json.br", import.meta.url);
+const TIMEOUT_MS = 600_000;
+
+type Run = Readonly<Record<Setup, Responses>>;
+
+async function runSetups(start: Parameters<typeof runCases>[1]): Promise<Run> {
+  const [defaults, acl] = await Promise.all([runCases("defaults", start), runCases("acl", start)]);
+  return { defaults, acl };
+}
+
+/** Returns a line for each difference: `setup title | read | difference`. */
+function compareRuns(consul: Run, rollcall: Run): string[] {
+  const lines = (["defaults", "acl"] as const).flatMap((setup) =>
+    casesOf(setup).flatMap(({ title, reads = [] }) => {
+      const expected = consul[setup][title];
+      if (expected === undefined) return [`${setup} ${title} | | not recorded`];
+      return expected.flatMap((response, i) => {
+        const ours = rollcall[setup][title]?.[i];
+        const differences = ours === undefined ? [] : listDifferences(response, ours);
+        return differences.map((text) => `${setup} ${title} | ${reads[i - 1] ?? ""} | ${text}`);
+      });
+    }),
+  );
+  return [...new Set([...lines, ...OWN_OPERATIONS.map((name) => `only Rollcall has ${name}`)])];
+}
+
+const PATTERNS = CONSUL_DIFFERENCES.flatMap(({ http = [] }) => http);
+
+function expectOnlyListed(lines: readonly string[]): void {
+  const unlisted = lines.filter((line) => !PATTERNS.some((pattern) => pattern.test(line)));
+  expect(unlisted.slice(0, 50), `${unlisted.length} differences`).toEqual([]);
+}
+
+let rollcall: Run;
+beforeAll(async () => {
+  rollcall = await runSetups(startAgentWithFlags);
+}, TIMEOUT_MS);
+
+describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16.4", () => {
+  test("responds alike", { timeout: TIMEOUT_MS }, async () => {
+    const consul = await runSetups((flags) => new Program([CONSUL_1_16 ?? "", "agent", ...flags]));
+    if (process.env["RECORD"] !== undefined) {
+      const params = { [constants.BROTLI_PARAM_QUALITY]: 9 };
+      writeFileSync(RECORDING, brotliCompressSync(JSON.stringify(consul), { params }));
+    }
+    expectOnlyListed(compareRuns(consul, rollcall));
+  });
+});
+
+test("responds like the recording of Consul 1.16.4", () => {
+  const consul = JSON.parse(brotliDecompressSync(readFileSync(RECORDING)).toString()) as Run;
+  const lines = compareRuns(consul, rollcall);
+  const unused = PATTERNS.filter((pattern) => !lines.some((line) => pattern.test(line)));
+  expectOnlyListed(lines);
+  expect(unused, "listed differences that no longer exist").toEqual([]);
+});
+
+/** Structs that the client sends as query parameters, or within another struct. */
+const IN_OTHER_CASES = `ACLTemplatedPolicy ACLTokenFilterOptions ForceLeaveOpts IntentionCheck IntentionMatch KVPair KVTxnOp MembersOpts
+  QueryOptions ServiceRegisterOpts UserEvent WriteOptions`;
+/** Structs of Consul Enterprise, and of legacy ACLs: neither program has their endpoints. Those of peering are in `../peering.test.ts`. */
+const WITHOUT_ENDPOINT = `ACLEntry ACLOIDCAuthURLParams ACLOIDCCallbackParams Area AuditHashRequest Namespace Partition
+  PeeringEstablishRequest PeeringGenerateTokenRequest UtilizationBundleRequest`;
+
+test("the cases cover each struct of the Go client, and each sample has an operation", () => {
+  const others = `${IN_OTHER_CASES} ${WITHOUT_ENDPOINT}`.split(/\s+/);
+  const structs = [...STRUCTS.keys()].filter((name) => !isConfigEntry(name));
+  expect(new Set([...Object.values(BODIES), ...others])).toEqual(new Set(structs));
+  expect(Object.keys({ ...SAMPLES, ...BODIES }).filter((name) => !OPERATIONS.has(name))).toEqual(
+    [],
+  );
+});

@@ -1,0 +1,110 @@
+/**
+ * A Rollcall follower has the same state as its Consul leader after random writes, by `operator verify`. `SEED` selects the writes, and
+ * `ROUNDS` the number of sequences. The follower runs in this process, so that a test can damage its state.
+ */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startAgent } from "../../src/agent/index.ts";
+import { loadConfig } from "../../src/config/index.ts";
+import type { Verification } from "../../src/model/index.ts";
+import { DisposableScope, noLogger } from "../../src/platform/index.ts";
+import { nodePlatform } from "../../src/platform/node/index.ts";
+import { SimRandom } from "../../src/platform/sim/index.ts";
+import { kvs } from "../../src/server/endpoints/testkit.ts";
+import { Store } from "../../src/server/state/index.ts";
+import { RandomWrites } from "../consul-1.16/random-writes.ts";
+import { ServerFleet } from "../harness/server-fleet.ts";
+import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
+
+const SEED = process.env["SEED"] ?? "1";
+const ROUNDS = Number(process.env["ROUNDS"] ?? 20);
+const WRITES_PER_ROUND = 100;
+const [LEADER, FOLLOWER] = ["127.0.171.1", "127.0.171.2"];
+const ROOT = "11111111-1111-1111-1111-111111111111";
+const headers = { "X-Consul-Token": ROOT };
+/** The follower never becomes a voter, and so never the leader. */
+const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { master = "${ROOT}", agent = "${ROOT}" } }
+  autopilot { server_stabilization_time = "24h" } connect { enabled = true } limits { kv_max_value_size = 1000000 }`;
+
+const scope = new DisposableScope();
+const store = new Store();
+const writes = new RandomWrites(new SimRandom(SEED), LEADER, ROOT, "1.8");
+
+const verify = async (): Promise<Verification> =>
+  (await http(FOLLOWER, "/v1/operator/verify", { method: "PUT", headers })).json() as Verification;
+const EQUAL = [
+  { Name: "consul", Status: "equal", Table: "", Record: "", Error: "" },
+  { Name: "rollcall", Status: "equal" },
+];
+
+beforeAll(async () => {
+  const fleet = scope.use(new ServerFleet([SETTINGS]));
+  fleet.start({ name: "consul", address: LEADER, implementation: "consul" }, ["-bootstrap"]);
+  const spec = { name: "rollcall", address: FOLLOWER, implementation: "rollcall" } as const;
+  const argv = [
+    "-server",
+    "-node=rollcall",
+    `-bind=${FOLLOWER}`,
+    `-client=${FOLLOWER}`,
+    SETTINGS,
+    `-data-dir=${fleet.dataDirectory(spec)}`,
+    `-retry-join=${LEADER}`,
+    "-retry-interval=1s",
+  ];
+  const platform = nodePlatform();
+  const readConfig = () => loadConfig({ argv, platform });
+  const hooks = { readConfig, onLeave: () => {}, onFailure: () => {} };
+  const serverRules = { newStore: () => store };
+  const loaded = await readConfig();
+  scope.use(await startAgent({ platform, logger: noLogger, loaded, serverRules, ...hooks }));
+  await eventually(
+    "the follower has the state of the leader",
+    verify,
+    ({ Servers }) => Servers?.filter(({ Status }) => Status === "equal").length === 2,
+    60_000,
+  );
+});
+afterAll(() => scope[Symbol.asyncDispose]());
+
+test(
+  "random writes of all kinds leave equal states",
+  async () => {
+    for (let round = 0; round < ROUNDS; round += 1) {
+      for (let count = 0; count < WRITES_PER_ROUND; count += 1) await writes.next();
+      expect((await verify()).Servers, `round ${round}`).toMatchObject(EQUAL);
+    }
+    const neverSucceeded = [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
+    expect(neverSucceeded).toEqual([]);
+    expect(writes.counts.get("PUT config")?.failed).toBeGreaterThan(0);
+  },
+  60_000 + ROUNDS * 10_000,
+);
+
+test("a transaction that deletes 100,032 keys and then compares an index leaves equal states", async () => {
+  const set = (at: number) => ({ KV: { Verb: "set", Key: `big/${at}` } });
+  for (let first = 0; first < 100_032; first += 64) {
+    await writes.send(
+      "PUT",
+      "txn",
+      Array.from({ length: 64 }, (_, at) => set(first + at)),
+    );
+  }
+  await verify();
+  expect(store.view().keysUnder("big/").length).toBe(100_032);
+  const ops = [{ KV: { Verb: "delete-tree", Key: "big/" } }, { KV: { Verb: "cas", Key: "done" } }];
+  await writes.send("PUT", "txn", ops);
+  expect((await verify()).Servers).toMatchObject(EQUAL);
+  expect(store.view().key("done")).toBeDefined();
+}, 240_000);
+
+test("the command finds a planted difference", async () => {
+  const command = [ROLLCALL, "operator", "verify", `-http-addr=${FOLLOWER}:8500`, `-token=${ROOT}`];
+  expect(await run(command)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^consul +\d+ +equal$/m),
+  });
+  store.apply(store.lastIndex, kvs("set", "planted", {}));
+  expect(await run(command)).toMatchObject({
+    code: 2,
+    stdout: expect.stringContaining('differs from rollcall: missing record "planted" in kv'),
+  });
+});

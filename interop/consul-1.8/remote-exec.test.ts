@@ -1,0 +1,126 @@
+/** Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must be the same. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { ServerFleet, waitForLeader, type Implementation } from "../harness/server-fleet.ts";
+import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
+
+const ENABLED = "-hcl=disable_remote_exec = false";
+
+interface Job {
+  readonly title: string;
+  readonly args: readonly string[];
+  readonly stdin?: string;
+  readonly output: string;
+  readonly nodeExitCode: number;
+}
+const numbers = Array.from({ length: 3000 }, (_, i) => i + 1).join("\n");
+const JOBS: readonly Job[] = [
+  {
+    title: "a shell command that fails",
+    args: ["echo a; echo b >&2; echo c; exit 3"],
+    output: "a\nb\nc\n",
+    nodeExitCode: 3,
+  },
+  {
+    title: "a program without a shell",
+    args: ["-shell=false", "printf", "%s", "a  $b"],
+    output: "a  $b",
+    nodeExitCode: 0,
+  },
+  {
+    title: "a program that does not exist",
+    args: ["-shell=false", "/no/such"],
+    output: "",
+    nodeExitCode: 255,
+  },
+  {
+    title: "a script with its own interpreter",
+    args: ["-"],
+    stdin: "#!/usr/bin/env -S sed 1d\na\nb\n",
+    output: "a\nb\n",
+    nodeExitCode: 0,
+  },
+  {
+    title: "a command that a signal ends",
+    args: ["printf x; kill -9 $$"],
+    output: "x",
+    nodeExitCode: -1,
+  },
+  {
+    title: "a command that is silent for longer than the sender waits",
+    args: ["sleep 5; echo late"],
+    output: "late\n",
+    nodeExitCode: 0,
+  },
+  { title: "several chunks", args: ["seq 3000"], output: `${numbers}\n`, nodeExitCode: 0 },
+];
+
+/** What a command printed about one node. */
+interface NodeResult {
+  output: string;
+  exitCode?: number;
+}
+/** Consul prints exit codes and output in random order. Each chunk of output begins on a new line. */
+function parseResults(stdout: string): Readonly<Record<string, NodeResult>> {
+  const results: Record<string, NodeResult> = {};
+  for (const line of stdout.split("\n")) {
+    const [, kind, node = "", text = ""] = /^(==>| {3}) (\w+):(?: (.*))?$/.exec(line) ?? [];
+    if (kind === undefined) continue;
+    const result = (results[node] ??= { output: "" });
+    if (kind === "==>") result.exitCode = Number(text.replace("finished with exit code ", ""));
+    else result.output += `${text}\n`;
+  }
+  return results;
+}
+
+describe.each<readonly [server: Implementation, client: Implementation, network: string]>([
+  ["consul", "rollcall", "127.0.132"],
+  ["rollcall", "consul", "127.0.133"],
+])("a %s server with a %s client", (server, client, network) => {
+  const [serverAddress, clientAddress, otherAddress] = [1, 2, 3].map(
+    (host) => `${network}.${host}`,
+  ) as [string, string, string];
+  const fleet = new ServerFleet(["-bootstrap-expect=1"]);
+  afterAll(() => fleet[Symbol.asyncDispose]());
+
+  beforeAll(async () => {
+    const join = `-retry-join=${serverAddress}`;
+    fleet.start({ name: "server", address: serverAddress, implementation: server }, [ENABLED]);
+    const specs = [
+      [{ name: "client", address: clientAddress, implementation: client }, [join, ENABLED]],
+      [{ name: "other", address: otherAddress, implementation: "rollcall" }, [join]],
+    ] as const;
+    for (const [spec, flags] of specs) fleet.startClient(spec, flags);
+    await waitForLeader([serverAddress, clientAddress, otherAddress]);
+    await eventually(
+      "all nodes are in the catalog",
+      () => http(serverAddress, "/v1/catalog/nodes"),
+      ({ body }) => ["server", "client", "other"].every((name) => body.includes(`"${name}"`)),
+    );
+  }, 60_000);
+
+  describe.each([
+    ["consul", "consul"],
+    ["rollcall", ROLLCALL],
+  ])("%s exec", (_, program) => {
+    test.concurrent.each(JOBS)(
+      "runs $title",
+      async ({ args, stdin = "", output, nodeExitCode }) => {
+        const argv = [program, "exec", `-http-addr=${clientAddress}:8500`, ...args];
+        const { code, stdout, stderr } = await run(argv, stdin);
+        expect(stderr).toBe("");
+        const results = parseResults(stdout);
+        // Only the nodes with `disable_remote_exec = false`.
+        expect(Object.keys(results).toSorted()).toEqual(["client", "server"]);
+        for (const [node, result] of Object.entries(results)) {
+          expect(result.exitCode, node).toBe(nodeExitCode);
+          expect(result.output.replaceAll("\n", ""), node).toBe(output.replaceAll("\n", ""));
+          if (output.length < 4096 && output !== "") {
+            expect(result.output, node).toBe(`${output}\n`);
+          }
+        }
+        expect(stdout).toMatch(/^2 \/ 2 node\(s\) completed \/ acknowledged\n$/m);
+        expect(code).toBe(nodeExitCode === 0 ? 0 : 2);
+      },
+    );
+  });
+});

@@ -1,0 +1,27 @@
+/** Checks that each test that docs/guarantees.md and SECURITY.md quote exists. */
+import { existsSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { lexer, type Tokens } from "marked";
+import { describe, expect, test } from "vitest";
+
+const path = (name: string): string => fileURLToPath(new URL(`../../${name}`, import.meta.url));
+
+describe.each(["docs/guarantees.md", "SECURITY.md"])("%s", (page) => {
+  const rows = lexer(readFileSync(path(page), "utf8"))
+    .filter((token): token is Tokens.Table => token.type === "table")
+    .filter(({ header }) => header.at(-1)?.text === "Test")
+    .flatMap((table) => table.rows);
+  const quotes = rows.map((row) => [row[0]?.text ?? "", row.at(-1)?.text ?? ""] as const);
+
+  test.each(quotes)("%s", (_, quote) => {
+    const [, file = "", title = ""] = /^`([^`]+\.ts)`: (.+)$/.exec(quote) ?? [];
+    expect(existsSync(path(file)) && title !== "").toBe(true);
+    // The beginning of a string: a comment is no test.
+    const source = readFileSync(path(file), "utf8");
+    expect(['"', "`", "'"].some((mark) => source.includes(mark + title))).toBe(true);
+  });
+});
+
+test("SECURITY.md has at most 15 kB", () => {
+  expect(readFileSync(path("SECURITY.md")).length).toBeLessThanOrEqual(15_000);
+});

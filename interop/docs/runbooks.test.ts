@@ -1,0 +1,134 @@
+/**
+ * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and a client agent.
+ * Each command has only the permissions that its page lists. runbook-machines.sh stands in for ssh and systemd.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { parsePage, type Block } from "./page-blocks.ts";
+import { findMissingRequirement, PageShell } from "./page-shell.ts";
+import { parseTokenTable, prepare } from "./secure-guide.ts";
+
+const FOLDER = new URL("../../docs/runbooks/", import.meta.url);
+
+/** The pages of a row share one cluster. So a server is added after the gossip key and the authority have changed. */
+const CLUSTERS: readonly (readonly string[])[] = [
+  ["replace-agent-ca", "gossip-key", "servers"],
+  ["different-data", "failed-requests", "slow-cluster", "full-cluster", "loss-of-quorum"],
+  ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore"],
+];
+/** Pages that promise that no request fails, with the agent that gets requests meanwhile. */
+const WITHOUT_OUTAGE: Readonly<Record<string, string>> = {
+  "renew-certificates": "10.0.0.11",
+  "replace-agent-ca": "10.0.0.11",
+  "gossip-key": "10.0.0.1",
+};
+
+/** Only shortens waits. */
+const TIMING = `
+retry_interval = "500ms"
+performance { raft_multiplier = 2, leave_drain_time = "100ms" }
+gossip_lan { probe_interval = "500ms", probe_timeout = "300ms" }
+`;
+/** The settings that docs/monitoring.md and docs/backups.md add. */
+const SERVER_SETTINGS = `
+telemetry { prometheus_retention_time = "60s", disable_hostname = true }
+backup { path = "backups" }
+autopilot { server_stabilization_time = "1s" }
+`;
+/** Gives the loopback interface the network 10.0.0.0/8 (SIOCSIFADDR). */
+const ADD_NETWORK = `socket(S, 2, 2, 0) && ioctl(S, 0x8916, $_ = pack("a16 S n C4 x16", "lo:1", 2, 0, 10, 0, 0, 1)) or die $!`;
+
+const install = (directory: string, address: string): string =>
+  `scp -r secure/${directory}/* ${address}:/etc/rollcall.d &&
+  ssh ${address} 'chmod -R u=rwX,g=rX,o= /etc/rollcall.d && systemctl enable --now rollcall'`;
+
+const CREATE_CLUSTER = [
+  `perl -e '${ADD_NETWORK}'`,
+  "mkdir ~/bin && mv timing.hcl ~ && PATH=~/bin:$PATH",
+  "for name in ssh scp systemctl journalctl runuser chown; do ln -s $PWD/interop/docs/runbook-machines.sh ~/bin/$name; done",
+  "rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3",
+  ...[1, 2, 3].map(
+    (n) => `cp more.hcl secure/server-${n} && ${install(`server-${n}`, `10.0.0.${n}`)}`,
+  ),
+];
+const CREATE_CLIENT = [
+  "MANAGEMENT=$CONSUL_HTTP_TOKEN && api acl/token/self | grep SecretID",
+  "sh secure/operator/create-tokens.sh; api acl/tokens | jq -e 'length == 4'",
+  install("client", "10.0.0.11"),
+  "api catalog/node/client | grep 10.0.0.11",
+  `api operator/autopilot/health | grep '"FailureTolerance":1'`,
+];
+
+const read = (page: string): string => readFileSync(new URL(`${page}.md`, FOLDER), "utf8");
+
+/** Returns the commands of a page, each after one that selects its token. */
+function withTokens(page: string): readonly Block[] {
+  const markdown = read(page);
+  const rows = markdown.includes("| Token for |") ? parseTokenTable(markdown) : [];
+  const tokens = rows.map(([uses = [], needs = []], at) => {
+    const secret = needs.includes("environment.sh") ? "$MANAGEMENT" : crypto.randomUUID();
+    return { uses, secret, Name: `${page}-${at}`, Rules: needs.join("\n") };
+  });
+  const create = (kind: string, body: object): Block =>
+    prepare(
+      `curl -X PUT -H X-Consul-Token:$MANAGEMENT 10.0.0.1:8500/v1/acl/${kind} -d '${JSON.stringify(body)}' | grep -E 'CreateIndex|already'`,
+    );
+  return [
+    ...tokens
+      .filter(({ secret }) => secret !== "$MANAGEMENT")
+      .flatMap(({ Name, Rules, secret }) => [
+        create("policy", { Name, Rules }),
+        create("token", { SecretID: secret, Policies: [{ Name }] }),
+      ]),
+    ...parsePage(markdown).flatMap((block) => {
+      if (block.kind !== "command") return [block];
+      const token = tokens.find(({ uses }) => uses.some((use) => block.command.includes(use)));
+      // Hidden commands cause the failure that the page repairs.
+      const secret = block.until === "exit code 0" ? "$MANAGEMENT" : (token?.secret ?? "");
+      return [prepare(`export CONSUL_HTTP_TOKEN=${secret}`), block];
+    }),
+  ];
+}
+
+function withRequests(page: string): readonly Block[] {
+  const address = WITHOUT_OUTAGE[page];
+  if (address === undefined) return withTokens(page);
+  const request = `curl -o /dev/null -w '%{http_code}\\n' ${address}:8500/v1/catalog/nodes?consistent`;
+  const statuses = `sort -u ${page}.log`;
+  return [
+    prepare(`(until [ -e ${page}.end ]; do ${request}; sleep 0.2; done >${page}.log 2>&1 &)`),
+    ...withTokens(page),
+    prepare(`touch ${page}.end && ${request} >>${page}.log`),
+    { kind: "command", command: statuses, output: "200", until: "output matches", order: "same" },
+  ];
+}
+
+test("each runbook runs on a cluster", () => {
+  const pages = ["README", ...CLUSTERS.flat()].map((page) => `${page}.md`);
+  expect(readdirSync(FOLDER).toSorted()).toEqual(pages.toSorted());
+});
+
+const missing = await findMissingRequirement();
+
+test.concurrent.for(CLUSTERS.map((pages) => [pages.join(", "), pages] as const))(
+  "%s",
+  { timeout: 400_000 },
+  async ([, pages], { skip }) => {
+    if (missing !== undefined) return skip(`this machine has ${missing}`);
+    using shell = new PageShell();
+    shell.write("timing.hcl", TIMING);
+    shell.write("more.hcl", SERVER_SETTINGS);
+    const blocks = [
+      ...CREATE_CLUSTER.map(prepare),
+      ...parsePage(read("README")),
+      ...CREATE_CLIENT.map(prepare),
+      ...pages.flatMap(withRequests),
+    ];
+    for (const block of blocks) {
+      if (block.kind !== "command") continue;
+      const mismatch = await shell.runCommand(block);
+      const { command, output } = block;
+      expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
+    }
+  },
+);

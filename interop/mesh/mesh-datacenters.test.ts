@@ -1,0 +1,244 @@
+/** Replication of intentions and config entries between datacenters of all programs, with ACLs that deny by default. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { ServerFleet, waitForLeader, type ServerSpec } from "../harness/server-fleet.ts";
+import { eventually, http } from "../harness/testkit.ts";
+
+type Program = ServerSpec["implementation"];
+
+const FEDERATIONS: readonly {
+  readonly primary: Program;
+  readonly secondaries: readonly Program[];
+}[] =
+  CONSUL_1_16 === undefined
+    ? [{ primary: "rollcall-1.16", secondaries: ["consul"] }]
+    : [
+        { primary: "rollcall-1.16", secondaries: ["consul-1.16", "consul"] },
+        { primary: "consul-1.16", secondaries: ["rollcall-1.16", "rollcall"] },
+        { primary: "rollcall", secondaries: ["consul-1.16", "consul"] },
+        { primary: "consul", secondaries: ["rollcall-1.16"] },
+      ];
+const LIMIT_MS = 120_000;
+const MANAGEMENT = "11111111-2222-3333-4444-555555555555";
+const REPLICATION = "aaaaaaaa-2222-3333-4444-555555555555";
+/** The rules that Consul's documentation gives. */
+const RULES = `acl = "write" operator = "write" service_prefix "" { policy = "read" intentions = "read" }`;
+const PATH = "/v1/connect/intentions";
+
+async function send<T>(address: string, method: string, path: string, json?: object): Promise<T> {
+  const body = json === undefined ? {} : { body: JSON.stringify(json) };
+  const response = await http(address, path, {
+    method,
+    headers: { "X-Consul-Token": MANAGEMENT },
+    ...body,
+  });
+  if (response.status !== 200) throw new Error(`${method} ${address}${path}: ${response.body}`);
+  // Hashes have 64 bits.
+  return JSON.parse(response.body.replace(/"Hash": ?(\d+)/g, '"Hash":"$1"')) as T;
+}
+
+const EXTENSION = {
+  Name: "builtin/lua",
+  Arguments: { ProxyType: "connect-proxy", Listener: "inbound", Script: "-- a" },
+};
+const SDS = { ClusterName: "sds", CertResource: "edge" };
+const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1" } }];
+const ENTRIES = [
+  { Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } },
+  { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http", limit: 3 } },
+  { Kind: "service-resolver", Name: "api", Subsets: { v1: { OnlyPassing: true } } },
+  {
+    Kind: "service-splitter",
+    Name: "api",
+    Splits: [{ Weight: 99.99, ServiceSubset: "v1" }, { Weight: 0.01 }],
+  },
+];
+/** Only a primary datacenter of Consul writes these here. */
+const ENTRIES_OF_CONSUL = [
+  { Kind: "service-defaults", Name: "lua", Protocol: "http", EnvoyExtensions: [EXTENSION] },
+  {
+    Kind: "ingress-gateway",
+    Name: "edge",
+    TLS: { SDS },
+    Listeners: [{ Port: 80, Protocol: "http", Services: [{ Name: "api" }] }],
+  },
+  {
+    Kind: "jwt-provider",
+    Name: "idp",
+    JSONWebKeySet: { Remote: { URI: "https://idp.example.com/jwks" } },
+  },
+  {
+    Kind: "service-intentions",
+    Name: "jwt",
+    JWT: { Providers: [{ Name: "idp" }] },
+    Sources: [{ Name: "web", Action: "allow" }],
+  },
+  { Kind: "http-route", Name: "route", Parents: [] },
+];
+
+describe.each(FEDERATIONS.map((one, at) => ({ ...one, network: `127.0.49.${at + 3}` })))(
+  "a primary datacenter of $primary",
+  ({ primary, secondaries, network }) => {
+    const PRIMARY = `${network}0`;
+    const addressOf = (program: Program): string => `${network}${secondaries.indexOf(program) + 1}`;
+    const isMigrated = primary.endsWith("1.16");
+    const fleet = new ServerFleet([
+      '-hcl=primary_datacenter = "dc1" connect { enabled = true }',
+      `-hcl=acl { enabled = true default_policy = "deny" enable_token_replication = true tokens { agent = "${MANAGEMENT}" } }`,
+      "-bootstrap",
+    ]);
+    afterAll(() => fleet[Symbol.asyncDispose]());
+
+    const write = (method: string, path: string, json?: object) =>
+      send<{ ID: string }>(PRIMARY, method, path, json);
+    const expectAllowed = (program: Program, expected: Readonly<Record<string, boolean>>) =>
+      eventually(
+        `${program} decides ${JSON.stringify(expected)}`,
+        () =>
+          Promise.all(
+            Object.keys(expected).map(async (pair) => {
+              const query = `source=${pair.replace(" ", "&destination=")}`;
+              return (
+                await send<{ Allowed: boolean }>(
+                  addressOf(program),
+                  "GET",
+                  `${PATH}/check?${query}`,
+                )
+              ).Allowed;
+            }),
+          ),
+        (seen) => seen.join() === Object.values(expected).join(),
+        LIMIT_MS,
+      );
+
+    let id = "";
+    beforeAll(async () => {
+      fleet.start({ name: "primary", address: PRIMARY, implementation: primary }, [
+        `-hcl=acl { tokens { master = "${MANAGEMENT}" } }`,
+      ]);
+      const policy = { Name: "replication", Rules: RULES };
+      await eventually(
+        "ACLs work",
+        () => write("PUT", "/v1/acl/policy", policy),
+        Boolean,
+        LIMIT_MS,
+      );
+      await write("PUT", "/v1/acl/token", {
+        SecretID: REPLICATION,
+        Policies: [{ Name: policy.Name }],
+      });
+      for (const [at, implementation] of secondaries.entries()) {
+        fleet.start({ name: `s${at}`, address: addressOf(implementation), implementation }, [
+          `-datacenter=dc${at + 2}`,
+          `-retry-join-wan=${PRIMARY}`,
+          `-hcl=acl { tokens { replication = "${REPLICATION}" } }`,
+        ]);
+      }
+      for (const entry of ENTRIES.slice(isMigrated ? 0 : 1))
+        await write("PUT", "/v1/config", entry);
+      if (primary === "consul-1.16") {
+        for (const entry of ENTRIES_OF_CONSUL) await write("PUT", "/v1/config", entry);
+        await write("PUT", "/v1/config", {
+          Kind: "exported-services",
+          Name: "default",
+          Services: [{ Name: "db", Consumers: [{ Peer: "east" }] }],
+        });
+      }
+      ({ ID: id } = await write("POST", PATH, {
+        SourceName: "web",
+        DestinationName: "db",
+        Action: "allow",
+      }));
+      await write("POST", PATH, { SourceName: "*", DestinationName: "api", Action: "allow" });
+      if (primary !== "consul") {
+        const peers = isMigrated ? [{ Name: "pay", Peer: "east", Action: "allow" }] : [];
+        const Sources = [{ Name: "web", Permissions }, { Name: "cli", Action: "allow" }, ...peers];
+        await write("PUT", "/v1/config", { Kind: "service-intentions", Name: "api", Sources });
+      }
+      for (const program of secondaries) await waitForLeader([addressOf(program)], LIMIT_MS);
+    }, 3 * LIMIT_MS);
+
+    test.each(secondaries)(
+      "%s gets the intentions, and allows no local service in place of a peer's",
+      { timeout: 2 * LIMIT_MS },
+      async (program) => {
+        const isOpen = primary === "consul";
+        await expectAllowed(program, {
+          "web db": true,
+          "cli db": false,
+          "cli api": true,
+          "web api": isOpen,
+          "pay api": isOpen,
+        });
+      },
+    );
+
+    test.each(secondaries)(
+      "%s gets the config entries",
+      { timeout: 2 * LIMIT_MS },
+      async (program) => {
+        const isComplete = isMigrated && program.endsWith("1.16");
+        const all = [...ENTRIES, ...ENTRIES_OF_CONSUL].map(({ Kind }) => Kind);
+        const kinds = isComplete ? all : ["service-resolver", "service-splitter"];
+        const read = async (address: string): Promise<string> => {
+          const lists = await Promise.all(
+            kinds.map((kind) => send<object[]>(address, "GET", `/v1/config/${kind}`)),
+          );
+          const own = { CreateIndex: 0, ModifyIndex: 0, Status: 0 };
+          return JSON.stringify(
+            lists
+              .flat()
+              .map((entry) =>
+                isComplete ? { ...entry, ...own } : (entry as { Name: string }).Name,
+              ),
+          );
+        };
+        const expected = await read(PRIMARY);
+        await eventually(
+          `${program} has ${expected}`,
+          () => read(addressOf(program)),
+          (own) => own === expected,
+          LIMIT_MS,
+        );
+        if (isComplete)
+          expect(await send(addressOf(program), "GET", "/v1/config/exported-services")).toEqual([]);
+      },
+    );
+
+    test(
+      "all get later changes, also those that a secondary datacenter forwards",
+      { timeout: 3 * LIMIT_MS },
+      async () => {
+        await write("PUT", `${PATH}/${id}`, {
+          SourceName: "web",
+          DestinationName: "db",
+          Action: "deny",
+        });
+        for (const [at, program] of secondaries.entries()) {
+          const intention = { SourceName: `s${at}`, DestinationName: "db", Action: "allow" };
+          await send(addressOf(program), "POST", PATH, intention);
+          await expectAllowed(program, { "web db": false, [`s${at} db`]: true });
+        }
+      },
+    );
+
+    test.runIf(secondaries.includes("rollcall-1.16"))(
+      "Rollcall reports no error, and writes nothing again",
+      async () => {
+        type State = Readonly<Record<"Type" | "LastError" | "Written", unknown>>;
+        const states = await send<State[]>(
+          addressOf("rollcall-1.16"),
+          "GET",
+          "/v1/operator/replication",
+        );
+        expect(states).toMatchObject([
+          { Type: "config entries", LastError: "" },
+          { Type: "intentions", LastError: "" },
+        ]);
+        expect(states[0]?.Written).toBe(
+          isMigrated ? ENTRIES.length + ENTRIES_OF_CONSUL.length - 1 : ENTRIES.length - 1,
+        );
+      },
+    );
+  },
+);

@@ -1,0 +1,278 @@
+/**
+ * Two peered clusters with real Envoys and ACLs that deny by default. Each cluster exports `db` (TCP) and `api` (HTTP), and its `web`
+ * calls those of the other one. The servers also connect through the mesh gateways.
+ */
+import { once } from "node:events";
+import { createServer as createHttpServer, get as httpGet } from "node:http";
+import { connect, createServer } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "../harness/testkit.ts";
+
+const probe = await run(["envoy", "--version"]).catch(String);
+const hasEnvoy = typeof probe !== "string" && probe.code === 0;
+if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
+
+const LIMIT_MS = 90_000;
+const ROOT = "11111111-2222-3333-4444-555555555555";
+const ACL = `-hcl=acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
+/** The rules that docs/peering.md names. */
+const GATEWAY_RULES = `mesh = "write" peering = "read" service "gateway" { policy = "write" }
+  service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }`;
+const PASSING = [{ Name: "up", TTL: "1h", Status: "passing" }];
+/** The listeners of `web`. */
+const PORTS = { db: 9001, api: 9002, store: 9003 };
+const GATEWAY_ADMIN = 19_000;
+
+class Cluster implements AsyncDisposable {
+  readonly name: string;
+  readonly host: string;
+  readonly #consul: string | undefined;
+  readonly #owned: AsyncDisposable[] = [];
+  #adminPort = GATEWAY_ADMIN;
+
+  constructor(name: string, host: string, program: string) {
+    this.name = name;
+    this.host = host;
+    this.#consul = program === "consul" ? CONSUL_1_16 : undefined;
+  }
+
+  get isRollcall(): boolean {
+    return this.#consul === undefined;
+  }
+
+  /** Whether `db` is behind a terminating gateway, and `api` does not see certificates. */
+  get hasExtras(): boolean {
+    return this.isRollcall && this.name === "east";
+  }
+
+  async send<T>(line: string, json?: object, token = ROOT): Promise<T> {
+    const [method = "", path = ""] = line.split(" ");
+    const options = { method, headers: { "X-Consul-Token": token }, body: JSON.stringify(json) };
+    const { status, body } = await http(this.host, `/v1/${path}`, options);
+    if (status !== 200) throw new Error(`${line}: ${body}`);
+    return JSON.parse(body || "null") as T;
+  }
+  write = (Kind: string, Name: string, fields: object) =>
+    this.send("PUT config", { Kind, ...(Kind === "mesh" ? {} : { Name }), ...fields });
+  allow = (service: string, ...Sources: readonly object[]) =>
+    this.write("service-intentions", service, { Sources });
+  export = (Peer: string, ...names: readonly string[]) =>
+    this.write("exported-services", "default", {
+      Services: names.map((Name) => ({ Name, Consumers: [{ Peer }] })),
+    });
+
+  /** @param wanPort the gateway is then reached by a host name, at this port */
+  async start(Peer: string, wanPort?: number): Promise<void> {
+    const { host, name } = this;
+    const flags = [`-datacenter=${name}`, "-node=n", ACL];
+    const addresses = [`-bind=${host}`, `-client=${host}`];
+    this.#owned.push(
+      this.#consul === undefined
+        ? await startAgentAt(host, flags)
+        : new Program([this.#consul, "agent", "-dev", ...addresses, ...flags]),
+    );
+    const HTTP = { SanitizeXForwardedClientCert: this.hasExtras };
+    const mesh = { HTTP, Peering: { PeerThroughMeshGateways: true } };
+    await eventually("a leader", () => this.write("mesh", "", mesh), Boolean, LIMIT_MS);
+    await this.write("service-defaults", "api", { Protocol: "http" });
+    const Failover = { "*": { Targets: [{ Service: "db", Peer }] } };
+    await this.write("service-resolver", "store", { Failover });
+    await this.export(Peer, "db", "api");
+    const db = createServer((socket) =>
+      socket.on("error", () => {}).once("data", () => socket.end(`db of ${name}`)),
+    );
+    const api = createHttpServer(({ headers }, response) => {
+      const isHidden = headers["x-forwarded-client-cert"] === undefined;
+      response.end(isHidden === this.hasExtras ? `api of ${name}` : "wrong header");
+    });
+    db.listen(5000, host);
+    api.listen(5001, host);
+    this.#owned.push({ [Symbol.asyncDispose]: async () => void [db.close(), api.close()] });
+    await this.#startGateway(wanPort);
+    await (this.hasExtras ? this.#startTerminating("db", 5000) : this.#startSidecar("db", 5000));
+    await this.#startSidecar("api", 5001);
+    await this.#startSidecar("web", 5002, [
+      { DestinationName: "db", DestinationPeer: Peer },
+      { DestinationName: "api", DestinationPeer: Peer, MeshGateway: { Mode: "local" } },
+      { DestinationName: "store" },
+    ]);
+  }
+
+  async #startGateway(wanPort: number | undefined): Promise<void> {
+    await this.send("PUT acl/policy", { Name: "gateway", Rules: GATEWAY_RULES });
+    const wan = { Address: "127.0.0.1", Port: wanPort };
+    const named = {
+      TaggedAddresses: { wan: { ...wan, Address: "localhost" } },
+      Proxy: { Config: { envoy_gateway_bind_addresses: { wan } } },
+    };
+    const gateway = { Kind: "mesh-gateway", Name: "gateway", Port: 8443, Checks: PASSING };
+    const service = { ...gateway, ...(wanPort === undefined ? {} : named) };
+    await this.#startEnvoy(service, "gateway", { Policies: [{ Name: "gateway" }] });
+  }
+
+  async #startTerminating(Name: string, Port: number): Promise<void> {
+    await this.send("PUT agent/service/register", { Name, Port, Address: this.host });
+    await this.write("terminating-gateway", "exit", { Services: [{ Name }] });
+    const gateway = { Kind: "terminating-gateway", Name: "exit", Port: 8444, Checks: PASSING };
+    const ServiceIdentities = ["exit", Name].map((ServiceName) => ({ ServiceName }));
+    await this.#startEnvoy(gateway, "exit", { ServiceIdentities });
+  }
+
+  #startSidecar(
+    Name: string,
+    Port: number,
+    upstreams: readonly Readonly<Record<string, unknown>>[] = [],
+  ): Promise<void> {
+    const Upstreams = upstreams.map((one) => ({
+      ...one,
+      LocalBindAddress: this.host,
+      LocalBindPort: PORTS[one["DestinationName"] as keyof typeof PORTS],
+      // Requests fail while the test waits, and must not exclude the only gateway.
+      Config: { passive_health_check: { max_failures: 1_000_000 } },
+    }));
+    const Proxy = { LocalServiceAddress: this.host, Upstreams };
+    const service = { Name, Port, Connect: { SidecarService: { Checks: PASSING, Proxy } } };
+    const identity = { ServiceIdentities: [{ ServiceName: Name }] };
+    return this.#startEnvoy(service, `${Name}-sidecar-proxy`, identity);
+  }
+
+  async #startEnvoy(service: object, id: string, permissions: object): Promise<void> {
+    const { host } = this;
+    const { SecretID } = await this.send<{ SecretID: string }>("PUT acl/token", permissions);
+    await this.send("PUT agent/service/register", { ...service, Address: host }, SecretID);
+    const flags = [
+      `-http-addr=${host}:8500`,
+      `-grpc-addr=${host}:8502`,
+      `-token=${SecretID}`,
+      `-proxy-id=${id}`,
+      `-admin-bind=${host}:${this.#adminPort++}`,
+      ...(this.#consul === undefined ? [] : ["-ignore-envoy-compatibility"]),
+    ];
+    const program = this.#consul ?? ROLLCALL;
+    this.#owned.push(
+      new Program([program, "connect", "envoy", ...flags, "--", "--concurrency", "1"]),
+    );
+  }
+
+  /** Returns the reply of a TCP upstream of `web`; "" if the connection fails. */
+  readonly receive = (upstream: "db" | "store"): Promise<string> =>
+    new Promise((resolve) => {
+      const socket = connect(PORTS[upstream], this.host).setTimeout(5000, () => socket.destroy());
+      socket.on("error", () => {}).once("close", () => resolve(""));
+      socket.once("data", (bytes) => resolve(bytes.toString())).write("?");
+    });
+
+  readonly request = (path: string, headers = {}, port = PORTS.api): Promise<string> =>
+    new Promise((resolve, reject) => {
+      httpGet({ host: this.host, port, path, headers, agent: false }, (response) => {
+        let body = "";
+        response.on("data", (chunk: Buffer) => (body += chunk.toString()));
+        response.on("end", () => resolve(`${response.statusCode} ${body}`));
+      }).on("error", reject);
+    });
+
+  /** Returns the names in the certificate of the server to which the mesh gateway passes a connection. */
+  async namesBehindGateway(servername: string): Promise<string> {
+    const options = { host: this.host, port: 8443, servername, ALPNProtocols: ["h2"] };
+    const socket = connectTls({ ...options, rejectUnauthorized: false });
+    await once(socket, "secureConnect");
+    const { subjectaltname = "" } = socket.getPeerCertificate();
+    socket.destroy();
+    return subjectaltname;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const one of this.#owned.toReversed()) await one[Symbol.asyncDispose]();
+  }
+}
+
+const until = (read: () => Promise<string>, expected: string) =>
+  eventually(`the reply "${expected}"`, read, (text) => text === expected, LIMIT_MS);
+const DENIED = "403 RBAC: access denied";
+
+// The tests of a pair build on each other, in this order.
+describe.each([
+  ["rollcall", "rollcall", 1],
+  ["rollcall", "consul", 2],
+  ["consul", "rollcall", 3],
+])("%s accepts a peering of %s", { timeout: 3 * LIMIT_MS }, (first, second, at) => {
+  const isSkipped = !hasEnvoy || (first !== second && CONSUL_1_16 === undefined);
+  const east = new Cluster("east", `127.0.213.${2 * at}`, first);
+  const west = new Cluster("west", `127.0.213.${2 * at + 1}`, second);
+  const inBothDirections = (check: (client: Cluster, server: Cluster) => Promise<void>) =>
+    Promise.all([check(east, west), check(west, east)]);
+
+  beforeAll(async () => {
+    if (!isSkipped) await Promise.all([east.start("west", 28_440 + at), west.start("east")]);
+  }, 2 * LIMIT_MS);
+  afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
+
+  test.skipIf(isSkipped)("the servers connect through both mesh gateways", async () => {
+    const establish = async (): Promise<unknown> => {
+      const token = await east.send<object>("POST peering/token", { PeerName: "west" });
+      return west.send("POST peering/establish", { ...token, PeerName: "east" });
+    };
+    await eventually("the peering is established", establish, Boolean, LIMIT_MS);
+    await inBothDirections(async (cluster, peer) => {
+      const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
+      await until(async () => (await read()).State, "ACTIVE");
+    });
+    const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
+    expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
+    // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
+    const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
+    const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
+    await eventually(
+      "a server of east",
+      () => west.namesBehindGateway(PeerServerName),
+      hasName,
+      LIMIT_MS,
+    );
+  });
+
+  test.skipIf(isSkipped)(
+    "TCP crosses, also as a failover, while an intention names the peer",
+    async () => {
+      await inBothDirections(async (client, server) => {
+        await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
+        await until(() => client.receive("db"), `db of ${server.name}`);
+        // Consul's proxies do not fail over to a gateway with a host name.
+        if (client.isRollcall || server === west)
+          await until(() => client.receive("store"), `db of ${server.name}`);
+        await server.allow("db", { Name: "web", Action: "allow" }, { Name: "*", Action: "allow" });
+        await until(() => client.receive("db"), "");
+      });
+    },
+  );
+
+  test.skipIf(isSkipped)(
+    "HTTP crosses both gateways, with the permissions of the client",
+    async () => {
+      await inBothDirections(async (client, server) => {
+        const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/public" } }];
+        const admin = { Name: "admin", Peer: client.name, Action: "allow" };
+        await server.allow("api", { Name: "web", Peer: client.name, Permissions }, admin);
+        await until(() => client.request("/public"), `200 api of ${server.name}`);
+        const { TrustDomain } = await client.send<{ TrustDomain: string }>("GET connect/ca/roots");
+        const forged = `By=a;Hash=0;URI=spiffe://${TrustDomain}/ns/default/dc/${client.name}/svc/admin`;
+        expect(await client.request("/secret", { "x-forwarded-client-cert": forged })).toBe(DENIED);
+        const all = { Name: "*", Peer: client.name, Action: "allow" };
+        await server.allow("api", all);
+        await until(() => client.request("/secret"), `200 api of ${server.name}`);
+        await server.allow("api", all, { Name: "web", Peer: client.name, Action: "deny" });
+        await until(() => client.request("/public"), DENIED);
+      });
+    },
+  );
+
+  test.skipIf(isSkipped)("a service that is no longer exported is not reached", async () => {
+    await inBothDirections(async (client, server) => {
+      await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
+      await until(() => client.receive("db"), `db of ${server.name}`);
+      await server.export(client.name, "api");
+      await until(() => client.receive("db"), "");
+    });
+  });
+});

@@ -1,0 +1,241 @@
+/** The Helm chart at a real kube-apiserver, and its pods under runc, each in a network namespace. */
+import { Resolver } from "node:dns/promises";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { VERSION } from "../../src/model/index.ts";
+import { findContainerError, type Container } from "./containers.ts";
+import { Kubernetes, passesProbe, requestHttps, type Pod, type Workload } from "./kubernetes.ts";
+import { findNamespaceError, Machines } from "../harness/machines.ts";
+import { run } from "../harness/programs.ts";
+import { buildImage } from "./release-files.ts";
+
+const CHART = fileURLToPath(new URL("../../packaging/helm", import.meta.url));
+const POLL = { timeout: 90_000, interval: 250 };
+const SERVERS = ["s0", "s1", "s2"];
+
+const found = await run([
+  "sh",
+  "-c",
+  "command -v helm && command -v kube-apiserver && command -v etcd",
+]);
+const missing =
+  found.code === 0 ? undefined : "helm, kube-apiserver or etcd is not in PATH (scripts/peers.sh)";
+const cannotRun = missing ?? (await findContainerError()) ?? (await findNamespaceError());
+if (cannotRun !== undefined) console.log(`SKIPPED: ${cannotRun}`);
+
+test("the chart has the version of the release", () => {
+  const chart = readFileSync(join(CHART, "Chart.yaml"), "utf8");
+  expect(chart).toContain(`\nversion: ${VERSION}\nappVersion: ${VERSION}\n`);
+});
+
+interface Service {
+  readonly metadata: { readonly name: string };
+  readonly spec: {
+    readonly clusterIP: string;
+    readonly publishNotReadyAddresses?: boolean;
+    readonly selector: Readonly<Record<string, string>>;
+  };
+}
+
+describe.skipIf(missing !== undefined)("the installed chart", () => {
+  let directory: string;
+  let kubernetes: Kubernetes;
+  let secret: Readonly<Record<string, string>>;
+  /** By the name of its machine. */
+  const pods = new Map<string, Pod>();
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), "rollcall-helm-"));
+    kubernetes = await Kubernetes.start(directory, "mesh");
+    const values = "--set=clients.enabled=true,servers.config.performance.raft_multiplier=2";
+    const { code, stderr } = await kubernetes.helm("install", "rollcall", CHART, values);
+    expect([code, stderr]).toEqual([0, ""]);
+    secret = await kubernetes.readSecret("rollcall");
+    for (const [prefix, group, kind] of [
+      ["s", "apis/apps/v1", "statefulsets"],
+      ["c", "apis/apps/v1", "daemonsets"],
+      ["j", "apis/batch/v1", "jobs"],
+    ] as const) {
+      const [workload] = await kubernetes.list<Workload>(group, kind);
+      const created = await kubernetes.createPods(workload as Workload);
+      for (const [at, pod] of created.entries()) pods.set(`${prefix}${at}`, pod);
+    }
+  }, 240_000);
+  afterAll(async () => {
+    await kubernetes?.[Symbol.asyncDispose]();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  test.skipIf(cannotRun !== undefined)(
+    "forms a secure cluster, and again after all pods were lost and have other addresses",
+    async () => {
+      await buildImage();
+      await using machines = await Machines.create([...pods.keys()], "10.84.0");
+      const containers = new Map<string, Container>();
+      await using _containers = {
+        [Symbol.asyncDispose]: async () => {
+          for (const container of containers.values()) await container[Symbol.asyncDispose]();
+        },
+      };
+      /** The machine on which each pod runs. */
+      const placement = new Map([...pods.keys()].map((name) => [name, name]));
+      const addressOf = (name: string): string => machines.address(placement.get(name) ?? "");
+      const hosts = join(directory, "hosts");
+      const services = await kubernetes.list<Service>("api/v1", "services");
+
+      /** Publishes the names of the headless Services that list pods before they are ready. */
+      function publishAddresses(): void {
+        const lines = services
+          .filter(({ spec }) => spec.clusterIP === "None" && spec.publishNotReadyAddresses)
+          .flatMap(({ metadata, spec }) =>
+            [...pods]
+              .filter(([, pod]) =>
+                Object.entries(spec.selector).every(
+                  ([key, value]) => pod.metadata.labels[key] === value,
+                ),
+              )
+              .map(([name]) => `${addressOf(name)} ${metadata.name}.mesh.svc\n`),
+          );
+        writeFileSync(hosts, lines.join(""));
+      }
+      async function start(name: string): Promise<Container> {
+        const network = machines.namespacePath(placement.get(name) ?? "");
+        const container = await kubernetes.runPod(pods.get(name) as Pod, {
+          address: addressOf(name),
+          network,
+          hosts,
+        });
+        await containers.get(name)?.[Symbol.asyncDispose]();
+        containers.set(name, container);
+        return container;
+      }
+      const probe = (name: string, kind: Parameters<typeof passesProbe>[1]): Promise<boolean> =>
+        passesProbe(
+          pods.get(name) as Pod,
+          kind,
+          containers.get(name) as Container,
+          addressOf(name),
+        );
+      async function waitFor(name: string, kind: Parameters<typeof passesProbe>[1]): Promise<void> {
+        await expect
+          .poll(async () => (await probe(name, kind)) || containers.get(name)?.output, POLL)
+          .toBe(true);
+      }
+      const send = (
+        name: string,
+        path: string,
+        body?: string,
+        token = secret["management-token"],
+      ) =>
+        requestHttps(`https://${addressOf(name)}:8501/v1/${path}`, {
+          ...(body !== undefined && { method: "PUT", body }),
+          headers: { "x-consul-token": token ?? "" },
+          ca: secret["ca.crt"] ?? "",
+          servername: name === "c0" ? "rollcall-client.mesh.svc" : "rollcall.mesh.svc",
+        });
+      const read = async <T>(path: string): Promise<T> =>
+        JSON.parse((await send("c0", path)).text) as T;
+      /** Waits until Raft, the catalog and DNS have the current addresses. */
+      async function expectCluster(): Promise<void> {
+        for (const name of [...SERVERS, "c0"]) await waitFor(name, "readinessProbe");
+        const peers = async () => {
+          type Peer = { Node: string; Address: string; Voter: boolean };
+          const { Servers } = await read<{ Servers: Peer[] }>("operator/raft/configuration");
+          return Servers.map(
+            ({ Node, Address, Voter }) => `${Node} ${Address} ${Voter}`,
+          ).toSorted();
+        };
+        const voters = SERVERS.map(
+          (name, at) => `rollcall-server-${at} ${addressOf(name)}:8300 true`,
+        );
+        await expect.poll(peers, POLL).toEqual(voters);
+        const resolver = new Resolver({ timeout: 1000, tries: 1 });
+        resolver.setServers([`${addressOf("s1")}:8600`]);
+        const resolve = (name: string) => async () => (await resolver.resolve4(name)).toSorted();
+        await expect
+          .poll(resolve("consul.service.consul"), POLL)
+          .toEqual(SERVERS.map(addressOf).toSorted());
+        await expect.poll(resolve("node-1.node.consul"), POLL).toEqual([addressOf("c0")]);
+      }
+
+      // Without a leader, agents are alive, but not ready.
+      publishAddresses();
+      const job = await start("j0");
+      for (const name of ["s0", "c0"]) await start(name);
+      for (const name of ["s0", "c0"]) {
+        await waitFor(name, "startupProbe");
+        expect([await probe(name, "livenessProbe"), await probe(name, "readinessProbe")]).toEqual([
+          true,
+          false,
+        ]);
+      }
+      for (const name of ["s1", "s2"]) await start(name);
+      expect(await job.exited, job.output).toBe(0);
+      await expectCluster();
+      expect(await send("c0", "kv/kept", "1")).toEqual({ status: 200, text: "true" });
+      expect((await send("c0", "kv/kept", "2", "")).status).toBe(403);
+      await expect(fetch(`http://${addressOf("s0")}:8500`)).rejects.toThrow("fetch failed");
+      expect(await read("agent/self")).toMatchObject({
+        Stats: { serf_lan: { encrypted: "true" } },
+      });
+      const members = "CONSUL_HTTP_TOKEN=$MANAGEMENT_TOKEN rollcall members | grep -c alive";
+      expect(await containers.get("s0")?.exec(["sh", "-c", members])).toMatchObject({
+        stdout: "4\n",
+      });
+      const secrets = await containers.get("c0")?.exec(["sh", "-c", "env; ls /consul/tls"]);
+      expect(secrets?.stdout).toContain("client.key");
+      expect(secrets?.stdout).not.toMatch(new RegExp(`server.key|${secret["management-token"]}`));
+
+      // First all addresses are new. Then each server gets that of another one.
+      for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+        await Promise.all([...containers.values()].map((container) => container.stop(signal)));
+        if (signal === "SIGKILL")
+          for (const name of pods.keys()) await machines.changeAddress(name);
+        else placement.set("s0", "s1").set("s1", "s2").set("s2", "s0");
+        publishAddresses();
+        await Promise.all([...SERVERS, "c0"].map(start));
+        await expectCluster();
+        expect((await send("c0", "kv/kept?raw")).text).toBe("1");
+      }
+      const repeated = await start("j0");
+      expect(await repeated.exited, repeated.output).toBe(0);
+      expect(await read("acl/tokens")).toHaveLength(4);
+    },
+    600_000,
+  );
+
+  test("an upgrade keeps the Secret, and refuses unknown values", async () => {
+    const values = "--set=image=registry.example/rollcall:next,servers.replicas=5";
+    expect(await kubernetes.helm("upgrade", "rollcall", CHART, values)).toMatchObject({
+      code: 0,
+      stderr: "",
+    });
+    expect(await kubernetes.readSecret("rollcall")).toEqual(secret);
+    expect(await kubernetes.list("apis/policy/v1", "poddisruptionbudgets")).toHaveLength(1);
+    expect(await kubernetes.list("apis/apps/v1", "daemonsets")).toEqual([]);
+    const { stderr } = await kubernetes.helm(
+      "upgrade",
+      "rollcall",
+      CHART,
+      "--set=server.replicas=3",
+    );
+    expect(stderr).toContain("'server' not allowed");
+  });
+
+  test("with an existing Secret, the chart creates none", async () => {
+    const values =
+      "--set=existingSecret=own,dns.clusterIP=10.96.0.53,servers.storageClassName=fast";
+    expect(await kubernetes.helm("install", "second", CHART, values)).toMatchObject({
+      code: 0,
+      stderr: "",
+    });
+    await expect(kubernetes.readSecret("second")).rejects.toThrow("NotFound");
+    const sets = await kubernetes.list<Workload>("apis/apps/v1", "statefulsets");
+    const { volumes } =
+      sets.find(({ metadata }) => metadata.name === "second-server")?.spec.template.spec ?? {};
+    expect(volumes).toMatchObject([{ secret: { secretName: "own" } }]);
+  });
+});

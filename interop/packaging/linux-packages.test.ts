@@ -1,0 +1,222 @@
+/**
+ * The deb and the rpm, in a minimal Debian root: installation beside Consul, the steps of `secure init`, upgrade and removal.
+ * Requires root, debootstrap and a Debian mirror. With FULL_SIZE=1, the real systemd also runs in that root.
+ */
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { Container } from "./containers.ts";
+import { Machines } from "../harness/machines.ts";
+import { eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import { buildExecutable } from "./release-files.ts";
+
+const UNIT = "/usr/lib/systemd/system/rollcall.service";
+const LIMIT = { timeout: 300_000, retry: 0 };
+
+const root = mkdtempSync(join(tmpdir(), "rollcall-debian-"));
+// The agent's user must be able to enter it.
+chmodSync(root, 0o755);
+// Faster than `rmSync`, which needs 10 s for a whole system.
+afterAll(() => run(["rm", "-rf", "--one-file-system", root]));
+
+/** Returns a function that runs a shell command, which must succeed, and returns its output. */
+const shellOf =
+  (start: (argv: readonly string[]) => Promise<CommandResult>) =>
+  async (command: string): Promise<string> => {
+    const { code, stdout, stderr } = await start(["sh", "-ec", command]);
+    expect(code, `${command}\n${stdout}${stderr}`).toBe(0);
+    return stdout.trim();
+  };
+type Shell = ReturnType<typeof shellOf>;
+const onHost = shellOf(run);
+/** Like chroot, with /proc in a mount namespace of its own. */
+const CHROOT = ["unshare", `--mount-proc=${root}/proc`, "chroot"];
+const inRoot = shellOf((argv) => run([...CHROOT, root, ...argv]));
+
+let rootError: string | undefined;
+beforeAll(async () => {
+  // In a mount namespace: what debootstrap mounts below the root cannot remain there.
+  const debootstrap = `unshare --mount debootstrap --variant=minbase bookworm ${root}`;
+  const { code, stdout, stderr } = await run(["sh", "-c", debootstrap]);
+  if (code !== 0) {
+    rootError = `no Debian root: ${stderr}${stdout.split("\n").slice(-5).join("\n")}`;
+    return;
+  }
+  const script = `
+    import { execFileSync as run } from "node:child_process";
+    import { buildLinuxPackages } from "${new URL("../../scripts/linux-packages.mjs", import.meta.url).href}";
+    const [executable, release] = process.argv.slice(-2);
+    buildLinuxPackages({ executable, target: "linux-x64", version: "1.0.0", release, run, report: () => {} });`;
+  const node = [process.execPath, "--input-type=module", "-e", script];
+  const built = await run([...node, await buildExecutable(), join(root, "opt")]);
+  expect(built.code, built.stderr).toBe(0);
+}, 600_000);
+beforeEach(({ skip }) => skip(rootError !== undefined, rootError));
+
+/** The parts of a package `consul` that, like HashiCorp's and Debian's, contains /usr/bin/consul. */
+const CONSUL_PACKAGE = {
+  program: `mkdir -p usr/bin; printf '#!/bin/sh\\necho original\\n' >usr/bin/consul; chmod +x usr/bin/consul`,
+  control: "Package: consul\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n",
+  spec: "Name: consul\nVersion: 1\nRelease: 1\nSummary: none\nLicense: none\nBuildArch: noarch\n%description\n",
+};
+
+const rpm = (args: string): Promise<string> => onHost(`cd ${root}/opt; rpm --root ${root} ${args}`);
+const installDeb = "apt-get install -y --no-install-recommends --reinstall /opt/rollcall_*.deb";
+
+const FORMATS = {
+  deb: {
+    install: () => inRoot(installDeb),
+    upgrade: () => inRoot(installDeb),
+    verify: () => inRoot("dpkg --verify rollcall | grep -v /usr/share/ || true"),
+    remove: () => inRoot("apt-get remove -y rollcall"),
+    async installConsul() {
+      mkdirSync(join(root, "tmp/consul/DEBIAN"), { recursive: true });
+      writeFileSync(join(root, "tmp/consul/DEBIAN/control"), CONSUL_PACKAGE.control);
+      await inRoot(
+        `cd /tmp/consul; ${CONSUL_PACKAGE.program}; dpkg-deb -b . ..; dpkg -i ../consul_*.deb`,
+      );
+    },
+    removeConsul: () => inRoot("dpkg --purge consul"),
+    purge: () => inRoot("apt-get purge -y rollcall"),
+  },
+  // The database of rpm does not know Debian's libraries.
+  rpm: {
+    install: () => rpm("--install --nodeps rollcall-*.rpm"),
+    upgrade: () => rpm("--reinstall --nodeps rollcall-*.rpm"),
+    verify: () => rpm("--verify --nodeps rollcall"),
+    remove: () => rpm("--erase rollcall"),
+    async installConsul() {
+      const files = `%install\nmkdir -p %{buildroot}; cd %{buildroot}; ${CONSUL_PACKAGE.program}\n%files\n/usr/bin/consul\n`;
+      writeFileSync(join(root, "tmp/consul.spec"), CONSUL_PACKAGE.spec + files);
+      await onHost(`rpmbuild -bb --quiet -D "_topdir ${root}/tmp/rpm" ${root}/tmp/consul.spec`);
+      await rpm("--install --nodeps ../tmp/rpm/RPMS/noarch/consul-*.rpm");
+    },
+    removeConsul: () => rpm("--erase consul"),
+    purge: () => inRoot("rm -r /etc/rollcall.d /var/lib/rollcall; userdel rollcall"),
+  },
+};
+
+/** Configures a single server with the steps that `secure init` prints. */
+async function followSecureInit(shell: Shell, address: string): Promise<void> {
+  const steps = await shell(
+    `rm -rf /root/secure; rollcall secure init -output=/root/secure ${address}`,
+  );
+  const [, directory] = /Copy the content of these directories to (\S+):/.exec(steps) ?? [];
+  const commands = steps.match(/(chown|chmod) .*/g) ?? [];
+  await shell([`cp -r /root/secure/server-1/. ${directory}`, ...commands].join("\n"));
+}
+const AS_OPERATOR = ". /root/secure/operator/environment.sh;";
+
+/** Starts the agent twice with the user and the command of the unit: the second start finds the data of the first. */
+async function runSecureServerTwice(): Promise<void> {
+  await using machines = await Machines.create(["a"], "10.82.0");
+  const chroot = [...machines.commandPrefix("a"), ...CHROOT];
+  const shell = shellOf((argv) => run([...chroot, root, ...argv]));
+  await followSecureInit(shell, machines.address("a"));
+  const unit = readFileSync(join(root, UNIT), "utf8");
+  const [, user, group, command = ""] = /^User=(.*)\nGroup=(.*)\nExecStart=(.*)/m.exec(unit) ?? [];
+  for (const action of ["put a b", "get a"]) {
+    const argv = [...chroot, `--userspec=${user}:${group}`, root, ...command.split(" ")];
+    await using agent = new Program(argv);
+    const use = (): Promise<string> => {
+      expect(agent.child.exitCode, agent.output).toBeNull();
+      return shell(`${AS_OPERATOR} consul kv ${action}`);
+    };
+    await eventually(action, use, (output) => /^(Success|b$)/.test(output), 60_000);
+    await agent.kill("SIGTERM");
+  }
+}
+
+test.for(["deb", "rpm"] as const)(
+  "the %s runs a secure server, and provides the command consul unless Consul does",
+  LIMIT,
+  async (name, { skip }) => {
+    if (name === "rpm" && (await run(["sh", "-c", "rpmbuild --version"])).code !== 0) {
+      return skip("rpmbuild is not installed");
+    }
+    const format = FORMATS[name];
+    const readVersion = (): Promise<string> => inRoot("consul version | head -n 1");
+    await format.install();
+    expect(await format.verify()).toBe("");
+    const owners = "stat -c '%a %U:%G %n' /etc/rollcall.d /etc/rollcall.d/* /var/lib/rollcall";
+    expect((await inRoot(owners)).split("\n")).toEqual([
+      "750 root:rollcall /etc/rollcall.d",
+      "640 root:rollcall /etc/rollcall.d/00-defaults.hcl",
+      "640 root:rollcall /etc/rollcall.d/rollcall.hcl",
+      "750 rollcall:rollcall /var/lib/rollcall",
+    ]);
+    // Other tests add private addresses to this machine, among which an agent cannot choose.
+    writeFileSync(join(root, "tmp/bind.hcl"), 'bind_addr = "127.0.0.1"');
+    const validate = "rollcall validate /etc/rollcall.d /tmp/bind.hcl";
+    expect(await inRoot(validate)).toContain("is valid");
+    // The minimal root has no systemd, and so no other units.
+    const verify = `systemd-analyze verify --man=no --root=${root} rollcall.service`;
+    const { stderr } = await run(["sh", "-c", `! command -v systemd-analyze || ${verify}`]);
+    expect(stderr.replace(/^.*Unit sysinit.target not found.*\n/m, "")).toBe("");
+    await runSecureServerTwice();
+
+    await inRoot("chown rollcall /etc/rollcall.d/agent.hcl");
+    const before = await inRoot(owners);
+    await format.upgrade();
+    expect(await inRoot(owners)).toBe(before);
+    expect(await readVersion()).toBe("Consul v1.16.4");
+
+    await format.installConsul();
+    expect(await readVersion()).toBe("original");
+    await format.remove();
+    expect(await readVersion()).toBe("original");
+    await format.install();
+    expect(await readVersion()).toBe("original");
+    await format.removeConsul();
+    expect(await readVersion()).toBe("Consul v1.16.4");
+
+    await format.remove();
+    expect(await inRoot("find /usr/bin -name consul -o -name rollcall")).toBe("");
+    expect(existsSync(join(root, "var/lib/rollcall/raft"))).toBe(true);
+    await format.purge();
+    expect(await inRoot("getent passwd rollcall || true")).toBe("");
+    for (const path of [UNIT, "/etc/rollcall.d", "/var/lib/rollcall"]) {
+      expect(existsSync(join(root, path)), path).toBe(false);
+    }
+  },
+);
+
+/** The settings that matter in the unit of Consul's packages: a user other than root, and no NotifyAccess. */
+const CONSUL_UNIT = `[Service]
+Type=notify
+User=nobody
+ExecStart=/usr/bin/consul agent -dev
+KillMode=process
+TimeoutStartSec=30`;
+
+test.skipIf(process.env["FULL_SIZE"] !== "1")(
+  "systemd starts the unit of the package, and one that is written for Consul",
+  LIMIT,
+  async () => {
+    await inRoot(`apt-get install -y --no-install-recommends systemd; ${installDeb}`);
+    const Env = ["container=oci", "PATH=/usr/sbin:/usr/bin"];
+    const config = { Entrypoint: ["/lib/systemd/systemd"], Cmd: [], Env, Volumes: {} };
+    await using system = await Container.start({ image: { root, config }, runsSystemd: true });
+    const shell = shellOf((argv) => system.exec(argv));
+    const readState = () => shell("systemctl is-system-running || true");
+    await eventually("systemd runs", readState, (state) => /running|degraded/.test(state), 60_000);
+
+    await followSecureInit(shell, "127.0.0.1");
+    await shell("systemctl enable --now rollcall || { journalctl -u rollcall; exit 1; }");
+    expect(await shell(`${AS_OPERATOR} consul kv put a b`)).toContain("Success");
+    await shell("systemctl reload rollcall; systemctl restart rollcall; systemctl stop rollcall");
+    expect(await shell("journalctl -u rollcall")).not.toMatch(/systemd-notify|Failed to notify/);
+
+    await shell(`echo '${CONSUL_UNIT}' >/etc/systemd/system/consul.service`);
+    await shell("systemctl start consul || { journalctl -u consul; exit 1; }");
+    expect(await shell("consul members")).toContain("alive");
+  },
+);

@@ -1,0 +1,22 @@
+/** bin/rollcall does not inherit the defaults of Node. executable.test.ts runs the same tests. */
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { testNodeDefaults } from "./node-defaults.ts";
+import { ROLLCALL, run } from "../harness/programs.ts";
+
+testNodeDefaults(ROLLCALL, "127.0.35.41");
+
+test("SIGHUP does not end an agent that still loads its code", async () => {
+  // `load` returns before the code of the command is loaded.
+  const program = `require(process.argv[1]).load("rollcall.cjs"); process.kill(process.pid, "SIGHUP");`;
+  const launch = join(dirname(ROLLCALL), "launch.cjs");
+  const result = await run([
+    process.execPath,
+    "-e",
+    program,
+    launch,
+    "agent",
+    "-config-file=/none",
+  ]);
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining("/none") as unknown });
+});

@@ -1,0 +1,191 @@
+/**
+ * Runs client libraries and the `consul` command with the policies of docs/integrations.md, on agents of Rollcall and Consul:
+ * each tool works, and needs every rule. tools-prometheus, tools-haproxy and patroni test the policies of these tools.
+ */
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
+import { ACL_FLAG, putAsRoot, ROOT, ToolToken } from "./tool-policies.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "rollcall-policies-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** For each line of their input, they print as JSON which operations succeed. */
+const PYTHON = `
+import json, sys, consul
+c = consul.Consul(host=sys.argv[1])
+c.http.session.headers["X-Consul-Token"] = sys.argv[2]
+
+def register():
+    return c.agent.service.register("worker", check=consul.Check.ttl("30s"))
+
+def store():
+    c.kv.put("worker/settings", "x")
+    return c.kv.get("worker/settings")[1]["Value"] == b"x"
+
+def lock():
+    session = c.session.create(ttl=10, lock_delay=0)
+    acquired = c.kv.put("worker/lock", "", acquire=session)
+    c.session.destroy(session)
+    return acquired
+
+def find():
+    return len(c.health.service("web", passing=True)[1]) == 1
+
+for line in sys.stdin:
+    succeeded = []
+    for operation in [register, store, lock, find]:
+        try:
+            if operation(): succeeded.append(operation.__name__)
+        except consul.base.ACLPermissionDenied: pass
+    print(json.dumps(succeeded), flush=True)
+`;
+const NODE = `
+const Consul = require("consul");
+const [host, token] = process.argv.slice(2);
+const consul = new Consul({ host, defaults: { token } });
+const operations = {
+  async register() {
+    await consul.agent.service.register({ name: "worker", check: { ttl: "30s" } });
+    await consul.agent.check.pass({ id: "service:worker" });
+    return true;
+  },
+  async store() {
+    await consul.kv.set("worker/settings", "x");
+    return (await consul.kv.get("worker/settings")).Value === "x";
+  },
+  async lock() {
+    const { ID } = await consul.session.create({ ttl: "10s", lockdelay: "0s" });
+    const acquired = await consul.kv.set({ key: "worker/lock", value: "", acquire: ID });
+    await consul.session.destroy(ID);
+    return acquired;
+  },
+  async find() {
+    return (await consul.health.service({ service: "web", passing: true })).length === 1;
+  },
+};
+require("readline").createInterface({ input: process.stdin }).on("line", async () => {
+  const succeeded = [];
+  for (const [name, operation] of Object.entries(operations)) {
+    const isDone = await operation().catch((error) => {
+      if (error.response?.statusCode !== 403) throw error;
+    });
+    if (isDone) succeeded.push(name);
+  }
+  console.log(JSON.stringify(succeeded));
+});
+`;
+const LIBRARIES = [
+  { library: "python-consul", program: PYTHON },
+  { library: "node-consul", program: NODE },
+];
+const ALL = ["register", "store", "lock", "find"];
+/** In the order of the rules on the page. */
+const WITHOUT_RULE = [
+  ["store", "lock", "find"],
+  ["register", "find"],
+  ["register", "store", "find"],
+  ["register", "store", "lock"],
+  ["register", "store", "lock"],
+];
+
+/** Commands of read-all.hcl, with a part of their output. */
+const OUTPUT: Readonly<Record<string, string>> = {
+  info: "agent:",
+  "kv get worker/settings": "x",
+  members: "n1",
+  "catalog nodes": "n1",
+  "operator raft list-peers": "leader",
+  "operator autopilot get-config": "CleanupDeadServers",
+  "catalog services": "web",
+};
+
+const exists = async (program: string): Promise<boolean> =>
+  (await run(["sh", "-c", `command -v ${program}`])).code === 0;
+const missing: string[] = [];
+for (const { library } of LIBRARIES) if (!(await exists(library))) missing.push(library);
+if (missing.length > 0) console.log(`SKIPPED: not installed: ${missing.join(", ")}`);
+
+describe.each([
+  ["Rollcall", ROLLCALL, "127.0.0.141"],
+  ["Consul", "consul", "127.0.0.142"],
+])("with an agent of %s", (_, agentProgram, address) => {
+  let agent: Program;
+  beforeAll(async () => {
+    const flags = ["-dev", "-node=n1", `-bind=${address}`, `-client=${address}`, ACL_FLAG];
+    agent = new Program([agentProgram, "agent", ...flags]);
+    await eventually(
+      "the agent has the management token",
+      () => http(address, "/v1/acl/tokens", { headers: { "X-Consul-Token": ROOT } }),
+      ({ status }) => status === 200,
+    );
+    await putAsRoot(address, "/v1/agent/service/register", { Name: "web", Port: 80 });
+    await putAsRoot(address, "/v1/kv/worker/settings", "x");
+  });
+  afterAll(() => agent[Symbol.asyncDispose]());
+
+  test.for(LIBRARIES)("$library", async ({ library, program }, { skip }) => {
+    if (missing.includes(library)) return skip();
+    const token = await ToolToken.create(address, "worker");
+    const file = join(directory, library);
+    writeFileSync(file, program);
+    const child = spawn(library, [file, address, token.secret], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    const results = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    const operate = async (): Promise<unknown> => {
+      child.stdin.write("\n");
+      const { value } = await results.next();
+      return JSON.parse(value ?? '"the program has ended"') as unknown;
+    };
+    expect(await operate()).toEqual(ALL);
+    for (const [i, rule] of token.rules.entries()) {
+      await token.without(rule, async () => expect(await operate()).toEqual(WITHOUT_RULE[i]));
+    }
+    child.stdin.end();
+    await once(child, "close");
+  });
+
+  /** Runs `consul`, and returns whether it succeeds with this text in its output. */
+  const prints = async (
+    { secret }: ToolToken,
+    command: readonly string[],
+    text: string,
+  ): Promise<boolean> => {
+    const env = [`CONSUL_HTTP_ADDR=${address}:8500`, `CONSUL_HTTP_TOKEN=${secret}`];
+    const { code, stdout } = await run(["env", ...env, "consul", ...command]);
+    return code === 0 && stdout.includes(text);
+  };
+
+  test("consul: commands that read need only their own rule", async () => {
+    const token = await ToolToken.create(address, "read-all");
+    const commands = token.rules.flatMap((rule) =>
+      rule.comment.split(", ").map((command) => ({ rule, command })),
+    );
+    expect(commands.map(({ command }) => command)).toEqual(Object.keys(OUTPUT));
+    for (const { rule, command } of commands) {
+      const isAllowed = () => prints(token, command.split(" "), OUTPUT[command] ?? "");
+      await token.setRules([rule]);
+      expect(await isAllowed(), command).toBe(true);
+      await token.without(rule, async () => expect(await isAllowed(), command).toBe(false));
+    }
+  });
+
+  test.each([
+    ["lock", ["lock", "locks/job", "echo done"], "done"],
+    ["backup", ["snapshot", "save", join(directory, "backup.snap")], "Saved"],
+  ])("consul needs every rule of %s.hcl", async (policy, command, text) => {
+    const token = await ToolToken.create(address, policy);
+    expect(await prints(token, command, text)).toBe(true);
+    for (const rule of token.rules) {
+      await token.without(rule, async () => {
+        expect(await prints(token, command, text), rule.text).toBe(false);
+      });
+    }
+  });
+});

@@ -1,0 +1,415 @@
+/**
+ * Sends the same logins to a Consul server and to a Rollcall server, which use the same identity providers: key sets, an
+ * OpenID Connect issuer, and a stand-in for the Kubernetes API.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { TestServer } from "../../src/http/testkit.ts";
+import { nodePlatform } from "../../src/platform/node/index.ts";
+import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../src/server/access/testkit.ts";
+import { pemOf, publicJwk, signJwt, type JwtOptions } from "../../src/server/login/testkit.ts";
+import { startAclServer } from "../consul-1.8/acl-server.ts";
+import { eventually, http, Program } from "../harness/testkit.ts";
+
+const CONSUL = "127.0.32.71";
+const PROVIDER = "127.0.32.73";
+const SERVERS = ["consul", "rollcall"] as const;
+const ISSUER = `http://${PROVIDER}:8080`;
+/** Address of the stand-in for the Kubernetes API. The certificate is valid only for this one. */
+const KUBERNETES = "https://127.0.0.1:38443";
+
+const certificate = (name: string): string =>
+  readFileSync(new URL(`../../src/platform/node/testdata/${name}`, import.meta.url), "utf8");
+const directory = mkdtempSync(join(tmpdir(), "rollcall-acl-"));
+const listening: Server[] = [];
+const documents: Record<string, unknown> = {
+  "/jwks": {
+    keys: [publicJwk("rsa", { kid: "one" }), publicJwk("ec", { kid: "two" })],
+  },
+  "/.well-known/openid-configuration": { issuer: ISSUER, jwks_uri: `${ISSUER}/jwks` },
+};
+let consul: Program;
+let rollcall: TestServer;
+
+interface Response {
+  readonly status: number;
+  readonly body: string;
+}
+
+async function call(
+  server: (typeof SERVERS)[number],
+  method: string,
+  path: string,
+  body?: unknown,
+  token = MANAGEMENT_SECRET,
+): Promise<Response> {
+  const headers = { "X-Consul-Token": token };
+  const options = {
+    method,
+    headers,
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  };
+  if (server === "consul") return http(CONSUL, path, options);
+  const response = await rollcall.send({ path, ...options });
+  return { ...response, body: Buffer.from(response.body, "latin1").toString() };
+}
+
+beforeAll(async () => {
+  const respond: RequestListener = ({ url = "" }, response) => {
+    const document = documents[url];
+    response.writeHead(document === undefined ? 404 : 200, { "content-type": "application/json" });
+    response.end(JSON.stringify(document ?? {}));
+  };
+  const tls = { key: certificate("server.key"), cert: certificate("server.pem") };
+  listening.push(createServer(respond), createTlsServer(tls, respond) as Server);
+  await new Promise<void>((resolve) => listening[0]?.listen(8080, PROVIDER, resolve));
+  await new Promise<void>((resolve) => listening[1]?.listen(38443, "127.0.0.1", resolve));
+  const file = join(directory, "acl.json");
+  const acl = { enabled: true, default_policy: "deny", tokens: { master: MANAGEMENT_SECRET } };
+  writeFileSync(file, JSON.stringify({ acl }));
+  const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, `-config-file=${file}`];
+  consul = new Program(["consul", "agent", "-dev", ...flags]);
+  rollcall = await startAclServer(ACL_CONFIG, "1.8", nodePlatform());
+  for (const server of SERVERS) {
+    await eventually(
+      "the management token works",
+      () => call(server, "GET", "/v1/acl/token/self"),
+      ({ status }) => status === 200,
+    );
+    await call(server, "PUT", "/v1/acl/role", { Name: "Ops" });
+  }
+});
+afterAll(async () => {
+  await consul[Symbol.asyncDispose]();
+  await rollcall[Symbol.asyncDispose]();
+  for (const provider of listening) provider.close();
+  rmSync(directory, { recursive: true });
+});
+
+interface Rule {
+  readonly type?: "service" | "node" | "role";
+  readonly name?: string;
+  readonly selector?: string;
+}
+
+const nowS = Math.floor(Date.now() / 1000);
+const TIMES = { exp: nowS + 600, iat: nowS };
+const MAPPINGS = {
+  ClaimMappings: { sub: "name", num: "num", "/a/b": "deep", "/l/0": "first", "/x~1y": "escaped" },
+  ListClaimMappings: { groups: "groups" },
+};
+const STATIC = { JWTValidationPubKeys: [pemOf("rsa"), pemOf("ec")], ...MAPPINGS };
+const KEY_SET = { JWKSURL: `${ISSUER}/jwks`, ...MAPPINGS };
+const DISCOVERY = { OIDCDiscoveryURL: ISSUER, ...MAPPINGS };
+
+let methodCount = 0;
+async function createMethod(
+  Type: string,
+  Config: object,
+  rules: readonly Rule[],
+  more = {},
+): Promise<string> {
+  const Name = `m${(methodCount += 1)}`;
+  for (const server of SERVERS) {
+    const method = { Name, Type, Config, ...more };
+    expect(await call(server, "PUT", "/v1/acl/auth-method", method)).toMatchObject({
+      status: 200,
+    });
+    for (const { type = "service", name = "x", selector = "" } of rules) {
+      const rule = { AuthMethod: Name, BindType: type, BindName: name, Selector: selector };
+      expect(await call(server, "PUT", "/v1/acl/binding-rule", rule)).toMatchObject({
+        status: 200,
+      });
+    }
+  }
+  return Name;
+}
+
+/** Returns the parts of the response that do not differ between two logins of one identity. */
+function comparable({ status, body }: Response) {
+  if (status !== 200) return `${status} ${body}`;
+  const token = JSON.parse(body) as Partial<Record<string, string>> & {
+    readonly Roles?: readonly { readonly Name: string }[];
+  };
+  const { Description, ServiceIdentities, NodeIdentities, Roles, Local, AuthMethod } = token;
+  const { CreateTime = "", ExpirationTime } = token;
+  return {
+    fields: Object.keys(token),
+    Description,
+    ServiceIdentities,
+    NodeIdentities,
+    Local,
+    AuthMethod,
+    Roles: Roles?.map(({ Name }) => Name),
+    lifetimeMs: ExpirationTime && Date.parse(ExpirationTime) - Date.parse(CreateTime),
+  };
+}
+
+async function expectEqualLogins(AuthMethod: string, BearerToken: string, more = {}) {
+  const [expected, received] = await Promise.all(
+    SERVERS.map(async (server) =>
+      comparable(await call(server, "POST", "/v1/acl/login", { AuthMethod, BearerToken, ...more })),
+    ),
+  );
+  expect(received).toEqual(expected);
+  return received;
+}
+
+type TokenCase = readonly [title: string, claims: object, options: JwtOptions];
+
+const TOKENS: ReadonlyArray<TokenCase> = [
+  ["valid", TIMES, {}],
+  ["signed with another key", TIMES, { key: "otherRsa" }],
+  ["RS512", TIMES, { alg: "RS512" }],
+  ["PS256", TIMES, { alg: "PS256" }],
+  ["ES256", TIMES, { alg: "ES256", key: "ec" }],
+  ["ES512 with a key for ES256", TIMES, { alg: "ES512", key: "ec" }],
+  ["none", TIMES, { alg: "none" }],
+  ["a public key as shared secret", TIMES, { alg: "HS256" }],
+  ["an unknown key ID", TIMES, { header: { kid: "zz" } }],
+  ["a critical extension", TIMES, { header: { crit: ["x"], x: 1 } }],
+  ["an unencoded payload", TIMES, { header: { b64: false } }],
+  ["no times", {}, {}],
+  ["expired within the leeway", { exp: nowS - 30, iat: nowS - 500 }, {}],
+  ["expired", { exp: nowS - 90, iat: nowS - 500 }, {}],
+  ["expires before 1970", { exp: -5, iat: nowS }, {}],
+  ["not yet valid, within the leeway", { ...TIMES, nbf: nowS + 30 }, {}],
+  ["not yet valid", { ...TIMES, nbf: nowS + 90 }, {}],
+  ["issued in the future", { ...TIMES, iat: nowS + 90, nbf: nowS }, {}],
+  ["only issued", { iat: nowS - 180 }, {}],
+  ["only issued, long ago", { iat: nowS - 240 }, {}],
+  ["only nbf", { nbf: nowS }, {}],
+  ["only exp", { exp: nowS + 180 }, {}],
+  ["only a distant exp", { exp: nowS + 240 }, {}],
+  ["null and fractions as times", { exp: nowS + 60.5, nbf: null, iat: 0 }, {}],
+  ["an audience", { ...TIMES, aud: "a" }, {}],
+  ["no audience in a list", { ...TIMES, aud: [] }, {}],
+];
+
+describe.each([
+  ["fixed keys", STATIC],
+  ["a key set", KEY_SET],
+])("accepts and refuses the tokens that Consul does, with %s", (_, config) => {
+  let method: string;
+  beforeAll(async () => {
+    method = await createMethod("jwt", config, [{}]);
+  });
+  test.each(TOKENS)("%s", async (_, claims, options) => {
+    await expectEqualLogins(method, signJwt({ sub: "web", ...claims }, options));
+  });
+  test.each(["", "x", "a.b", "a.b.c", "a.b.c.d", "!.e30.AA", "e30.!!.AA", "e30.e30.A="])(
+    "%j",
+    async (token) => {
+      expect(await expectEqualLogins(method, token)).toMatch(/^500 /);
+    },
+  );
+});
+
+describe("uses a token of an issuer like Consul", () => {
+  const ISSUED = { ...TIMES, iss: ISSUER };
+  let method: string;
+  beforeAll(async () => {
+    method = await createMethod("jwt", DISCOVERY, [{}]);
+  });
+  test.each([
+    ["valid", ISSUED, {}],
+    ["of another issuer", { ...ISSUED, iss: "x" }, {}],
+    ["for any audience", { ...ISSUED, aud: "a" }, {}],
+    ["RS512", ISSUED, { alg: "RS512" }],
+    ["ES256", ISSUED, { alg: "ES256", key: "ec" }],
+    ["signed with another key", ISSUED, { key: "otherRsa" }],
+  ] as readonly TokenCase[])("%s", async (_, claims, options) => {
+    await expectEqualLogins(method, signJwt({ sub: "web", ...claims }, options));
+  });
+  test.each([
+    ["expired within the leeway", { ...ISSUED, exp: nowS - 1 }, {}],
+    ["without expiration", { iat: nowS, iss: ISSUER }, {}],
+  ] as readonly TokenCase[])("refuses %s, with a shorter text", async (_, claims) => {
+    const BearerToken = signJwt({ sub: "web", ...claims });
+    for (const server of SERVERS) {
+      const login = { AuthMethod: method, BearerToken };
+      const { status, body } = await call(server, "POST", "/v1/acl/login", login);
+      expect([status, body]).toEqual([500, expect.stringContaining("oidc: token is expired")]);
+    }
+  });
+  test("checks the audiences", async () => {
+    const bound = await createMethod("jwt", { ...DISCOVERY, BoundAudiences: ["a", "b"] }, [{}]);
+    for (const aud of [undefined, "b", ["c", "a"], "c"]) {
+      await expectEqualLogins(bound, signJwt({ ...ISSUED, aud }));
+    }
+  });
+});
+
+test("checks issuer and audiences like Consul", async () => {
+  const method = await createMethod(
+    "jwt",
+    { ...STATIC, BoundAudiences: ["a"], BoundIssuer: "me" },
+    [{}],
+  );
+  for (const claims of [
+    { iss: "me", aud: "a" },
+    { iss: "me", aud: ["b", "a"] },
+    { iss: "me" },
+    { aud: "a" },
+    { iss: "you", aud: "b" },
+  ]) {
+    await expectEqualLogins(method, signJwt({ ...TIMES, ...claims }));
+  }
+});
+
+test("uses the configured leeways like Consul", async () => {
+  const [SECOND, none] = [1e9, -1];
+  const without = { ExpirationLeeway: none, NotBeforeLeeway: none, ClockSkewLeeway: none };
+  const strict = await createMethod("jwt", { ...STATIC, ...without }, [{}]);
+  for (const claims of [{ iat: nowS - 9 }, { exp: nowS + 99 }, { exp: nowS - 3, iat: nowS - 9 }]) {
+    await expectEqualLogins(strict, signJwt(claims));
+  }
+  const long = { ExpirationLeeway: 1000 * SECOND, ClockSkewLeeway: 1 * SECOND };
+  const lax = await createMethod("jwt", { ...STATIC, ...long }, [{}]);
+  for (const iat of [nowS - 900, nowS - 1100]) await expectEqualLogins(lax, signJwt({ iat }));
+});
+
+type BindingCase = readonly [rules: Rule | readonly Rule[], claims: object];
+test.each([
+  [{ selector: 'value.name == ""' }, {}],
+  [{ selector: "value.name != x" }, {}],
+  [{ selector: "value.missing == 1" }, {}],
+  [{ selector: "list.groups is empty" }, {}],
+  [{ selector: "a not in list.groups" }, {}],
+  [{ selector: "a in list.groups" }, { groups: ["a", "b"] }],
+  [{ selector: '"1" in list.groups' }, { groups: [1.7, true] }],
+  [{ selector: "list.groups contains a" }, { groups: "a" }],
+  [{ selector: 'value.name matches "^w"' }, { sub: "web" }],
+  [{ selector: 'value.num == "-1"' }, { num: -1.9 }],
+  [{ selector: 'value.num == ""' }, { num: null }],
+  [{ name: "n${value.num}" }, { num: true }],
+  [{ name: "n${value.num}" }, { num: 123456789012 }],
+  [{ name: "n${value.num}" }, { num: -0.5 }],
+  [{ name: "n${value.num}" }, { num: null }],
+  [{ name: "n${value.num}" }, { num: {} }],
+  [{ name: "n${value.num}" }, { num: [1] }],
+  [{ name: "x" }, { groups: {} }],
+  [{ name: "${ value.name }-x" }, { sub: "Web" }],
+  [{ name: "${value.name}" }, { sub: "a b" }],
+  [{ name: "${value.name}" }, { sub: "${value.name}" }],
+  [
+    { name: "a${value.deep}${value.first}${value.escaped}" },
+    { a: { b: "1" }, l: ["2"], "x/y": "3" },
+  ],
+  [{ name: "a${value.deep}${value.first}" }, { a: "text", l: { 0: "zero" } }],
+  [{ type: "node", name: "${value.name}" }, { sub: "Web-N" }],
+  [{ type: "node", name: "${value.name}" }, {}],
+  [{ type: "role", name: "${value.name}" }, { sub: "ops" }],
+  [{ type: "role", name: "${value.name}" }, { sub: "missing" }],
+  [{ type: "role", name: "${value.name}" }, { sub: "a b" }],
+  [{ type: "role", name: "${value.name}" }, { sub: "-a" }],
+  [
+    [
+      { name: "b" },
+      { name: "a" },
+      { name: "a" },
+      { type: "node", name: "n" },
+      { type: "role", name: "Ops" },
+    ],
+    {},
+  ],
+  [[{ name: "ok" }, { name: "${value.name}" }], { sub: "a b" }],
+] as readonly BindingCase[])("binding rules work like in Consul: %j %j", async (rules, claims) => {
+  const method = await createMethod("jwt", STATIC, [rules].flat());
+  await expectEqualLogins(method, signJwt({ ...TIMES, ...claims }));
+});
+
+test("describes tokens like Consul, and sets their lifetime and locality", async () => {
+  const method = await createMethod("jwt", STATIC, [{}], {
+    MaxTokenTTL: "5m",
+    TokenLocality: "global",
+  });
+  for (const Meta of [undefined, {}, { b: "<1>", a: 'é"' }]) {
+    expect(await expectEqualLogins(method, signJwt(TIMES), { Meta })).toMatchObject({
+      ServiceIdentities: [{ ServiceName: "x" }],
+      Local: false,
+      lifetimeMs: 300_000,
+    });
+  }
+  const { body } = await call("rollcall", "POST", "/v1/acl/login", {
+    AuthMethod: method,
+    BearerToken: signJwt(TIMES),
+  });
+  const { SecretID } = JSON.parse(body) as { readonly SecretID: string };
+  expect(await call("rollcall", "GET", "/v1/acl/token/self", undefined, SecretID)).toMatchObject({
+    status: 200,
+  });
+  for (const status of [200, 403]) {
+    const response = await call("rollcall", "POST", "/v1/acl/logout", undefined, SecretID);
+    expect(response.status).toBe(status);
+  }
+});
+
+describe("kubernetes", () => {
+  const REVIEW = "/apis/authentication.k8s.io/v1/tokenreviews";
+  const ACCOUNT = "/api/v1/namespaces/default/serviceaccounts/web";
+  const token = signJwt({ sub: "x" });
+  const WEB = { username: "system:serviceaccount:default:web", uid: "u1" };
+  const metadata = { name: "web", namespace: "default", uid: "u2" };
+  let method: string;
+  beforeAll(async () => {
+    const Config = { Host: KUBERNETES, CACert: certificate("ca.pem"), ServiceAccountJWT: token };
+    method = await createMethod("kubernetes", Config, [
+      {
+        name: "${serviceaccount.name}-${serviceaccount.namespace}-${serviceaccount.uid}",
+        selector: "serviceaccount.namespace == default",
+      },
+    ]);
+  });
+
+  test.each([
+    ["a service account", { authenticated: true, user: WEB }, {}],
+    [
+      "a service account with a service name",
+      { authenticated: true, user: WEB },
+      { annotations: { "consul.hashicorp.com/service-name": "other" } },
+    ],
+    ["an invalid token", { authenticated: false }, {}],
+    ["an error", { authenticated: true, user: WEB, error: "boom" }, {}],
+    ["a user", { authenticated: true, user: { username: "bob" } }, {}],
+    ["a short name", { authenticated: true, user: { username: "system:serviceaccount:web" } }, {}],
+  ])("a review returns %s", async (_, status, more) => {
+    const version = { kind: "TokenReview", apiVersion: "authentication.k8s.io/v1" };
+    documents[REVIEW] = { ...version, status };
+    const account = { kind: "ServiceAccount", apiVersion: "v1" };
+    documents[ACCOUNT] = { ...account, metadata: { ...metadata, ...more } };
+    await expectEqualLogins(method, token);
+  });
+  test("refuses what is not a token", async () => {
+    expect(await expectEqualLogins(method, "zz")).toMatch(/^500 failed to parse and validate JWT/);
+  });
+});
+
+test("refuses the settings that Consul refuses", async () => {
+  const json = { JWKSCACert: "zz" };
+  for (const [Type, Config] of [
+    ["jwt", { JWKSURL: "http://127.0.32.73:1/x" }, {}],
+    ["jwt", { JWKSURL: "file:///etc/passwd" }, {}],
+    ["jwt", { JWKSURL: `${ISSUER}/jwks`, ...json }, {}],
+    ["jwt", { ...STATIC, ...json }, {}],
+    ["jwt", { ...STATIC, OIDCDiscoveryCACert: "zz" }, {}],
+    ["jwt", { ...STATIC, JWTSupportedAlgs: ["EdDSA"] }, {}],
+    ["jwt", { OIDCDiscoveryURL: `${ISSUER}/` }, {}],
+    ["kubernetes", { Host: "h", CACert: "zz", ServiceAccountJWT: "a.b.c" }, {}],
+    ["kubernetes", { Host: "h", CACert: certificate("ca.pem"), ServiceAccountJWT: "zz" }, {}],
+  ] as const) {
+    const method = { Name: "refused", Type, Config };
+    const [expected, received] = await Promise.all(
+      SERVERS.map(async (server) => {
+        const { status, body } = await call(server, "PUT", "/v1/acl/auth-method", method);
+        return [status, body];
+      }),
+    );
+    expect(received).toEqual(expected);
+    expect(received?.[0]).toBe(500);
+  }
+});

@@ -1,0 +1,90 @@
+/** `rollcall tls` beside `consul tls`: the same output, files and certificates. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { ROLLCALL, run, type CommandResult } from "../harness/testkit.ts";
+
+const root = mkdtempSync(join(tmpdir(), "rollcall-certificates-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const runIn = (directory: string, argv: readonly string[]): Promise<CommandResult> =>
+  run(["sh", "-c", 'cd "$0" && exec "$@"', directory, ...argv]);
+
+/** Runs commands in an empty directory, and returns their results and the created files. */
+async function runAll(name: string, program: string, commands: readonly string[]) {
+  const directory = join(root, name);
+  mkdirSync(directory);
+  const results: CommandResult[] = [];
+  for (const command of commands) {
+    results.push(await runIn(directory, [program, "tls", ...command.split(" ")]));
+  }
+  const certificates: Record<string, string> = {};
+  const files = readdirSync(directory);
+  for (const file of files) {
+    const isKey = file.endsWith("-key.pem");
+    const print = isKey ? ["pkey", "-text"] : ["x509", "-text", "-nameopt", "RFC2253,show_type"];
+    const { stdout } = await runIn(directory, ["openssl", ...print, "-noout", "-in", file]);
+    certificates[file] = withoutRandomParts(stdout);
+  }
+  return { directory, results, certificates };
+}
+
+/** Removes keys, signatures, serial numbers and times of day. */
+const withoutRandomParts = (text: string): string =>
+  text
+    .replace(/(?<=Consul Agent CA )\d+/g, "N")
+    .replace(/(?:\s*\b[0-9a-f]{2}:){3,}(?:\s*[0-9a-f]{2}\b)?/gi, " HEX")
+    .replace(/\d\d:\d\d:\d\d(?= \d{4} GMT)/g, "");
+
+const COMMANDS = [
+  "ca create",
+  "ca create",
+  "ca create -domain=corp -days=30 -name-constraint -additional-name-constraint=ui.example",
+  "cert create -server",
+  "cert create -server -node srv1 -dc=A_b -additional-dnsname consul.example -additional-ipaddress 10.0.0.1 -additional-ipaddress=::1",
+  "cert create -client -domain=corp -days=3",
+  "cert create -client -domain=corp -additional-dnsname=other.example",
+  "cert create -client",
+  "cert create -client",
+  "cert create -cli",
+  "cert create -cli -days=0",
+  "cert create",
+];
+
+test("certificates, files and output are the same as those of consul tls", async () => {
+  const consul = await runAll("consul", "consul", COMMANDS);
+  const rollcall = await runAll("rollcall", ROLLCALL, COMMANDS);
+  const withoutTimes = ({ results }: typeof consul) =>
+    results.map((result) => ({ ...result, stderr: result.stderr.replace(/\d\d:\d\d:\d\dZ/g, "") }));
+  expect(withoutTimes(rollcall)).toEqual(withoutTimes(consul));
+  expect(Object.keys(consul.certificates)).toHaveLength(16);
+  expect(rollcall.certificates).toEqual(consul.certificates);
+
+  // Unlike those of Consul 1.8, private keys are readable by their owner only.
+  const modes = Object.keys(rollcall.certificates).map((file) => [
+    file.endsWith("-key.pem"),
+    (statSync(join(rollcall.directory, file)).mode & 0o777).toString(8),
+  ]);
+  expect(new Set(modes.map(String))).toEqual(new Set(["true,600", "false,644"]));
+});
+
+test("each program signs with the authority of the other, and OpenSSL verifies the result", async () => {
+  const created = { consul: "consul", rollcall: ROLLCALL };
+  for (const [authority, program] of [
+    ["consul", created.rollcall],
+    ["rollcall", created.consul],
+  ] as const) {
+    const directory = join(root, authority);
+    const { stderr, stdout } = await runIn(directory, [program, ...CREATE_SERVER]);
+    expect(stderr).toBe("");
+    const certificate = /Saved (\S*-\d+\.pem)/.exec(stdout)?.[1] ?? "";
+    const verify = ["openssl", "verify", "-x509_strict", "-purpose", "sslserver"];
+    const names = ["-verify_hostname", "server.dc1.consul", "-CAfile", "consul-agent-ca.pem"];
+    expect(await runIn(directory, [...verify, ...names, certificate])).toMatchObject({
+      code: 0,
+      stdout: `${certificate}: OK\n`,
+    });
+  }
+});
+const CREATE_SERVER = ["tls", "cert", "create", "-server"];

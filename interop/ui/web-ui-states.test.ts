@@ -1,0 +1,329 @@
+/** What the web UI shows if something is wrong: tokens, a lost quorum, a stopped agent; and its use behind a reverse proxy. */
+import { createServer, request } from "node:http";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { accessibilityFaults, CHROMIUM, openBrowser, openPage, screenshot } from "./browser.ts";
+import { eventually, Program, ROLLCALL } from "../harness/programs.ts";
+
+const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
+
+const startAgent = (node: string, at: string, flags: readonly string[]): Program =>
+  new Program([ROLLCALL, "agent", `-node=${node}`, `-bind=${at}`, `-client=${at}`, ...flags]);
+
+async function send(at: string, path: string, method = "GET", body = ""): Promise<string> {
+  const headers = { "X-Consul-Token": "root" };
+  const options = method === "GET" ? { headers } : { headers, method, body };
+  return (await fetch(`http://${at}:8500/v1/${path}`, options)).text();
+}
+const waitForLeader = (at: string): Promise<string> =>
+  eventually(
+    "a leader",
+    () => send(at, "status/leader"),
+    (text) => text.includes(":"),
+  );
+
+describe.skipIf(CHROMIUM === "")("web UI", () => {
+  let browser: Browser;
+  beforeAll(async () => void (browser = await openBrowser()));
+  afterAll(() => browser?.close());
+
+  const heading = (page: Page, name: string | RegExp): Promise<void> =>
+    page.getByRole("heading", { name }).waitFor({ timeout: 20_000 });
+
+  test("asks for a token, and again after the agent has deleted it", async () => {
+    const at = "127.0.3.11";
+    await using _agent = startAgent("s1", at, ["-dev", `-hcl=${ACLS}`]);
+    await waitForLeader(at);
+    const created = async (): Promise<{ AccessorID: string; SecretID: string }> =>
+      JSON.parse(
+        await send(at, "acl/token", "PUT", '{"Policies": [{"Name": "global-management"}]}'),
+      );
+    const { AccessorID, SecretID } = await eventually(
+      "a token",
+      created,
+      (token) => !!token.SecretID,
+    );
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.goto(`http://${at}:8500/ui/`);
+    await heading(page, "No services are visible");
+    await screenshot(page, "no token");
+    await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Secret ID of your token").fill("wrong");
+    await dialog.getByRole("button", { name: "Log in" }).click();
+    await dialog.getByText("No token has this secret.").waitFor();
+    await dialog.getByLabel("Secret ID of your token").fill(SecretID);
+    await dialog.getByRole("button", { name: "Log in" }).click();
+    await heading(page, "The only service is healthy");
+    await send(at, `acl/token/${AccessorID}`, "DELETE");
+    await page.getByText("The agent no longer knows your token.").waitFor({ timeout: 20_000 });
+    expect(await page.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
+    expect(faults).toEqual([]);
+  });
+
+  test("says that the storage is nearly full, until data is deleted", async () => {
+    const at = "127.0.3.29";
+    const quota = "-hcl=limits { storage_max_bytes = 100000 }";
+    await using _agent = startAgent("s1", at, ["-dev", quota]);
+    await waitForLeader(at);
+    await send(at, "kv/large", "PUT", "x".repeat(80_000));
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.goto(`http://${at}:8500/ui/`);
+    const notice = page.getByText(/The storage of the servers is \d\d% full/);
+    await notice.waitFor();
+    await screenshot(page, "storage nearly full");
+    await send(at, "kv/large", "DELETE");
+    await notice.waitFor({ state: "detached", timeout: 20_000 });
+    expect(faults).toEqual([]);
+  });
+
+  test("says which policy denies a change, and who may make it", async () => {
+    const at = "127.0.3.13";
+    await using _agent = startAgent("s1", at, ["-dev", `-hcl=${ACLS}`]);
+    await waitForLeader(at);
+    const put = (path: string, body: object): Promise<string> =>
+      eventually(
+        path,
+        () => send(at, path, "PUT", JSON.stringify(body)),
+        (text) => text.startsWith("{"),
+      );
+    const Rules = 'key_prefix "app/" { policy = "read" }';
+    await put("acl/policy", { Name: "team-pay", Rules });
+    const Policies = [{ Name: "team-pay" }];
+    const ada: { SecretID: string } = JSON.parse(
+      await put("acl/token", { Description: "ada", Policies }),
+    );
+    await send(at, "kv/app/color", "PUT", "red");
+    await using opened = await openPage(browser, `http://${at}:8500`, { bypassCSP: true });
+    const { page, faults } = opened;
+    const logIn = async (secret: string): Promise<void> => {
+      await page.addInitScript(`sessionStorage.setItem("rollcall-token", "${secret}")`);
+    };
+    await logIn(ada.SecretID);
+    await page.goto(`http://${at}:8500/ui/dc1/kv/app/color/edit`);
+    await page.getByRole("link", { name: "Read only: why?" }).click();
+    await heading(page, "No, you may not write the key app/color");
+    await page.getByText("Policy team-pay decides").waitFor();
+    await page.getByRole("heading", { name: "Your token" }).waitFor();
+
+    await send(at, "kv/other", "PUT", "x");
+    await page.goto(`http://${at}:8500/ui/dc1/kv/`);
+    await page.getByText(/^Some entries are hidden/).waitFor();
+    await page.goBack();
+
+    await logIn("root");
+    await page.reload();
+    await heading(page, "Yes, you may write the key app/color");
+    await page.getByText("1 token may: Initial Management Token").waitFor();
+    await screenshot(page, "access check");
+    faults.push(...(await accessibilityFaults(page)));
+    await page.getByRole("link", { name: /^Policies/ }).click();
+    await page.getByRole("link", { name: "team-pay" }).click();
+    await page.getByText("Used by ada.").waitFor();
+    await page.getByLabel("Rules").fill(Rules.replace("read", "reed"));
+    await page.getByRole("button", { name: "Review" }).click();
+    await page.getByText('Line 1: "reed" is not a valid value of policy.').waitFor();
+    await page.getByLabel("Rules").fill(Rules.replace("read", "write"));
+    await page.getByRole("button", { name: "Review" }).click();
+    await page.getByText('+   key_prefix "app/" { policy = "write" }').waitFor();
+    await page.getByText("This affects ada.").waitFor();
+    await screenshot(page, "access review");
+    await page.getByRole("button", { name: "Save" }).click();
+    await page.getByText("Saved policy team-pay", { exact: true }).waitFor();
+    const headers = { "X-Consul-Token": ada.SecretID };
+    const url = `http://${at}:8500/v1/kv/app/color`;
+    expect((await fetch(url, { method: "PUT", headers, body: "green" })).status).toBe(200);
+    await page.goto(`http://${at}:8500/ui/dc1/acls/tokens/create`);
+    faults.push(...(await accessibilityFaults(page)));
+    await page.getByLabel("Description").fill("ci");
+    await page.getByRole("checkbox", { name: "team-pay" }).check();
+    await page.getByRole("button", { name: "Review" }).click();
+    await page.getByRole("button", { name: "Create" }).click();
+    await heading(page, "ci");
+    expect(faults).toEqual([]);
+  });
+
+  test("changes an instance and a node at their agent, from the page of another one", async () => {
+    const [at, owner] = ["127.0.3.19", "127.0.3.20"] as const;
+    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
+    const acls = ACLS.replace("master =", 'agent = "root", master =');
+    await using _server = startAgent("s1", at, ["-dev", `-hcl=${acls}`]);
+    await waitForLeader(at);
+    const flags = [`-data-dir=${dataDir}`, `-retry-join=${at}`, `-hcl=${acls}`];
+    await using agent = startAgent("n1", owner, flags);
+    await waitForLeader(owner);
+    for (const Name of ["web", "api"]) {
+      await send(owner, "agent/service/register", "PUT", JSON.stringify({ Name }));
+    }
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.addInitScript('sessionStorage.setItem("rollcall-token", "root")');
+    await page.goto(`http://${at}:8500/ui/dc1/services/web`);
+    const openMenu = (id: string): Promise<void> =>
+      page.getByRole("button", { name: `Actions for ${id}` }).click();
+    await openMenu("web");
+    await page.getByLabel("Reason").fill("new disk");
+    await page.getByRole("button", { name: "Start maintenance" }).click();
+    await heading(page, "web: the only instance is in maintenance");
+    expect(await send(owner, "agent/checks")).toContain("new disk");
+    await page.getByRole("button", { name: "Undo" }).click();
+    await heading(page, "web: the only instance is healthy");
+
+    await page.goto(`http://${at}:8500/ui/dc1/nodes/n1`);
+    await page.getByRole("button", { name: "Maintenance..." }).click();
+    await page.getByLabel("Reason").fill("kernel");
+    await page.getByRole("button", { name: "Start maintenance" }).click();
+    await heading(page, "n1 is in maintenance");
+
+    await page.goto(`http://${at}:8500/ui/dc1/services/web`);
+    await openMenu("web");
+    await page.getByRole("button", { name: "Deregister web" }).click();
+    await page.getByText("Deregistered web on n1", { exact: true }).waitFor();
+    expect(Object.keys(JSON.parse(await send(owner, "agent/services")))).toEqual(["api"]);
+
+    await page.goto(`http://${at}:8500/ui/dc1/services/api`);
+    await openMenu("api");
+    agent.child.kill("SIGSTOP");
+    await page.getByRole("button", { name: "Deregister api" }).click();
+    await page.getByText("Waiting for the agent on n1").waitFor();
+    await page.getByText("The agent on n1 does not accept changes from other agents").waitFor();
+    await page.getByText("rollcall services deregister -id=api").waitFor();
+    await screenshot(page, "agent does not respond");
+    expect(faults).toEqual([]);
+    // A running agent would write to the directory again.
+    await agent.kill("SIGKILL");
+    rmSync(dataDir, { recursive: true, force: true });
+  });
+
+  test("keeps the data and says what to do while a quorum is missing", async () => {
+    const addresses = ["127.0.3.14", "127.0.3.15", "127.0.3.16"];
+    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
+    const joins = addresses.map((address) => `-retry-join=${address}`);
+    const start = (i: number): Program =>
+      startAgent(`s${i + 1}`, addresses[i] as string, [
+        "-server",
+        "-ui",
+        "-bootstrap-expect=3",
+        `-data-dir=${dataDir}/${i}`,
+        ...joins,
+      ]);
+    const servers = addresses.map((_, i) => start(i));
+    try {
+      const [at = ""] = addresses;
+      await waitForLeader(at);
+      await using opened = await openPage(browser, `http://${at}:8500`);
+      const { page, faults } = opened;
+      await page.goto(`http://${at}:8500/ui/`);
+      await heading(page, "The only service is healthy");
+      await Promise.all(servers.slice(1).map((server) => server.kill("SIGKILL")));
+      await page.getByText(/^No leader since/).waitFor({ timeout: 30_000 });
+      await heading(page, /service/);
+      await page.getByRole("link", { name: "What to do" }).click();
+      await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
+      await screenshot(page, "no leader");
+      servers.push(start(1));
+      await heading(page, /^\d (of 3 servers|servers)/);
+      expect(await page.getByText(/^No leader since/).count()).toBe(0);
+      await page.getByRole("button", { name: "Transfer leadership..." }).click({ timeout: 30_000 });
+      const before = await send(at, "status/leader");
+      await page.getByRole("button", { name: "Transfer leadership", exact: true }).click();
+      await page.getByText(/^Transferred leadership from s\d$/).waitFor();
+      await eventually(
+        "another leader",
+        () => send(at, "status/leader"),
+        (text) => text.includes(":") && text !== before,
+      );
+      expect(faults).toEqual([]);
+    } finally {
+      await Promise.all(servers.map((server) => server.kill("SIGKILL")));
+      rmSync(dataDir, { recursive: true, force: true });
+    }
+  });
+
+  test("works on a client agent of Consul's servers, without what only Rollcall's servers record", async () => {
+    const [server, at] = ["127.0.3.17", "127.0.3.18"] as const;
+    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
+    const consul = ["consul", "agent", "-dev", "-node=c1", `-bind=${server}`, `-client=${server}`];
+    await using _server = new Program(consul);
+    await waitForLeader(server);
+    const flags = ["-ui", `-data-dir=${dataDir}`, `-retry-join=${server}`];
+    await using _agent = startAgent("n1", at, flags);
+    await waitForLeader(at);
+    await send(at, "kv/app/db/host", "PUT", "10.0.0.1");
+    const check = { CheckID: "web", Name: "HTTP", TTL: "1h", Status: "passing" };
+    await send(at, "agent/service/register", "PUT", JSON.stringify({ Name: "web", Check: check }));
+    await using opened = await openPage(browser, `http://${at}:8500`);
+    const { page, faults } = opened;
+    await page.goto(`http://${at}:8500/ui/dc1/changes`);
+    await page.getByText(/^Observed since .* the servers do not record changes/).waitFor();
+    await page.getByRole("link", { name: /^Services/ }).click();
+    await heading(page, "All 2 services are healthy");
+    await send(at, "agent/check/fail/web", "PUT");
+    await heading(page, "1 service needs attention");
+    await page.getByRole("link", { name: "Changes" }).click();
+    await page.getByText("HTTP: passing → critical").waitFor();
+    await page.keyboard.press("/");
+    await page.keyboard.type("HOST");
+    await page.getByRole("option", { name: "app/db/host" }).click();
+    await page.getByRole("button", { name: "Edit" }).waitFor();
+    expect(await page.getByRole("button", { name: /^History/ }).count()).toBe(0);
+
+    await send(server, "agent/service/register", "PUT", '{ "Name": "db" }');
+    await page.goto(`http://${at}:8500/ui/dc1/services/db`);
+    await page.getByRole("button", { name: "Actions for db" }).click();
+    await page.getByRole("button", { name: "Deregister db" }).click();
+    await page.getByText(/^The servers run Consul/).waitFor();
+    await page.getByText("rollcall services deregister -id=db").waitFor();
+    expect(faults).toEqual([]);
+    rmSync(dataDir, { recursive: true, force: true });
+  });
+
+  test("keeps an open editor while the agent restarts, behind a reverse proxy", async () => {
+    const at = "127.0.3.12";
+    const proxy = createServer((incoming, outgoing) => {
+      const headers = { ...incoming.headers, "x-forwarded-prefix": "/consul" };
+      const path = (incoming.url ?? "").replace(/^\/consul/, "");
+      const { method } = incoming;
+      const forwarded = request({ host: at, port: 8500, path, method, headers }, (response) => {
+        outgoing.writeHead(response.statusCode ?? 500, response.headers);
+        response.pipe(outgoing);
+      });
+      forwarded.on("error", () => outgoing.destroy());
+      outgoing.on("close", () => forwarded.destroy());
+      incoming.pipe(forwarded);
+    });
+    await new Promise<void>((resolve) => void proxy.listen(8080, at, resolve));
+    try {
+      const origin = `http://${at}:8080`;
+      await using opened = await openPage(browser, origin);
+      const { page, faults } = opened;
+      {
+        await using _agent = startAgent("s1", at, ["-dev"]);
+        await waitForLeader(at);
+        await send(at, "kv/color", "PUT", "red");
+        await page.goto(`${origin}/consul/ui/dc1/kv/color/edit`);
+        await page.getByRole("button", { name: "Edit" }).click();
+        await page.getByRole("textbox", { name: "Value" }).fill("green");
+      }
+      await page.getByText(/^The agent has not responded since/).waitFor({ timeout: 20_000 });
+      await screenshot(page, "no agent");
+      expect(await page.getByRole("button", { name: "Review" }).isDisabled()).toBe(true);
+      await using _restarted = startAgent("s1", at, ["-dev"]);
+      await page.getByText("This key was deleted while you edited it").waitFor({ timeout: 30_000 });
+      await page.getByRole("button", { name: /^Keep my text/ }).click();
+      await page.getByRole("button", { name: "Review" }).click();
+      await page.getByRole("button", { name: /^Save/ }).click();
+      await page.getByText("Created color", { exact: true }).waitFor();
+      expect(await send(at, "kv/color?raw")).toBe("green");
+      expect(faults).toEqual([]);
+    } finally {
+      proxy.closeAllConnections();
+      proxy.close();
+    }
+  });
+});

@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
+import { requirementTags } from "./interop/harness/requirements.ts";
 
 /** Simulations of whole clusters, which take minutes. */
 const SIMULATIONS = [
@@ -37,9 +38,13 @@ export default defineConfig({
     deps: { interopDefault: false },
     // The sources of the client, not its last build.
     alias: { "@rollcall/client": new URL("client/src/index.ts", import.meta.url).pathname },
-    tags: [{ name: "slow", description: "Needs about a second or more. `npm test` omits it." }],
-    testTimeout: 60_000,
-    hookTimeout: 120_000,
+    tags: [
+      { name: "slow", description: "Needs about a second or more. `npm test` omits it." },
+      ...requirementTags(),
+    ],
+    // These only end a test that hangs. They are above the deadline of `eventually`, whose error says more.
+    testTimeout: 600_000,
+    hookTimeout: 600_000,
     projects: [
       {
         extends: true,
@@ -74,8 +79,7 @@ export default defineConfig({
           include: ["interop/**/*.test.ts"],
           // Clusters of several processes, which wait more than they compute.
           maxWorkers: 2,
-          // A busy machine can delay a real program too long. The summary names tests that passed only when repeated.
-          retry: 1,
+          setupFiles: ["./interop/harness/setup.ts"],
           sequence: { groupOrder: 3 },
         },
       },

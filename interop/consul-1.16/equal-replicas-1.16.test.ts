@@ -68,7 +68,7 @@ describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16", () => {
     { leader: ROLLCALL, follower: CONSUL },
   ])(
     "random writes of all kinds leave equal states, with $leader.name as the leader",
-    { timeout: 120_000 + SEQUENCES * 2000, retry: 0 },
+    { timeout: 120_000 + SEQUENCES * 2000 },
     async ({ leader, follower }) => {
       await using fleet = await startCluster(leader, follower);
       const recording = process.env["RECORD"] === "1" ? new MoveRecording() : undefined;
@@ -95,7 +95,7 @@ describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16", () => {
 
   test.each(["accepts", "dials"])(
     "a peering that the Consul leader %s leaves equal states, and no imported instance in local results",
-    { timeout: 240_000, retry: 0 },
+    { timeout: 240_000 },
     async (role) => {
       await using fleet = await startCluster(CONSUL, ROLLCALL);
       const other = {

@@ -130,7 +130,7 @@ describe.skipIf(CONSUL_1_16 === undefined).each(["defaults", "ACLs and TLS"])("w
     ["rollcall-1.16", "consul-1.16"],
   ] as const)(
     "a snapshot moves from %s to %s and back",
-    { timeout: 300_000, retry: 0 },
+    { timeout: 300_000 },
     async (first, second) => {
       using certificates = new Certificates();
       await certificates.createCa();

@@ -1,4 +1,4 @@
-/** Creates certificates with `consul tls`. */
+/** Creates certificates with `consul tls` of Consul 1.8. Tests that use it need the tag `consul-1_8`. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 /** Path of the program under test. Set `ROLLCALL=dist/rollcall` to test the single executable. */
@@ -52,13 +53,18 @@ export async function run(argv: readonly string[], stdin = ""): Promise<CommandR
 const LOGS = process.env["PROGRAM_LOGS"];
 if (LOGS !== undefined) mkdirSync(LOGS, { recursive: true });
 
-/** A program that runs until the test kills it. */
+/** A program that runs until the test kills it, or until the test file ends. */
 export class Program implements AsyncDisposable {
+  /** The programs that this test file has started, oldest first. */
+  static readonly all: Program[] = [];
+  readonly argv: readonly string[];
   readonly child: ChildProcess;
   output = "";
 
   constructor(argv: readonly string[], env: Record<string, string> = {}) {
     const [command = "", ...args] = argv;
+    Program.all.push(this);
+    this.argv = argv;
     this.child = spawn(command, args, {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, ...env },
@@ -73,10 +79,13 @@ export class Program implements AsyncDisposable {
     this.child.stderr?.on("data", record);
   }
 
+  get isRunning(): boolean {
+    return this.child.exitCode === null && this.child.signalCode === null;
+  }
+
   /** Sends a signal, and resolves with the exit code once the program has exited. */
   async kill(signal: NodeJS.Signals): Promise<number | null> {
-    const { exitCode, signalCode } = this.child;
-    if (exitCode !== null || signalCode !== null) return exitCode;
+    if (!this.isRunning) return this.child.exitCode;
     const closed = once(this.child, "close");
     this.child.kill(signal);
     await closed;
@@ -88,16 +97,19 @@ export class Program implements AsyncDisposable {
   }
 }
 
-/** Polls `read` until `isExpected` accepts the result. The error at the time limit contains the last result or error. */
+/** Far above what a step needs on a busy machine: a deadline only ends a test that has already failed. */
+export const DEADLINE_MS = 120_000;
+
+/** Polls `read` until `isExpected` accepts the result. The error at the deadline contains the last result or error. */
 export async function eventually<T>(
   description: string,
   read: () => Promise<T>,
   isExpected: (result: T) => boolean,
-  limitMs = 20_000,
+  deadlineMs = DEADLINE_MS,
 ): Promise<T> {
-  const end = performance.now() + limitMs;
+  const began = performance.now();
   let last: unknown;
-  while (performance.now() < end) {
+  for (let waitedMs = 0; waitedMs < deadlineMs; waitedMs = performance.now() - began) {
     try {
       const result = await read();
       if (isExpected(result)) return result;
@@ -105,7 +117,8 @@ export async function eventually<T>(
     } catch (error) {
       last = error;
     }
-    await new Promise((resolve) => setTimeout(resolve, 25));
+    // A long wait polls less often, and leaves the processor to the programs.
+    await sleep(Math.min(25 + waitedMs / 10, 250));
   }
   throw new Error(
     `timed out waiting for: ${description}; last result: ${last instanceof Error ? last.message : JSON.stringify(last)}`,

@@ -218,7 +218,7 @@ async function unlink(address: string): Promise<readonly string[]> {
 }
 
 const timeout = 60_000 + SETS * 1000;
-test(`refuses and compiles like Consul (seed ${SEED})`, { timeout, retry: 0 }, async () => {
+test(`refuses and compiles like Consul (seed ${SEED})`, { timeout }, async () => {
   const random = new SimRandom(`config entries ${SEED}`);
   for (let set = 0; set < SETS && unexplained.length < 10; set++) {
     await compareSet(random.fork(String(set)));

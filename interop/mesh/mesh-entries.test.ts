@@ -179,7 +179,7 @@ describe("a server", () => {
   afterAll(() => agent?.[Symbol.asyncDispose]());
 
   const sets = setsOf(40, 2000);
-  const options = { timeout: 60_000 + sets.length * 3000, retry: 0 };
+  const options = { timeout: 60_000 + sets.length * 3000 };
   test.skipIf(CONSUL_1_16 === undefined)(
     "stores and refuses like Consul 1.16",
     options,
@@ -301,7 +301,7 @@ if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh
 const envoySets = setsOf(12, 500);
 test.skipIf(!hasEnvoy)(
   "Envoy accepts the resources",
-  { timeout: 60_000 + envoySets.length * 10_000, retry: 0 },
+  { timeout: 60_000 + envoySets.length * 10_000 },
   async () => {
     const platform = nodePlatform();
     const refusals: unknown[] = [];

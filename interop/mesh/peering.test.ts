@@ -149,7 +149,7 @@ test.for([
 describe.skipIf(CONSUL_1_16 === undefined)("with Consul 1.16.4", () => {
   test.each(["east", "west"])(
     "servers of both programs continue each other's peering as %s, and all agents reach it",
-    { timeout: 300_000, retry: 0 },
+    { timeout: 300_000 },
     async (name) => {
       await using fleet = new ServerFleet([ACL]);
       const [consul, rollcall] = [specOf("consul", CONSUL), specOf("rollcall", ROLLCALL)];

@@ -119,7 +119,7 @@ const leafOf = (service: string, address = HOST) =>
   send<IssuedCertificate>(address, `/v1/agent/connect/ca/leaf/${service}`);
 const rootsOf = (address = HOST) => send<CaRoots>(address, "/v1/connect/ca/roots");
 
-describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000, retry: 0 }, () => {
+describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
   beforeAll(async () => {
     await certificates.createCa();
     await Promise.all([certificates.create("server"), certificates.create("client")]);

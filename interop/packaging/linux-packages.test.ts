@@ -19,7 +19,7 @@ import { eventually, Program, run, type CommandResult } from "../harness/program
 import { buildExecutable } from "./release-files.ts";
 
 const UNIT = "/usr/lib/systemd/system/rollcall.service";
-const LIMIT = { timeout: 300_000, retry: 0 };
+const LIMIT = { timeout: 300_000 };
 
 const root = mkdtempSync(join(tmpdir(), "rollcall-debian-"));
 // The agent's user must be able to enter it.

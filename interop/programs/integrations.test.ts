@@ -75,7 +75,7 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
   afterAll(() => machine[Symbol.asyncDispose]());
 
   // A second attempt would find the tokens and the programs of the first one.
-  const concurrent = { concurrent: true, retry: 0 };
+  const concurrent = { concurrent: true };
 
   test.skipIf(missing.nomad !== undefined)(
     "Nomad runs two sidecars, an exposed check and an ingress gateway; an intention stops the traffic",
@@ -227,7 +227,6 @@ describe.skipIf(missing.machine !== undefined)("a secure cluster", { timeout: 30
 
   test.skipIf(missing.vault !== undefined)(
     "Vault keeps its data through a change of the leader, and of its active instance",
-    { retry: 0 },
     async () => {
       const token = await machine.createToken("vault");
       const ports = [8200, 8210] as const;

@@ -1,0 +1,36 @@
+/** Loopback addresses for the programs of a test file. Each agent has its own address, and so can use the default ports. */
+import { once } from "node:events";
+import { createServer } from "node:net";
+
+/** Addresses that are part of a recording. Each belongs to one test file, and all are in 127.0.0.0/16. */
+export const RECORDED_ADDRESSES = {} as const;
+
+const NETWORK_COUNT = 254;
+/** All hosts have three digits, so that addresses have the same order as texts and as numbers. */
+const FIRST_HOST = 101;
+const HOST_COUNT = 150;
+
+/** Reserves 127.N.0.0/16 until this process exits, by listening on its first address. @returns N */
+async function reserveNetwork(): Promise<number> {
+  for (let attempt = 0; attempt < NETWORK_COUNT; attempt += 1) {
+    const network = 1 + ((process.pid + attempt) % NETWORK_COUNT);
+    try {
+      await once(createServer().listen(8499, `127.${network}.0.1`).unref(), "listening");
+      return network;
+    } catch (error) {
+      // Only Linux has these addresses. On other systems the file must still load, to report its tests as skipped.
+      if (process.platform !== "linux") return network;
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+  throw new Error("all loopback networks are in use; stop other test runs");
+}
+
+const network = await reserveNetwork();
+let addressCount = 0;
+
+/** Returns a new address that no other test file uses, also in other runs. */
+export function nextAddress(): string {
+  const index = addressCount++;
+  return `127.${network}.${1 + Math.floor(index / HOST_COUNT)}.${FIRST_HOST + (index % HOST_COUNT)}`;
+}

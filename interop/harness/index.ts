@@ -1,0 +1,25 @@
+export { nextAddress, RECORDED_ADDRESSES } from "./addresses.ts";
+export {
+  AgentProcess,
+  LIKE_CONSUL_1_8,
+  PROGRAMS,
+  startDevAgent,
+  tagsOf,
+  type AgentOptions,
+  type Implementation,
+} from "./agent-process.ts";
+export { BackgroundWriters } from "./background-writers.ts";
+export { Certificates } from "./certificates.ts";
+export { Cluster, fetchRaftServers, startCluster, type ClusterOptions } from "./cluster.ts";
+export { createDirectory } from "./directories.ts";
+export { http, type HttpResponse } from "./http.ts";
+export {
+  AGENT_NODE,
+  DEADLINE_MS,
+  eventually,
+  Program,
+  ROLLCALL,
+  run,
+  type CommandResult,
+} from "./programs.ts";
+export { CONSUL_1_16, ENVOYS, findProgram, IS_FULL_SIZE } from "./requirements.ts";

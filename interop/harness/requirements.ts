@@ -1,0 +1,80 @@
+/**
+ * The programs and privileges that tests need besides Node. Each is a tag of vitest: a test names its requirements with
+ * `{ tags: ["envoy"] }`, or a file with `@module-tag`, and is skipped and counted if the machine lacks one.
+ */
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { ENVOY_VERSIONS } from "../../src/model/version.ts";
+
+/** The path of Consul 1.16.4, which no package registry has. */
+export const CONSUL_1_16: string | undefined = process.env["CONSUL_1_16"] || undefined;
+
+/** Whether the tests with the tag `long` run, and the others use their full sizes. */
+export const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
+
+/** The commands of the supported releases of Envoy, newest first. */
+export const ENVOYS = ENVOY_VERSIONS.map((release, i) => (i === 0 ? "envoy" : `envoy-${release}`));
+
+/** Returns the path of a file in a directory of `PATH`; undefined if there is none. */
+export function findProgram(name: string): string | undefined {
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  return directories.map((directory) => join(directory, name)).find((path) => existsSync(path));
+}
+
+/** Returns the standard output of a command; undefined if it fails. */
+function outputOf(command: string, ...args: readonly string[]): string | undefined {
+  const { status, stdout } = spawnSync(command, args, { encoding: "utf8" });
+  return status === 0 ? stdout : undefined;
+}
+
+/** Tags that need the program of their name in `PATH`. */
+const COMMANDS = `
+  chromium cni-plugins curl debootstrap dig dnsmasq docker-compose etcd go haproxy helm ip iptables jq kube-apiserver mvn
+  node-consul nomad openssl patroni perl prometheus promtool python-consul python3 rpmbuild runc serf systemd-notify tofu
+  traefik umoci vault wine`
+  .trim()
+  .split(/\s+/);
+
+/** `@module-tag` accepts no dot in a name. */
+const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
+  // Other systems have only one loopback address.
+  "consul-1_8": () =>
+    process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
+  "consul-1_16": () => CONSUL_1_16 !== undefined,
+  /** For `Machines` and for containers. */
+  "root-namespaces": () =>
+    process.getuid?.() === 0 && outputOf("unshare", "--net", "--mount", "ip", "link") !== undefined,
+  /** For `unshare --map-root-user`, which needs no root. */
+  "user-namespaces": () =>
+    outputOf("unshare", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "true") !==
+    undefined,
+};
+
+interface Tag {
+  readonly name: string;
+  readonly skip?: true;
+}
+
+/**
+ * Returns the tags for the configuration of vitest.
+ * @throws {Error} if `REQUIRE_PROGRAMS=1` and the machine lacks a requirement
+ */
+export function requirementTags(): Tag[] {
+  const programs = [...COMMANDS, ...ENVOYS];
+  const missing = [
+    ...programs.filter((name) => findProgram(name) === undefined),
+    ...Object.keys(OTHER_REQUIREMENTS).filter((name) => OTHER_REQUIREMENTS[name]?.() !== true),
+  ];
+  // Only long tests use the releases between the newest and the oldest.
+  const unused = IS_FULL_SIZE ? [] : ENVOYS.slice(1, -1);
+  const needed = missing.filter((name) => !unused.includes(name));
+  if (process.env["REQUIRE_PROGRAMS"] === "1" && needed.length > 0) {
+    throw new Error(`REQUIRE_PROGRAMS is set, but this machine lacks: ${needed.join(", ")}`);
+  }
+  const skipped = [...missing, ...(IS_FULL_SIZE ? [] : ["long"])];
+  // A tag with `skip: false` would override the other tags of a test.
+  return [...programs, ...Object.keys(OTHER_REQUIREMENTS), "long"].map((name) =>
+    skipped.includes(name) ? { name, skip: true } : { name },
+  );
+}

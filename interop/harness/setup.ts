@@ -1,0 +1,32 @@
+/** Runs before each test file of interop/. Prints the logs of programs after a failure, and removes what the file leaves. */
+import { afterAll, beforeEach, type RunnerTask } from "vitest";
+import { deleteDirectories } from "./directories.ts";
+import { Program } from "./programs.ts";
+
+const LINES_PER_PROGRAM = 25;
+const PROGRAMS_PER_FAILURE = 12;
+
+function printLogs(programs: readonly Program[]): void {
+  for (const { argv, child, output, isRunning } of programs.slice(-PROGRAMS_PER_FAILURE)) {
+    const state = isRunning ? "running" : `exited with ${child.exitCode ?? child.signalCode}`;
+    const lines = output.trimEnd().split("\n").slice(-LINES_PER_PROGRAM);
+    const title = `--- ${argv.join(" ").slice(0, 160)} (${state})`;
+    console.error([title, ...lines.map((line) => line.slice(0, 300))].join("\n"));
+  }
+}
+
+beforeEach(({ onTestFailed }) => {
+  const ended = new Set(Program.all.filter(({ isRunning }) => !isRunning));
+  onTestFailed(() => printLogs(Program.all.filter((program) => !ended.has(program))));
+});
+
+const hasFailedHook = (task: RunnerTask): boolean =>
+  task.type === "suite" && (task.result?.errors !== undefined || task.tasks.some(hasFailedHook));
+
+// oxlint-disable-next-line no-empty-pattern -- vitest requires a pattern for the fixtures
+afterAll(async ({}, file) => {
+  if (hasFailedHook(file)) printLogs(Program.all);
+  // `kill` would also wait for children of the program that keep its output open.
+  for (const { child } of Program.all) child.kill("SIGKILL");
+  deleteDirectories();
+});

@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { expect } from "vitest";
 import { readArchive } from "../../src/server/snapshot/index.ts";
 import { decodeSnapshot, type SnapshotContent } from "../../src/server/state/index.ts";
-import { eventually, http } from "./testkit.ts";
+import { http } from "./http.ts";
+import { eventually } from "./programs.ts";
 
 /**
  * The rows of each table by key, and the chunks of incomplete commands. The index in the snapshot's header is omitted, since

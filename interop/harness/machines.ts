@@ -1,24 +1,41 @@
 /**
  * Simulated machines: Linux network namespaces, connected by veth pairs to bridges in a further namespace, the switch.
- * The test's own network is connected too, so that tests reach the machines over HTTP. Needs root.
+ * The test's own network is connected too, so that tests reach the machines over HTTP. Needs the tag `root-namespaces`.
  */
 import { run } from "./programs.ts";
 
-const PREFIX = `rc${process.pid}`;
-const SWITCH = `${PREFIX}-switch`;
-const HOST_LINK = `${PREFIX}h`;
+const NETWORK_COUNT = 250;
 
-async function ip(...commands: readonly string[]): Promise<void> {
-  const { code, stderr } = await run(["ip", "-batch", "-"], commands.join("\n"));
-  if (code !== 0) throw new Error(`ip: ${stderr.trim()}`);
+/** Runs commands of `ip`. @param namespace default: that of the test */
+async function ip(commands: readonly string[], namespace?: string): Promise<void> {
+  const command = ["ip", ...(namespace === undefined ? [] : ["-n", namespace])];
+  const { code, stderr } = await run([...command, "-batch", "-"], commands.join("\n"));
+  if (code !== 0) throw new Error(`${command.join(" ")}: ${stderr.trim()}`);
 }
-const netns = (name: string): string => `${PREFIX}-${name}`;
-const linkOf = (name: string): string => `${PREFIX}${name}`;
 
-/** Returns why this machine cannot create network namespaces; undefined if it can. */
+const hostLinkOf = (network: number): string => `rollcall${network}`;
+/** Returns the name of a machine's port on the switch. */
+const linkOf = (name: string): string => `to-${name}`;
+
+/** Reserves 10.79.N.0/24 by creating its link, whose name only one test can hold. @returns N */
+async function reserveNetwork(): Promise<number> {
+  for (let attempt = 0; attempt < NETWORK_COUNT; attempt += 1) {
+    const network = (process.pid + attempt) % NETWORK_COUNT;
+    const link = hostLinkOf(network);
+    try {
+      await ip([`link add ${link} type veth peer name ${link}p`]);
+      return network;
+    } catch (error) {
+      if (!String(error).includes("File exists")) throw error;
+    }
+  }
+  throw new Error("all networks are in use; delete the links rollcall0 … of killed test runs");
+}
+
+/** @deprecated use the tag `root-namespaces` */
 export async function findNamespaceError(): Promise<string | undefined> {
   try {
-    await ip(`netns add ${SWITCH}`, `netns delete ${SWITCH}`);
+    await ip([`netns add rc${process.pid}`, `netns delete rc${process.pid}`]);
     return undefined;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
@@ -26,40 +43,29 @@ export async function findNamespaceError(): Promise<string | undefined> {
 }
 
 export class Machines implements AsyncDisposable {
+  /** The first three numbers of all addresses. No other test has them, also in other runs. */
+  readonly network: string;
+  /** The address at which the machines reach the test. */
+  readonly hostAddress: string;
   readonly #addresses = new Map<string, string>();
-  readonly #network: string;
+  readonly #number: number;
+  readonly #switch: string;
   #lastHost = 1;
 
-  private constructor(network: string) {
-    this.#network = network;
+  private constructor(number: number, network = `10.79.${number}`) {
+    this.network = network;
+    this.hostAddress = `${network}.1`;
+    this.#number = number;
+    this.#switch = this.#namespaceOf("switch");
   }
 
-  /** @param network the first three numbers of all addresses. Test files run in parallel, so each uses another one. */
-  static async create(names: readonly string[], network = "10.77.0"): Promise<Machines> {
-    const machines = new Machines(network);
-    await ip(
-      `netns add ${SWITCH}`,
-      `link add ${HOST_LINK} type veth peer name host netns ${SWITCH}`,
-      `addr add ${network}.1/24 dev ${HOST_LINK}`,
-      `link set ${HOST_LINK} up`,
-      ...names.flatMap((name) => [
-        `netns add ${netns(name)}`,
-        `link add ${linkOf(name)} netns ${SWITCH} type veth peer name eth0 netns ${netns(name)}`,
-      ]),
-    );
-    // Two bridges: machines on different ones cannot reach each other.
-    await ipInside(SWITCH, [
-      "link add main type bridge",
-      "link add isolated type bridge",
-      "link set main up",
-      "link set isolated up",
-      ...["host", ...names.map(linkOf)].flatMap((port) => [
-        `link set ${port} master main`,
-        `link set ${port} up`,
-      ]),
-    ]);
-    for (const name of names) await ipInside(netns(name), ["link set lo up", "link set eth0 up"]);
-    for (const name of names) await machines.changeAddress(name);
+  /**
+   * @param names each has at most 12 characters
+   * @param deprecatedNetwork omit it, and read `network` or `hostAddress`
+   */
+  static async create(names: readonly string[], deprecatedNetwork?: string): Promise<Machines> {
+    const machines = new Machines(await reserveNetwork(), deprecatedNetwork);
+    await machines.#connect(names);
     return machines;
   }
 
@@ -70,27 +76,25 @@ export class Machines implements AsyncDisposable {
   /** Gives a machine an address that has not been used before. */
   async changeAddress(name: string): Promise<void> {
     this.#lastHost += 1;
-    const address = `${this.#network}.${this.#lastHost}`;
+    const address = `${this.network}.${this.#lastHost}`;
     const previous = this.#addresses.get(name);
-    await ipInside(netns(name), [
-      ...(previous === undefined ? [] : [`addr del ${previous}/24 dev eth0`]),
-      `addr add ${address}/24 dev eth0`,
-    ]);
+    const removal = previous === undefined ? [] : [`addr del ${previous}/24 dev eth0`];
+    await ip([...removal, `addr add ${address}/24 dev eth0`], this.#namespaceOf(name));
     this.#addresses.set(name, address);
   }
 
   /** Partitions these machines from all others, until `heal`. */
   async isolate(names: readonly string[]): Promise<void> {
-    await ipInside(
-      SWITCH,
+    await ip(
       names.map((name) => `link set ${linkOf(name)} master isolated`),
+      this.#switch,
     );
   }
 
   async heal(names: readonly string[]): Promise<void> {
-    await ipInside(
-      SWITCH,
+    await ip(
       names.map((name) => `link set ${linkOf(name)} master main`),
+      this.#switch,
     );
   }
 
@@ -101,8 +105,9 @@ export class Machines implements AsyncDisposable {
     const others = [...this.#addresses.keys()].filter((other) => other !== name);
     const forEachLink = async (commandFor: (address: string) => string): Promise<void> => {
       const commands = others.map((other) => commandFor(this.address(other)));
-      await ipInside(netns(name), commands);
-      for (const other of others) await ipInside(netns(other), [commandFor(this.address(name))]);
+      await ip(commands, this.#namespaceOf(name));
+      for (const other of others)
+        await ip([commandFor(this.address(name))], this.#namespaceOf(other));
     };
     // No interface has this hardware address.
     await forEachLink(
@@ -113,21 +118,45 @@ export class Machines implements AsyncDisposable {
 
   /** Returns the command to put before another one to run it on a machine. */
   commandPrefix(name: string): readonly string[] {
-    return ["ip", "netns", "exec", netns(name)];
+    return ["ip", "netns", "exec", this.#namespaceOf(name)];
   }
 
   /** Returns the path of a machine's network namespace, which a container can join. */
   namespacePath(name: string): string {
-    return `/run/netns/${netns(name)}`;
+    return `/run/netns/${this.#namespaceOf(name)}`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const names = [...this.#addresses.keys()].map(netns);
-    await ip(...[...names, SWITCH].map((name) => `netns delete ${name}`));
+    const namespaces = [...this.#addresses.keys()].map((name) => this.#namespaceOf(name));
+    await ip([...namespaces, this.#switch].map((namespace) => `netns delete ${namespace}`));
   }
-}
 
-async function ipInside(namespace: string, commands: readonly string[]): Promise<void> {
-  const { code, stderr } = await run(["ip", "-n", namespace, "-batch", "-"], commands.join("\n"));
-  if (code !== 0) throw new Error(`ip -n ${namespace}: ${stderr.trim()}`);
+  #namespaceOf(name: string): string {
+    return `rc${process.pid}-${this.#number}-${name}`;
+  }
+
+  async #connect(names: readonly string[]): Promise<void> {
+    const hostLink = hostLinkOf(this.#number);
+    await ip([
+      `netns add ${this.#switch}`,
+      `link set ${hostLink}p netns ${this.#switch} name host`,
+      `addr add ${this.hostAddress}/24 dev ${hostLink}`,
+      `link set ${hostLink} up`,
+      ...names.flatMap((name) => [
+        `netns add ${this.#namespaceOf(name)}`,
+        `link add ${linkOf(name)} netns ${this.#switch} type veth peer name eth0 netns ${this.#namespaceOf(name)}`,
+      ]),
+    ]);
+    // Two bridges: machines on different ones cannot reach each other.
+    const bridges = ["main", "isolated"].flatMap((bridge) => [
+      `link add ${bridge} type bridge`,
+      `link set ${bridge} up`,
+    ]);
+    const ports = ["host", ...names.map(linkOf)].map((port) => `link set ${port} master main up`);
+    await ip([...bridges, ...ports], this.#switch);
+    for (const name of names) {
+      await ip(["link set lo up", "link set eth0 up"], this.#namespaceOf(name));
+      await this.changeAddress(name);
+    }
+  }
 }

@@ -1,5 +1,5 @@
 /** Writes every kind of Raft log entry that works without ACLs, through the HTTP API of one agent. */
-import { http, type HttpResponse } from "./testkit.ts";
+import { http, type HttpResponse } from "./http.ts";
 
 /** A value that is too long for one log entry, so that it is split. Needs `limits { kv_max_value_size }`. */
 const LONG_VALUE = "0123456789abcdef".repeat(40_960);

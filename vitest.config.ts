@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
+import { DEADLINE_MS } from "./interop/harness/programs.ts";
 import { requirementTags } from "./interop/harness/requirements.ts";
 
 /** Simulations of whole clusters, which take minutes. */
@@ -80,6 +81,7 @@ export default defineConfig({
           // Clusters of several processes, which wait more than they compute.
           maxWorkers: 2,
           setupFiles: ["./interop/harness/setup.ts"],
+          expect: { poll: { timeout: DEADLINE_MS } },
           sequence: { groupOrder: 3 },
         },
       },

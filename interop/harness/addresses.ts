@@ -34,3 +34,14 @@ export function nextAddress(): string {
   const index = addressCount++;
   return `127.${network}.${1 + Math.floor(index / HOST_COUNT)}.${FIRST_HOST + (index % HOST_COUNT)}`;
 }
+
+/** Above the ports of sidecars. All networks together stay below the ephemeral ports, which start at 32768. */
+const FIRST_PORT = 22_000;
+const PORTS_PER_NETWORK = 40;
+let portCount = 0;
+
+/** Returns a new port that no other test file uses, for a listener that must be on 127.0.0.1. @throws {Error} after 40 ports */
+export function nextPort(): number {
+  if (portCount === PORTS_PER_NETWORK) throw new Error("this test file has used all its ports");
+  return FIRST_PORT + network * PORTS_PER_NETWORK + portCount++;
+}

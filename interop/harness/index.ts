@@ -1,4 +1,4 @@
-export { nextAddress, RECORDED_ADDRESSES } from "./addresses.ts";
+export { nextAddress, nextPort, RECORDED_ADDRESSES } from "./addresses.ts";
 export {
   AgentProcess,
   LIKE_CONSUL_1_8,

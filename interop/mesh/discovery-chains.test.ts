@@ -1,41 +1,29 @@
 /**
  * Writes random sets of config entries to Rollcall and to a real Consul server. Both must refuse the same changes with the same
- * text, and compile the same discovery chains. Without Consul 1.16 it runs 1.8.7, whose texts differ. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
+ * text, and compile the same discovery chains. The texts of Consul 1.8.7 differ. `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
  */
 import { isDeepStrictEqual } from "node:util";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
+import { expect, test } from "vitest";
 import { decodeConfigEntry, normalizeConfigEntry } from "../../src/connect/config-entries/index.ts";
 import { compileDiscoveryChain, type FindEntry } from "../../src/connect/discovery-chain/index.ts";
 import { messageOf } from "../../src/errors/index.ts";
 import type { IngressGateway } from "../../src/model/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
+import { IS_FULL_SIZE, tagsOf, type AgentProcess, type Implementation } from "../harness/index.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 import { RandomConfigEntries, SERVICES, type RandomEntry } from "./random-config-entries.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, http, LIKE_CONSUL_1_8, Program, startAgentAt } from "../harness/testkit.ts";
 
-const SETS = Number(process.env["FUZZ_RUNS"] ?? 200);
+const SETS = Number(process.env["FUZZ_RUNS"] ?? (IS_FULL_SIZE ? 200 : 100));
 const SEED = process.env["SEED"] ?? "1";
-const ROLLCALL = "127.0.26.21";
-const CONSUL = "127.0.26.22";
 
-let agent: Agent;
-let consul: Program;
-beforeAll(async () => {
-  const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, "-log-level=err"];
-  consul = new Program([CONSUL_1_16 ?? "consul", "agent", "-dev", ...flags]);
-  agent = await startAgentAt(ROLLCALL, CONSUL_1_16 === undefined ? [LIKE_CONSUL_1_8] : []);
-  await eventually(
-    "both servers have a certificate authority",
-    () => send("GET", "/v1/discovery-chain/a"),
-    ({ ours, theirs }) => ours.status === 200 && theirs.status === 200,
-    60_000,
-  );
-}, 90_000);
-afterAll(async () => {
-  await consul[Symbol.asyncDispose]();
-  await agent[Symbol.asyncDispose]();
-});
+/** The two servers of a test, and the results of their comparison. */
+interface Comparison {
+  readonly rollcall: AgentProcess;
+  readonly consul: AgentProcess;
+  /** The number of pairs of responses, by verdict. */
+  readonly counts: Record<string, number>;
+  readonly unexplained: string[];
+}
 
 interface Outcome {
   readonly status: number;
@@ -48,10 +36,15 @@ interface Outcomes {
 }
 
 /** Sends a request to both servers. Removes what depends on the cluster: indexes, the trust domain, and virtual IPs. */
-async function send(method: string, path: string, json?: object): Promise<Outcomes> {
+async function send(
+  { rollcall, consul }: Comparison,
+  method: string,
+  path: string,
+  json?: object,
+): Promise<Outcomes> {
   const request = { method, ...(json === undefined ? {} : { body: JSON.stringify(json) }) };
-  const outcomeOf = async (address: string): Promise<Outcome> => {
-    const { status, body } = await http(address, path, request);
+  const outcomeOf = async (agent: AgentProcess): Promise<Outcome> => {
+    const { status, body } = await agent.request(path, request);
     if (status !== 200) return { status, body };
     const text = body
       .replaceAll(/[0-9a-f-]{36}\.consul/g, "TRUST_DOMAIN")
@@ -59,7 +52,7 @@ async function send(method: string, path: string, json?: object): Promise<Outcom
       .replaceAll(/240\.0\.\d+\.\d+/g, "VIRTUAL_IP");
     return { status, body: JSON.parse(text) as unknown };
   };
-  const [ours, theirs] = await Promise.all([outcomeOf(ROLLCALL), outcomeOf(CONSUL)]);
+  const [ours, theirs] = await Promise.all([outcomeOf(rollcall), outcomeOf(consul)]);
   return { ours, theirs };
 }
 
@@ -91,6 +84,8 @@ interface Difference {
   readonly name: string;
   /** The version of Consul that responds like Rollcall; undefined if none is known. */
   readonly since?: string;
+  /** Default: all versions of Consul. */
+  readonly onlyWith?: Implementation;
   /** @param changed the entries as they would be after the change */
   readonly explains: (outcomes: Outcomes, changed: Entries, request: string) => boolean;
 }
@@ -99,11 +94,11 @@ const DIFFERENCES: readonly Difference[] = [
   {
     name: "Consul 1.8 has other texts, permits a service twice in a listener, and names the namespace in routes with methods",
     since: "1.11",
+    onlyWith: "consul-1.8",
     explains: ({ ours, theirs }) =>
-      CONSUL_1_16 === undefined &&
-      ((ours.status === 500 && theirs.status === 500) ||
-        String(ours.body).includes("cannot be added multiple times") ||
-        isDeepStrictEqual(withoutNamespaces(ours), withoutNamespaces(theirs))),
+      (ours.status === 500 && theirs.status === 500) ||
+      String(ours.body).includes("cannot be added multiple times") ||
+      isDeepStrictEqual(withoutNamespaces(ours), withoutNamespaces(theirs)),
   },
   {
     name: "Consul 1.16.4 validates new proxy-defaults as if their protocol were TCP",
@@ -139,21 +134,26 @@ const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
-const counts: Record<string, number> = {};
-const unexplained: string[] = [];
-
 /** Counts a pair of responses, and records a difference that the table does not explain. */
-function compare(request: string, outcomes: Outcomes, entries: Entries): void {
+function compare(
+  { consul, counts, unexplained }: Comparison,
+  request: string,
+  outcomes: Outcomes,
+  entries: Entries,
+): void {
+  const known = DIFFERENCES.filter(
+    ({ onlyWith }) => !onlyWith || onlyWith === consul.implementation,
+  );
   const same = outcomes.ours.status === 200 ? "same success" : "same refusal";
   const name = isDeepStrictEqual(outcomes.ours, outcomes.theirs)
     ? same
-    : DIFFERENCES.find(({ explains }) => explains(outcomes, entries, request))?.name;
+    : known.find(({ explains }) => explains(outcomes, entries, request))?.name;
   if (name !== undefined) counts[name] = (counts[name] ?? 0) + 1;
   else unexplained.push(JSON.stringify({ request, ...outcomes, entries: [...entries.values()] }));
 }
 
 /** Writes the entries of a set, deletes some, and reads all chains. Stops when only one server accepts a change. */
-async function compareSet(random: SimRandom): Promise<void> {
+async function compareSet(comparison: Comparison, random: SimRandom): Promise<void> {
   const generator = new RandomConfigEntries(random);
   const written = generator.entries();
   const deleted = written.filter(() => random.float() < 0.1);
@@ -164,19 +164,19 @@ async function compareSet(random: SimRandom): Promise<void> {
     const changed = new Map(entries).set(key, entry);
     if (isDeleted) changed.delete(key);
     const outcomes = await (isDeleted
-      ? send("DELETE", `/v1/config/${key}`)
-      : send("PUT", "/v1/config", entry));
-    compare(`${isDeleted ? "DELETE" : "PUT"} ${key}`, outcomes, changed);
+      ? send(comparison, "DELETE", `/v1/config/${key}`)
+      : send(comparison, "PUT", "/v1/config", entry));
+    compare(comparison, `${isDeleted ? "DELETE" : "PUT"} ${key}`, outcomes, changed);
     if (outcomes.ours.status !== outcomes.theirs.status) return;
     if (outcomes.ours.status === 200) entries = changed;
   }
   for (const service of SERVICES) {
     const path = `/v1/discovery-chain/${service}`;
-    compare(`GET ${path}`, await send("GET", path), entries);
+    compare(comparison, `GET ${path}`, await send(comparison, "GET", path), entries);
     const query = random.float() < 0.5 ? "" : "?compile-dc=dc2";
     const overrides = generator.overrides();
     const request = `POST ${path}${query} ${JSON.stringify(overrides)}`;
-    compare(request, await send("POST", path + query, overrides), entries);
+    compare(comparison, request, await send(comparison, "POST", path + query, overrides), entries);
   }
 }
 
@@ -192,40 +192,53 @@ const KINDS = [
 ];
 
 /** An entry can be deleted only after those that need it, so that this can take several rounds. */
-async function deleteAll(address: string): Promise<void> {
+async function deleteAll(agent: AgentProcess): Promise<void> {
   let paths: string[] = [];
   for (const kind of KINDS) {
-    const entries = (await http(address, `/v1/config/${kind}`)).json() as readonly RandomEntry[];
+    const entries = (await agent.request(`/v1/config/${kind}`)).json() as readonly RandomEntry[];
     paths.push(...entries.map(({ Name }) => `/v1/config/${kind}/${Name}`));
   }
   for (let round = 0; paths.length > 0; round++) {
-    expect(round, `${address} does not delete ${paths.join(", ")}`).toBeLessThan(ROUNDS_MAX);
+    expect(round, `${agent.name} does not delete ${paths.join(", ")}`).toBeLessThan(ROUNDS_MAX);
     const refused: string[] = [];
     for (const path of paths) {
-      if ((await http(address, path, { method: "DELETE" })).status !== 200) refused.push(path);
+      if ((await agent.request(path, { method: "DELETE" })).status !== 200) refused.push(path);
     }
-    paths = refused.length < paths.length ? refused : [...refused, ...(await unlink(address))];
+    paths = refused.length < paths.length ? refused : [...refused, ...(await unlink(agent))];
   }
 }
 
 /** Replaces resolvers, which can need each other, by ones without references. Returns their paths. */
-async function unlink(address: string): Promise<readonly string[]> {
+async function unlink(agent: AgentProcess): Promise<readonly string[]> {
   for (const Name of SERVICES) {
     const body = JSON.stringify({ Kind: "service-resolver", Name, Subsets: { v1: {}, v2: {} } });
-    await http(address, "/v1/config", { method: "PUT", body });
+    await agent.request("/v1/config", { method: "PUT", body });
   }
   return SERVICES.map((name) => `/v1/config/service-resolver/${name}`);
 }
 
-const timeout = 60_000 + SETS * 1000;
-test(`refuses and compiles like Consul (seed ${SEED})`, { timeout }, async () => {
-  const random = new SimRandom(`config entries ${SEED}`);
-  for (let set = 0; set < SETS && unexplained.length < 10; set++) {
-    await compareSet(random.fork(String(set)));
-    await Promise.all([ROLLCALL, CONSUL].map(deleteAll));
-  }
-  console.log(`${SETS} sets`, counts);
-  expect(unexplained.join("\n")).toBe("");
-  expect(counts["same success"]).toBeGreaterThan(SETS * 10);
-  expect(counts["same refusal"]).toBeGreaterThan(SETS);
-});
+for (const [ours, theirs] of [
+  ["rollcall-1.8", "consul-1.8"],
+  ["rollcall", "consul-1.16"],
+] as const) {
+  test(
+    `refuses and compiles like ${theirs} (seed ${SEED})`,
+    { tags: tagsOf(theirs), timeout: 600_000 + SETS * 1000 },
+    async () => {
+      const flags = ["-log-level=err"];
+      await using rollcall = await startMeshAgent({ implementation: ours, flags });
+      await using consul = await startMeshAgent({ implementation: theirs, flags });
+      const comparison: Comparison = { rollcall, consul, counts: {}, unexplained: [] };
+      const { counts, unexplained } = comparison;
+      const random = new SimRandom(`config entries ${SEED}`);
+      for (let set = 0; set < SETS && unexplained.length < 10; set++) {
+        await compareSet(comparison, random.fork(String(set)));
+        await Promise.all([rollcall, consul].map(deleteAll));
+      }
+      console.log(`${SETS} sets`, counts);
+      expect(unexplained.join("\n")).toBe("");
+      expect(counts["same success"]).toBeGreaterThan(SETS * 10);
+      expect(counts["same refusal"]).toBeGreaterThan(SETS);
+    },
+  );
+}

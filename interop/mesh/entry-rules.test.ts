@@ -10,11 +10,11 @@ import { compileDiscoveryChain } from "../../src/connect/discovery-chain/index.t
 import { DiscoveryChain, jsonEncoder, recordOfEntry } from "../../src/model/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { Store } from "../../src/server/state/index.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, http, Program } from "../harness/testkit.ts";
+import { http, nextAddress } from "../harness/index.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 
 const SETS = Number(process.env["FUZZ_RUNS"] ?? 100);
-const CONSUL = "127.0.26.25";
+const CONSUL = nextAddress();
 const RECORDING = new URL("../testdata/entry-rules-1.16.json", import.meta.url);
 const SERVICES = ["a", "b", "c"];
 
@@ -192,48 +192,35 @@ async function sendSet(random: SimRandom): Promise<ChangeSet> {
   return { changes, chains };
 }
 
-describe.skipIf(CONSUL_1_16 === undefined)("Consul 1.16", () => {
-  test("refuses and compiles like the state store", { timeout: 60_000 + SETS * 3000 }, async () => {
-    await using _consul = new Program([
-      CONSUL_1_16 ?? "",
-      "agent",
-      "-dev",
-      `-bind=${CONSUL}`,
-      `-client=${CONSUL}`,
-      "-log-level=err",
-    ]);
-    const intention = {
-      method: "PUT",
-      body: '{"Kind":"service-intentions","Name":"x","Sources":[{"Name":"y","Action":"deny"}]}',
-    };
-    await eventually(
-      "intentions can be written",
-      () => http(CONSUL, "/v1/config", intention),
-      ({ status }) => status === 200,
-      60_000,
-    );
-    await eventually(
-      "the CA exists",
-      () => http(CONSUL, "/v1/discovery-chain/a"),
-      ({ status }) => status === 200,
-      60_000,
-    );
-    const empty = Buffer.from(
-      await (await fetch(`http://${CONSUL}:8500/v1/snapshot`)).arrayBuffer(),
-    );
-    const firsts = new Map<string, ChangeSet>();
-    for (let at = 0; at < SETS; at += 1) {
-      const set = await sendSet(new SimRandom(`entry rules ${at}`));
-      expectSameState(set);
-      for (const { refusal = "" } of set.changes) {
-        const kind = refusal.replaceAll(/"[^"]*"|\[.*\]|name: \w+/g, "");
-        if (!firsts.has(kind)) firsts.set(kind, set);
+describe("Consul 1.16", { tags: ["consul-1_16"] }, () => {
+  test(
+    "refuses and compiles like the state store",
+    { timeout: 600_000 + SETS * 3000 },
+    async () => {
+      await startMeshAgent({
+        implementation: "consul-1.16",
+        address: CONSUL,
+        flags: ["-log-level=err"],
+      });
+      const empty = Buffer.from(
+        await (await fetch(`http://${CONSUL}:8500/v1/snapshot`)).arrayBuffer(),
+      );
+      const firsts = new Map<string, ChangeSet>();
+      for (let at = 0; at < SETS; at += 1) {
+        const set = await sendSet(new SimRandom(`entry rules ${at}`));
+        expectSameState(set);
+        for (const { refusal = "" } of set.changes) {
+          const kind = refusal.replaceAll(/"[^"]*"|\[.*\]|name: \w+/g, "");
+          if (!firsts.has(kind)) firsts.set(kind, set);
+        }
+        // Entries can need each other, so that they cannot be deleted.
+        expect((await http(CONSUL, "/v1/snapshot", { method: "PUT", body: empty })).status).toBe(
+          200,
+        );
       }
-      // Entries can need each other, so that they cannot be deleted.
-      expect((await http(CONSUL, "/v1/snapshot", { method: "PUT", body: empty })).status).toBe(200);
-    }
-    console.log([...firsts.keys()]);
-    const lines = [...new Set(firsts.values())].map((set) => JSON.stringify(set));
-    if (process.env["RECORD"] === "1") writeFileSync(RECORDING, `[\n${lines.join(",\n")}\n]\n`);
-  });
+      console.log([...firsts.keys()]);
+      const lines = [...new Set(firsts.values())].map((set) => JSON.stringify(set));
+      if (process.env["RECORD"] === "1") writeFileSync(RECORDING, `[\n${lines.join(",\n")}\n]\n`);
+    },
+  );
 });

@@ -7,8 +7,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { Agent as HttpAgent, request } from "node:http";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
+import { beforeAll, describe, expect, test } from "vitest";
 import { agentWith } from "../../src/agent/mesh/testkit.ts";
 import { EntryList } from "../../src/connect/config-entries/testkit.ts";
 import {
@@ -24,15 +23,21 @@ import { DEFAULT_SERVICE, type NodeService } from "../../src/model/index.ts";
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import {
+  eventually,
+  IS_FULL_SIZE,
+  nextAddress,
+  nextPort,
+  Program,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { startMeshAgent, waitForMesh } from "./mesh-agent.ts";
 import type { RandomEntry } from "./random-config-entries.ts";
 import { randomGatewayEntries } from "./random-gateway-entries.ts";
 import { RandomMeshEntries } from "./random-mesh-entries.ts";
-import { eventually, Program, run, startAgentAt } from "../harness/testkit.ts";
 
-const [ROLLCALL, CONSUL, ENVOY] = ["127.0.26.32", "127.0.26.33", "127.0.26.34"];
+const ENVOY = nextAddress();
 const RECORDING = new URL("../testdata/mesh-entries-1.16.json", import.meta.url);
-const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 const [PART = 1, PARTS = 1] = (process.env["PART"] ?? "1/1").split("/").map(Number);
 
 /** Returns the numbers of the sets. */
@@ -108,7 +113,12 @@ interface Result {
 }
 
 /** Sends the changes, reads what is stored, and deletes it. */
-async function apply(address: string, changes: readonly Change[], empty: Buffer): Promise<Result> {
+async function apply(
+  agent: AgentProcess,
+  changes: readonly Change[],
+  empty: Buffer,
+): Promise<Result> {
+  const { address } = agent;
   const errors: string[] = [];
   const written = new Set<string>();
   for (const { method, entry } of changes) {
@@ -137,28 +147,19 @@ async function apply(address: string, changes: readonly Change[], empty: Buffer)
   // Entries can need each other.
   if (remaining.length > 0) {
     await http(address, "/v1/snapshot", { method: "PUT", body: empty });
-    await waitForIntentions(address);
+    await waitForMesh(agent);
   }
   return { errors, stored };
 }
 
-async function waitForIntentions(address: string): Promise<void> {
-  const entry = { Kind: "service-intentions", Name: "x", Sources: [{ Name: "y", Action: "deny" }] };
-  await eventually(
-    "intentions can be written",
-    () => http(address, "/v1/config", { method: "PUT", body: JSON.stringify(entry) }),
-    ({ status }) => status === 200,
-    60_000,
-  );
-}
-
 /** Returns a function that applies a set to the empty server. */
-async function connect(address: string): Promise<(changes: readonly Change[]) => Promise<Result>> {
-  await waitForIntentions(address);
+async function connect(
+  agent: AgentProcess,
+): Promise<(changes: readonly Change[]) => Promise<Result>> {
   const empty = Buffer.from(
-    await (await fetch(`http://${address}:8500/v1/snapshot`)).arrayBuffer(),
+    await (await fetch(`http://${agent.address}:8500/v1/snapshot`)).arrayBuffer(),
   );
-  return (changes) => apply(address, changes, empty);
+  return (changes) => apply(agent, changes, empty);
 }
 
 /** Has a `+` for each accepted change, and a digest of each stored entry. */
@@ -170,51 +171,43 @@ const summarize = ({ errors, stored }: Result): readonly string[] => [
 ];
 
 describe("a server", () => {
-  let agent: Agent;
+  const flags = ["-log-level=err"];
   let applyOurs: Awaited<ReturnType<typeof connect>>;
   beforeAll(async () => {
-    agent = await startAgentAt(ROLLCALL);
-    applyOurs = await connect(ROLLCALL);
-  }, 90_000);
-  afterAll(() => agent?.[Symbol.asyncDispose]());
+    applyOurs = await connect(await startMeshAgent({ flags }));
+  });
 
   const sets = setsOf(40, 2000);
-  const options = { timeout: 60_000 + sets.length * 3000 };
-  test.skipIf(CONSUL_1_16 === undefined)(
-    "stores and refuses like Consul 1.16",
-    options,
-    async () => {
-      const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, "-log-level=err"];
-      await using consul = new Program([CONSUL_1_16 ?? "", "agent", "-dev", ...flags]);
-      const applyTheirs = await connect(CONSUL);
-      const counts = { stored: 0, "refused with the same text": 0, "refused with another text": 0 };
-      const lines: string[] = [];
-      for (const set of sets) {
-        const changes = changesOf(set);
-        const [ours, theirs] = await Promise.all([
-          applyOurs(changes),
-          applyTheirs(changes).catch((cause: unknown) => {
-            throw new Error(`Consul fails in set ${set}: ${consul.output.slice(-3000)}`, { cause });
-          }),
-        ]);
-        const differing = changes
-          .map((change, at) => ({ ...change, ours: ours.errors[at], theirs: theirs.errors[at] }))
-          .find((one) => (one.ours === "") !== (one.theirs === ""));
-        expect.soft(JSON.stringify(differing), `set ${set}`).toBeUndefined();
-        if (differing === undefined) expect.soft(ours.stored, `set ${set}`).toEqual(theirs.stored);
-        for (const [at, error] of ours.errors.entries()) {
-          const wording = error === theirs.errors[at] ? "the same" : "another";
-          counts[error === "" ? "stored" : (`refused with ${wording} text` as const)] += 1;
-        }
-        lines.push(JSON.stringify(summarize(theirs).join(" ")));
+  const options = { tags: ["consul-1_16"], timeout: 600_000 + sets.length * 3000 };
+  test("stores and refuses like Consul 1.16", options, async () => {
+    await using consul = await startMeshAgent({ implementation: "consul-1.16", flags });
+    const applyTheirs = await connect(consul);
+    const counts = { stored: 0, "refused with the same text": 0, "refused with another text": 0 };
+    const lines: string[] = [];
+    for (const set of sets) {
+      const changes = changesOf(set);
+      const [ours, theirs] = await Promise.all([
+        applyOurs(changes),
+        applyTheirs(changes).catch((cause: unknown) => {
+          throw new Error(`Consul fails in set ${set}: ${consul.output.slice(-3000)}`, { cause });
+        }),
+      ]);
+      const differing = changes
+        .map((change, at) => ({ ...change, ours: ours.errors[at], theirs: theirs.errors[at] }))
+        .find((one) => (one.ours === "") !== (one.theirs === ""));
+      expect.soft(JSON.stringify(differing), `set ${set}`).toBeUndefined();
+      if (differing === undefined) expect.soft(ours.stored, `set ${set}`).toEqual(theirs.stored);
+      for (const [at, error] of ours.errors.entries()) {
+        const wording = error === theirs.errors[at] ? "the same" : "another";
+        counts[error === "" ? "stored" : (`refused with ${wording} text` as const)] += 1;
       }
-      console.log(`${sets.length} sets`, counts);
-      if (process.env["RECORD"] === "1")
-        writeFileSync(RECORDING, `[\n  ${lines.join(",\n  ")}\n]\n`);
-    },
-  );
+      lines.push(JSON.stringify(summarize(theirs).join(" ")));
+    }
+    console.log(`${sets.length} sets`, counts);
+    if (process.env["RECORD"] === "1") writeFileSync(RECORDING, `[\n  ${lines.join(",\n  ")}\n]\n`);
+  });
 
-  test("stores and refuses as recorded", { timeout: 180_000 }, async () => {
+  test("stores and refuses as recorded", async () => {
     const recorded = JSON.parse(readFileSync(RECORDING, "utf8")) as readonly string[];
     expect(recorded.length).toBeGreaterThan(0);
     for (const [set, line] of recorded.entries()) {
@@ -232,7 +225,7 @@ const PROXIES: readonly NodeService[] = [
       {
         Mode: "transparent",
         LocalServicePort: 1,
-        TransparentProxy: { OutboundListenerPort: 25_634, DialedDirectly: false },
+        TransparentProxy: { OutboundListenerPort: nextPort(), DialedDirectly: false },
         Upstreams: [upstreamTo("b", 18_001, { LocalBindAddress: ENVOY })],
       },
       OWN,
@@ -294,14 +287,10 @@ const BOOTSTRAP = {
   },
 };
 
-const probe = await run(["envoy", "--version"]).catch(String);
-const hasEnvoy = typeof probe !== "string" && probe.code === 0;
-if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
-
 const envoySets = setsOf(12, 500);
-test.skipIf(!hasEnvoy)(
+test(
   "Envoy accepts the resources",
-  { timeout: 60_000 + envoySets.length * 10_000 },
+  { tags: ["envoy"], timeout: 600_000 + envoySets.length * 10_000 },
   async () => {
     const platform = nodePlatform();
     const refusals: unknown[] = [];
@@ -342,7 +331,7 @@ test.skipIf(!hasEnvoy)(
       JSON.stringify(BOOTSTRAP),
       ...flags,
     ]);
-    await eventually("Envoy connects", async () => subscriber, Boolean, 60_000);
+    await eventually("Envoy connects", async () => subscriber, Boolean);
     const seen = new Set<string>();
     for (const set of envoySets) {
       const all = await resourcesOf(set);

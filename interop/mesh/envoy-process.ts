@@ -1,0 +1,31 @@
+/** Runs Envoy with the command `connect envoy`. Tests that use it need the tag `envoy`. */
+import { Program, PROGRAMS, type Implementation } from "../harness/index.ts";
+
+interface EnvoyOptions {
+  /** The program that runs the command. Default: `rollcall`. */
+  readonly implementation?: Implementation;
+  /** Flags of Envoy itself. */
+  readonly envoyFlags?: readonly string[];
+}
+
+/** Starts Envoy for a proxy of the agent at this address. Its admin port is at the same address. */
+export function startEnvoy(
+  address: string,
+  adminPort: number,
+  flags: readonly string[],
+  { implementation = "rollcall", envoyFlags = [] }: EnvoyOptions = {},
+): Program {
+  return new Program([
+    PROGRAMS[implementation],
+    "connect",
+    "envoy",
+    `-http-addr=${address}:8500`,
+    `-admin-bind=${address}:${adminPort}`,
+    ...(implementation === "consul-1.16" ? ["-ignore-envoy-compatibility"] : []),
+    ...flags,
+    "--",
+    "--concurrency",
+    "1",
+    ...envoyFlags,
+  ]);
+}

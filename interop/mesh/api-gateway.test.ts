@@ -1,19 +1,21 @@
-/** A real Envoy as an API gateway in front of real sidecars, with ACLs that deny by default. */
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+/**
+ * A real Envoy as an API gateway in front of real sidecars, with ACLs that deny by default.
+ * @module-tag envoy
+ */
+import { renameSync, writeFileSync } from "node:fs";
 import { createServer, request as plainRequest, type Server } from "node:http";
 import { request as secureRequest, type RequestOptions } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
+import { createDirectory, eventually, http, nextAddress } from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 import { selfSigned } from "./random-gateway-entries.ts";
-import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "../harness/testkit.ts";
 
-const HOST = "127.0.52.1";
+const HOST = nextAddress();
 const MANAGEMENT = "5e2f0c1a-52aa-4b52-8c52-0123456789ab";
 const [HTTP_PORT, HTTPS_PORT, TCP_PORT, FILES_PORT] = [8080, 8443, 8090, 8444];
-const probe = await run(["envoy", "--version"]).catch(String);
-const hasEnvoy = typeof probe !== "string" && probe.code === 0;
+const GATEWAY_ADMIN_PORT = 19_003;
 
 const call = (method: string, path: string, json?: object, token = MANAGEMENT) =>
   http(HOST, path, {
@@ -51,7 +53,6 @@ const expectSoon = (options: RequestOptions, expected: string): Promise<string> 
     expected,
     () => send(options),
     (response) => response === expected,
-    60_000,
   );
 const shop = (path: string, headers = {}): RequestOptions => ({
   path,
@@ -70,32 +71,21 @@ const Parents = [{ Name: "edge" }];
 const to = (Name: string) => [{ Name }];
 const under = (Value: string) => [{ Path: { Match: "prefix", Value } }];
 
-describe.skipIf(!hasEnvoy)("an API gateway", () => {
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-gateway-"));
-  const files = {
-    Certificate: join(directory, "cert.pem"),
-    PrivateKey: join(directory, "key.pem"),
-  };
+describe("an API gateway", () => {
+  let directory: string;
   const replaceFiles = (pair: typeof SHOP): void => {
     for (const name of ["Certificate", "PrivateKey"] as const) {
       writeFileSync(join(directory, "next"), pair[name]);
-      renameSync(join(directory, "next"), files[name]);
+      renameSync(join(directory, "next"), join(directory, name));
     }
   };
-  let agent: Agent;
   let gatewayToken: string;
   const servers: Server[] = [];
-  const envoys: Program[] = [];
-  const startEnvoy = (token: string, ...flags: readonly string[]): void => {
-    const own = [`-http-addr=${HOST}:8500`, `-grpc-addr=${HOST}:8502`, `-token=${token}`];
-    const admin = `-admin-bind=${HOST}:${19_000 + envoys.length}`;
-    const argv = ["connect", "envoy", ...own, admin, ...flags, "--", "--concurrency", "1"];
-    envoys.push(new Program([ROLLCALL, ...argv]));
-  };
+  const flagsOf = (token: string) => [`-grpc-addr=${HOST}:8502`, `-token=${token}`];
 
   beforeAll(async () => {
     const acl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${MANAGEMENT}" agent = "${MANAGEMENT}" } }`;
-    agent = await startAgentAt(HOST, [`-hcl=${acl}`]);
+    await startMeshAgent({ address: HOST, token: MANAGEMENT, flags: [`-hcl=${acl}`] });
     for (const [at, Name] of ["web", "api", "db"].entries()) {
       const server = createServer(({ url, headers }, response) =>
         response.end(`${Name} ${url} ${String(headers["x-via"] ?? "")}`.trim()),
@@ -113,9 +103,14 @@ describe.skipIf(!hasEnvoy)("an API gateway", () => {
         Port: 5000 + at,
         Connect,
       });
-      startEnvoy(MANAGEMENT, `-sidecar-for=${Name}`);
+      startEnvoy(HOST, 19_000 + at, [...flagsOf(MANAGEMENT), `-sidecar-for=${Name}`]);
     }
+    directory = createDirectory();
     replaceFiles(SHOP);
+    const files = {
+      Certificate: join(directory, "Certificate"),
+      PrivateKey: join(directory, "PrivateKey"),
+    };
     const inFiles = [{ Kind: "file-system-certificate", Name: "files" }];
     for (const entry of [
       { Kind: "inline-certificate", Name: "shop", ...SHOP },
@@ -179,16 +174,13 @@ describe.skipIf(!hasEnvoy)("an API gateway", () => {
       "edge",
       'mesh = "read" service "edge" { policy = "write" } service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }',
     );
-    startEnvoy(gatewayToken, "-gateway=api", "-register", "-service=edge", `-address=${HOST}`);
+    const gateway = ["-gateway=api", "-register", "-service=edge", `-address=${HOST}`];
+    startEnvoy(HOST, GATEWAY_ADMIN_PORT, [...flagsOf(gatewayToken), ...gateway]);
     await expectSoon(shop("/"), "200 web /");
     await expectSoon(shop("/", { "x-beta": "1" }), "200 api /");
-  }, 180_000);
-
-  afterAll(async () => {
-    await Promise.all(envoys.map((envoy) => envoy[Symbol.asyncDispose]()));
+  });
+  afterAll(() => {
     for (const server of servers) server.close();
-    await agent?.[Symbol.asyncDispose]();
-    rmSync(directory, { recursive: true });
   });
 
   test("routes by host, path and header", async () => {
@@ -253,11 +245,6 @@ describe.skipIf(!hasEnvoy)("an API gateway", () => {
 
   test("closes its listeners when a certificate is deleted", async () => {
     await call("DELETE", "/v1/config/inline-certificate/blog");
-    const readListeners = async () => await run(["curl", "-sf", `${HOST}:19003/listeners`]);
-    await eventually(
-      "no listeners",
-      readListeners,
-      ({ code, stdout }) => code === 0 && stdout === "",
-    );
+    await expectSoon({ port: GATEWAY_ADMIN_PORT, path: "/listeners" }, "200");
   });
 });

@@ -1,32 +1,28 @@
-/** Compares `config_entries.bootstrap` with a real Consul server: the entries that it creates, and the errors of `validate`. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * Compares `config_entries.bootstrap` with a real Consul server: the entries that it creates, and the errors of `validate`.
+ * @module-tag consul-1_8
+ */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import {
+  createDirectory,
   eventually,
-  http,
-  LIKE_CONSUL_1_8,
-  Program,
   ROLLCALL,
   run,
-  startAgentAt,
-} from "../harness/testkit.ts";
-
-const OWN = "127.0.26.41";
-const CONSUL = "127.0.26.42";
-
-const directory = mkdtempSync(join(tmpdir(), "bootstrap-entries-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+  startDevAgent,
+  type AgentProcess,
+} from "../harness/index.ts";
 
 function writeConfig(entries: string): string {
+  const directory = createDirectory();
   const path = join(directory, "agent.hcl");
   const required = `data_dir = "${directory}"\nbind_addr = "127.0.0.1"`;
   writeFileSync(path, `${required}\nconfig_entries {\n${entries}\n}`);
   return path;
 }
 
-test("creates the same entries as Consul", { timeout: 120_000 }, async () => {
+test("creates the same entries as Consul", async () => {
   const path = writeConfig(`
     bootstrap {
       kind = "proxy-defaults"
@@ -47,17 +43,23 @@ test("creates the same entries as Consul", { timeout: 120_000 }, async () => {
       name = "web"
       routes { match { http { path_prefix = "/a" } } destination { service_subset = "v1" } }
     }`);
-  const flags = [`-config-file=${path}`, `-bind=${CONSUL}`, `-client=${CONSUL}`];
-  await using _consul = new Program(["consul", "agent", "-dev", ...flags]);
-  await using _agent = await startAgentAt(OWN, [LIKE_CONSUL_1_8, `-config-file=${path}`]);
-  const readLast = () => http(CONSUL, "/v1/config/service-router/web");
-  await eventually("Consul has the entries", readLast, ({ status }) => status === 200, 60_000);
-  const list = async (address: string, kind: string): Promise<unknown> =>
-    JSON.parse((await http(address, `/v1/config/${kind}`)).body, (key, value: unknown) =>
+  const flags = [`-config-file=${path}`];
+  await using consul = await startDevAgent({ implementation: "consul-1.8", flags });
+  await using rollcall = await startDevAgent({ implementation: "rollcall-1.8", flags });
+  for (const agent of [consul, rollcall]) {
+    const readLast = () => agent.request("/v1/config/service-router/web");
+    await eventually(
+      `${agent.implementation} has the entries`,
+      readLast,
+      ({ status }) => status === 200,
+    );
+  }
+  const list = async (agent: AgentProcess, kind: string): Promise<unknown> =>
+    JSON.parse((await agent.request(`/v1/config/${kind}`)).body, (key, value: unknown) =>
       key.endsWith("Index") ? undefined : value,
     );
   for (const kind of ["proxy-defaults", "service-defaults", "service-resolver", "service-router"]) {
-    expect(await list(OWN, kind)).toEqual(await list(CONSUL, kind));
+    expect(await list(rollcall, kind)).toEqual(await list(consul, kind));
   }
 });
 

@@ -1,23 +1,23 @@
-/** Real Envoys with the filters that config entries add: JWT, extensions, the normalization of requests, and certificates by SDS. */
+/**
+ * Real Envoys with the filters that config entries add: JWT, extensions, the normalization of requests, and certificates by SDS.
+ * @module-tag envoy
+ */
 import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 import { createServer, get as httpGet } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { get as httpsGet } from "node:https";
 import type { TLSSocket } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
 import { encodeMessage, typed } from "../../src/connect/xds/messages.ts";
 import { Mesh } from "../../src/connect/xds/testkit.ts";
-import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "../harness/testkit.ts";
+import { eventually, http, nextAddress, nextPort } from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 
-const HOST = "127.0.26.31";
+const HOST = nextAddress();
 /** External authorization must listen on this address. */
 const LOOPBACK = "127.0.0.1";
-const PORTS = { api: 5000, keys: 5001, secrets: 5002, authorizer: 25_631, upstream: 9191 };
-
-const probe = await run(["envoy", "--version"]).catch(String);
-const hasEnvoy = typeof probe !== "string" && probe.code === 0;
-if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
+const PORTS = { api: 5000, keys: 5001, secrets: 5002, authorizer: nextPort(), upstream: 9191 };
 
 async function put(path: string, json: object): Promise<void> {
   const { status, body } = await http(HOST, path, { method: "PUT", body: JSON.stringify(json) });
@@ -41,7 +41,6 @@ const until = (expected: string, path: string, headers = {}): Promise<string> =>
     `${path} responds with "${expected}"`,
     () => request(path, headers),
     (text) => text === expected,
-    60_000,
   );
 
 const newKey = (): KeyObject => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
@@ -56,18 +55,11 @@ function bearer(key: KeyObject, claims: object): { readonly authorization: strin
   return { authorization: `Bearer ${signed}.${signature.toString("base64url")}` };
 }
 
-describe.skipIf(!hasEnvoy)("Envoy", { timeout: 120_000 }, () => {
-  let agent: Agent;
-  const envoys: Program[] = [];
+describe("Envoy", () => {
   const servers: { close(): unknown }[] = [];
-  const startEnvoy = (...flags: readonly string[]): void => {
-    const own = [`-http-addr=${HOST}:8500`, `-admin-bind=${HOST}:${19_000 + envoys.length}`];
-    const argv = [ROLLCALL, "connect", "envoy", ...own, ...flags, "--", "--concurrency", "1"];
-    envoys.push(new Program(argv));
-  };
 
   beforeAll(async () => {
-    agent = await startAgentAt(HOST);
+    await startMeshAgent({ address: HOST });
     const api = createServer({ maxHeaderSize: 200_000 }, ({ url, headers }, response) =>
       response.end(`${url} ${String(headers["x-added"] ?? "")}`),
     );
@@ -78,22 +70,20 @@ describe.skipIf(!hasEnvoy)("Envoy", { timeout: 120_000 }, () => {
       LocalBindAddress: HOST,
       LocalBindPort: PORTS.upstream,
     };
-    for (const [Name, Upstreams] of [
-      ["api", []],
-      ["web", [upstream]],
+    for (const [Name, adminPort, Upstreams] of [
+      ["api", 19_000, []],
+      ["web", 19_001, [upstream]],
     ] as const) {
       const Checks = [{ Name: "up", TTL: "1h", Status: "passing" }];
       const SidecarService = { Checks, Proxy: { LocalServiceAddress: HOST, Upstreams } };
       const service = { Name, Address: HOST, Port: PORTS.api, Connect: { SidecarService } };
       await put("/v1/agent/service/register", service);
-      startEnvoy(`-sidecar-for=${Name}`);
+      startEnvoy(HOST, adminPort, [`-sidecar-for=${Name}`]);
     }
     await until("200 /", "/");
-  }, 120_000);
-  afterAll(async () => {
-    await Promise.all(envoys.map((envoy) => envoy[Symbol.asyncDispose]()));
+  });
+  afterAll(() => {
     for (const server of servers) server.close();
-    await agent?.[Symbol.asyncDispose]();
   });
 
   test("denies a request without a valid JWT", async () => {
@@ -268,7 +258,7 @@ describe.skipIf(!hasEnvoy)("Envoy", { timeout: 120_000 }, () => {
       Address: HOST,
       Proxy,
     });
-    startEnvoy("-gateway=ingress", "-proxy-id=edge");
+    startEnvoy(HOST, 19_002, ["-gateway=ingress", "-proxy-id=edge"]);
     const connect = (servername: string, host = servername): Promise<string> =>
       new Promise((resolve) => {
         const options = { host: HOST, port: 8443, servername, headers: { host }, agent: false };
@@ -281,7 +271,6 @@ describe.skipIf(!hasEnvoy)("Envoy", { timeout: 120_000 }, () => {
       "each host has its certificate",
       () => Promise.all([connect("api.example"), connect("shop.example")]),
       (texts) => texts.join() === "200 certificate-of-edge-,200 certificate-of-shop-",
-      60_000,
     );
     expect(await connect("api.example", "shop.example")).toBe("404 certificate-of-edge-");
   });

@@ -1,17 +1,13 @@
-/** Compares the lists of gateways and of their services with those of a real Consul server, in the API and in DNS. */
-import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
-import {
-  eventually,
-  http,
-  LIKE_CONSUL_1_8,
-  Program,
-  run,
-  startAgentAt,
-} from "../harness/testkit.ts";
+/**
+ * Compares the lists of gateways and of their services with those of a real Consul server, in the API and in DNS.
+ * @module-tag consul-1_8
+ */
+import { beforeAll, expect, test } from "vitest";
+import { http, nextAddress, run } from "../harness/index.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 
-const ROLLCALL = "127.0.26.23";
-const CONSUL = "127.0.26.24";
+const ROLLCALL = nextAddress();
+const CONSUL = nextAddress();
 
 const proxy = {
   Kind: "connect-proxy",
@@ -47,24 +43,18 @@ async function put(address: string, path: string, body: object): Promise<void> {
   expect(response.status, response.body).toBe(200);
 }
 
-let agent: Agent;
-let consul: Program;
 beforeAll(async () => {
-  consul = new Program(["consul", "agent", "-dev", `-bind=${CONSUL}`, `-client=${CONSUL}`]);
-  agent = await startAgentAt(ROLLCALL, [LIKE_CONSUL_1_8]);
-  for (const address of [ROLLCALL, CONSUL]) {
-    const chain = () => http(address, "/v1/discovery-chain/a");
-    await eventually(`${address} leads`, chain, ({ status }) => status === 200, 60_000);
+  for (const [address, implementation] of [
+    [ROLLCALL, "rollcall-1.8"],
+    [CONSUL, "consul-1.8"],
+  ] as const) {
+    await startMeshAgent({ address, implementation });
     for (const [index, service] of SERVICES.entries()) {
       const Service = { ...service, Port: 1000 + index, Address: `10.0.0.${index + 1}` };
       await put(address, "/v1/catalog/register", { Node: "n", Address: "10.0.1.1", Service });
     }
     for (const entry of ENTRIES) await put(address, "/v1/config", entry);
   }
-}, 150_000);
-afterAll(async () => {
-  await consul[Symbol.asyncDispose]();
-  await agent[Symbol.asyncDispose]();
 });
 
 async function read(address: string, path: string): Promise<readonly unknown[] | null> {
@@ -95,7 +85,7 @@ test.each([
   ["api.ingress.consul", ["10.0.0.6"]],
   ["web.connect.consul", ["10.0.0.5", "10.0.0.7"]],
   ["cache.connect.dc1.consul", []],
-])("%s has the addresses %j", async (name, expected) => {
+])("%s has the addresses %j", { tags: ["dig"] }, async (name, expected) => {
   for (const address of [ROLLCALL, CONSUL]) {
     const { stdout } = await run([
       "dig",

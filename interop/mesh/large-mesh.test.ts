@@ -2,20 +2,25 @@
  * A large honest mesh gets complete results without a refusal: a server and a client agent with ACLs, and a transparent proxy on the
  * client. `SERVICES=5000` runs the full size: 20,000 intentions over all services, and 20,000 for one of them.
  */
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect, type ClientHttp2Session } from "node:http2";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { DeltaResponse } from "../../src/connect/xds/delta-stream.ts";
 import { decodeMessage, encodeDecoded } from "../../src/connect/xds/messages.ts";
 import { FrameReader, toFrames } from "../../src/grpc/frames.ts";
-import { eventually, http, Program, ROLLCALL } from "../harness/testkit.ts";
+import {
+  DEADLINE_MS,
+  eventually,
+  http,
+  nextAddress,
+  startCluster,
+  type Cluster,
+} from "../harness/index.ts";
+import { waitForMesh } from "./mesh-agent.ts";
 
 const SERVICES = Number(process.env["SERVICES"] ?? 50);
 const SOURCES = 4 * SERVICES;
-const timeout = 60_000 + 30 * SERVICES;
-const [SERVER, CLIENT] = ["127.0.186.1", "127.0.186.2"];
+const deadlineMs = DEADLINE_MS + 30 * SERVICES;
+const CLIENT = nextAddress();
 const DISCOVERY = "envoy.service.discovery.v3";
 const CLUSTER = "envoy.config.cluster.v3.Cluster";
 const ENDPOINTS = "envoy.config.endpoint.v3.ClusterLoadAssignment";
@@ -94,8 +99,7 @@ function connectProxy(session: ClientHttp2Session, token: string) {
   };
 }
 
-const directory = mkdtempSync(join(tmpdir(), "large-mesh-"));
-const agents: Program[] = [];
+let agents: Cluster["agents"];
 let session: ClientHttp2Session;
 let resourceOf: ReturnType<typeof connectProxy>;
 /** The port of each service's sidecar, by its virtual IP. */
@@ -103,21 +107,15 @@ const ports = new Map<string, number>();
 
 beforeAll(async () => {
   const acl = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "root", agent = "root" } }`;
-  for (const [address, ...flags] of [
-    [SERVER, "-server", "-bootstrap", "-hcl=connect { enabled = true }"],
-    [CLIENT, `-retry-join=${SERVER}`, "-retry-interval=200ms", "-grpc-port=8502"],
-  ] as const) {
-    const own = [
-      `-node=n${agents.length}`,
-      `-bind=${address}`,
-      `-client=${address}`,
-      `-data-dir=${join(directory, address)}`,
-    ];
-    agents.push(new Program([ROLLCALL, "agent", `-hcl=${acl}`, ...own, ...flags]));
-  }
+  const cluster = await startCluster({
+    clients: [{ address: CLIENT, flags: ["-grpc-port=8502"] }],
+    flags: [`-hcl=${acl}`],
+    token: "root",
+  });
+  agents = cluster.agents;
+  await waitForMesh(cluster.agent("c1"));
   const ServiceIdentities = [{ ServiceName: "web" }];
-  const createToken = () => send<{ SecretID: string }>("/v1/acl/token", { ServiceIdentities });
-  const { SecretID } = await eventually("the cluster is ready", createToken, Boolean, 60_000);
+  const { SecretID } = await send<{ SecretID: string }>("/v1/acl/token", { ServiceIdentities });
   await forEachService(async (at) => {
     const [node, Name] = [{ Node: `node-${at % 100}`, Address: "10.0.0.1" }, `service-${at}`];
     const Proxy = { DestinationServiceName: Name };
@@ -146,13 +144,8 @@ beforeAll(async () => {
   expect((await http(CLIENT, "/v1/agent/service/register", { ...web, headers })).status).toBe(200);
   session = connect(`http://${CLIENT}:8502`);
   resourceOf = connectProxy(session, SecretID);
-}, timeout);
-
-afterAll(async () => {
-  session?.destroy();
-  await Promise.all(agents.map((agent) => agent.kill("SIGKILL")));
-  rmSync(directory, { recursive: true });
 });
+afterAll(() => session?.destroy());
 
 function expectNoRefusal(): void {
   const lines = agents.flatMap(({ output }) => output.split("\n"));
@@ -189,14 +182,14 @@ async function readReachable(): Promise<ReadonlyMap<string, number>> {
   return reached;
 }
 
-test("a transparent proxy reaches each service at its virtual IP", { timeout }, async () => {
+test("a transparent proxy reaches each service at its virtual IP", async () => {
   const count = async (): Promise<number> => (await readReachable()).size;
-  await eventually("the proxy has all services", count, (size) => size === SERVICES, timeout);
+  await eventually("the proxy has all services", count, (size) => size === SERVICES, deadlineMs);
   expect(await readReachable()).toEqual(ports);
   expectNoRefusal();
 });
 
-test("lists, matches and enforces all intentions", { timeout }, async () => {
+test("lists, matches and enforces all intentions", async () => {
   const Sources = listOf(SOURCES - 1, (at) => allow(`source-${at}`));
   await send("/v1/config", { Kind: "service-intentions", Name: "web", Sources });
   await send("/v1/connect/intentions/exact?source=last&destination=web", { Action: "allow" });
@@ -219,7 +212,7 @@ test("lists, matches and enforces all intentions", { timeout }, async () => {
     "the proxy has all intentions",
     countRules,
     (count) => count === SOURCES,
-    timeout,
+    deadlineMs,
   );
   expect((await readReachable()).size).toBe(SERVICES);
   expectNoRefusal();

@@ -1,21 +1,22 @@
 /**
  * The service mesh in a cluster of both programs: a leader of one, a follower of the other, and a client agent of each. The follower
  * never becomes a voter, so that the leader does not change.
+ * @module-tag consul-1_8
  */
 import { X509Certificate } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { expectSameRecords } from "../harness/compare-servers.ts";
-import { ServerFleet, waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
+import { eventually, http, nextAddress, startCluster, type Cluster } from "../harness/index.ts";
 
+/** A first leader in the default mode writes records that Consul 1.8 cannot store, and so does not add such a follower. */
 const CLUSTERS = [
-  { leader: "consul", follower: "rollcall", network: "127.0.26.4" },
-  { leader: "rollcall", follower: "consul", network: "127.0.26.5" },
+  { leader: "consul-1.8", follower: "rollcall" },
+  { leader: "consul-1.8", follower: "rollcall-1.8" },
+  { leader: "rollcall-1.8", follower: "consul-1.8" },
 ] as const;
 const PROGRAMS = ["consul", "rollcall"] as const;
 /** Without the index table: Consul 1.8.7 does not store the index of the last certificate. */
 const MESH_TABLES = ["configEntries", "intentions", "caRoots"];
-const LIMIT_MS = 60_000;
 
 async function send<T>(address: string, method: string, path: string, json?: object): Promise<T> {
   const body = json === undefined ? {} : { body: JSON.stringify(json) };
@@ -47,87 +48,83 @@ const entriesOf = (Name: string) => [
   { Kind: "terminating-gateway", Name: `exit-${Name}`, Services: [{ Name: `outside-${Name}` }] },
 ];
 
-describe.each(CLUSTERS)(
-  "a $leader leader with a $follower follower",
-  ({ leader, follower, network }) => {
-    const [LEADER, FOLLOWER] = [`${network}1`, `${network}2`];
-    const CLIENTS = { consul: `${network}3`, rollcall: `${network}4` };
-    const agents = [LEADER, FOLLOWER, ...Object.values(CLIENTS)];
-    const CONNECT = "-hcl=connect { enabled = true }";
-    const fleet = new ServerFleet([CONNECT, '-hcl=autopilot { server_stabilization_time = "1h" }']);
-    afterAll(() => fleet[Symbol.asyncDispose]());
+describe.each(CLUSTERS)("a $leader leader with a $follower follower", ({ leader, follower }) => {
+  const [LEADER, FOLLOWER] = [nextAddress(), nextAddress()];
+  const CLIENTS = { consul: nextAddress(), rollcall: nextAddress() };
+  const agents = [LEADER, FOLLOWER, ...Object.values(CLIENTS)];
+  let cluster: Cluster;
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-    beforeAll(async () => {
-      fleet.start({ name: "leader", address: LEADER, implementation: leader }, ["-bootstrap"]);
-      await waitForLeader([LEADER], LIMIT_MS);
-      const join = `-retry-join=${LEADER}`;
-      fleet.start({ name: "follower", address: FOLLOWER, implementation: follower }, [join]);
-      for (const implementation of PROGRAMS) {
-        fleet.startClient(
-          { name: implementation, address: CLIENTS[implementation], implementation },
-          [join, CONNECT],
+  beforeAll(async () => {
+    cluster = await startCluster({
+      bootstrap: "first",
+      servers: [
+        { address: LEADER, implementation: leader },
+        { address: FOLLOWER, implementation: follower },
+      ],
+      clients: [
+        { address: CLIENTS.consul, implementation: "consul-1.8" },
+        { address: CLIENTS.rollcall, implementation: leader === "consul-1.8" ? follower : leader },
+      ],
+      flags: ["-hcl=connect { enabled = true }"],
+      serverFlags: ['-hcl=autopilot { server_stabilization_time = "1h" }'],
+    });
+    const chains = () =>
+      Promise.all(agents.map((agent) => send(agent, "GET", "/v1/discovery-chain/a")));
+    await eventually("the certificate authority exists", chains, Boolean);
+  });
+
+  describe.each(PROGRAMS)("through a %s client", (program) => {
+    const client = CLIENTS[program];
+    const leafOf = (name: string) =>
+      send<Record<"CertPEM" | "ServiceURI" | "SerialNumber", string>>(
+        client,
+        "GET",
+        `/v1/agent/connect/ca/leaf/${name}`,
+      );
+
+    test("a service gets a certificate that the active root has signed", async () => {
+      type Roots = { Roots: readonly { Active: boolean; RootCert: string }[] };
+      const { Roots } = await send<Roots>(client, "GET", "/v1/agent/connect/ca/roots");
+      expect(Roots).toEqual((await send<Roots>(LEADER, "GET", "/v1/connect/ca/roots")).Roots);
+      const root = new X509Certificate(Roots.find(({ Active }) => Active)?.RootCert ?? "");
+      const { CertPEM, ServiceURI } = await leafOf("web");
+      const leaf = new X509Certificate(CertPEM);
+      expect(leaf.verify(root.publicKey)).toBe(true);
+      expect(leaf.subjectAltName).toContain(`URI:${ServiceURI}`);
+    });
+
+    test("an intention decides at all agents", async () => {
+      const Target = `db-${program}`;
+      await send(client, "POST", "/v1/connect/intentions", {
+        SourceName: "web",
+        DestinationName: Target,
+        Action: "deny",
+      });
+      const { ServiceURI: ClientCertURI, SerialNumber: ClientCertSerial } = await leafOf("web");
+      for (const agent of agents) {
+        const check = (source: string) =>
+          send(agent, "GET", `/v1/connect/intentions/check?source=${source}&destination=${Target}`);
+        expect([await check("web"), await check("other")]).toEqual([
+          { Allowed: false },
+          { Allowed: true },
+        ]);
+        // Consul reads the intentions for this from any server.
+        await eventually(
+          `${agent} denies the connection`,
+          () =>
+            send<{ Authorized: boolean }>(agent, "POST", "/v1/agent/connect/authorize", {
+              Target,
+              ClientCertURI,
+              ClientCertSerial,
+            }),
+          ({ Authorized }) => !Authorized,
         );
       }
-      await waitForLeader(agents, LIMIT_MS);
-      const chains = () =>
-        Promise.all(agents.map((agent) => send(agent, "GET", "/v1/discovery-chain/a")));
-      await eventually("the certificate authority exists", chains, Boolean, LIMIT_MS);
-    }, 3 * LIMIT_MS);
+    });
 
-    describe.each(PROGRAMS)("through a %s client", (program) => {
-      const client = CLIENTS[program];
-      const leafOf = (name: string) =>
-        send<Record<"CertPEM" | "ServiceURI" | "SerialNumber", string>>(
-          client,
-          "GET",
-          `/v1/agent/connect/ca/leaf/${name}`,
-        );
-
-      test("a service gets a certificate that the active root has signed", async () => {
-        type Roots = { Roots: readonly { Active: boolean; RootCert: string }[] };
-        const { Roots } = await send<Roots>(client, "GET", "/v1/agent/connect/ca/roots");
-        expect(Roots).toEqual((await send<Roots>(LEADER, "GET", "/v1/connect/ca/roots")).Roots);
-        const root = new X509Certificate(Roots.find(({ Active }) => Active)?.RootCert ?? "");
-        const { CertPEM, ServiceURI } = await leafOf("web");
-        const leaf = new X509Certificate(CertPEM);
-        expect(leaf.verify(root.publicKey)).toBe(true);
-        expect(leaf.subjectAltName).toContain(`URI:${ServiceURI}`);
-      });
-
-      test("an intention decides at all agents", async () => {
-        const Target = `db-${program}`;
-        await send(client, "POST", "/v1/connect/intentions", {
-          SourceName: "web",
-          DestinationName: Target,
-          Action: "deny",
-        });
-        const { ServiceURI: ClientCertURI, SerialNumber: ClientCertSerial } = await leafOf("web");
-        for (const agent of agents) {
-          const check = (source: string) =>
-            send(
-              agent,
-              "GET",
-              `/v1/connect/intentions/check?source=${source}&destination=${Target}`,
-            );
-          expect([await check("web"), await check("other")]).toEqual([
-            { Allowed: false },
-            { Allowed: true },
-          ]);
-          // Consul reads the intentions for this from any server.
-          await eventually(
-            `${agent} denies the connection`,
-            () =>
-              send<{ Authorized: boolean }>(agent, "POST", "/v1/agent/connect/authorize", {
-                Target,
-                ClientCertURI,
-                ClientCertSerial,
-              }),
-            ({ Authorized }) => !Authorized,
-          );
-        }
-      });
-
-      test.runIf(program === "rollcall")("an entry is deleted only with its index", async () => {
+    if (program === "rollcall")
+      test("an entry is deleted only with its index", async () => {
         await send(client, "PUT", "/v1/config", { Kind: "service-defaults", Name: "gone" });
         const path = "/v1/config/service-defaults/gone";
         const { ModifyIndex } = await send<{ ModifyIndex: number }>(client, "GET", path);
@@ -137,54 +134,52 @@ describe.each(CLUSTERS)(
         expect((await http(client, path)).status).toBe(404);
       });
 
-      test("config entries give the same discovery chain at all agents", async () => {
-        const name = `api-${program}`;
-        for (const entry of entriesOf(name))
-          expect(await send(client, "PUT", "/v1/config", entry)).toBe(true);
-        const chain = await send(LEADER, "GET", `/v1/discovery-chain/${name}`);
-        expect(chain).toMatchObject({ Chain: { StartNode: `router:${name}.default` } });
-        for (const agent of agents) {
-          expect(await send(agent, "GET", `/v1/discovery-chain/${name}`)).toEqual(chain);
-          for (const entry of entriesOf(name)) {
-            expect(
-              await send(agent, "GET", `/v1/config/${entry.Kind}/${entry.Name}`),
-            ).toMatchObject(entry);
-          }
-        }
-      });
-    });
-
-    test(
-      "the follower has all records, and the leader restores its snapshot",
-      { timeout: 3 * LIMIT_MS },
-      async () => {
-        const entries = entriesOf("saved");
-        for (const entry of entries) await send(LEADER, "PUT", "/v1/config", entry);
-        const records = await expectSameRecords([LEADER, FOLLOWER], MESH_TABLES);
-        expect(Object.keys(records["configEntries"] as object).length).toBeGreaterThanOrEqual(
-          entries.length,
-        );
-        const saved = await fetch(`http://${FOLLOWER}:8500/v1/snapshot?stale`);
-        const body = Buffer.from(await saved.arrayBuffer());
-        for (const { Kind, Name } of entries.toReversed())
-          await send(LEADER, "DELETE", `/v1/config/${Kind}/${Name}`);
-        const restored = await http(LEADER, "/v1/snapshot", { method: "PUT", body });
-        expect(restored.status, restored.body).toBe(200);
-        // The follower gets the leader's snapshot.
-        const { configEntries, intentions } = await expectSameRecords(
-          [LEADER, FOLLOWER],
-          MESH_TABLES,
-        );
-        expect({ configEntries, intentions }).toEqual({
-          configEntries: records["configEntries"],
-          intentions: records["intentions"],
+    test("config entries give the same discovery chain at all agents", async () => {
+      const name = `api-${program}`;
+      for (const entry of entriesOf(name))
+        expect(await send(client, "PUT", "/v1/config", entry)).toBe(true);
+      // The default mode has the format of Consul 1.16.
+      const isDefaultMode = (agent: string) => cluster.agent(agent).implementation === "rollcall";
+      const readChain = (agent: string) => send(agent, "GET", `/v1/discovery-chain/${name}`);
+      for (const agent of agents) {
+        const chain = await readChain(agent);
+        expect(chain).toMatchObject({
+          Chain: { StartNode: expect.stringMatching(`^router:${name}.default`) },
         });
-        for (const entry of entries) {
-          expect(
-            await send(FOLLOWER, "GET", `/v1/config/${entry.Kind}/${entry.Name}?stale`),
-          ).toMatchObject(entry);
+        const model = agents.find((other) => isDefaultMode(other) === isDefaultMode(agent)) ?? "";
+        expect(chain).toEqual(await readChain(model));
+        for (const entry of entriesOf(name)) {
+          expect(await send(agent, "GET", `/v1/config/${entry.Kind}/${entry.Name}`)).toMatchObject(
+            entry,
+          );
         }
-      },
+      }
+    });
+  });
+
+  test("the follower has all records, and the leader restores its snapshot", async () => {
+    const entries = entriesOf("saved");
+    for (const entry of entries) await send(LEADER, "PUT", "/v1/config", entry);
+    const records = await expectSameRecords([LEADER, FOLLOWER], MESH_TABLES);
+    expect(Object.keys(records["configEntries"] as object).length).toBeGreaterThanOrEqual(
+      entries.length,
     );
-  },
-);
+    const saved = await fetch(`http://${FOLLOWER}:8500/v1/snapshot?stale`);
+    const body = Buffer.from(await saved.arrayBuffer());
+    for (const { Kind, Name } of entries.toReversed())
+      await send(LEADER, "DELETE", `/v1/config/${Kind}/${Name}`);
+    const restored = await http(LEADER, "/v1/snapshot", { method: "PUT", body });
+    expect(restored.status, restored.body).toBe(200);
+    // The follower gets the leader's snapshot.
+    const { configEntries, intentions } = await expectSameRecords([LEADER, FOLLOWER], MESH_TABLES);
+    expect({ configEntries, intentions }).toEqual({
+      configEntries: records["configEntries"],
+      intentions: records["intentions"],
+    });
+    for (const entry of entries) {
+      expect(
+        await send(FOLLOWER, "GET", `/v1/config/${entry.Kind}/${entry.Name}?stale`),
+      ).toMatchObject(entry);
+    }
+  });
+});

@@ -1,54 +1,43 @@
 /**
- * Real Envoys as transparent proxies. Each service has its own network namespace, whose connections iptables redirects. Needs root,
- * `iptables` and `envoy`.
+ * Real Envoys as transparent proxies. Each service has its own network namespace, whose connections iptables redirects.
+ * @module-tag root-namespaces
+ * @module-tag iptables
+ * @module-tag envoy
+ * @module-tag curl
+ * @module-tag dig
  */
 import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
 import { Mesh } from "../../src/connect/xds/testkit.ts";
-import { findNamespaceError, Machines } from "../harness/machines.ts";
-import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "../harness/testkit.ts";
+import { Machines } from "../harness/machines.ts";
+import {
+  eventually,
+  nextPort,
+  Program,
+  ROLLCALL,
+  run,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 
-const NETWORK = "10.78.0";
-/** The test's own address on the network of the namespaces. */
-const AGENT = `${NETWORK}.1`;
 /** Envoy runs as root, whose connections are not redirected. Clients run as this user. */
 const CLIENT = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
 
-async function findMissing(): Promise<string | undefined> {
-  for (const tool of ["envoy", "iptables", "setpriv"]) {
-    const result = await run([tool, "--version"]).catch(() => undefined);
-    if (result?.code !== 0) return `there is no ${tool} in PATH`;
-  }
-  const natError = await run([
-    "unshare",
-    "--net",
-    "iptables",
-    "-t",
-    "nat",
-    "-A",
-    "OUTPUT",
-    "-j",
-    "REDIRECT",
-  ]);
-  return natError.code === 0 ? findNamespaceError() : natError.stderr;
-}
-const missing = await findMissing();
-if (missing !== undefined) console.log(`SKIPPED: ${missing}`);
-
-async function put(path: string, body: object): Promise<void> {
-  const response = await http(AGENT, path, { method: "PUT", body: JSON.stringify(body) });
-  expect(response.status, response.body).toBe(200);
-}
-
-describe.skipIf(missing !== undefined)("transparent proxies", () => {
+describe("transparent proxies", () => {
   let machines: Machines;
-  let agent: Agent;
+  /** It has the test's own address on the network of the namespaces. */
+  let agent: AgentProcess;
   const programs: Program[] = [];
   const outside = createServer((_, response) => response.end("outside"));
   const servers: { close(): unknown }[] = [outside];
   let apiUrl = "";
+
+  async function put(path: string, body: object): Promise<void> {
+    const response = await agent.request(path, { method: "PUT", body: JSON.stringify(body) });
+    expect(response.status, response.body).toBe(200);
+  }
 
   async function startSidecar(Name: string, Proxy: object): Promise<void> {
     const Checks = [{ Name: "up", TTL: "1h", Status: "passing" }];
@@ -60,14 +49,14 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
       Connect,
     });
     const connect = [...machines.commandPrefix(Name), ROLLCALL, "connect"];
-    const flags = [`-http-addr=${AGENT}:8500`, `-proxy-id=${Name}-sidecar-proxy`];
+    const flags = [`-http-addr=${agent.address}:8500`, `-proxy-id=${Name}-sidecar-proxy`];
     programs.push(new Program([...connect, "envoy", ...flags, "--", "--concurrency", "1"]));
     const redirected = await run([
       ...connect,
       "redirect-traffic",
       ...flags,
       "-proxy-uid=0",
-      `-consul-dns-ip=${AGENT}`,
+      `-consul-dns-ip=${agent.address}`,
       "-consul-dns-port=8600",
     ]);
     expect(redirected).toEqual({
@@ -84,14 +73,21 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
       `${url} responds with "${expected}"`,
       () => runInWeb("curl", "-qs", "--noproxy", "*", "-m", "5", ...flags, url),
       (text) => text === expected,
-      60_000,
     );
 
   beforeAll(async () => {
-    machines = await Machines.create(["web", "api"], NETWORK);
-    await run([...machines.commandPrefix("web"), "ip", "route", "add", "default", "via", AGENT]);
-    agent = await startAgentAt(AGENT);
-    outside.listen(8081, AGENT);
+    machines = await Machines.create(["web", "api"]);
+    await run([
+      ...machines.commandPrefix("web"),
+      "ip",
+      "route",
+      "add",
+      "default",
+      "via",
+      machines.hostAddress,
+    ]);
+    agent = await startMeshAgent({ address: machines.hostAddress });
+    outside.listen(8081, agent.address);
     const api =
       'require("http").createServer((_, response) => response.end("api")).listen(8080, "127.0.0.1")';
     programs.push(new Program([...machines.commandPrefix("api"), process.execPath, "-e", api]));
@@ -100,11 +96,11 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     await startSidecar("web", {});
     const address = await eventually(
       "api has a virtual IP",
-      () => runInWeb("dig", "+short", `@${AGENT}`, "api.virtual.consul"),
+      () => runInWeb("dig", "+short", `@${agent.address}`, "api.virtual.consul"),
       (text) => /^2[45]\d\./.test(text),
     );
     apiUrl = `http://${address}/`;
-  }, 120_000);
+  });
   afterAll(async () => {
     await Promise.all(programs.map((program) => program.kill("SIGTERM")));
     for (const server of servers) server.close();
@@ -112,15 +108,10 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     await machines?.[Symbol.asyncDispose]();
   });
 
-  const timeout = 180_000;
-  test(
-    "reach a service at its virtual IP, and at the address of an instance",
-    { timeout },
-    async () => {
-      await expectResponse(apiUrl, "api");
-      await expectResponse(`http://${machines.address("api")}:8080/`, "api");
-    },
-  );
+  test("reach a service at its virtual IP, and at the address of an instance", async () => {
+    await expectResponse(apiUrl, "api");
+    await expectResponse(`http://${machines.address("api")}:8080/`, "api");
+  });
 
   test("redirect inbound connections to the public listener, which refuses plain HTTP", async () => {
     const direct = await run([
@@ -136,7 +127,7 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     expect([52, 56, 1]).toContain(direct.code);
   });
 
-  test("follow intentions, also those with permissions", { timeout }, async () => {
+  test("follow intentions, also those with permissions", async () => {
     const intend = (source: object) =>
       put("/v1/config", {
         Kind: "service-intentions",
@@ -149,50 +140,53 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
       );
     expect(await hasCluster()).toBe(true);
     await intend({ Action: "deny" });
-    await eventually("api is no upstream", hasCluster, (has) => !has, 60_000);
+    await eventually("api is no upstream", hasCluster, (has) => !has);
     await put("/v1/config", { Kind: "service-defaults", Name: "api", Protocol: "http" });
     await intend({ Permissions: [{ Action: "deny", HTTP: { PathPrefix: "/admin" } }] });
     await expectResponse(`${apiUrl}admin`, "RBAC: access denied");
     await expectResponse(apiUrl, "api");
   });
 
-  test("reach a service behind a terminating gateway at its virtual IP", { timeout }, async () => {
-    await put("/v1/agent/service/register", { Name: "billing", Address: AGENT, Port: 8081 });
-    const flags = [
-      `-address=${AGENT}:8443`,
-      `-admin-bind=${AGENT}:19030`,
-      `-http-addr=${AGENT}:8500`,
+  test("reach a service behind a terminating gateway at its virtual IP", async () => {
+    await put("/v1/agent/service/register", {
+      Name: "billing",
+      Address: agent.address,
+      Port: 8081,
+    });
+    const gateway = [
+      "-gateway=terminating",
+      "-register",
+      "-service=exit",
+      `-address=${agent.address}:8443`,
     ];
-    const gateway = ["-gateway=terminating", "-register", "-service=exit", ...flags];
-    programs.push(
-      new Program([ROLLCALL, "connect", "envoy", ...gateway, "--", "--concurrency", "1"]),
-    );
+    programs.push(startEnvoy(agent.address, 19_030, gateway));
     const Services = [{ Name: "billing" }];
     await put("/v1/config", { Kind: "terminating-gateway", Name: "exit", Services });
     const address = await eventually(
       "billing has a virtual IP",
-      () => runInWeb("dig", "+short", `@${AGENT}`, "billing.virtual.consul"),
+      () => runInWeb("dig", "+short", `@${agent.address}`, "billing.virtual.consul"),
       (text) => /^2[45]\d\./.test(text),
     );
     await expectResponse(`http://${address}/`, "outside");
   });
 
-  test("reach other addresses, unless MeshDestinationsOnly is set", { timeout }, async () => {
-    await expectResponse(`http://${AGENT}:8081/`, "outside");
+  test("reach other addresses, unless MeshDestinationsOnly is set", async () => {
+    await expectResponse(`http://${agent.address}:8081/`, "outside");
     await put("/v1/config", { Kind: "mesh", TransparentProxy: { MeshDestinationsOnly: true } });
-    await expectResponse(`http://${AGENT}:8081/`, "");
+    await expectResponse(`http://${agent.address}:8081/`, "");
     await expectResponse(apiUrl, "api");
   });
 
-  test("reach destinations by address, by host and by the name in TLS", { timeout }, async () => {
+  test("reach destinations by address, by host and by the name in TLS", async () => {
     const { CertPEM: cert, PrivateKeyPEM: key } = (await Mesh.create(Date.now())).leaf("vault");
     const plain = createServer((_, response) => response.end("plain"));
     const secure = createSecureServer({ cert, key }, (_, response) => response.end("secure"));
-    servers.push(plain.listen(25_632, "127.0.0.1"), secure.listen(25_633, "127.0.0.1"));
+    const [plainPort, securePort] = [nextPort(), nextPort()];
+    servers.push(plain.listen(plainPort, "127.0.0.1"), secure.listen(securePort, "127.0.0.1"));
     for (const [Name, Protocol, address, Port] of [
-      ["bank", "tcp", AGENT, 8081],
-      ["shop", "http", "localhost", 25_632],
-      ["vault", "tcp", "localhost", 25_633],
+      ["bank", "tcp", agent.address, 8081],
+      ["shop", "http", "localhost", plainPort],
+      ["vault", "tcp", "localhost", securePort],
     ]) {
       const Destination = { Addresses: [address], Port };
       await put("/v1/config", { Kind: "service-defaults", Name, Protocol, Destination });
@@ -204,17 +198,17 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
     });
     // Only the gateway can resolve the name.
     const elsewhere = ["--connect-to", "::203.0.113.1:"];
-    await expectResponse(`http://${AGENT}:8081/`, "outside");
-    await expectResponse("http://localhost:25632/", "plain", ...elsewhere);
-    await expectResponse("https://localhost:25633/", "secure", "--insecure", ...elsewhere);
+    await expectResponse(`http://${agent.address}:8081/`, "outside");
+    await expectResponse(`http://localhost:${plainPort}/`, "plain", ...elsewhere);
+    await expectResponse(`https://localhost:${securePort}/`, "secure", "--insecure", ...elsewhere);
     // A service keeps all ports of its virtual IP.
-    await expectResponse(apiUrl.replace(/\/$/, ":25632/"), "api");
+    await expectResponse(apiUrl.replace(/\/$/, `:${plainPort}/`), "api");
     const Sources = [{ Name: "web", Action: "deny" }];
     await put("/v1/config", { Kind: "service-intentions", Name: "bank", Sources });
-    await expectResponse(`http://${AGENT}:8081/`, "");
+    await expectResponse(`http://${agent.address}:8081/`, "");
   });
 
-  test("accept plain text only while mutual TLS is permissive", { timeout }, async () => {
+  test("accept plain text only while mutual TLS is permissive", async () => {
     const url = `http://${machines.address("api")}:8080/`;
     const request = async () =>
       (await run(["curl", "-qs", "--noproxy", "*", "-m", "5", url])).stdout;
@@ -229,7 +223,7 @@ describe.skipIf(missing !== undefined)("transparent proxies", () => {
         Protocol: "http",
         MutualTLSMode,
       });
-      await eventually(`plain text gets "${body}"`, request, (text) => text === body, 60_000);
+      await eventually(`plain text gets "${body}"`, request, (text) => text === body);
       await expectResponse(`${apiUrl}admin`, "RBAC: access denied");
     }
   });

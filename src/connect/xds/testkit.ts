@@ -128,10 +128,17 @@ export const upstreamTo = (
 
 const SERVICES = ["a", "b", "c"];
 
+/** The addresses of the listeners of a random proxy. The outbound listener is always on 127.0.0.1. */
+export interface ListenerAddresses {
+  readonly address: string;
+  readonly outboundPort: number;
+}
+
 /** Changes the mesh at random, and returns a snapshot of a proxy. Refused config entries change nothing. */
 export function randomSnapshot(
   mesh: Mesh,
   random: Pick<SimRandom, "between" | "float">,
+  listeners: ListenerAddresses,
 ): ProxySnapshot {
   const oneOf = <T>(...values: readonly T[]): T =>
     values[random.between(0, values.length - 1)] as T;
@@ -237,6 +244,7 @@ export function randomSnapshot(
     mesh.entries.delete(oneOf("service-router", "service-splitter", "service-resolver"), service());
   const upstream = (name: string, port: number): Upstream =>
     upstreamTo(name, port, {
+      LocalBindAddress: listeners.address,
       Config: {
         balance_outbound_connections: maybe(() => "exact_balance"),
         limits: maybe(() => ({ max_connections: random.between(0, 8), max_pending_requests: "7" })),
@@ -250,6 +258,7 @@ export function randomSnapshot(
     "a",
     {
       LocalServicePort: 1,
+      TransparentProxy: { OutboundListenerPort: listeners.outboundPort, DialedDirectly: false },
       Config: {
         protocol,
         local_connect_timeout_ms: maybe(() => 1234),
@@ -279,7 +288,7 @@ export function randomSnapshot(
       },
       Upstreams: SERVICES.map((name, index) => upstream(name, 10_001 + index)),
     },
-    { Port: 10_000, Address: "127.0.26.9" },
+    { Port: 10_000, Address: listeners.address },
   );
   const action = (): "allow" | "deny" => oneOf("allow", "deny");
   const address = () => ({
@@ -340,11 +349,12 @@ export function randomSnapshot(
 export function randomTerminating(
   mesh: Mesh,
   random: Pick<SimRandom, "between" | "float">,
+  listeners: ListenerAddresses,
 ): ProxySnapshot {
   const oneOf = <T>(...values: readonly T[]): T =>
     values[random.between(0, values.length - 1)] as T;
-  const { intentions, isAllowedByDefault, generation } = randomSnapshot(mesh, random);
-  const address = { Port: 10_030, Address: "127.0.26.9" };
+  const { intentions, isAllowedByDefault, generation } = randomSnapshot(mesh, random, listeners);
+  const address = { Port: 10_030, Address: listeners.address };
   const Config = {
     envoy_dns_discovery_type: oneOf("", "STRICT_DNS"),
     envoy_gateway_remote_tcp_enable_keepalive: oneOf(true, false),

@@ -1,18 +1,15 @@
 /**
  * Opens pages of the web UI in Chromium. Every page fails its test if it writes to the console, violates its security policy,
- * sends a request to another origin, or breaks an accessibility rule that axe checks.
+ * sends a request to another origin, or breaks an accessibility rule that axe checks. Tests that use it need the tag `chromium`.
  */
-import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import axe from "axe-core";
 import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
+import { DEADLINE_MS, findProgram } from "../harness/index.ts";
 
 /** Path of the browser; "" if it is not installed. */
-export const CHROMIUM = spawnSync("which", ["chromium"], { encoding: "utf8" }).stdout.trim();
-if (CHROMIUM === "") {
-  process.stderr.write("chromium is not installed: the tests of the web UI are skipped\n");
-}
+export const CHROMIUM = findProgram("chromium") ?? "";
 
 /** Directory for screenshots of all visited pages, to look at. */
 const SCREENSHOTS = process.env["SCREENSHOTS"];
@@ -40,7 +37,7 @@ export async function openPage(
 ): Promise<CheckedPage> {
   const context = await browser.newContext({ viewport: SIZES.desktop, ...options });
   const page = await context.newPage();
-  page.setDefaultTimeout(10_000);
+  page.setDefaultTimeout(DEADLINE_MS);
   const faults: string[] = [];
   // Failed requests are part of many tests. The browser logs each of them.
   const isExpected = (text: string): boolean => text.startsWith("Failed to load resource");

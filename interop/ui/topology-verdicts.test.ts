@@ -9,8 +9,9 @@ import { startTestAgent, type TestAgent } from "../../src/agent/testkit.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { readTopology } from "../../ui/src/read-topology.ts";
 import { decisionText, type Edge } from "../../ui/src/topology.ts";
+import { IS_FULL_SIZE } from "../harness/index.ts";
 
-const MESHES_PER_POLICY = process.env["FULL_SIZE"] === "1" ? 50 : 4;
+const MESHES_PER_POLICY = IS_FULL_SIZE ? 50 : 4;
 const DENYING =
   'acl { enabled = true, default_policy = "deny", tokens { master = "root", default = "root" } }';
 const JWT = { Providers: [{ Name: "idp" }] };
@@ -128,45 +129,37 @@ test.each([
   'default_intention_policy = "deny"',
   DENYING,
   `${DENYING} default_intention_policy = "allow"`,
-])(
-  "each edge has the verdict of the agent, with the configuration '%s'",
-  async (hcl) => {
-    await using agent = await startTestAgent(hcl);
-    const api = clientOf(agent);
-    await api.config.set({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
-    await api.config.set({ Kind: "jwt-provider", Name: "idp", JSONWebKeySet: { Local: { JWKS } } });
-    const { TrustDomain } = (await api.call("GET /v1/connect/ca/roots", {})).value;
-    const seen = new Set<string>();
-    for (let seed = 0; seed < MESHES_PER_POLICY; seed += 1) {
-      const { names, registered } = await writeMesh(
-        api,
-        new SimRandom(`${hcl} ${seed}`),
-        `m${seed}`,
-      );
-      const [downstreams, upstreams]: [Edge[], Edge[]] = [[], []];
-      for (const service of names) {
-        const topology = await readTopology(api, {}, { service, dc: "dc1" });
-        downstreams.push(...topology.downstreams);
-        upstreams.push(...topology.upstreams);
-      }
-      expect([pairsOf(downstreams), pairsOf(upstreams)]).toEqual([
-        registered.toSorted(),
-        registered.toSorted(),
-      ]);
-      for (const edge of [...downstreams, ...upstreams]) {
-        const { connection, verdict, intention } = edge;
-        expect(decisionText(edge)).not.toContain("undefined");
-        // The endpoint knows only the services of its own cluster.
-        if (connection === undefined || connection.peer) continue;
-        const { source, destination } = connection;
-        expect(`${verdict} ${ruleOf(intention)}`, `mesh ${seed}: ${source} to ${destination}`).toBe(
-          await authorize(api, TrustDomain, source, destination),
-        );
-        seen.add(verdict ?? "");
-      }
-      await api.call("PUT /v1/catalog/deregister", { body: { Node: "mesh" } });
+])("each edge has the verdict of the agent, with the configuration '%s'", async (hcl) => {
+  await using agent = await startTestAgent(hcl);
+  const api = clientOf(agent);
+  await api.config.set({ Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+  await api.config.set({ Kind: "jwt-provider", Name: "idp", JSONWebKeySet: { Local: { JWKS } } });
+  const { TrustDomain } = (await api.call("GET /v1/connect/ca/roots", {})).value;
+  const seen = new Set<string>();
+  for (let seed = 0; seed < MESHES_PER_POLICY; seed += 1) {
+    const { names, registered } = await writeMesh(api, new SimRandom(`${hcl} ${seed}`), `m${seed}`);
+    const [downstreams, upstreams]: [Edge[], Edge[]] = [[], []];
+    for (const service of names) {
+      const topology = await readTopology(api, {}, { service, dc: "dc1" });
+      downstreams.push(...topology.downstreams);
+      upstreams.push(...topology.upstreams);
     }
-    expect([...seen].toSorted()).toEqual(["allowed", "denied", "per request"]);
-  },
-  180_000,
-);
+    expect([pairsOf(downstreams), pairsOf(upstreams)]).toEqual([
+      registered.toSorted(),
+      registered.toSorted(),
+    ]);
+    for (const edge of [...downstreams, ...upstreams]) {
+      const { connection, verdict, intention } = edge;
+      expect(decisionText(edge)).not.toContain("undefined");
+      // The endpoint knows only the services of its own cluster.
+      if (connection === undefined || connection.peer) continue;
+      const { source, destination } = connection;
+      expect(`${verdict} ${ruleOf(intention)}`, `mesh ${seed}: ${source} to ${destination}`).toBe(
+        await authorize(api, TrustDomain, source, destination),
+      );
+      seen.add(verdict ?? "");
+    }
+    await api.call("PUT /v1/catalog/deregister", { body: { Node: "mesh" } });
+  }
+  expect([...seen].toSorted()).toEqual(["allowed", "denied", "per request"]);
+});

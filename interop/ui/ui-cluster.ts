@@ -1,13 +1,9 @@
 /** A small cluster with typical problems, for the tests and the screenshots of the web UI. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { eventually, Program, ROLLCALL } from "../harness/programs.ts";
+import { eventually, startCluster, type AgentProcess } from "../harness/index.ts";
 
-export interface UiCluster extends AsyncDisposable {
-  /** `http://127.0.3.1:8500` */
+export interface UiCluster {
+  /** Such as `http://127.1.1.101:8500`. */
   readonly origin: string;
-  readonly server: Program;
   /** Sends a request with a JSON body to the server. @throws {Error} for another status than 200 */
   put(path: string, body?: unknown): Promise<void>;
   /** Like `put`. */
@@ -30,79 +26,57 @@ interface ServiceSpec {
 const USUAL: readonly string[] =
   "api billing catalog gateway images login mail metrics queue".split(" ");
 
-/**
- * @param address a loopback address; the next one is used too
- * @param flags of both agents
- */
-export async function startUiCluster(
-  address: string,
-  flags: readonly string[] = [],
-): Promise<UiCluster> {
-  const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
-  const server = startAgent("s1", address, ["-dev", ...flags]);
+/** Starts a server, which runs until the test file ends. Development mode would mark a slow client agent as failed too early. */
+export async function startUiCluster(): Promise<UiCluster> {
+  const agents = await startCluster({ clients: [{ name: "web-17" }], serverFlags: ["-ui"] });
+  const server = agents.agent("s1");
   const cluster: UiCluster = {
-    origin: `http://${address}:8500`,
-    server,
-    put: (path, body) => send("PUT", address, path, body),
-    post: (path, body) => send("POST", address, path, body),
-    read: (path) => read(address, path),
-    [Symbol.asyncDispose]: async () => {
-      await server.kill("SIGKILL");
-      rmSync(dataDir, { recursive: true, force: true });
-    },
+    origin: `http://${server.address}:8500`,
+    put: (path, body) => send("PUT", server, path, body),
+    post: (path, body) => send("POST", server, path, body),
+    read: (path) => read(server, path),
   };
-  try {
-    // An agent that finds no server tries again only after 30 seconds.
-    await eventually("a leader", () => read(address, "status/leader"), includes(address));
-    await failNode(address, dataDir, flags);
-    await registerServices(cluster);
-    const failed = includes("web-17");
-    await eventually("web-17 fails", () => read(address, "health/state/critical"), failed, 60_000);
-    return cluster;
-  } catch (error) {
-    await cluster[Symbol.asyncDispose]();
-    throw error;
-  }
+  await failNode(server, agents.agent("web-17"));
+  await registerServices(cluster);
+  await eventually("web-17 fails", () => read(server, "health/state/critical"), includes("web-17"));
+  return cluster;
 }
 
-const startAgent = (node: string, at: string, mode: readonly string[]): Program =>
-  new Program([ROLLCALL, "agent", `-node=${node}`, `-bind=${at}`, `-client=${at}`, ...mode]);
-const read = async (at: string, path: string): Promise<string> =>
-  (await fetch(`http://${at}:8500/v1/${path}`)).text();
+const read = async (agent: AgentProcess, path: string): Promise<string> =>
+  (await agent.request(`/v1/${path}`)).body;
 const includes =
   (part: string) =>
   (text: string): boolean =>
     text.includes(part);
 
-async function send(method: string, at: string, path: string, body?: unknown): Promise<void> {
+async function send(
+  method: string,
+  agent: AgentProcess,
+  path: string,
+  body?: unknown,
+): Promise<void> {
   const text = body === undefined ? "" : typeof body === "string" ? body : JSON.stringify(body);
-  const response = await fetch(`http://${at}:8500${path}`, { method, body: text });
-  if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+  const response = await agent.request(path, { method, body: text });
+  if (response.status !== 200) throw new Error(`${path}: ${response.status} ${response.body}`);
 }
 
-/** Starts the node web-17 with three services, and kills its agent. */
-async function failNode(
-  serverAddress: string,
-  dataDir: string,
-  flags: readonly string[],
-): Promise<void> {
-  const address = serverAddress.replace(/\d+$/, (last) => String(Number(last) + 1));
-  await using _agent = startAgent("web-17", address, [
-    `-retry-join=${serverAddress}`,
-    `-data-dir=${dataDir}`,
-    ...flags,
-  ]);
-  const checks = (): Promise<string> => read(serverAddress, "health/node/web-17");
+/** Registers three services at the client agent, and kills it. */
+async function failNode(server: AgentProcess, client: AgentProcess): Promise<void> {
+  const checks = (): Promise<string> => read(server, "health/node/web-17");
   await eventually("web-17 joins", checks, includes("serfHealth"));
-  for (const [i, Name] of ["api", "images", "session-cache"].entries()) {
-    await send("PUT", address, "/v1/agent/service/register", {
+  const names = ["api", "images", "session-cache"];
+  for (const [i, Name] of names.entries()) {
+    await send("PUT", client, "/v1/agent/service/register", {
       ID: `${Name}-17`,
       Name,
       Port: 8000 + i,
     });
   }
-  const instances = (): Promise<string> => read(serverAddress, "catalog/service/session-cache");
-  await eventually("its services are in the catalog", instances, includes("web-17"));
+  const services = (): Promise<string> => read(server, "catalog/node/web-17");
+  await eventually("its services are in the catalog", services, (text) =>
+    names.every((name) => text.includes(`${name}-17`)),
+  );
+  await client.kill("SIGKILL");
 }
 
 async function registerServices(cluster: UiCluster): Promise<void> {

@@ -1,12 +1,18 @@
 /** A service mesh with gateways, a peer and Prometheus, for the tests of the web UI. Its default policy denies. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "@rollcall/client";
-import { eventually, Program, ROLLCALL } from "../harness/programs.ts";
+import {
+  createDirectory,
+  eventually,
+  nextAddress,
+  Program,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { startMeshAgent, waitForPeeringCertificate } from "../mesh/mesh-agent.ts";
 
-const [ADDRESS, PEER] = ["127.0.54.1", "127.0.54.2"];
+const [ADDRESS, PEER] = [nextAddress(), nextAddress()];
 const PROMETHEUS = `${ADDRESS}:9090`;
 const SETTINGS = `acl { enabled = true, default_policy = "deny", tokens { master = "root" } }
   ui_config { metrics_provider = "prometheus", metrics_proxy { base_url = "http://${PROMETHEUS}" } }`;
@@ -58,40 +64,33 @@ function metricsText(count: number): string {
   ].join("");
 }
 
-export async function startUiMesh(): Promise<AsyncDisposable> {
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
+/** Starts the agents and Prometheus, which run until the test file ends. */
+export async function startUiMesh(): Promise<void> {
+  const directory = createDirectory();
   let scrapes = 0;
   const exporter = createServer((_, response) =>
     response.setHeader("Content-Type", "text/plain").end(metricsText((scrapes += 1))),
   );
-  exporter.listen(9102, ADDRESS);
+  exporter.listen(9102, ADDRESS).unref();
   const config = `scrape_configs: [{ job_name: envoy, scrape_interval: 1s, static_configs: [{ targets: ["${ADDRESS}:9102"] }] }]`;
   writeFileSync(join(directory, "prometheus.yml"), config);
-  const agent = (at: string, flag: string): Program =>
-    new Program([ROLLCALL, "agent", "-dev", "-node=s1", `-bind=${at}`, `-client=${at}`, flag]);
-  const programs = [
-    agent(ADDRESS, `-hcl=${SETTINGS}`),
-    agent(PEER, "-datacenter=dc2"),
-    new Program([
-      "prometheus",
-      `--config.file=${directory}/prometheus.yml`,
-      `--storage.tsdb.path=${directory}`,
-      `--web.listen-address=${PROMETHEUS}`,
-    ]),
-  ];
-  const stop = async (): Promise<void> => {
-    await Promise.all(programs.map((program) => program.kill("SIGKILL")));
-    exporter.close();
-    rmSync(directory, { recursive: true, force: true });
-  };
-  try {
-    await writeMesh();
-    await addPeer();
-    return { [Symbol.asyncDispose]: stop };
-  } catch (error) {
-    await stop();
-    throw error;
-  }
+  const prometheus = new Program([
+    "prometheus",
+    `--config.file=${directory}/prometheus.yml`,
+    `--storage.tsdb.path=${directory}`,
+    `--web.listen-address=${PROMETHEUS}`,
+  ]);
+  const [, peer] = await Promise.all([
+    startMeshAgent({ name: "s1", address: ADDRESS, token: "root", flags: [`-hcl=${SETTINGS}`] }),
+    startMeshAgent({ name: "s1", address: PEER, flags: ["-datacenter=dc2"] }),
+  ]);
+  await writeMesh();
+  await addPeer(peer);
+  await eventually(
+    "Prometheus is ready",
+    async () => prometheus.output,
+    (output) => output.includes("Server is ready"),
+  );
 }
 
 /** shop has ten upstreams, portal has 60, and web has one. */
@@ -101,7 +100,7 @@ async function writeMesh(): Promise<void> {
     Name: "global",
     Config: { protocol: "http" },
   } as const;
-  await eventually("a write", () => api.config.set(defaults), Boolean);
+  await api.config.set(defaults);
   const remote = [
     { DestinationName: "rates", DestinationPeer: "east" },
     { DestinationName: "archive", Datacenter: "dc9", MeshGateway: { Mode: "local" } },
@@ -167,18 +166,13 @@ async function writeMesh(): Promise<void> {
   }
 }
 
-async function addPeer(): Promise<void> {
+async function addPeer(peer: AgentProcess): Promise<void> {
   const east = new Client(`http://${PEER}:8500`);
-  await eventually(
-    "a write to the peer",
-    () => register("rates", {}, east),
-    () => true,
-  );
-  const { PeeringToken } = await eventually(
-    "a peering token",
-    async () => (await east.call("POST /v1/peering/token", { body: { PeerName: "west" } })).value,
-    Boolean,
-  );
+  await register("rates", {}, east);
+  await waitForPeeringCertificate(peer);
+  const { PeeringToken } = (
+    await east.call("POST /v1/peering/token", { body: { PeerName: "west" } })
+  ).value;
   await api.call("POST /v1/peering/establish", { body: { PeerName: "east", PeeringToken } });
   for (const [client, Name, Peer] of [
     [east, "rates", "west"],

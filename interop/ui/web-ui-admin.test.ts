@@ -1,22 +1,23 @@
-/** The pages for config entries, peerings, servers and tokens, in a cluster from `secure init` and in an empty one. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * The pages for config entries, peerings, servers and tokens, in a cluster from `secure init` and in an empty one.
+ * @module-tag chromium
+ */
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { AgentProcess, createDirectory, nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import { startMeshAgent, waitForMesh, waitForPeeringCertificate } from "../mesh/mesh-agent.ts";
 import {
   accessibilityFaults,
-  CHROMIUM,
   openBrowser,
   openPage,
   screenshot,
   SIZES,
   type CheckedPage,
 } from "./browser.ts";
-import { eventually, Program, ROLLCALL, run } from "../harness/programs.ts";
 
-const [SECURE, WEST, CONSUL] = ["127.0.3.61", "127.0.3.62", "127.0.3.63"] as const;
-const LIMIT_MS = 180_000;
+const [SECURE, WEST] = [nextAddress(), nextAddress()];
 /** With the accessibility rules to check. Most do not depend on the size and the theme. */
 const LOOKS = [
   { size: "phone", colorScheme: "dark", rules: ["color-contrast"] },
@@ -24,11 +25,11 @@ const LOOKS = [
 ] as const;
 
 const heading = (page: Page, name: string): Promise<void> =>
-  page.getByRole("heading", { name, exact: true }).waitFor({ timeout: 30_000 });
+  page.getByRole("heading", { name, exact: true }).waitFor();
 const click = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole("button", { name, exact: true }).last().click();
 const shows = (page: Page, text: string | RegExp): Promise<void> =>
-  page.getByText(text).filter({ visible: true }).first().waitFor({ timeout: 30_000 });
+  page.getByText(text).filter({ visible: true }).first().waitFor();
 
 async function inspect({ page, faults }: CheckedPage, name: string): Promise<void> {
   for (const { size, colorScheme, rules } of LOOKS) {
@@ -45,30 +46,26 @@ async function inspect({ page, faults }: CheckedPage, name: string): Promise<voi
   }
 }
 
-describe.skipIf(CHROMIUM === "")("web UI for administrators", { timeout: LIMIT_MS }, () => {
-  const programs: Program[] = [];
+describe("web UI for administrators", () => {
   let directory = "";
   let root = "";
   let browser: Browser;
   const read = (path: string): string => readFileSync(join(directory, "secure", path), "utf8");
 
-  async function send(path: string, body?: object, at: string = SECURE): Promise<unknown> {
+  async function send(path: string, body?: object): Promise<unknown> {
     const write = body && {
       method: path === "connect/intentions" ? "POST" : "PUT",
       body: JSON.stringify(body),
     };
     const headers = { "X-Consul-Token": root };
-    const response = await fetch(`http://${at}:8500/v1/${path}`, { headers, ...write });
+    const response = await fetch(`http://${SECURE}:8500/v1/${path}`, { headers, ...write });
     if (response.status === 404) return undefined;
     if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
     return response.json();
   }
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
-    const start = (program: string, at: string, ...flags: readonly string[]): void =>
-      void programs.push(new Program([program, "agent", `-bind=${at}`, `-client=${at}`, ...flags]));
-    start(ROLLCALL, WEST, "-dev", "-datacenter=west", "-node=w1");
+    directory = createDirectory();
     const configDir = `-config-dir=${directory}/secure/server-1`;
     await run([
       ROLLCALL,
@@ -83,29 +80,22 @@ describe.skipIf(CHROMIUM === "")("web UI for administrators", { timeout: LIMIT_M
     writeFileSync(join(directory, "secure/server-1/ui.hcl"), "ui = true");
     root = /CONSUL_HTTP_TOKEN='(.*)'/.exec(read("operator/environment.sh"))?.[1] ?? "";
     const backup = `backup { interval = "1h", path = "${directory}/backups" }`;
-    start(ROLLCALL, SECURE, configDir, `-hcl=${backup} performance { raft_multiplier = 1 }`);
+    const secure = new AgentProcess("server", {
+      address: SECURE,
+      dataDirectory: `${directory}/data`,
+      token: root,
+      flags: [configDir, `-hcl=${backup}`],
+    });
+    await startMeshAgent({ name: "w1", address: WEST, flags: ["-datacenter=west"] });
     browser = await openBrowser();
-    await eventually("the management token", () => send("acl/token/self"), Boolean, 60_000);
-    await eventually("a leader", () => send("status/leader", undefined, WEST), Boolean);
-    start(
-      "consul",
-      CONSUL,
-      "-node=old-1",
-      "-datacenter=west",
-      `-data-dir=${directory}/consul`,
-      `-retry-join=${WEST}`,
-    );
-  }, LIMIT_MS);
-  afterAll(async () => {
-    await browser?.close();
-    await Promise.all(programs.map((program) => program.kill("SIGKILL")));
-    rmSync(directory, { recursive: true, force: true });
+    await waitForMesh(secure);
+    await waitForPeeringCertificate(secure);
   });
+  afterAll(() => browser?.close());
 
   async function visit(path: string, token = root): Promise<CheckedPage> {
     const origin = `http://${path.startsWith("west/") ? WEST : SECURE}:8500`;
     const opened = await openPage(browser, origin, { bypassCSP: true });
-    opened.page.setDefaultTimeout(30_000);
     if (token !== "")
       await opened.page.addInitScript(`sessionStorage.setItem("rollcall-token", "${token}")`);
     await opened.page.goto(`${origin}/ui/${path}`);
@@ -126,9 +116,7 @@ describe.skipIf(CHROMIUM === "")("web UI for administrators", { timeout: LIMIT_M
     const secret = PrivateKey.split("\n")[1] ?? "";
     for (const Kind of kinds) {
       await page.getByLabel("Kind").selectOption(Kind);
-      await expect
-        .poll(() => editor.inputValue(), { timeout: 30_000 })
-        .toContain(`"Kind": "${Kind}"`);
+      await expect.poll(() => editor.inputValue()).toContain(`"Kind": "${Kind}"`);
       if (Kind === "inline-certificate") {
         await editor.fill(JSON.stringify({ Kind, Name: "site", Certificate, PrivateKey }));
       }
@@ -139,7 +127,7 @@ describe.skipIf(CHROMIUM === "")("web UI for administrators", { timeout: LIMIT_M
       await page.goBack();
     }
     await page.getByRole("link", { name: "Config entries" }).click();
-    await expect.poll(() => page.getByRole("row").count(), { timeout: 30_000 }).toBe(16);
+    await expect.poll(() => page.getByRole("row").count()).toBe(16);
     await shows(page, /config entr.* attention/);
     await inspect(opened, "config entries");
 
@@ -243,23 +231,32 @@ describe.skipIf(CHROMIUM === "")("web UI for administrators", { timeout: LIMIT_M
     expect([...east.faults, ...west.faults]).toEqual([]);
   });
 
-  test("shows the programs of the servers, backups, the quota and a migration", async () => {
-    await using opened = await visit("dc1/overview/server-status", "");
-    const { page, faults } = opened;
-    await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
-    await page.getByLabel("Secret ID of your token").fill(root);
-    await page.keyboard.press("Enter");
-    await shows(page, /^Rollcall \d+\.\d+\.\d+$/);
-    await shows(page, /^The newest backup is \d+ (s|min) old\.$/);
-    await shows(page, /^[\d.]+ [kM]B of [\d.]+ [MG]B are in use \(0%\)/);
-    expect(await page.getByText("Migration from Consul").count()).toBe(0);
-    await inspect(opened, "servers");
-    await using west = await visit("west/overview/server-status", "");
-    await shows(west.page, "Rollcall runs on 0 of 1 client.");
-    await shows(west.page, "Still on Consul: old-1");
-    await inspect(west, "migration");
-    expect([...faults, ...west.faults]).toEqual([]);
-  });
+  test(
+    "shows the programs of the servers, backups, the quota and a migration",
+    { tags: ["consul-1_8"] },
+    async () => {
+      await using _consul = new AgentProcess("client", {
+        implementation: "consul-1.8",
+        name: "old-1",
+        flags: ["-datacenter=west", `-retry-join=${WEST}`],
+      });
+      await using opened = await visit("dc1/overview/server-status", "");
+      const { page, faults } = opened;
+      await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
+      await page.getByLabel("Secret ID of your token").fill(root);
+      await page.keyboard.press("Enter");
+      await shows(page, /^Rollcall \d+\.\d+\.\d+$/);
+      await shows(page, /^The newest backup is \d+ (s|min) old\.$/);
+      await shows(page, /^[\d.]+ [kM]B of [\d.]+ [MG]B are in use \(0%\)/);
+      expect(await page.getByText("Migration from Consul").count()).toBe(0);
+      await inspect(opened, "servers");
+      await using west = await visit("west/overview/server-status", "");
+      await shows(west.page, "Rollcall runs on 0 of 1 client.");
+      await shows(west.page, "Still on Consul: old-1");
+      await inspect(west, "migration");
+      expect([...faults, ...west.faults]).toEqual([]);
+    },
+  );
 
   test("names the lines of a policy's errors, and creates a token from lists, with an expiry", async () => {
     await send("acl/role", { Name: "on-call", Description: "Paged at night" });

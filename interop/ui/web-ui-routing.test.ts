@@ -1,30 +1,24 @@
-/** The pages Routing and "Why can't A reach B?" in a browser, and the same answer from the command. */
+/**
+ * The pages Routing and "Why can't A reach B?" in a browser, and the same answer from the command.
+ * @module-tag chromium
+ */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import {
-  accessibilityFaults,
-  CHROMIUM,
-  openBrowser,
-  openPage,
-  screenshot,
-  SIZES,
-} from "./browser.ts";
-import { eventually, Program, ROLLCALL, run } from "../harness/programs.ts";
+import { nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import { startMeshAgent } from "../mesh/mesh-agent.ts";
+import { accessibilityFaults, openBrowser, openPage, screenshot, SIZES } from "./browser.ts";
 
-const ADDRESS = "127.0.53.1";
+const ADDRESS = nextAddress();
 const ORIGIN = `http://${ADDRESS}:8500`;
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const ACLS = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" } }`;
 
-const send = (path: string, body: unknown, method = "PUT"): Promise<Response> =>
-  fetch(`${ORIGIN}/v1/${path}`, {
-    method,
+async function put(path: string, body: unknown): Promise<void> {
+  const response = await fetch(`${ORIGIN}/v1/${path}`, {
+    method: "PUT",
     headers: { "X-Consul-Token": ROOT },
     body: JSON.stringify(body),
   });
-
-async function put(path: string, body: unknown): Promise<void> {
-  const response = await send(path, body);
   expect(response.status, await response.text()).toBe(200);
 }
 
@@ -109,33 +103,17 @@ const textsOf = async (page: Page, list: string): Promise<string[]> =>
     await page.getByRole("list", { name: list, exact: true }).getByRole("listitem").allInnerTexts()
   ).map((text) => text.replace(/\s+/g, " ").trim());
 
-describe.skipIf(CHROMIUM === "")("routing in the web UI", () => {
-  let agent: Program;
+describe("routing in the web UI", () => {
   let browser: Browser;
   beforeAll(async () => {
-    agent = new Program([
-      ROLLCALL,
-      "agent",
-      "-dev",
-      `-bind=${ADDRESS}`,
-      `-client=${ADDRESS}`,
-      `-hcl=${ACLS}`,
-    ]);
+    await startMeshAgent({ address: ADDRESS, token: ROOT, flags: [`-hcl=${ACLS}`] });
     browser = await openBrowser();
-    await eventually(
-      "a leader",
-      () => send("config", ENTRIES[0]),
-      ({ ok }) => ok,
-    );
     for (const name of ["web", "admin", "legacy"]) await register(name, "n1", "v1");
     for (const node of ["n1", "n2"]) await register("api", node, "v1");
     await register("api", "n3", "v2", "critical");
     for (const entry of ENTRIES) await put("config", entry);
   });
-  afterAll(async () => {
-    await browser?.close();
-    await agent?.kill("SIGKILL");
-  });
+  afterAll(() => browser?.close());
 
   async function visit(path: string, token: string) {
     const opened = await openPage(browser, ORIGIN, {
@@ -186,8 +164,6 @@ describe.skipIf(CHROMIUM === "")("routing in the web UI", () => {
     await page.getByRole("link", { name: "Why can't it reach" }).click();
     await page.getByLabel("Destination", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Check" }).click();
-    // The page asks again only every five seconds.
-    page.setDefaultTimeout(30_000);
     const name = 'web cannot reach api: the step "intention" fails';
     await page.getByRole("heading", { name }).waitFor();
     await expectGoodLooks(page, "troubleshoot");

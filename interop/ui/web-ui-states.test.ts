@@ -1,50 +1,39 @@
-/** What the web UI shows if something is wrong: tokens, a lost quorum, a stopped agent; and its use behind a reverse proxy. */
+/**
+ * What the web UI shows if something is wrong: tokens, a lost quorum, a stopped agent; and its use behind a reverse proxy.
+ * @module-tag chromium
+ */
 import { createServer, request } from "node:http";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { accessibilityFaults, CHROMIUM, openBrowser, openPage, screenshot } from "./browser.ts";
-import { eventually, Program, ROLLCALL } from "../harness/programs.ts";
+import { eventually, nextAddress, startCluster, startDevAgent } from "../harness/index.ts";
+import { startMeshAgent, waitForMesh } from "../mesh/mesh-agent.ts";
+import { accessibilityFaults, openBrowser, openPage, screenshot } from "./browser.ts";
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
-
-const startAgent = (node: string, at: string, flags: readonly string[]): Program =>
-  new Program([ROLLCALL, "agent", `-node=${node}`, `-bind=${at}`, `-client=${at}`, ...flags]);
 
 async function send(at: string, path: string, method = "GET", body = ""): Promise<string> {
   const headers = { "X-Consul-Token": "root" };
   const options = method === "GET" ? { headers } : { headers, method, body };
   return (await fetch(`http://${at}:8500/v1/${path}`, options)).text();
 }
-const waitForLeader = (at: string): Promise<string> =>
-  eventually(
-    "a leader",
-    () => send(at, "status/leader"),
-    (text) => text.includes(":"),
-  );
 
-describe.skipIf(CHROMIUM === "")("web UI", () => {
+describe("web UI", () => {
   let browser: Browser;
   beforeAll(async () => void (browser = await openBrowser()));
   afterAll(() => browser?.close());
 
   const heading = (page: Page, name: string | RegExp): Promise<void> =>
-    page.getByRole("heading", { name }).waitFor({ timeout: 20_000 });
+    page.getByRole("heading", { name }).waitFor();
 
   test("asks for a token, and again after the agent has deleted it", async () => {
-    const at = "127.0.3.11";
-    await using _agent = startAgent("s1", at, ["-dev", `-hcl=${ACLS}`]);
-    await waitForLeader(at);
-    const created = async (): Promise<{ AccessorID: string; SecretID: string }> =>
-      JSON.parse(
-        await send(at, "acl/token", "PUT", '{"Policies": [{"Name": "global-management"}]}'),
-      );
-    const { AccessorID, SecretID } = await eventually(
-      "a token",
-      created,
-      (token) => !!token.SecretID,
+    await using agent = await startMeshAgent({
+      name: "s1",
+      token: "root",
+      flags: [`-hcl=${ACLS}`],
+    });
+    const at = agent.address;
+    const { AccessorID, SecretID }: { AccessorID: string; SecretID: string } = JSON.parse(
+      await send(at, "acl/token", "PUT", '{"Policies": [{"Name": "global-management"}]}'),
     );
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
@@ -60,16 +49,15 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     await dialog.getByRole("button", { name: "Log in" }).click();
     await heading(page, "The only service is healthy");
     await send(at, `acl/token/${AccessorID}`, "DELETE");
-    await page.getByText("The agent no longer knows your token.").waitFor({ timeout: 20_000 });
+    await page.getByText("The agent no longer knows your token.").waitFor();
     expect(await page.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
     expect(faults).toEqual([]);
   });
 
   test("says that the storage is nearly full, until data is deleted", async () => {
-    const at = "127.0.3.29";
     const quota = "-hcl=limits { storage_max_bytes = 100000 }";
-    await using _agent = startAgent("s1", at, ["-dev", quota]);
-    await waitForLeader(at);
+    await using agent = await startDevAgent({ name: "s1", flags: [quota] });
+    const at = agent.address;
     await send(at, "kv/large", "PUT", "x".repeat(80_000));
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
@@ -78,20 +66,19 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     await notice.waitFor();
     await screenshot(page, "storage nearly full");
     await send(at, "kv/large", "DELETE");
-    await notice.waitFor({ state: "detached", timeout: 20_000 });
+    await notice.waitFor({ state: "detached" });
     expect(faults).toEqual([]);
   });
 
   test("says which policy denies a change, and who may make it", async () => {
-    const at = "127.0.3.13";
-    await using _agent = startAgent("s1", at, ["-dev", `-hcl=${ACLS}`]);
-    await waitForLeader(at);
+    await using agent = await startMeshAgent({
+      name: "s1",
+      token: "root",
+      flags: [`-hcl=${ACLS}`],
+    });
+    const at = agent.address;
     const put = (path: string, body: object): Promise<string> =>
-      eventually(
-        path,
-        () => send(at, path, "PUT", JSON.stringify(body)),
-        (text) => text.startsWith("{"),
-      );
+      send(at, path, "PUT", JSON.stringify(body));
     const Rules = 'key_prefix "app/" { policy = "read" }';
     await put("acl/policy", { Name: "team-pay", Rules });
     const Policies = [{ Name: "team-pay" }];
@@ -149,14 +136,16 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
   });
 
   test("changes an instance and a node at their agent, from the page of another one", async () => {
-    const [at, owner] = ["127.0.3.19", "127.0.3.20"] as const;
-    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
     const acls = ACLS.replace("master =", 'agent = "root", master =');
-    await using _server = startAgent("s1", at, ["-dev", `-hcl=${acls}`]);
-    await waitForLeader(at);
-    const flags = [`-data-dir=${dataDir}`, `-retry-join=${at}`, `-hcl=${acls}`];
-    await using agent = startAgent("n1", owner, flags);
-    await waitForLeader(owner);
+    await using cluster = await startCluster({
+      clients: [{ name: "n1" }],
+      flags: [`-hcl=${acls}`],
+      serverFlags: ["-ui"],
+      token: "root",
+    });
+    const agent = cluster.agent("n1");
+    const [at, owner] = [cluster.agent("s1").address, agent.address];
+    await waitForMesh(agent);
     for (const Name of ["web", "api"]) {
       await send(owner, "agent/service/register", "PUT", JSON.stringify({ Name }));
     }
@@ -188,103 +177,91 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
 
     await page.goto(`http://${at}:8500/ui/dc1/services/api`);
     await openMenu("api");
-    agent.child.kill("SIGSTOP");
+    agent.program.child.kill("SIGSTOP");
     await page.getByRole("button", { name: "Deregister api" }).click();
     await page.getByText("Waiting for the agent on n1").waitFor();
     await page.getByText("The agent on n1 does not accept changes from other agents").waitFor();
     await page.getByText("rollcall services deregister -id=api").waitFor();
     await screenshot(page, "agent does not respond");
     expect(faults).toEqual([]);
-    // A running agent would write to the directory again.
-    await agent.kill("SIGKILL");
-    rmSync(dataDir, { recursive: true, force: true });
   });
 
   test("keeps the data and says what to do while a quorum is missing", async () => {
-    const addresses = ["127.0.3.14", "127.0.3.15", "127.0.3.16"];
-    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
-    const joins = addresses.map((address) => `-retry-join=${address}`);
-    const start = (i: number): Program =>
-      startAgent(`s${i + 1}`, addresses[i] as string, [
-        "-server",
-        "-ui",
-        "-bootstrap-expect=3",
-        `-data-dir=${dataDir}/${i}`,
-        ...joins,
-      ]);
-    const servers = addresses.map((_, i) => start(i));
-    try {
-      const [at = ""] = addresses;
-      await waitForLeader(at);
-      await using opened = await openPage(browser, `http://${at}:8500`);
-      const { page, faults } = opened;
-      await page.goto(`http://${at}:8500/ui/`);
-      await heading(page, "The only service is healthy");
-      await Promise.all(servers.slice(1).map((server) => server.kill("SIGKILL")));
-      await page.getByText(/^No leader since/).waitFor({ timeout: 30_000 });
-      await heading(page, /service/);
-      await page.getByRole("link", { name: "What to do" }).click();
-      await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
-      await screenshot(page, "no leader");
-      servers.push(start(1));
-      await heading(page, /^\d (of 3 servers|servers)/);
-      expect(await page.getByText(/^No leader since/).count()).toBe(0);
-      await page.getByRole("button", { name: "Transfer leadership..." }).click({ timeout: 30_000 });
-      const before = await send(at, "status/leader");
-      await page.getByRole("button", { name: "Transfer leadership", exact: true }).click();
-      await page.getByText(/^Transferred leadership from s\d$/).waitFor();
-      await eventually(
-        "another leader",
-        () => send(at, "status/leader"),
-        (text) => text.includes(":") && text !== before,
-      );
-      expect(faults).toEqual([]);
-    } finally {
-      await Promise.all(servers.map((server) => server.kill("SIGKILL")));
-      rmSync(dataDir, { recursive: true, force: true });
-    }
-  });
-
-  test("works on a client agent of Consul's servers, without what only Rollcall's servers record", async () => {
-    const [server, at] = ["127.0.3.17", "127.0.3.18"] as const;
-    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-ui-"));
-    const consul = ["consul", "agent", "-dev", "-node=c1", `-bind=${server}`, `-client=${server}`];
-    await using _server = new Program(consul);
-    await waitForLeader(server);
-    const flags = ["-ui", `-data-dir=${dataDir}`, `-retry-join=${server}`];
-    await using _agent = startAgent("n1", at, flags);
-    await waitForLeader(at);
-    await send(at, "kv/app/db/host", "PUT", "10.0.0.1");
-    const check = { CheckID: "web", Name: "HTTP", TTL: "1h", Status: "passing" };
-    await send(at, "agent/service/register", "PUT", JSON.stringify({ Name: "web", Check: check }));
+    await using cluster = await startCluster({
+      servers: 3,
+      flags: ["-ui", "-hcl=performance { raft_multiplier = 3 }"],
+    });
+    const at = cluster.agent("s1").address;
     await using opened = await openPage(browser, `http://${at}:8500`);
     const { page, faults } = opened;
-    await page.goto(`http://${at}:8500/ui/dc1/changes`);
-    await page.getByText(/^Observed since .* the servers do not record changes/).waitFor();
-    await page.getByRole("link", { name: /^Services/ }).click();
-    await heading(page, "All 2 services are healthy");
-    await send(at, "agent/check/fail/web", "PUT");
-    await heading(page, "1 service needs attention");
-    await page.getByRole("link", { name: "Changes" }).click();
-    await page.getByText("HTTP: passing → critical").waitFor();
-    await page.keyboard.press("/");
-    await page.keyboard.type("HOST");
-    await page.getByRole("option", { name: "app/db/host" }).click();
-    await page.getByRole("button", { name: "Edit" }).waitFor();
-    expect(await page.getByRole("button", { name: /^History/ }).count()).toBe(0);
-
-    await send(server, "agent/service/register", "PUT", '{ "Name": "db" }');
-    await page.goto(`http://${at}:8500/ui/dc1/services/db`);
-    await page.getByRole("button", { name: "Actions for db" }).click();
-    await page.getByRole("button", { name: "Deregister db" }).click();
-    await page.getByText(/^The servers run Consul/).waitFor();
-    await page.getByText("rollcall services deregister -id=db").waitFor();
+    await page.goto(`http://${at}:8500/ui/`);
+    await heading(page, "The only service is healthy");
+    await Promise.all(cluster.servers.slice(1).map((server) => server.kill("SIGKILL")));
+    await page.getByText(/^No leader since/).waitFor();
+    await heading(page, /service/);
+    await page.getByRole("link", { name: "What to do" }).click();
+    await heading(page, "No leader: 1 of 3 servers is reachable, 2 are needed");
+    await screenshot(page, "no leader");
+    cluster.agent("s2").start();
+    await heading(page, /^\d (of 3 servers|servers)/);
+    await page.getByText(/^No leader since/).waitFor({ state: "detached" });
+    await page.getByRole("button", { name: "Transfer leadership..." }).click();
+    const before = await send(at, "status/leader");
+    await page.getByRole("button", { name: "Transfer leadership", exact: true }).click();
+    await page.getByText(/^Transferred leadership from s\d$/).waitFor();
+    await eventually(
+      "another leader",
+      () => send(at, "status/leader"),
+      (text) => text.includes(":") && text !== before,
+    );
     expect(faults).toEqual([]);
-    rmSync(dataDir, { recursive: true, force: true });
   });
 
+  test(
+    "works on a client agent of Consul's servers, without what only Rollcall's servers record",
+    { tags: ["consul-1_8"] },
+    async () => {
+      await using cluster = await startCluster({
+        servers: [{ implementation: "consul-1.8", name: "c1" }],
+        clients: [{ name: "n1", flags: ["-ui"] }],
+      });
+      const [server, at] = [cluster.agent("c1").address, cluster.agent("n1").address];
+      await send(at, "kv/app/db/host", "PUT", "10.0.0.1");
+      const check = { CheckID: "web", Name: "HTTP", TTL: "1h", Status: "passing" };
+      await send(
+        at,
+        "agent/service/register",
+        "PUT",
+        JSON.stringify({ Name: "web", Check: check }),
+      );
+      await using opened = await openPage(browser, `http://${at}:8500`);
+      const { page, faults } = opened;
+      await page.goto(`http://${at}:8500/ui/dc1/changes`);
+      await page.getByText(/^Observed since .* the servers do not record changes/).waitFor();
+      await page.getByRole("link", { name: /^Services/ }).click();
+      await heading(page, "All 2 services are healthy");
+      await send(at, "agent/check/fail/web", "PUT");
+      await heading(page, "1 service needs attention");
+      await page.getByRole("link", { name: "Changes" }).click();
+      await page.getByText("HTTP: passing → critical").waitFor();
+      await page.keyboard.press("/");
+      await page.keyboard.type("HOST");
+      await page.getByRole("option", { name: "app/db/host" }).click();
+      await page.getByRole("button", { name: "Edit" }).waitFor();
+      expect(await page.getByRole("button", { name: /^History/ }).count()).toBe(0);
+
+      await send(server, "agent/service/register", "PUT", '{ "Name": "db" }');
+      await page.goto(`http://${at}:8500/ui/dc1/services/db`);
+      await page.getByRole("button", { name: "Actions for db" }).click();
+      await page.getByRole("button", { name: "Deregister db" }).click();
+      await page.getByText(/^The servers run Consul/).waitFor();
+      await page.getByText("rollcall services deregister -id=db").waitFor();
+      expect(faults).toEqual([]);
+    },
+  );
+
   test("keeps an open editor while the agent restarts, behind a reverse proxy", async () => {
-    const at = "127.0.3.12";
+    const at = nextAddress();
     const proxy = createServer((incoming, outgoing) => {
       const headers = { ...incoming.headers, "x-forwarded-prefix": "/consul" };
       const path = (incoming.url ?? "").replace(/^\/consul/, "");
@@ -303,18 +280,17 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
       await using opened = await openPage(browser, origin);
       const { page, faults } = opened;
       {
-        await using _agent = startAgent("s1", at, ["-dev"]);
-        await waitForLeader(at);
+        await using _agent = await startDevAgent({ name: "s1", address: at });
         await send(at, "kv/color", "PUT", "red");
         await page.goto(`${origin}/consul/ui/dc1/kv/color/edit`);
         await page.getByRole("button", { name: "Edit" }).click();
         await page.getByRole("textbox", { name: "Value" }).fill("green");
       }
-      await page.getByText(/^The agent has not responded since/).waitFor({ timeout: 20_000 });
+      await page.getByText(/^The agent has not responded since/).waitFor();
       await screenshot(page, "no agent");
       expect(await page.getByRole("button", { name: "Review" }).isDisabled()).toBe(true);
-      await using _restarted = startAgent("s1", at, ["-dev"]);
-      await page.getByText("This key was deleted while you edited it").waitFor({ timeout: 30_000 });
+      await using _restarted = await startDevAgent({ name: "s1", address: at });
+      await page.getByText("This key was deleted while you edited it").waitFor();
       await page.getByRole("button", { name: /^Keep my text/ }).click();
       await page.getByRole("button", { name: "Review" }).click();
       await page.getByRole("button", { name: /^Save/ }).click();

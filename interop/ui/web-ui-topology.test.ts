@@ -1,10 +1,12 @@
-/** Topologies, intentions with permissions, sidecars and failing nodes in the web UI. `SCREENSHOTS=directory` saves pictures. */
-import { spawnSync } from "node:child_process";
+/**
+ * Topologies, intentions with permissions, sidecars and failing nodes in the web UI. `SCREENSHOTS=directory` saves pictures.
+ * @module-tag chromium
+ * @module-tag prometheus
+ */
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import {
   accessibilityFaults,
-  CHROMIUM,
   openBrowser,
   openPage,
   screenshot,
@@ -13,7 +15,6 @@ import {
 } from "./browser.ts";
 import { api, ORIGIN, startUiMesh } from "./ui-mesh.ts";
 
-const HAS_PROMETHEUS = spawnSync("which", ["prometheus"]).status === 0;
 /** With the accessibility rules to check. Most do not depend on the size and the theme. */
 const LOOKS = [
   { size: "phone", colorScheme: "light", rules: [] },
@@ -27,24 +28,19 @@ const OVERLAPS = `(() => {
   const cards = [...document.querySelectorAll(".card")];
   return overlap(boxes(cards)) || cards.some((card) => card.scrollWidth > card.clientWidth || overlap(boxes(card.children)));
 })()`;
-const WAIT = { timeout: 30_000 };
 
-describe.skipIf(CHROMIUM === "" || !HAS_PROMETHEUS)("web UI of the service mesh", () => {
-  let mesh: AsyncDisposable;
+describe("web UI of the service mesh", () => {
   let browser: Browser;
   let opened: CheckedPage;
   let page: Page;
   beforeAll(async () => {
-    [mesh, browser] = await Promise.all([startUiMesh(), openBrowser()]);
+    [, browser] = await Promise.all([startUiMesh(), openBrowser()]);
     opened = await openPage(browser, ORIGIN, { bypassCSP: true });
     page = opened.page;
     await page.addInitScript('sessionStorage["rollcall-token"] ??= "root"');
   });
   afterEach(() => expect(opened.faults.splice(0)).toEqual([]));
-  afterAll(async () => {
-    await browser?.close();
-    await mesh?.[Symbol.asyncDispose]();
-  });
+  afterAll(() => browser?.close());
 
   const visit = (path: string) => page.goto(`${ORIGIN}/ui/dc1/${path}`);
   const button = (name: string): Locator => page.getByRole("button", { name, exact: true });
@@ -59,7 +55,7 @@ describe.skipIf(CHROMIUM === "" || !HAS_PROMETHEUS)("web UI of the service mesh"
     const cards = page
       .locator(`ul[aria-label="${side}"] > li`)
       .filter({ has: page.getByText(name, { exact: true }) });
-    await texts.reduce((found, hasText) => found.filter({ hasText }), cards).waitFor(WAIT);
+    await texts.reduce((found, hasText) => found.filter({ hasText }), cards).waitFor();
   }
   async function checkLooks(name: string): Promise<void> {
     for (const { size, colorScheme, rules } of LOOKS) {
@@ -114,7 +110,7 @@ describe.skipIf(CHROMIUM === "" || !HAS_PROMETHEUS)("web UI of the service mesh"
         (await api.call("GET /v1/health/node/:node", { path: "s1" })).value?.filter(
           (check) => check.Status === Status,
         );
-      await expect.poll(failing, WAIT).toHaveLength(8);
+      await expect.poll(failing).toHaveLength(8);
       await visit("services");
       const rows = page.getByRole("row").filter({ hasText: "91 % full" });
       await rows
@@ -219,9 +215,7 @@ describe.skipIf(CHROMIUM === "" || !HAS_PROMETHEUS)("web UI of the service mesh"
     ["portal", 60],
   ])("draws %s with %d upstreams", async (service, count) => {
     await visit(`services/${service}/topology`);
-    await expect
-      .poll(() => page.locator('[aria-label="Upstreams"] > li').count(), WAIT)
-      .toBe(count);
+    await expect.poll(() => page.locator('[aria-label="Upstreams"] > li').count()).toBe(count);
     await checkLooks(`topology-${count}`);
   });
 

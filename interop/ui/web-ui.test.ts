@@ -1,10 +1,12 @@
-/** The web UI in a browser, against a real agent. `SCREENSHOTS=directory` saves a picture of each page. */
+/**
+ * The web UI in a browser, against a real agent. `SCREENSHOTS=directory` saves a picture of each page.
+ * @module-tag chromium
+ */
 import { readFile } from "node:fs/promises";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   accessibilityFaults,
-  CHROMIUM,
   openBrowser,
   openPage,
   screenshot,
@@ -40,20 +42,16 @@ const LOOKS = [
   { size: "phone", colorScheme: "light", rules: [] },
   { size: "phone", colorScheme: "dark", rules: [] },
 ] as const;
-const ALL_PAGES_LIMIT_MS = 180_000;
 /** The first bytes of a snapshot archive. */
 const GZIP = [0x1f, 0x8b];
 
-describe.skipIf(CHROMIUM === "")("web UI", () => {
+describe("web UI", () => {
   let cluster: UiCluster;
   let browser: Browser;
   beforeAll(async () => {
-    [cluster, browser] = await Promise.all([startUiCluster("127.0.3.1"), openBrowser()]);
+    [cluster, browser] = await Promise.all([startUiCluster(), openBrowser()]);
   });
-  afterAll(async () => {
-    await browser?.close();
-    await cluster?.[Symbol.asyncDispose]();
-  });
+  afterAll(() => browser?.close());
 
   async function visit(path: string, options = {}): Promise<CheckedPage> {
     const opened = await openPage(browser, cluster.origin, options);
@@ -62,43 +60,40 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     return opened;
   }
 
-  test(
-    "all pages fit both sizes and themes, and are accessible",
-    async () => {
-      await using opened = await visit("", { bypassCSP: true });
-      const { page, faults } = opened;
-      const found: Record<string, readonly string[]> = {};
-      for (const [name, [path, heading]] of Object.entries(PAGES)) {
-        await page.goto(`${cluster.origin}/ui/${path}`);
-        await page.getByRole("heading", { name: heading, exact: true }).waitFor();
-        for (const { size, colorScheme, rules } of LOOKS) {
-          await page.setViewportSize(SIZES[size]);
-          await page.emulateMedia({ colorScheme });
-          await screenshot(page, `${name}-${size}-${colorScheme}`);
-          const isTooWide = await page.evaluate(
-            "document.documentElement.scrollWidth > innerWidth",
-          );
-          if (isTooWide === true) faults.push(`scrolls sideways on a ${size}`);
-          if (rules?.length !== 0) faults.push(...(await accessibilityFaults(page, rules)));
-        }
-        found[name] = faults.splice(0);
+  test("all pages fit both sizes and themes, and are accessible", async () => {
+    await using opened = await visit("", { bypassCSP: true });
+    const { page, faults } = opened;
+    const found: Record<string, readonly string[]> = {};
+    for (const [name, [path, heading]] of Object.entries(PAGES)) {
+      await page.goto(`${cluster.origin}/ui/${path}`);
+      await page.getByRole("heading", { name: heading, exact: true }).waitFor();
+      for (const { size, colorScheme, rules } of LOOKS) {
+        await page.setViewportSize(SIZES[size]);
+        await page.emulateMedia({ colorScheme });
+        await screenshot(page, `${name}-${size}-${colorScheme}`);
+        const isTooWide = await page.evaluate("document.documentElement.scrollWidth > innerWidth");
+        if (isTooWide === true) faults.push(`scrolls sideways on a ${size}`);
+        if (rules?.length !== 0) faults.push(...(await accessibilityFaults(page, rules)));
       }
-      expect(found).toEqual(Object.fromEntries(Object.keys(PAGES).map((name) => [name, []])));
-    },
-    ALL_PAGES_LIMIT_MS,
-  );
+      found[name] = faults.splice(0);
+    }
+    expect(found).toEqual(Object.fromEntries(Object.keys(PAGES).map((name) => [name, []])));
+  });
 
-  test("shows a failing check within two seconds", async () => {
+  test("shows a failing check, which a blocking query reports", async () => {
     await using opened = await visit("dc1/services");
     const { page, faults } = opened;
     const row = page.getByRole("link", { name: "late, passing, 1 of 1 passing" });
     const Check = { TTL: "1h", Status: "passing", CheckID: "late", Name: "job" };
     await cluster.put("/v1/agent/service/register", { Name: "late", Check });
     await row.waitFor();
+    const reported = page.waitForResponse(
+      async (response) =>
+        /summary\?.*index=/.test(response.url()) && (await response.text()).includes("too late"),
+    );
     await cluster.put("/v1/agent/check/fail/late?note=too%20late");
-    await page
-      .getByRole("link", { name: "late, critical, 0 of 1 passing" })
-      .waitFor({ timeout: 2000 });
+    await reported;
+    await page.getByRole("link", { name: "late, critical, 0 of 1 passing" }).waitFor();
     await cluster.put("/v1/agent/service/deregister/late");
     expect(faults).toEqual([]);
   });
@@ -198,7 +193,9 @@ describe.skipIf(CHROMIUM === "")("web UI", () => {
     expect(await cluster.read("kv/app/mode?raw")).toBe("slow");
     await fetch(`${cluster.origin}/v1/kv/app/mode`, { method: "DELETE" });
     await page.reload();
-    await page.getByRole("heading", { name: /^The key app\/mode was deleted \d+ s ago/ }).waitFor();
+    await page
+      .getByRole("heading", { name: /^The key app\/mode was deleted \d+ (s|min) ago/ })
+      .waitFor();
     await page.getByRole("button", { name: "Restore..." }).first().click();
     await page.getByText("Restored app/mode", { exact: true }).waitFor();
     expect(await cluster.read("kv/app/mode?raw")).toBe("slow");

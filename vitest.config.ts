@@ -3,6 +3,8 @@ import { defineConfig } from "vitest/config";
 import { DEADLINE_MS } from "./interop/harness/programs.ts";
 import { requirementTags } from "./interop/harness/requirements.ts";
 
+const HOUR_MS = 3_600_000;
+
 /** Simulations of whole clusters, which take minutes. */
 const SIMULATIONS = [
   "sim/certificates.test.ts",
@@ -41,11 +43,17 @@ export default defineConfig({
     alias: { "@rollcall/client": new URL("client/src/index.ts", import.meta.url).pathname },
     tags: [
       { name: "slow", description: "Needs about a second or more. `npm test` omits it." },
+      {
+        name: "fuzz",
+        description: "`npm test` gives it few inputs, with `FUZZ_RUNS`.",
+        timeout: HOUR_MS,
+      },
       ...requirementTags(),
     ],
     // These only end a test that hangs. They are above the deadline of `eventually`, whose error says more.
     testTimeout: 600_000,
     hookTimeout: 600_000,
+    expect: { poll: { timeout: DEADLINE_MS } },
     projects: [
       {
         extends: true,
@@ -69,6 +77,7 @@ export default defineConfig({
         test: {
           name: "simulations",
           include: SIMULATIONS,
+          testTimeout: HOUR_MS,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 2 },
         },
@@ -79,9 +88,8 @@ export default defineConfig({
           name: "interop",
           include: ["interop/**/*.test.ts"],
           // Clusters of several processes, which wait more than they compute.
-          maxWorkers: 2,
+          maxWorkers: availableParallelism() + 1,
           setupFiles: ["./interop/harness/setup.ts"],
-          expect: { poll: { timeout: DEADLINE_MS } },
           sequence: { groupOrder: 3 },
         },
       },

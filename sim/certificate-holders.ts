@@ -17,7 +17,7 @@ import {
   YAMUX_TYPE,
 } from "../src/rpc/wire/index.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
 const RPC_PORT = 8300;

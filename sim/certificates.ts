@@ -16,7 +16,7 @@ import { simPlatform, SimRandom, type SimPlatform } from "../src/platform/sim/in
 import { CertificateHolders, type AgentAuthority, type Holder } from "./certificate-holders.ts";
 import { httpClient, type HttpCall, type SendHttp } from "./http-client.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { SimAgent } from "./simulated-agent.ts";
 
 // Before the simulated clock starts: loading takes real time.

@@ -8,7 +8,7 @@ import {
   type PendingOperation,
   type RegisterCall,
 } from "./registers.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { type Swarm } from "./cluster-swarm.ts";
 
 /** Timeout of a request, in heartbeat timeouts. */

@@ -4,7 +4,7 @@ import type { Change } from "../src/raft/index.ts";
 import type { Cluster, SimServer } from "./cluster.ts";
 import type { FaultKind, Swarm } from "./cluster-swarm.ts";
 import { Nemesis } from "./nemesis.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 /** Durations of faults, in heartbeat timeouts. */
 const SHORT = 1;

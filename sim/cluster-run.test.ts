@@ -1,19 +1,12 @@
 // Raft clusters with log, transport and disk, under faults; `npm run sim -- --seeds 2000` for more.
 import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
 import { runCluster } from "./cluster-run.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const TIMEOUT_MS = 600_000;
-const RANGES = seedRanges({ fixed: 80, fresh: 80 }, nodePlatform().random, process.env);
-
-test.each(RANGES)(
-  "clusters keep the invariants under faults and recover: $count $name seeds",
-  { timeout: TIMEOUT_MS },
-  async ({ name, from, count }) => {
-    process.stdout.write(
-      `clusters: ${count} ${name} seeds from ${from}; repeat with SEED=${from} SEEDS=${count}\n`,
-    );
+testSeeds(
+  "clusters keep the invariants under faults and recover",
+  { fixed: 80, random: 400 },
+  async ({ from, count }) => {
     const failed: string[] = [];
     let [elections, answered] = [0, 0];
     for (let seed = from; seed < from + count && failed.length < 10; seed += 1) {

@@ -3,7 +3,7 @@
  * faults. Each run omits most kinds of faults (swarm testing: Groce et al., ISSTA 2012), so that each kind is tested
  * nearly alone as well as in combinations.
  */
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import type { Latency, SimRandom } from "../src/platform/sim/index.ts";
 
 export const FAULTS = [

@@ -6,7 +6,7 @@ import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { ServerId } from "../src/raft/index.ts";
 import type { TestCluster } from "../src/raft/testkit.ts";
 import type { CoreSwarm } from "./core-swarm.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { votersOf } from "../src/raft/configuration.ts";
 import type { CoreClients } from "./core-clients.ts";
 

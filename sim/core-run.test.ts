@@ -1,21 +1,13 @@
 // Hundreds of clusters of Raft cores; `npm run sim -- --cores --seeds 20000` for more.
-import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
+import { expect } from "vitest";
 import { runCores } from "./core-run.ts";
 import { runHostilePeer } from "./hostile-peer.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const TIMEOUT_MS = 600_000;
-const RANGES = seedRanges({ fixed: 300, fresh: 300 }, nodePlatform().random, process.env);
-const HOSTILE_RANGES = seedRanges({ fixed: 2000, fresh: 2000 }, nodePlatform().random, process.env);
-
-test.each(RANGES)(
-  "cores keep the invariants under faults and recover: $count $name seeds",
-  { timeout: TIMEOUT_MS },
-  ({ name, from, count }) => {
-    process.stdout.write(
-      `cores: ${count} ${name} seeds from ${from}; repeat with SEED=${from} SEEDS=${count}\n`,
-    );
+testSeeds(
+  "cores keep the invariants under faults and recover",
+  { fixed: 300, random: 1500 },
+  ({ from, count }) => {
     const failed: string[] = [];
     let elections = 0;
     for (let seed = from; seed < from + count && failed.length < 10; seed += 1) {
@@ -28,9 +20,9 @@ test.each(RANGES)(
   },
 );
 
-test.each(HOSTILE_RANGES)(
-  "no message of a hostile peer ends a server or exhausts its terms: $count $name seeds",
-  { timeout: 600_000 },
+testSeeds(
+  "no message of a hostile peer ends a server or exhausts its terms",
+  { fixed: 2000, random: 10000 },
   ({ from, count }) => {
     const failed: string[] = [];
     let [refused, answered] = [0, 0];

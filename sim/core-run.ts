@@ -18,7 +18,7 @@ import { Registers } from "./registers.ts";
 import { OPERATIONS_MAX, CoreClients } from "./core-clients.ts";
 import { CoreFaults, LeaderChangeFaults } from "./core-nemesis.ts";
 import { drawCoreSwarm, SERVER_IDS, coreClusterOptions, type CoreSwarm } from "./core-swarm.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 export interface CoreRunOptions {
   readonly seed: number | string;

@@ -3,7 +3,7 @@ import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { ServerId } from "../src/raft/index.ts";
 import type { ClusterOptions } from "../src/raft/testkit.ts";
 import { RULES, type Rules } from "../src/raft/rules.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 /** Faults up to `advance` are relative weights of events; the last group are probabilities. */
 export interface CoreSwarm {

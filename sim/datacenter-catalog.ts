@@ -14,7 +14,7 @@ import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import type { Applied } from "./datacenter-stores.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const REQUEST_TIMEOUT_MS = 5000;
 /** Maximum delay between a member event and its command. */

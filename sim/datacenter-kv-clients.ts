@@ -4,7 +4,7 @@ import type { Datacenter } from "./datacenter.ts";
 import type { KvCall, KvHistory, KvResult, KvStep } from "./datacenter-kv-history.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import type { DatacenterSwarm } from "./datacenter-swarm.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 export const KV_PREFIX = "p/";
 const KEYS = ["a", "b", "c"] as const;

@@ -16,7 +16,7 @@ import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import type { DatacenterSwarm } from "./datacenter-swarm.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { MILLISECOND } from "../src/go/index.ts";
 import type { TxnRequest, TxnResponse } from "../src/model/index.ts";
 import type { Applied, StoreInstance } from "./datacenter-stores.ts";

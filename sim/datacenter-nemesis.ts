@@ -3,7 +3,7 @@ import type { SimRandom } from "../src/platform/sim/index.ts";
 import type { Datacenter } from "./datacenter.ts";
 import type { DatacenterSwarm, FaultKind } from "./datacenter-swarm.ts";
 import { Nemesis } from "./nemesis.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
 const SHORT_MS = 2000;

@@ -1,6 +1,6 @@
 /** The options of one datacenter run, selected by its seed (swarm testing, see cluster-swarm.ts). */
 import type { SimRandom } from "../src/platform/sim/index.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 export const FAULTS = [
   "crash",

@@ -17,7 +17,7 @@ import { LOCK_KEY } from "./datacenter-locks.ts";
 import type { DatacenterSwarm } from "./datacenter-swarm.ts";
 import { KV_PREFIX } from "./datacenter-kv-clients.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const QUERIES = [
   `/v1/kv/${KV_PREFIX}?recurse`,

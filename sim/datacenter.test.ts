@@ -1,20 +1,13 @@
 // Datacenters of complete agents, over HTTP, under faults; `npm run sim -- --datacenters --seeds 500` for more.
 import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
 import { DATACENTER_MUTANTS, datacenterViolationOf } from "./datacenter-mutants.ts";
 import { runDatacenter } from "./datacenter-run.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const TIMEOUT_MS = 300_000;
-const RANGES = seedRanges({ fixed: 10, fresh: 5 }, nodePlatform().random, process.env);
-
-test.each(RANGES)(
-  "datacenters keep their guarantees under faults and recover: $count $name seeds",
-  { timeout: TIMEOUT_MS },
-  async ({ name, from, count }) => {
-    process.stdout.write(
-      `datacenters: ${count} ${name} seeds from ${from}; repeat with SEED=${from} SEEDS=${count}\n`,
-    );
+testSeeds(
+  "datacenters keep their guarantees under faults and recover",
+  { fixed: 10, random: 25 },
+  async ({ from, count }) => {
     const failed: string[] = [];
     let [elections, answered, locks, lockers, fencedWrites] = [0, 0, 0, 0, 0];
     for (let seed = from; seed < from + count && failed.length < 3; seed += 1) {
@@ -39,42 +32,30 @@ test.each(RANGES)(
 );
 
 // A restarted server forwards a stale query, and the leader crashes.
-test("a forwarded query may return early without a change", { timeout: TIMEOUT_MS }, async () => {
+test("a forwarded query may return early without a change", async () => {
   expect((await runDatacenter({ seed: 460_578_775_531 })).violation).toBeUndefined();
 });
 
-test(
-  "a server that was forced to leave while it returned does not stay leaving",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    expect((await runDatacenter({ seed: 26_300_126 })).violation).toBeUndefined();
-  },
-);
+test("a server that was forced to leave while it returned does not stay leaving", async () => {
+  expect((await runDatacenter({ seed: 26_300_126 })).violation).toBeUndefined();
+});
 
 // The client learns of the leaves of all servers in a push/pull, so they are leaving when they join again.
-test(
-  "a client uses servers that were leaving in their join events",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    expect((await runDatacenter({ seed: 30_200_251 })).violation).toBeUndefined();
-  },
-);
+test("a client uses servers that were leaving in their join events", async () => {
+  expect((await runDatacenter({ seed: 30_200_251 })).violation).toBeUndefined();
+});
 
 // Both restart with new addresses, the second one during a partition.
-test(
-  "servers that have joined only themselves find each other",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    expect((await runDatacenter({ seed: 30_203_532 })).violation).toBeUndefined();
-  },
-);
+test("servers that have joined only themselves find each other", async () => {
+  expect((await runDatacenter({ seed: 30_203_532 })).violation).toBeUndefined();
+});
 
 // The leader proposes it while the member is failed, and it is committed 23 s later.
-test("a critical status may be committed late", { timeout: TIMEOUT_MS }, async () => {
+test("a critical status may be committed late", async () => {
   expect((await runDatacenter({ seed: 26_703_740 })).violation).toBeUndefined();
 });
 
-test("the same seed causes the same network traffic", { timeout: TIMEOUT_MS }, async () => {
+test("the same seed causes the same network traffic", async () => {
   const [once, again] = [await runDatacenter({ seed: "a" }), await runDatacenter({ seed: "a" })];
   expect(again).toEqual(once);
   expect((await runDatacenter({ seed: "b" })).traceHash).not.toBe(once.traceHash);
@@ -85,7 +66,6 @@ const ATTEMPTS = 10;
 
 test.each(DATACENTER_MUTANTS)(
   "detects within a few seeds from $seed on: $name",
-  { timeout: TIMEOUT_MS },
   async ({ seed: first, mutation, swarm, expected }) => {
     let seed = first;
     let violation = await datacenterViolationOf({ mutation, swarm }, seed);

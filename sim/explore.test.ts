@@ -4,11 +4,8 @@ import type { CoreMutation } from "./core-run.ts";
 import { BUILD_BOUNDS, FIGURE_8, explore, type Bounds } from "./explore.ts";
 import { MUTANTS } from "./mutants.ts";
 
-const TIMEOUT_MS = 600_000;
-
 test.each(BUILD_BOUNDS.map((bounds) => ({ bounds, title: JSON.stringify(bounds) })))(
   "all states keep the invariants within $title",
-  { timeout: TIMEOUT_MS },
   ({ bounds }) => {
     const { violation, trace, isDone, states, transitions, depth, skipped } = explore(bounds);
     process.stdout.write(

@@ -1,16 +1,11 @@
 // Five datacenters with an unreliable WAN; SEED=1 SEEDS=100 for more.
-import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
+import { expect } from "vitest";
 import { runFederation } from "./federation.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const RANGES = seedRanges({ fixed: 3, fresh: 0 }, nodePlatform().random, process.env).filter(
-  ({ count }) => count > 0,
-);
-
-test.each(RANGES)(
-  "queries are answered by the datacenter that they name, or fail: $count $name seeds",
-  { timeout: 3_600_000 },
+testSeeds(
+  "queries are answered by the datacenter that they name, or fail",
+  { fixed: 3, random: 5 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
       const { violation, timeline, sent, answered, keyRequests } = await runFederation(seed);

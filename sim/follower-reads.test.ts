@@ -11,7 +11,7 @@ import { drawDatacenterSwarm } from "./datacenter-swarm.ts";
 import { httpClient } from "./http-client.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
-const SLOW = { tags: "slow", timeout: 120_000 };
+const SLOW = { tags: "slow" };
 const LATENCY_MS = 0.5;
 
 test("reads on followers and nonvoters are linearizable under faults", SLOW, async () => {

@@ -25,7 +25,7 @@ import {
   drawUint32,
   type Target,
 } from "./hostile-values.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const RPC_PORT = 8300;
 const REQUESTS_MAX = 6;

@@ -25,7 +25,7 @@ import { INTERNAL_QUERIES } from "../src/gossip/serf/internal-queries.ts";
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import { clientTags, serverTags } from "../src/rpc/wire/index.ts";
 import { drawBytes, drawName, drawNumber, drawUint32, type Target } from "./hostile-values.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const VSN = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const NO_BYTES = new Uint8Array(0);

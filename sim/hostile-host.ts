@@ -7,7 +7,7 @@ import type { SimPlatform, SimRandom } from "../src/platform/sim/index.ts";
 import { HostileConnections } from "./hostile-connections.ts";
 import { GossipMessages } from "./hostile-gossip.ts";
 import { drawUint32, type Target } from "./hostile-values.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const GOSSIP_PORT = 8301;
 const RPC_PORT = 8300;

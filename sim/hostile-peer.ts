@@ -13,7 +13,7 @@ import type { Request, Response } from "../src/raft/messages.ts";
 import { RULES } from "../src/raft/rules.ts";
 import { SimRandom } from "../src/platform/sim/index.ts";
 import type { Instant } from "../src/platform/index.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const IDS = ["a", "b", "c"] as const;
 const SERVERS = IDS.map((id) => server(id, "voter"));

@@ -15,7 +15,7 @@ import { HostileHost } from "./hostile-host.ts";
 import type { Target } from "./hostile-values.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { SimAgent } from "./simulated-agent.ts";
 
 export type Position = "outside" | "inside";

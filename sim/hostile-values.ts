@@ -3,7 +3,7 @@ import { MsgpackReader, MsgpackWriter } from "../src/msgpack/index.ts";
 import type { SimRandom } from "../src/platform/sim/index.ts";
 import { CONFIG_ENTRIES, type Codec } from "../src/model/index.ts";
 import { encodeAny } from "../src/rpc/testkit.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 /** A member of the cluster, as every host in its network can know it. */
 export interface Target {

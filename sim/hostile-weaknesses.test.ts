@@ -4,17 +4,13 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
 import { DAMAGES, runHostile, RUNS_PER_SEED, type Damage } from "./hostile-run.ts";
 import { WEAKNESSES } from "./hostile-weaknesses.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const TIMEOUT_MS = 600_000;
-const RANGES = seedRanges({ fixed: 10, fresh: 6 }, nodePlatform().random, process.env);
-
-test.each(RANGES)(
-  "a hostile peer changes nothing from outside the pool, and causes no lasting damage from inside: $count $name seeds",
-  { timeout: TIMEOUT_MS },
+testSeeds(
+  "a hostile peer changes nothing from outside the pool, and causes no lasting damage from inside",
+  { fixed: 10, random: 30 },
   async ({ from, count }) => {
     const failed: string[] = [];
     let operations = 0;
@@ -28,26 +24,22 @@ test.each(RANGES)(
   },
 );
 
-test(
-  "SECURITY.md lists what a peer inside of the pool can do",
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const possible = new Set<Damage>();
-    const all = Object.keys(DAMAGES);
-    // A change of the product changes the run of a seed, and few runs remove a server.
-    for (let seed = 1; seed < 100 && possible.size < all.length; seed += 2) {
-      for (const damage of (await runHostile({ seed })).damages) possible.add(damage);
-    }
-    expect([...possible].toSorted()).toEqual(all.toSorted());
-    const text = readFileSync(new URL("../SECURITY.md", import.meta.url), "utf8").replace(
-      /\s+/g,
-      " ",
-    );
-    for (const damage of all) expect(text).toContain(damage);
-  },
-);
+test("SECURITY.md lists what a peer inside of the pool can do", async () => {
+  const possible = new Set<Damage>();
+  const all = Object.keys(DAMAGES);
+  // A change of the product changes the run of a seed, and few runs remove a server.
+  for (let seed = 1; seed < 100 && possible.size < all.length; seed += 2) {
+    for (const damage of (await runHostile({ seed })).damages) possible.add(damage);
+  }
+  expect([...possible].toSorted()).toEqual(all.toSorted());
+  const text = readFileSync(new URL("../SECURITY.md", import.meta.url), "utf8").replace(
+    /\s+/g,
+    " ",
+  );
+  for (const damage of all) expect(text).toContain(damage);
+});
 
-test("simulations find each deliberate weakness", { timeout: TIMEOUT_MS }, async () => {
+test("simulations find each deliberate weakness", async () => {
   const script = fileURLToPath(new URL("../scripts/sim.mjs", import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [script, "--weaknesses"]);
   expect(stdout.match(/^seed \d+: /gm)).toHaveLength(WEAKNESSES.length);

@@ -24,31 +24,23 @@ const BOUNDED: Readonly<Record<string, RegExp>> = {
 const unbounded = (growing: object) =>
   Object.entries(growing).filter(([name]) => !Object.values(BOUNDED).some((one) => one.test(name)));
 
-test(
-  `renews all certificates and keeps its tables small for ${DAYS} days`,
-  { timeout: 3_600_000 },
-  async () => {
-    const { certificates, growing } = await runLong({ seed: 1, days: DAYS, takesCensus: IS_FULL });
-    const kinds = ["leaf at e1", "leaf at t1", "intermediate at t1"];
-    for (const kind of [
-      ...kinds,
-      ...["s1", "t1", "e1", "a1"].map((name) => `certificate of ${name}`),
-    ]) {
-      expect(certificates[kind], kind).toBeGreaterThan(Math.max(1, DAYS / 100));
-    }
-    expect(unbounded(growing)).toEqual([]);
-  },
-);
+test(`renews all certificates and keeps its tables small for ${DAYS} days`, async () => {
+  const { certificates, growing } = await runLong({ seed: 1, days: DAYS, takesCensus: IS_FULL });
+  const kinds = ["leaf at e1", "leaf at t1", "intermediate at t1"];
+  for (const kind of [
+    ...kinds,
+    ...["s1", "t1", "e1", "a1"].map((name) => `certificate of ${name}`),
+  ]) {
+    expect(certificates[kind], kind).toBeGreaterThan(Math.max(1, DAYS / 100));
+  }
+  expect(unbounded(growing)).toEqual([]);
+});
 
-test.runIf(IS_FULL)(
-  "finds a certificate file that nobody replaces",
-  { timeout: 600_000 },
-  async () => {
-    await expect(runLong({ seed: 1, days: 9, isOperatorAbsent: true })).rejects.toThrow(
-      "the certificate of s1 has expired",
-    );
-  },
-);
+test("finds a certificate file that nobody replaces", { tags: "long" }, async () => {
+  await expect(runLong({ seed: 1, days: 9, isOperatorAbsent: true })).rejects.toThrow(
+    "the certificate of s1 has expired",
+  );
+});
 
 class LeakingStore extends Store {
   readonly #commands: Command[] = [];
@@ -59,7 +51,7 @@ class LeakingStore extends Store {
   }
 }
 
-test.runIf(IS_FULL)("finds a table that grows", { timeout: 600_000 }, async () => {
+test("finds a table that grows", { tags: "long" }, async () => {
   const rules = { newStore: () => new LeakingStore() };
   const { growing } = await runLong({ seed: 1, days: 10, takesCensus: true, rules });
   expect(unbounded(growing).map(([name]) => name)).toContain("LeakingStore.#commands");

@@ -1,14 +1,11 @@
 import { expect, test, vi } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
 import { FeatureGates } from "../src/server/feature-gates.ts";
 import { runMixedVersions } from "./mixed-versions.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const TIMEOUT_MS = 3_600_000;
-
-test.each(seedRanges({ fixed: 20, fresh: 10 }, nodePlatform().random, process.env))(
-  "servers of mixed versions keep the gates: $count $name seeds",
-  { timeout: TIMEOUT_MS },
+testSeeds(
+  "servers of mixed versions keep the gates",
+  { fixed: 20, random: 50 },
   async ({ from, count }) => {
     let operations = 0;
     for (let seed = from; seed < from + count; seed += 1) {
@@ -23,7 +20,7 @@ test.each(seedRanges({ fixed: 20, fresh: 10 }, nodePlatform().random, process.en
 test.each([
   ["open", undefined, /beside a server of Consul 1.8/],
   ["closed", "s1", /virtual-ips is not set/],
-])("detects gates that are always %s", { timeout: TIMEOUT_MS }, async (_, blocker, expected) => {
+])("detects gates that are always %s", async (_, blocker, expected) => {
   using _gates = vi.spyOn(FeatureGates.prototype, "blockerOf").mockReturnValue(blocker);
   // In some runs the old server leads until it is upgraded.
   let violation: string | undefined;

@@ -15,7 +15,7 @@ import { ObservedStore, StoreObserver } from "./datacenter-stores.ts";
 import { drawDatacenterSwarm, type DatacenterSwarm } from "./datacenter-swarm.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
 export interface VersionsResult {

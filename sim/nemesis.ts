@@ -3,7 +3,7 @@
  * after a while. The order of the random draws must not change: pinned seeds depend on it.
  */
 import type { SimPlatform, SimRandom } from "../src/platform/sim/index.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 export interface FaultTarget {
   readonly name: string;

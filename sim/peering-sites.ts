@@ -37,7 +37,7 @@ import { createPeeringContext, type PeeringParts } from "../src/server/start/pee
 import { configEntryCommand, Store, type ApplyResult } from "../src/server/state/index.ts";
 import { loadTls, TlsConfigurator } from "../src/tls/index.ts";
 import { httpClient } from "./http-client.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import { SimAgent } from "./simulated-agent.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../src/server/peering/index.ts";

@@ -15,7 +15,7 @@ import { endpointsUnderTest, query } from "../src/server/endpoints/testkit.ts";
 import { Store, type ReadView, type Tables } from "../src/server/state/index.ts";
 import { Violation } from "./invariants.ts";
 import { ModelSite, sleep, startAgents, type Site } from "./peering-sites.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 
 const NAMES = ["east", "west", "north"];
 const SUFFIX = "-sidecar-proxy";

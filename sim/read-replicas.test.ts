@@ -85,7 +85,7 @@ test.each([
   expect(cluster.agent("r1").exitMessage).toContain(text);
 });
 
-describe("a cluster with read replicas", { tags: "slow", timeout: 60_000 }, () => {
+describe("a cluster with read replicas", { tags: "slow" }, () => {
   test("counts only voters for the bootstrap, the failure tolerance and the quorum", async () => {
     await using cluster = createCluster("s1 s2 s3 r1 r2", "bootstrap_expect = 3");
     const { call, agent, clock } = cluster;

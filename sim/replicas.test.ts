@@ -114,7 +114,7 @@ describe("operator verify", () => {
 
   test(
     "runs on the leader without a request, and reports a server until it is repaired",
-    { tags: "slow", timeout: 120_000 },
+    { tags: "slow" },
     async () => {
       await using dc = await startDatacenter("3");
       const report = async () => {

@@ -1,14 +1,14 @@
-// Deleted and expired tokens under partitions; SEED=1 SEEDS=100 for more.
-import { expect, test } from "vitest";
-import { nodePlatform } from "../src/platform/node/index.ts";
+/**
+ * Deleted and expired tokens under partitions; SEED=1 SEEDS=100 for more.
+ * @module-tag slow
+ */
+import { expect } from "vitest";
 import { runRevokedTokens } from "./revoked-tokens.ts";
-import { seedRanges } from "./seeds.ts";
+import { testSeeds } from "./seed-tests.ts";
 
-const RANGES = seedRanges({ fixed: 3, fresh: 2 }, nodePlatform().random, process.env);
-
-test.each(RANGES)(
-  "a deleted or expired token is refused as soon as an agent can know of it: $count $name seeds",
-  { tags: "slow", timeout: 3_600_000 },
+testSeeds(
+  "a deleted or expired token is refused as soon as an agent can know of it",
+  { fixed: 3, random: 10 },
   async ({ from, count }) => {
     const totals = { deleted: 0, expired: 0, accepted: 0, refused: 0 };
     for (let seed = from; seed < from + count; seed += 1) {

@@ -14,7 +14,7 @@ import { DatacenterNemesis } from "./datacenter-nemesis.ts";
 import { drawDatacenterSwarm, type DatacenterSwarm } from "./datacenter-swarm.ts";
 import { httpClient, type SendHttp } from "./http-client.ts";
 import { Violation } from "./invariants.ts";
-import { pick } from "./seeds.ts";
+import { pick } from "./pick.ts";
 import type { SimAgent } from "./simulated-agent.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";

@@ -1,16 +1,13 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../errors/index.ts";
-import { nodePlatform } from "../platform/node/index.ts";
 import { SimRandom } from "../platform/sim/index.ts";
+import { startCpuTimer } from "../platform/testkit.ts";
 import { parsePolicy } from "./parse-policy.ts";
 import { formatRule } from "./policy-rules.ts";
 import { translateLegacyRules } from "./translate-legacy-rules.ts";
 import { mutate, randomPolicyText } from "./testkit.ts";
 
-const { clock } = nodePlatform();
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? 100_000);
-/** Proportional to the number of runs. */
-const LIMIT_MS = 60_000 * Math.max(1, RUNS / 100_000);
 
 const formatRules = (text: string): string[] => parsePolicy(text).rules.map(formatRule);
 
@@ -126,7 +123,7 @@ function fuzzText(random: SimRandom, i: number): string {
   return i % 4 === 1 ? text : mutate(text, random, 2);
 }
 
-test("no random or mutated rule text crashes the parser", { timeout: LIMIT_MS }, () => {
+test("no random or mutated rule text crashes the parser", { tags: "fuzz" }, () => {
   const random = new SimRandom("acl rules");
   let rejected = 0;
   for (let i = 0; i < RUNS; i++) {
@@ -148,7 +145,7 @@ test("no random or mutated rule text crashes the parser", { timeout: LIMIT_MS },
 });
 
 /** Repeating a part of a text finds patterns that take more time than their length explains. */
-test("repeated parts of rule texts are parsed in linear time", { timeout: LIMIT_MS }, () => {
+test("repeated parts of rule texts are parsed in linear time", { tags: ["fuzz", "slow"] }, () => {
   const random = new SimRandom("long acl rules");
   const length = 100_000;
   for (let i = 0; i < RUNS / 1000; i++) {
@@ -157,25 +154,20 @@ test("repeated parts of rule texts are parsed in linear time", { timeout: LIMIT_
     const part = text.slice(from, from + random.between(1, 30)) || " ";
     const long = text.slice(0, from) + part.repeat(length / part.length) + text.slice(from);
     // 10 ms are usual. Quadratic time would be several seconds.
-    expect(fastestMs(long, 2000), JSON.stringify([text, part])).toBeLessThan(2000);
+    expect(cpuSecondsToParse(long), JSON.stringify([text, part])).toBeLessThan(2);
   }
 });
 
-/** Repeats a measurement above the limit, since other programs can delay it. */
-function fastestMs(text: string, limitMs: number): number {
-  let fastest = Infinity;
-  for (let attempt = 0; attempt < 3 && fastest >= limitMs; attempt++) {
-    const startedAt = clock.now();
-    for (const parse of [parsePolicy, translateLegacyRules]) {
-      try {
-        parse(text);
-      } catch (error) {
-        if (!(error instanceof RollcallError)) throw error;
-      }
+function cpuSecondsToParse(text: string): number {
+  const cpuSeconds = startCpuTimer();
+  for (const parse of [parsePolicy, translateLegacyRules]) {
+    try {
+      parse(text);
+    } catch (error) {
+      if (!(error instanceof RollcallError)) throw error;
     }
-    fastest = Math.min(fastest, clock.now() - startedAt);
   }
-  return fastest;
+  return cpuSeconds();
 }
 
 const HCL_PIECES = Array.from('{[ 0-\\"').concat([
@@ -203,7 +195,7 @@ test.each([
   ...JSON_PIECES.map((piece) => ["{", piece] as const),
 ])("parses %j and repetitions of %j in linear time", { tags: "slow" }, (start, piece) => {
   const repeated = start + piece.repeat(1_000_000 / piece.length);
-  const startedAt = clock.now();
+  const cpuSeconds = startCpuTimer();
   for (const text of [repeated, `a = "${repeated}`, `{"a":"${repeated}`]) {
     try {
       parsePolicy(text);
@@ -212,5 +204,5 @@ test.each([
     }
   }
   // Takes a second or less. Quadratic time would be minutes.
-  expect(clock.now() - startedAt).toBeLessThan(20_000);
+  expect(cpuSeconds()).toBeLessThan(20);
 });

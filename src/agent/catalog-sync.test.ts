@@ -108,7 +108,7 @@ test.each([
 // With quadratic time, each of these requests takes minutes.
 test(
   "registers, changes and deregisters 10,000 checks in linear time",
-  { tags: "slow", timeout: 60_000 },
+  { tags: "slow" },
   async () => {
     await using agent = await startAttackedAgent();
     const Checks = Array.from({ length: 10_000 }, (_, i) => ({ CheckID: `my${i}`, TTL: "1h" }));
@@ -143,4 +143,4 @@ test("2,000 aliases of a service can belong to it", async () => {
   await agent.run(1000);
   await agent.put("/v1/agent/check/fail/vic", ROOT);
   expect(await agent.victimStatus()).toBe("critical");
-}, 60_000);
+});

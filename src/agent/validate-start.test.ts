@@ -120,36 +120,32 @@ const ODD_VALUES: Partial<Record<KeyType, readonly unknown[]>> = {
   map: [{ a: "" }, { "a b": "c\n" }],
 };
 
-test(
-  "an odd value of any key is valid for both, or for none",
-  { tags: "slow", timeout: 60_000 },
-  async () => {
-    await loadServer();
-    const differences: string[] = [];
-    let validCount = 0;
-    let refusedCount = 0;
-    for (const { key, type, effect } of KEYS) {
-      if (effect.kind !== "copied" && effect.kind !== "derived") continue;
-      for (const value of ODD_VALUES[type] ?? []) {
-        const document = key
-          .split(".")
-          .reduceRight<unknown>((inner, name) => ({ [name]: inner }), value) as object;
-        const platform = await machineWith("", {});
-        const settings = { data_dir: "/data", bind_addr: "127.0.0.1", ...document };
-        const file = "/etc/a.json";
-        await writeFile(platform, file, JSON.stringify(settings));
-        const refusal = await validate(platform, file);
-        const started = await platform.clock.until(start(platform, file));
-        validCount += refusal === "valid" ? 1 : 0;
-        refusedCount += refusal === "valid" ? 0 : 1;
-        if (started !== refusal) differences.push(`${key} = ${String(value)}: ${started}`);
-      }
+test("an odd value of any key is valid for both, or for none", { tags: "slow" }, async () => {
+  await loadServer();
+  const differences: string[] = [];
+  let validCount = 0;
+  let refusedCount = 0;
+  for (const { key, type, effect } of KEYS) {
+    if (effect.kind !== "copied" && effect.kind !== "derived") continue;
+    for (const value of ODD_VALUES[type] ?? []) {
+      const document = key
+        .split(".")
+        .reduceRight<unknown>((inner, name) => ({ [name]: inner }), value) as object;
+      const platform = await machineWith("", {});
+      const settings = { data_dir: "/data", bind_addr: "127.0.0.1", ...document };
+      const file = "/etc/a.json";
+      await writeFile(platform, file, JSON.stringify(settings));
+      const refusal = await validate(platform, file);
+      const started = await platform.clock.until(start(platform, file));
+      validCount += refusal === "valid" ? 1 : 0;
+      refusedCount += refusal === "valid" ? 0 : 1;
+      if (started !== refusal) differences.push(`${key} = ${String(value)}: ${started}`);
     }
-    expect(differences).toEqual([]);
-    expect(validCount).toBeGreaterThan(100);
-    expect(refusedCount).toBeGreaterThan(50);
-  },
-);
+  }
+  expect(differences).toEqual([]);
+  expect(validCount).toBeGreaterThan(100);
+  expect(refusedCount).toBeGreaterThan(50);
+});
 
 test("accepts a check of a service that was registered over HTTP", async () => {
   const platform = await machineWith("", {});

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { SECOND } from "../go/index.ts";
 import type { CheckDefinition } from "../model/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
@@ -18,7 +18,7 @@ function platformWithoutDelay() {
 
 async function firstReport(fields: Partial<CheckDefinition>): Promise<string | undefined> {
   using run = start(platformWithoutDelay(), fields);
-  await vi.waitUntil(() => run.reports.length > 0, { timeout: 20_000 });
+  await expect.poll(() => run.reports.length).toBeGreaterThan(0);
   return run.reports[0];
 }
 

@@ -22,7 +22,8 @@ async function freePort(host: string): Promise<number> {
   return socket.address.port;
 }
 
-test.each(["0.0.0.0", "::"])(
+// Only Linux has more than one loopback address.
+test.runIf(process.platform === "linux").each(["0.0.0.0", "::"])(
   "on %s, replies come from the address that was queried",
   async (host) => {
     await using scope = new DisposableScope();

@@ -243,53 +243,45 @@ test("needs two calls for a reverse lookup, whatever the number of services", as
 });
 
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? 100_000);
-/** One minute for each 100,000 packets. */
-const LIMIT_MS = 60_000 * Math.max(1, RUNS / 100_000);
 
-test(
-  `sends a valid reply or none to ${RUNS} mangled packets`,
-  async () => {
-    const registrations: Registration[] = [
-      ...WEB,
-      { Node: "n3", Address: "n1.node.consul", NodeMeta: { a: "b" } },
-      {
-        Node: "n3",
-        Address: "n1.node.consul",
-        Service: { Service: "ext", Address: "ext.service.consul" },
-      },
-    ];
-    const { handle } = setUp(registrations);
-    const questions = [
-      ["web.service.consul", "SRV"],
-      ["_web._tcp.dc1.consul", "SRV"],
-      ["n3.node.consul", "ANY"],
-      ["ext.service.consul", "A"],
-      ["0a000001.addr.consul", "A"],
-      ["consul", "SOA"],
-      ["1.0.0.10.in-addr.arpa", "PTR"],
-    ] as const;
-    const seeds = questions.flatMap(([name, type]) => [
-      query(name, type),
-      query(name, type, { edns: 1232 }),
-    ]);
-    const random = new SimRandom("fuzz");
-    let answered = 0;
-    for (let i = 0; i < RUNS; i++) {
-      const packet = mangle(seeds[i % seeds.length] ?? new Uint8Array(0), random);
-      const reply = await handle(packet, "udp");
-      if (reply === undefined) continue;
-      answered += 1;
-      const { type, id } = dnsPacket.decode(reply);
-      const isValid = type === "response" && id === (((packet[0] ?? 0) << 8) | (packet[1] ?? 0));
-      if (isValid && reply.length <= 65_507) continue;
-      expect.fail(
-        `${Buffer.from(packet).toString("hex")} got ${Buffer.from(reply).toString("hex")}`,
-      );
-    }
-    expect(answered).toBeGreaterThan(RUNS * 0.3);
-  },
-  LIMIT_MS,
-);
+test(`sends a valid reply or none to ${RUNS} mangled packets`, { tags: "fuzz" }, async () => {
+  const registrations: Registration[] = [
+    ...WEB,
+    { Node: "n3", Address: "n1.node.consul", NodeMeta: { a: "b" } },
+    {
+      Node: "n3",
+      Address: "n1.node.consul",
+      Service: { Service: "ext", Address: "ext.service.consul" },
+    },
+  ];
+  const { handle } = setUp(registrations);
+  const questions = [
+    ["web.service.consul", "SRV"],
+    ["_web._tcp.dc1.consul", "SRV"],
+    ["n3.node.consul", "ANY"],
+    ["ext.service.consul", "A"],
+    ["0a000001.addr.consul", "A"],
+    ["consul", "SOA"],
+    ["1.0.0.10.in-addr.arpa", "PTR"],
+  ] as const;
+  const seeds = questions.flatMap(([name, type]) => [
+    query(name, type),
+    query(name, type, { edns: 1232 }),
+  ]);
+  const random = new SimRandom("fuzz");
+  let answered = 0;
+  for (let i = 0; i < RUNS; i++) {
+    const packet = mangle(seeds[i % seeds.length] ?? new Uint8Array(0), random);
+    const reply = await handle(packet, "udp");
+    if (reply === undefined) continue;
+    answered += 1;
+    const { type, id } = dnsPacket.decode(reply);
+    const isValid = type === "response" && id === (((packet[0] ?? 0) << 8) | (packet[1] ?? 0));
+    if (isValid && reply.length <= 65_507) continue;
+    expect.fail(`${Buffer.from(packet).toString("hex")} got ${Buffer.from(reply).toString("hex")}`);
+  }
+  expect(answered).toBeGreaterThan(RUNS * 0.3);
+});
 
 function mangle(seed: Uint8Array, random: SimRandom): Uint8Array {
   const packet = seed.slice(0, random.chance(0.2) ? random.between(0, seed.length) : seed.length);

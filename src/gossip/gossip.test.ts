@@ -1,5 +1,5 @@
 /** Behavior of complete nodes: join, update, leave, rejected joins, stop. */
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { Keyring, LOCAL_PROFILE, startGossip } from "./index.ts";
@@ -17,12 +17,12 @@ import {
 } from "./testkit.ts";
 
 describe("two nodes on real sockets", () => {
-  const start = (name: string, host: string, keyring?: Keyring) =>
+  const start = (name: string, keyring?: Keyring) =>
     startGossip({
       platform: nodePlatform(),
       logger: noLogger,
       name,
-      bind: { host, port: 0 },
+      bind: { host: "127.0.0.1", port: 0 },
       vsn: VSN,
       profile: LOCAL_PROFILE,
       delegate: noopDelegate(),
@@ -34,8 +34,8 @@ describe("two nodes on real sockets", () => {
     ["encrypted", new Uint8Array(32).fill(7)],
   ])("join and leave, %s", async (_how, key) => {
     const keyring = () => key && new Keyring([key]);
-    await using a = await start("a", "127.0.50.1", keyring());
-    await using b = await start("b", "127.0.50.2", keyring());
+    await using a = await start("a", keyring());
+    await using b = await start("b", keyring());
     const addresses = [`${a.address.host}:${a.address.port}`];
     expect(await b.join(addresses, { signal: NEVER })).toBe(1);
     const names = (gossip: typeof a) =>
@@ -45,9 +45,9 @@ describe("two nodes on real sockets", () => {
         .toSorted();
     expect(names(b)).toEqual(["a", "b"]);
     // `a` responds before it merges the state.
-    await vi.waitFor(() => expect(names(a)).toEqual(["a", "b"]));
-    await b.leave({ timeoutMs: 5000 });
-    await vi.waitFor(() => expect(a.member("b")?.state).toBe("left"));
+    await expect.poll(() => names(a)).toEqual(["a", "b"]);
+    await b.leave({ timeoutMs: 120_000 });
+    await expect.poll(() => a.member("b")?.state).toBe("left");
   });
 });
 

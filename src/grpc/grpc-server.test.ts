@@ -120,13 +120,13 @@ test("disconnects a client that requests messages and does not read them", async
   const stream = call();
   const request = frame("x".repeat(1_000_000));
   for (let i = 0; i < 12; i++) stream.write(request);
-  await expect.poll(() => closedCount, { timeout: 30_000 }).toBe(1);
+  await expect.poll(() => closedCount).toBe(1);
 });
 
 test("limits the messages that all clients together do not read", async () => {
   const fitting = Math.floor(memory.poolBytes("replies") / 2 ** 20);
   for (let i = 0; i < fitting + 4; i++) call().write(frame("large"));
-  await expect.poll(() => closedCount, { timeout: 10_000 }).toBeGreaterThanOrEqual(3);
+  await expect.poll(() => closedCount).toBeGreaterThanOrEqual(3);
   const other = call();
   other.write(frame("hello"));
   await once(other, "data");
@@ -207,7 +207,7 @@ test("keeps no connection in memory that sent another protocol", async () => {
     collectGarbage();
     return references.filter((reference) => reference.deref() !== undefined).length;
   };
-  await expect.poll(countReferenced, { timeout: 10_000 }).toBeLessThan(3);
+  await expect.poll(countReferenced).toBeLessThan(3);
 });
 
 test("closes a call that has ended, although the client keeps its side open", async () => {

@@ -225,7 +225,7 @@ test("releases the calls that a client resets at once", async () => {
 
 test(
   "damaged connections of a Consul client leave no calls and no timers",
-  { timeout: 600_000 },
+  { tags: "fuzz" },
   async () => {
     const recorded = readFileSync(new URL("../server/grpc/testdata/c2s.bin", import.meta.url));
     const random = new RandomBytes("http2", Number(process.env["SEED"] ?? 1));

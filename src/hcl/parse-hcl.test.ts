@@ -7,8 +7,6 @@ import { parseJson } from "./parse-json.ts";
 import { NESTING_MAX, plainMap, toPlain, type Plain, type PlainMap } from "./value.ts";
 
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? 100_000);
-/** Proportional to the number of runs. */
-const LIMIT_MS = 60_000 * Math.max(1, RUNS / 100_000);
 
 const plain = (text: string): unknown => structuredClone(toPlain(parseHcl(text)));
 
@@ -202,7 +200,7 @@ function mutate(sample: string, chance: SimRandom): string {
 
 test.each(["hcl", "json"] as const)(
   "no mutated document crashes the %s parser",
-  { timeout: LIMIT_MS },
+  { tags: "fuzz" },
   (format) => {
     const parse = format === "hcl" ? parseHcl : parseJson;
     const chance = new SimRandom("fuzz");

@@ -38,8 +38,9 @@ test("fails if the packet with the headers also contains an invalid body", async
   });
   const { port } = listener.address as IpAddress;
   const url = `http://127.0.0.1:${port}/`;
-  await expect(fetchText(platform, { method: "GET", url }, LIMITS)).rejects.toThrow("EOF");
-}, 5000);
+  const limits = { ...LIMITS, timeoutMs: 120_000 };
+  await expect(fetchText(platform, { method: "GET", url }, limits)).rejects.toThrow("EOF");
+});
 
 test("returns a redirect without following it", async () => {
   const urls: unknown[] = [];

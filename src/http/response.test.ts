@@ -42,7 +42,7 @@ test("encodes a long text once for all clients, also if the first one disconnect
   expect(body.encode(0, cache)).toBe(encoded);
 });
 
-test("refuses a body above 512 MB", { tags: "slow", timeout: 60_000 }, async () => {
+test("refuses a body above 512 MB", { tags: "slow" }, async () => {
   const Names = Array<string>(600).fill("x".repeat(1024 * 1024));
   const encoding = bodyOf({ Names, Numbers: [] }).encode(0) as LargeEncoding;
   await expect(encoding(async () => {})).rejects.toThrow("(limit: reply_size)");

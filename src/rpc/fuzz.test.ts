@@ -34,7 +34,7 @@ import {
 const SEED = Number(process.env["SEED"] ?? 1);
 const RUNS_EACH = Math.ceil(Number(process.env["FUZZ_RUNS"] ?? 6000) / 6);
 const fuzz = (what: string, act: () => Promise<void> | void): void =>
-  test(what, { timeout: 60_000 + RUNS_EACH * 20 }, act);
+  test(what, { tags: "fuzz" }, act);
 /** Memory limit of a stream: a full window that is not read, doubled because buffers double their capacity. */
 const BUFFERED_PER_STREAM_MAX = 600_000;
 

@@ -119,7 +119,7 @@ function outcomeOf(result: ApplyResult): string {
 
 test(
   "hostile log entries have the same effect on every server, and on its snapshots",
-  { timeout: 60_000 + RUNS * 10 },
+  { tags: "fuzz" },
   async () => {
     const random = new RandomBytes("hostile log", SEED);
     const [one, other] = [start(), start()];

@@ -24,5 +24,5 @@ test("the queries of a proxy do not keep its earlier snapshots in memory", async
     collectGarbage();
     return agent.instanceLists.filter((list) => list.deref() !== undefined).length;
   };
-  await expect.poll(countReferenced, { timeout: 10_000 }).toBeLessThan(3);
+  await expect.poll(countReferenced).toBeLessThan(3);
 });

@@ -133,9 +133,7 @@ test("keeps the connection open after the archive", async () => {
   let twice = "";
   void running.exchange(request + request, isAll).then((text) => (twice = text));
   // Another thread decompresses the archive, in real time.
-  await expect
-    .poll(() => platform.clock.run(1).then(() => twice), { timeout: 30_000 })
-    .not.toBe("");
+  await expect.poll(() => platform.clock.run(1).then(() => twice)).not.toBe("");
   expect(twice.split("HTTP/1.1 200 OK")).toHaveLength(3);
 });
 

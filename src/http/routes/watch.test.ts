@@ -186,9 +186,7 @@ test.each([
     void server
       .exchange(requestText(), (text) => text.includes(expected) || text.length > 4e6)
       .then((text) => (received = text));
-    await expect
-      .poll(() => platform.clock.run(1).then(() => received !== ""), { timeout: 20_000 })
-      .toBe(true);
+    await expect.poll(() => platform.clock.run(1).then(() => received !== "")).toBe(true);
     expect(received.includes(expected)).toBe(true);
   },
 );

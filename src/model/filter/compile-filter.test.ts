@@ -354,8 +354,6 @@ test("compiles or rejects any text", () => {
 });
 
 const RUNS = Number(process.env["FUZZ_RUNS"] ?? 20_000);
-/** 60 s per 20,000 runs. */
-const LIMIT_MS = 60_000 * Math.max(1, RUNS / 20_000);
 const SAMPLES = [
   'Node.Meta["a-b"] == z and (Service.Tags contains a or not Checks.Status != passing)',
   "Service.Port == 80 and Service.Meta is not empty",
@@ -382,7 +380,7 @@ function mutate(sample: string, chance: SimRandom): string {
   return text;
 }
 
-test(`compiles or rejects ${RUNS} mutated expressions`, { timeout: LIMIT_MS }, () => {
+test(`compiles or rejects ${RUNS} mutated expressions`, { tags: "fuzz" }, () => {
   const chance = new SimRandom("fuzz");
   const counts = { compiled: 0, rejected: 0 };
   for (let i = 0; i < RUNS; i++) {

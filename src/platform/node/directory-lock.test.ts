@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { lockDirectory } from "./directory-lock.ts";
 
 let directory: string;
@@ -10,7 +10,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
-const TIMING = { answerIntervalMs: 20, answerTimeoutMs: 400 };
+const TIMING = { answerIntervalMs: 20, answerTimeoutMs: 120_000 };
 const lock = (onLost: (message: string) => void = () => {}): Promise<AsyncDisposable> =>
   lockDirectory(directory, onLost, TIMING);
 const lockFiles = (): Promise<string[]> => readdir(join(directory, "agent.lock"));
@@ -43,13 +43,15 @@ test("a process on another machine that runs keeps the directory", async () => {
 });
 
 test("a process on another machine that does not respond loses the directory, and is told", async () => {
-  const lost = new Promise<string>((resolve) => {
-    // It looks at its file too late, as if it had been paused.
-    void lockDirectory(directory, resolve, { ...TIMING, answerIntervalMs: 1500 });
-  });
-  await expect.poll(lockFiles).toHaveLength(2);
+  // The holder does not look at its file, as if it were paused.
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let onLost = (_message: string): void => {};
+  const lost = new Promise<string>((resolve) => (onLost = resolve));
+  await lock(onLost);
   await pretendOtherMachine();
-  await using _next = await lock();
+  await using _next = await lockDirectory(directory, () => {}, { ...TIMING, answerTimeoutMs: 100 });
+  vi.advanceTimersByTime(TIMING.answerIntervalMs);
   expect(await lost).toContain(`in use by process ${process.pid}`);
 });
 

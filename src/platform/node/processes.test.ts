@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { access, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -41,7 +41,7 @@ const at = (name: string): string => join(directory, name);
 
 /** Waits for the file that a script creates when it is ready. */
 async function started(name = "started"): Promise<void> {
-  await vi.waitFor(() => access(at(name)), { timeout: 5000 });
+  await expect.poll(() => existsSync(at(name))).toBe(true);
 }
 
 test("combines stdout and stderr", async () => {
@@ -54,7 +54,7 @@ test("combines stdout and stderr", async () => {
 
 test("abort kills grandchildren too", async () => {
   const controller = new AbortController();
-  const running = run(shell('sleep 60 & echo $!; touch "$0"; wait', at("started")), {
+  const running = run(shell('sleep 3600 & echo $!; touch "$0"; wait', at("started")), {
     signal: controller.signal,
   });
   await started();
@@ -63,41 +63,48 @@ test("abort kills grandchildren too", async () => {
   expect(result.kind).toBe("killed");
   const grandchild = Number(outputOf(result));
   expect(grandchild).toBeGreaterThan(1);
-  await vi.waitFor(() => expect(isAlive(grandchild)).toBe(false));
+  await expect.poll(() => isAlive(grandchild)).toBe(false);
 });
 
 test("waits for a background child that keeps the output open, like Consul, until an abort", async () => {
   const controller = new AbortController();
-  const running = run(shell('sleep 60 & echo $!; touch "$0"', at("started")), {
+  const running = run(shell('sleep 3600 & echo $!; touch "$0"', at("started")), {
     signal: controller.signal,
   });
   await started();
   controller.abort();
   const result = await running;
   expect(result.kind).toBe("killed");
-  await vi.waitFor(() => expect(isAlive(Number(outputOf(result)))).toBe(false));
+  await expect.poll(() => isAlive(Number(outputOf(result)))).toBe(false);
 });
 
-test("after an abort, does not wait for a child outside the process group", async () => {
-  const controller = new AbortController();
-  const running = run(["setsid", "sh", "-c", 'echo $$; touch "$0"; exec sleep 60', at("started")], {
-    signal: controller.signal,
-  });
-  const escaped = run(
-    shell('setsid sh -c \'echo $$; touch "$0"; exec sleep 60\' "$0" & wait', at("2")),
-    {
-      signal: controller.signal,
-    },
-  );
-  await started();
-  await started("2");
-  controller.abort();
-  for (const result of [await running, await escaped]) {
-    expect(result.kind).toBe("killed");
-    const pid = Number(outputOf(result));
-    if (isAlive(pid)) process.kill(pid, "SIGKILL");
-  }
-});
+// Other systems have no command `setsid`.
+test.runIf(process.platform === "linux")(
+  "after an abort, does not wait for a child outside the process group",
+  async () => {
+    const controller = new AbortController();
+    const running = run(
+      ["setsid", "sh", "-c", 'echo $$; touch "$0"; exec sleep 60', at("started")],
+      {
+        signal: controller.signal,
+      },
+    );
+    const escaped = run(
+      shell('setsid sh -c \'echo $$; touch "$0"; exec sleep 60\' "$0" & wait', at("2")),
+      {
+        signal: controller.signal,
+      },
+    );
+    await started();
+    await started("2");
+    controller.abort();
+    for (const result of [await running, await escaped]) {
+      expect(result.kind).toBe("killed");
+      const pid = Number(outputOf(result));
+      if (isAlive(pid)) process.kill(pid, "SIGKILL");
+    }
+  },
+);
 
 test("returns -1 for a process that was ended by a signal", async () => {
   expect(await run(shell("kill -9 $$"))).toMatchObject({ kind: "exit", code: -1 });

@@ -15,7 +15,7 @@ function decodeMaps(count: number, lead = 0x80): number {
   return message === undefined ? 0 : (ANY.read(message.body) as readonly unknown[]).length;
 }
 
-test("refuses a reply with millions of maps", { tags: "slow", timeout: 60_000 }, () => {
+test("refuses a reply with millions of maps", { tags: "slow" }, () => {
   expect(decodeMaps(100_000)).toBe(100_000);
   expect(() => decodeMaps(2_100_000)).toThrow("(limit: reply_size)");
 });
@@ -23,4 +23,4 @@ test("refuses a reply with millions of maps", { tags: "slow", timeout: 60_000 },
 test("refuses a reply with millions of free-form lists", () => {
   expect(decodeMaps(100_000, 0x90)).toBe(100_000);
   expect(() => decodeMaps(2_100_000, 0x90)).toThrow("(limit: reply_size)");
-}, 60_000);
+});

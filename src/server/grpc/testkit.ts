@@ -16,7 +16,7 @@ export const soon = (
   { clock }: SimPlatform,
   read: () => unknown,
 ): ReturnType<typeof expect.poll<unknown>> =>
-  expect.poll(() => clock.run(10).then(read), { interval: 1, timeout: 20_000 });
+  expect.poll(() => clock.run(10).then(read), { interval: 1 });
 
 export function connectTo({ clock, network }: SimPlatform, host = "127.0.0.1"): Promise<Duplex> {
   const { signal } = new AbortController();

@@ -130,7 +130,7 @@ describe("a stream", { tags: "slow" }, () => {
     expect(ids.filter((id) => id.length === 1)).toEqual(["a", "c"]);
   });
 
-  test("decodes an export of the largest size", { timeout: 60_000 }, () => {
+  test("decodes an export of the largest size", () => {
     const one = RECORDED.find(({ ID }) => ID === "web")?.Value ?? Buffer.of();
     const count = Math.floor(LIMITS.peering_message_size.value / one.length);
     const { Items } = INSTANCE_LIST.decode(Buffer.alloc(count * one.length, one));

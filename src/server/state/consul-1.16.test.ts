@@ -243,23 +243,27 @@ describe("fields of later versions", () => {
   });
 });
 
-test("damaged protobuf commands are refused, or applied and restored", async () => {
-  const recorded = ["35-PeeringWrite.bin", "38-TrustBundleWrite.bin", "43-UpdateVirtualIP.bin"];
-  const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
-  const commands = fc.array(fc.tuple(fc.constantFrom(...recorded), fc.nat(8), damage));
-  const property = fc.asyncProperty(commands, async (list) => {
-    const store = new Store();
-    for (const [name, typeOffset, changes] of list) {
-      const bytes = recording(name);
-      for (const [at, byte] of changes) bytes[1 + (at % (bytes.length - 1))] = byte;
-      if (typeOffset > 4) bytes[0] = 32 + typeOffset;
-      try {
-        apply(store, bytes);
-      } catch (error) {
-        expect(error).toBeInstanceOf(RollcallError);
+test(
+  "damaged protobuf commands are refused, or applied and restored",
+  { tags: "fuzz" },
+  async () => {
+    const recorded = ["35-PeeringWrite.bin", "38-TrustBundleWrite.bin", "43-UpdateVirtualIP.bin"];
+    const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
+    const commands = fc.array(fc.tuple(fc.constantFrom(...recorded), fc.nat(8), damage));
+    const property = fc.asyncProperty(commands, async (list) => {
+      const store = new Store();
+      for (const [name, typeOffset, changes] of list) {
+        const bytes = recording(name);
+        for (const [at, byte] of changes) bytes[1 + (at % (bytes.length - 1))] = byte;
+        if (typeOffset > 4) bytes[0] = 32 + typeOffset;
+        try {
+          apply(store, bytes);
+        } catch (error) {
+          expect(error).toBeInstanceOf(RollcallError);
+        }
       }
-    }
-    expect(recordsOf(encoded(await restored(encoded(store))))).toEqual(recordsOf(encoded(store)));
-  });
-  await fc.assert(property, { numRuns: Number(process.env["FUZZ_RUNS"] ?? 5000) / 10 });
-});
+      expect(recordsOf(encoded(await restored(encoded(store))))).toEqual(recordsOf(encoded(store)));
+    });
+    await fc.assert(property, { numRuns: Number(process.env["FUZZ_RUNS"] ?? 5000) / 10 });
+  },
+);

@@ -4,6 +4,7 @@
  * checksum and compression to reach the inner decoders.
  *
  * `FUZZ_RUNS=1000000 npx vitest run src/gossip/serf/wire/fuzz.test.ts` runs more inputs, `SEED` selects others.
+ * @module-tag fuzz
  */
 import { readFileSync } from "node:fs";
 import process from "node:process";

@@ -2,6 +2,7 @@
 # Extracts the programs for the interoperability tests (Consul, Serf, Nomad …) from Debian, PyPI and conda-forge into a cache
 # directory. Neither installs packages nor changes the machine's package sources. Prints the directory of the programs.
 #   peers.sh [PROGRAM...]: only these programs, for example `peers.sh consul` (default: all)
+#   DEBIAN_MIRROR: the URL of a Debian mirror (default: the first one in the package sources of this machine)
 #   PEERS_CACHE: the cache directory (default: .cache/peers in the checkout)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -16,18 +17,21 @@ is_missing() {
   [[ ($wanted == "  " || $wanted == *" $1 "*) && ! -x $cache/bin/$1 ]]
 }
 
+keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+mirror=${DEBIAN_MIRROR:-$(grep -rhoE '[a-z]+://[^ ]+/debian/?( |$)' /etc/apt/sources.list* 2>/dev/null | sed -n '1s#/* *$##p' || true)}
+
+# needs_debian PROGRAM: whether the program is missing, and this machine can download Debian's packages.
+needs_debian() {
+  is_missing "$1" || return 1
+  if [[ -n $mirror && -f $keyring ]] && command -v apt-get >/dev/null; then return 0; fi
+  echo "the tests with $1 are skipped: downloading it needs apt-get, the package debian-archive-keyring, and DEBIAN_MIRROR" >&2
+  return 1
+}
+
 # unpack SUITE PACKAGE...: extracts the packages into $home/root.
 unpack() {
   local suite=$1
   shift
-  local keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-  local sources mirror
-  sources=$(cat /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null || true)
-  mirror=$(grep -oE '[a-z]+://[^ ]+/debian/?( |$)' <<<"$sources" | tr -d ' ' | sed 's#/$##' | head -1)
-  if [ -z "$mirror" ]; then
-    echo "no Debian mirror found in the package sources of this machine" >&2
-    exit 1
-  fi
   rm -rf "$home/debs" "$home/root"
   mkdir -p "$home/lists/partial" "$home/archives/partial" "$home/none" "$home/debs"
   echo "deb [signed-by=$keyring] $mirror $suite main" >"$home/sources.list"
@@ -35,7 +39,7 @@ unpack() {
   local options=(-qq -o "Dir::Etc::SourceList=$home/sources.list" -o "Dir::Etc::SourceParts=$home/none"
     -o Dir::Etc::Preferences=/dev/null -o "Dir::Etc::PreferencesParts=$home/none"
     -o "Dir::State::Lists=$home/lists" -o "Dir::State::status=$home/status" -o "Dir::Cache=$home"
-    -o APT::Sandbox::User=root -o Acquire::Languages=none)
+    -o "APT::Sandbox::User=$(id -un)" -o Acquire::Languages=none)
   if [ "$suite" != "$updated" ]; then
     apt-get "${options[@]}" update >&2
     updated=$suite
@@ -50,11 +54,11 @@ save() {
   mv "$cache/bin/.new" "$cache/bin/${2:-$(basename "$1")}"
 }
 
-if is_missing consul; then
+if needs_debian consul; then
   unpack bullseye consul # The last Debian release with a Consul package: 1.8.7.
   save usr/bin/consul
 fi
-if is_missing serf; then
+if needs_debian serf; then
   unpack bookworm serf
   save usr/bin/serf
 fi
@@ -77,17 +81,17 @@ for release in "${envoys[@]}"; do
     echo "no pip: the tests with $program are skipped" >&2
   fi
 done
-if is_missing cni-plugins; then
+if needs_debian cni-plugins; then
   # A directory with the plugins for the bridge networks of Nomad. One of them has the name of another program.
   unpack bookworm containernetworking-plugins
   mv "$home/root/usr/lib/cni" "$cache/bin/cni-plugins"
 fi
-if is_missing promtool; then
+if needs_debian promtool; then
   unpack bullseye prometheus # Later packages do not support Consul discovery.
   save usr/bin/prometheus
   save usr/bin/promtool
 fi
-if is_missing haproxy; then
+if needs_debian haproxy; then
   # Includes the libraries that minimal systems lack.
   unpack bookworm haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1 libssl3
   rm -rf "$cache/haproxy"
@@ -101,7 +105,7 @@ WRAPPER
   chmod +x "$home/root/haproxy"
   save haproxy
 fi
-if is_missing dnsmasq; then
+if needs_debian dnsmasq; then
   # Includes the libraries that minimal systems lack.
   unpack bookworm dnsmasq-base libdbus-1-3 libidn2-0 libunistring2 libnetfilter-conntrack3 libnfnetlink0 \
     libmnl0 libnftables1 libnftnl11 libnettle8 libhogweed6 libgmp10 libjansson4 libxtables12 libedit2 \
@@ -129,7 +133,7 @@ WRAPPER
   chmod +x "$home/root/node-consul"
   save node-consul
 fi
-if is_missing patroni || is_missing psql || is_missing python-consul; then
+if needs_debian patroni; then
   # PostgreSQL and Patroni, with Python and the libraries that minimal systems lack.
   unpack bookworm patroni python3-cdiff python3-click python3-colorama python3-dateutil python3-pkg-resources \
     python3-prettytable python3-wcwidth python3-psutil python3-urllib3 python3-six python3-yaml python3-psycopg2 \

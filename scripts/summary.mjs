@@ -1,51 +1,89 @@
 /**
- * Prints the last lines of a test run: the names of failed tests, then the sums over the given JSON reports of vitest.
- * Exits with 1 if a test failed or none passed.
+ * Prints the last lines of a test run: times, skipped tests, failures, and the sums. Exits with 1 if anything failed or no
+ * test passed. With `REQUIRE_PROGRAMS=1`, each skipped test without the tag `long` counts as failed.
  *
- *     node scripts/summary.mjs [--failed STEP]… REPORT…
+ *     node scripts/summary.mjs DIRECTORY
  *
- * `--failed` names a step that exited with an error. It counts as one failure, unless its report contains failed tests.
+ * The file `stages` in the directory has a line `NAME EXIT_CODE SECONDS` for each stage, and `NAME.json` is the report of vitest.
  */
-import { readFileSync } from "node:fs";
-import { basename, relative } from "node:path";
-import { parseArgs } from "node:util";
+import { existsSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 
-const { values, positionals } = parseArgs({
-  options: { failed: { type: "string", multiple: true, default: [] } },
-  allowPositionals: true,
-});
-const uncounted = new Set(values.failed);
-const total = { passed: 0, failed: 0, skipped: 0, slow: 0 };
-for (const path of positionals) {
-  const failedBefore = total.failed;
-  const report = JSON.parse(readFileSync(path, "utf8"));
-  for (const file of report.testResults) {
-    const name = relative(process.cwd(), file.name);
-    // A file that cannot be loaded, or whose hook fails, has no failed test. It counts as one failure.
-    if (file.status === "failed" && file.assertionResults.every((it) => it.status !== "failed")) {
-      total.failed++;
-      console.log(`FAILED ${name}: ${file.message || "a hook of a suite failed"}`);
-    }
-    for (const test of file.assertionResults) {
-      const isOmitted = test.status === "skipped" && basename(path) === "unit.json";
-      if (isOmitted && test.tags.includes("slow")) total.slow++;
-      // A test that passed when it was repeated keeps the messages of its first run.
-      const [message] = test.failureMessages ?? [];
-      if (message === undefined) continue;
-      const outcome = test.status === "failed" ? "FAILED" : "PASSED ONLY WHEN REPEATED";
-      const isOwn = (line) => !/^\s*$|^\s+at .*(node:|node_modules)/.test(line);
-      const lines = message.split("\n").filter(isOwn).slice(0, 8);
-      console.log([`${outcome} ${name}: ${test.fullName}`, ...lines].join("\n  "));
-    }
+const directory = process.argv[2];
+const requiresPrograms = process.env.REQUIRE_PROGRAMS === "1";
+
+/** Vitest reports the tests that a stage's filter omits as skipped. Another stage runs them. */
+const IS_OMITTED = {
+  unit: (tags) => tags.includes("slow"),
+  slow: (tags) => !tags.includes("slow") && !tags.includes("fuzz"),
+};
+
+const failures = [];
+const fileTimes = [];
+const skipCounts = new Map();
+let passedCount = 0;
+let slowCount = 0;
+
+function countTest(stage, file, { status, tags = [], fullName, failureMessages }) {
+  if (status === "passed") {
+    passedCount += 1;
+  } else if (status === "failed") {
+    const isOwn = (line) => !/^\s*$|^\s+at .*(node:|node_modules)/.test(line);
+    const lines = (failureMessages[0] ?? "").split("\n").filter(isOwn).slice(0, 8);
+    failures.push([`${file}: ${fullName}`, ...lines].join("\n  "));
+  } else if (IS_OMITTED[stage]?.(tags)) {
+    if (stage === "unit") slowCount += 1;
+  } else if (requiresPrograms && !tags.includes("long")) {
+    failures.push(
+      `${file}: ${fullName}\n  skipped, but REQUIRE_PROGRAMS is set; tags: ${tags.join(" ")}`,
+    );
+  } else {
+    const needs = tags.length > 0 ? `need ${tags.toSorted().join(", ")}` : `in ${file}`;
+    const reason = tags.includes("long") && !process.env.FULL_SIZE ? "need FULL_SIZE=1" : needs;
+    skipCounts.set(reason, (skipCounts.get(reason) ?? 0) + 1);
   }
-  total.passed += report.numPassedTests;
-  total.failed += report.numFailedTests;
-  total.skipped += report.numPendingTests + report.numTodoTests;
-  if (total.failed > failedBefore) uncounted.delete(basename(path, ".json"));
 }
-for (const step of uncounted) console.log(`FAILED ${step}: see its output above`);
-total.failed += uncounted.size;
-if (total.slow > 0) console.log(`${total.slow} slow unit tests belong to \`npm run test:all\``);
-total.skipped -= total.slow;
-console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
-process.exit(total.failed > 0 || total.passed === 0 ? 1 : 0);
+
+function countReport(stage, report) {
+  for (const {
+    name,
+    status,
+    message,
+    assertionResults,
+    startTime,
+    endTime,
+  } of report.testResults) {
+    const file = relative(process.cwd(), name);
+    fileTimes.push({ file, seconds: Math.round((endTime - startTime) / 1000) });
+    // A file that cannot be loaded, or whose hook fails, has no failed test.
+    if (status === "failed" && assertionResults.every((test) => test.status !== "failed")) {
+      failures.push(`${file}: ${message || "a hook of a suite failed"}`);
+    }
+    for (const test of assertionResults) countTest(stage, file, test);
+  }
+}
+
+const printRow = (number, text) => console.log(`${String(number).padStart(6)} ${text}`);
+
+console.log("\nStages, of which some overlap:");
+for (const line of readFileSync(join(directory, "stages"), "utf8").trim().split("\n")) {
+  const [stage, exitCode, seconds] = line.split(" ");
+  const report = join(directory, `${stage}.json`);
+  const failuresBefore = failures.length;
+  if (existsSync(report)) countReport(stage, JSON.parse(readFileSync(report, "utf8")));
+  if (exitCode !== "0" && failures.length === failuresBefore) {
+    failures.push(`${stage}: see its output above`);
+  }
+  printRow(seconds, `s ${stage}`);
+}
+console.log("Slowest files:");
+for (const { file, seconds } of fileTimes.toSorted((a, b) => b.seconds - a.seconds).slice(0, 10)) {
+  printRow(seconds, `s ${file}`);
+}
+if (skipCounts.size > 0) console.log("Skipped tests:");
+for (const [reason, count] of skipCounts) printRow(count, reason);
+if (slowCount > 0) console.log(`${slowCount} slow unit tests belong to \`npm run test:all\``);
+for (const failure of failures) console.log(`FAILED ${failure}`);
+const skippedCount = [...skipCounts.values()].reduce((sum, count) => sum + count, 0);
+console.log(`${passedCount} passed, ${failures.length} failed, ${skippedCount} skipped`);
+process.exit(failures.length > 0 || passedCount === 0 ? 1 : 0);

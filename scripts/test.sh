@@ -1,62 +1,77 @@
 #!/usr/bin/env bash
 # Runs a test suite; the last line is `N passed, N failed, N skipped`.
 #
-#   test.sh          quick suite: install, build, types, lint, unit tests, short simulations, one test against Consul
-#   test.sh rest     all other tests: slow unit tests, long simulations, fuzzing, and tests against real programs
+#   test.sh          quick suite: build, types, lint, unit tests, short simulations. Needs only Node and npm
+#   test.sh rest     all other tests: slow unit tests, simulations, fuzzing, and tests with real programs, which it installs
 #   test.sh all      both
 #   test.sh file …   the given test files or folders, without other checks; flags are passed to vitest
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 suite=${1:-quick}
 shift || true
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
-failed=()
+export PATH="$PWD/.cache/peers/bin:$PATH"
 
 # Tests of the sources run on the Node of the executable. Those in interop/ start programs, and run on the installed Node.
 vitest() {
-  if [[ $* == *interop* ]]; then npx vitest run "$@"; else PATH="$PWD/.cache/node:$PATH" node node_modules/vitest/vitest.mjs run "$@"; fi
+  local path=$PWD/.cache/node:$PATH
+  if [[ $* == *interop* ]]; then path=$PATH; fi
+  PATH=$path node node_modules/vitest/vitest.mjs run "$@"
 }
 
-# run_tests NAME ARGUMENT…: runs tests, and keeps their counts for the summary.
-run_tests() {
+# stage NAME COMMAND…: runs a command, and records its exit code and its seconds for the summary.
+stage() {
+  local name=$1 began=$SECONDS code=0
+  shift
+  "$@" || code=$?
+  echo "$name $code $((SECONDS - began))" >>"$results/stages"
+  return $code
+}
+
+# test_stage NAME ARGUMENT…: a stage that runs vitest, and keeps its report.
+test_stage() {
   local name=$1
   shift
-  vitest --reporter=default --reporter=json --outputFile.json="$results/$name.json" "$@" || failed+=("--failed=$name")
+  stage "$name" vitest --reporter=default --reporter=json --outputFile.json="$results/$name.json" "$@"
 }
 
-# in_background COMMAND…: runs a command beside the tests; its output appears when it ends.
-background=()
-in_background() {
-  "$@" >"$results/log.${#background[@]}" 2>&1 &
-  background+=($!)
-}
-wait_for_background() {
-  for number in "${!background[@]}"; do
-    wait "${background[$number]}" || failed+=("--failed=build or npm run check")
-    cat "$results/log.$number"
-  done
-  background=()
+# beside FUNCTION OTHER: runs both at the same time. The output of the first appears at the end.
+beside() {
+  "$1" >"$results/log" 2>&1 &
+  "$2"
+  wait $!
+  cat "$results/log"
 }
 
+build_and_check() {
+  stage build npm run --silent build && stage check npm run --silent check
+}
+quick_tests() {
+  FUZZ_RUNS=${FUZZ_RUNS:-2000} test_stage unit --project unit --tags-filter '!slow'
+  SEED=${SEED:-1} SEEDS=${SEEDS:-10} test_stage short-simulations --project simulations sim/cluster-run.test.ts sim/core-run.test.ts
+}
 quick() {
-  scripts/tools.sh
-  in_background bash -c 'scripts/peers.sh consul >/dev/null && npm run --silent build && npm run --silent check'
-  FUZZ_RUNS=${FUZZ_RUNS:-2000} run_tests unit --project unit --tags-filter '!slow'
-  SEED=${SEED:-1} SEEDS=${SEEDS:-10} run_tests simulations --project simulations sim/cluster-run.test.ts sim/core-run.test.ts
-  wait_for_background
-  PATH="$PWD/.cache/peers/bin:$PATH" run_tests smoke --project interop interop/consul-1.8/smoke.test.ts
+  beside build_and_check quick_tests
+  test_stage smoke --project interop interop/cluster/smoke.test.ts
 }
 
-rest() {
-  npm run --silent build || exit 1
-  scripts/tools.sh chromium debootstrap iptables rpm runc umoci wine
-  PATH="$(scripts/peers.sh):$PATH" run_tests interop --project interop --exclude interop/consul-1.8/smoke.test.ts
-  run_tests simulations --project simulations
+install_programs() {
+  stage system-packages scripts/tools.sh
+  stage programs scripts/peers.sh
+}
+source_tests() {
+  test_stage simulations --project simulations
   # The tests of each configuration key must fail without it.
-  KEY_EFFECTS=1 run_tests key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)
+  KEY_EFFECTS=1 test_stage key-effects --project unit $(grep -o 'src/[^"]*\.test\.ts' src/config/key-effects/testkit.ts)
   # Without FUZZ_RUNS each test has its own number of runs, up to 100,000.
-  run_tests slow --project unit $(grep -rlE 'FUZZ_RUNS|tags: "slow"|@module-tag slow' src sim codegen --include '*.test.ts')
+  test_stage slow --project unit --tags-filter 'slow || fuzz' \
+    $(grep -rlE '"(slow|fuzz)"|@module-tag (slow|fuzz)' src sim codegen ui/src --include '*.test.ts')
+}
+rest() {
+  stage build npm run --silent build || return
+  beside install_programs source_tests
+  test_stage interop --project interop --exclude interop/cluster/smoke.test.ts
 }
 
 scripts/install.sh || exit 1
@@ -68,12 +83,12 @@ all)
   rest
   ;;
 file)
-  PATH="$PWD/.cache/peers/bin:$PATH" vitest "$@"
+  vitest "$@"
   exit
   ;;
 *)
-  sed -n '2,8s/^# \{0,1\}//p' "$0" >&2
+  sed -n '2,7s/^# \{0,1\}//p' "$0" >&2
   exit 2
   ;;
 esac
-node scripts/summary.mjs ${failed[@]+"${failed[@]}"} "$results"/*.json
+node scripts/summary.mjs "$results"

@@ -1,5 +1,5 @@
 /**
- * Tests service discovery in a datacenter with a Consul server. The quick test suite contains only this interop test.
+ * Tests service discovery in a datacenter with a Consul server.
  * @module-tag consul-1_8
  */
 import { expect, test } from "vitest";

@@ -38,7 +38,8 @@ const COMMANDS = `
 
 /** `@module-tag` accepts no dot in a name. */
 const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
-  // Other systems have only one loopback address.
+  /** Other systems have only one loopback address. */
+  linux: () => process.platform === "linux",
   "consul-1_8": () =>
     process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
   "consul-1_16": () => CONSUL_1_16 !== undefined,
@@ -56,22 +57,13 @@ interface Tag {
   readonly skip?: true;
 }
 
-/**
- * Returns the tags for the configuration of vitest.
- * @throws {Error} if `REQUIRE_PROGRAMS=1` and the machine lacks a requirement
- */
+/** Returns the tags for the configuration of vitest. */
 export function requirementTags(): Tag[] {
   const programs = [...COMMANDS, ...ENVOYS];
   const missing = [
     ...programs.filter((name) => findProgram(name) === undefined),
     ...Object.keys(OTHER_REQUIREMENTS).filter((name) => OTHER_REQUIREMENTS[name]?.() !== true),
   ];
-  // Only long tests use the releases between the newest and the oldest.
-  const unused = IS_FULL_SIZE ? [] : ENVOYS.slice(1, -1);
-  const needed = missing.filter((name) => !unused.includes(name));
-  if (process.env["REQUIRE_PROGRAMS"] === "1" && needed.length > 0) {
-    throw new Error(`REQUIRE_PROGRAMS is set, but this machine lacks: ${needed.join(", ")}`);
-  }
   const skipped = [...missing, ...(IS_FULL_SIZE ? [] : ["long"])];
   // A tag with `skip: false` would override the other tags of a test.
   return [...programs, ...Object.keys(OTHER_REQUIREMENTS), "long"].map((name) =>

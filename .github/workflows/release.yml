@@ -1,19 +1,46 @@
-# Builds a release for each tag `v…`, with the same script as on any other machine, and publishes it.
+# For each tag `v…`: runs the tests, builds the release with the same script as on any other machine, and publishes it.
+# scripts/publish.sh names the secrets and variables for the npm packages, the image and the chart.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   release:
+    needs: test
     runs-on: ubuntu-24.04
     # The image gets its packages from this system, as in the Dockerfile.
     container: node:24-bookworm
+    permissions:
+      contents: write
+      # For the provenance of the npm packages.
+      id-token: write
     steps:
       - uses: actions/checkout@v4
-      - run: apt-get update && apt-get install -y gh rpm
+      - name: Compare the tag with the version
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "the tag is $GITHUB_REF_NAME, but package.json has the version $version" >&2
+            exit 1
+          fi
+      - run: apt-get update && apt-get install -y --no-install-recommends gh rpm skopeo
+      - uses: azure/setup-helm@v4
+      - name: Name the repository in the packages, as provenance requires
+        run: |
+          npm pkg set --workspace=client --include-workspace-root \
+            repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm run release
+      - run: scripts/publish.sh
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          NPM_CONFIG_PROVENANCE: "true"
+          REGISTRY: ${{ vars.REGISTRY }}
+          REGISTRY_USER: ${{ vars.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
       - run: gh release create "$GITHUB_REF_NAME" release/* --notes "See the [release notes]($NOTES)."
         env:
           NOTES: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/docs/release-notes.md

@@ -13,7 +13,7 @@ import type { Consensus } from "./consensus.ts";
 import type { ReadView, Store } from "./state/index.ts";
 
 /** Identifies the sessions that a command may invalidate: one session, or all sessions of a node. */
-const sessionTarget = (id: string): string => `session ${id}`;
+const sessionTarget = (id: string): string => `session ${foldCase(id)}`;
 const nodeTarget = (name: string): string => `node ${foldCase(name)}`;
 const nodeIdTarget = (id: string): string => `node ID ${foldCase(id)}`;
 

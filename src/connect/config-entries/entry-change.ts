@@ -5,7 +5,7 @@ import type {
   ConfigEntryOf,
   DiscoveryChain,
 } from "../../model/index.ts";
-import { compileDiscoveryChain, type FindEntry } from "../discovery-chain/index.ts";
+import { compileDiscoveryChain, findLikeConsul, type FindEntry } from "../discovery-chain/index.ts";
 
 /** The stored entries. */
 export interface ConfigEntries {
@@ -46,3 +46,7 @@ export const chainEntries = (entries: ConfigEntries): readonly ConfigEntry[] =>
 /** The names of datacenters do not decide whether a chain is valid. */
 export const compileChain = (find: FindEntry, service: string): DiscoveryChain =>
   compileDiscoveryChain({ service, datacenter: "dc1", trustDomain: "" }, find);
+
+/** Differs from `compileChain` only if entries spell a name in two ways. */
+export const compileLikeConsul: typeof compileChain = (find, service) =>
+  compileChain(findLikeConsul(find, service), service);

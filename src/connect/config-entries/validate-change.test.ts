@@ -22,5 +22,5 @@ test("compiles each chain that leads to a changed splitter, with a pause after i
   const Splits = [{ Weight: 100, Service: "web" }];
   const next = entryOf({ Kind: "service-splitter", Name: "split", Splits });
   const change = { kind: "service-splitter", name: "split", next } as const;
-  expect([...validateConfigEntryChange(entries, change)]).toHaveLength(2 * 21);
+  expect([...validateConfigEntryChange(entries, change)]).toHaveLength(3 * 21);
 });

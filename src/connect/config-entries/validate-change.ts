@@ -19,6 +19,7 @@ import {
 import {
   chainEntries,
   compileChain,
+  compileLikeConsul,
   withChange,
   type ConfigEntries,
   type ConfigEntryChange,
@@ -34,7 +35,8 @@ const REFERENCES_PER_STEP = 10_000;
 
 /**
  * Validates a change before a leader proposes it. Beyond the rules of the state machine, it applies the limits of chains, and checks
- * the chains that contain the changed entry only through others.
+ * the chains that contain the changed entry only through others, or in another spelling. Consul accepts such a change, and then refuses
+ * those of other services.
  *
  * A generator that continues after each compiled chain, so that the caller can do other work between them.
  * @throws {RollcallError} `request/refused` with Consul's text
@@ -53,23 +55,29 @@ export function* validateConfigEntryChange(
   const affected = yield* affectedServices(changed, isGlobal, name);
   const chains = new Map<string, ChainSummary>();
   for (const service of affected) {
-    chains.set(foldCase(service), summaryOf(compileChain(changed.find, service)));
+    compileChain(changed.find, service);
+    yield;
+    chains.set(service, summaryOf(compileLikeConsul(changed.find, service)));
     yield;
   }
   const chainOf = (service: string): ChainSummary | undefined =>
-    chains.get(foldCase(service)) ??
+    chains.get(service) ??
     (isGlobal ? { protocol: protocolOf(changed.find, service), isResolver: true } : undefined);
   for (const gateway of changed.list("ingress-gateway"))
     requireListenerProtocols(gateway, chainOf, true);
+  for (const entry of changed.list("service-intentions"))
+    requireHttpForPermissions(entry, chains.get(entry.Name)?.protocol ?? "http");
 }
 
 /**
  * Refuses exactly the changes that the state machine of Consul 1.16.4 refuses. A chain beyond the limits counts as valid.
+ * @param compile `compileChain` for the rules of Rollcall 1.0.0
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* validateLikeConsul(
   entries: ConfigEntries,
   change: ConfigEntryChange,
+  compile = compileLikeConsul,
 ): Generator<void> {
   requireValidKind(entries, change);
   if (change.kind === "mesh") return;
@@ -85,11 +93,11 @@ export function* validateLikeConsul(
   ];
   for (const service of new Set(named)) {
     try {
-      const chain = compileChain(find, service);
+      const chain = compile(find, service);
       chains.set(service, summaryOf(chain));
       if (isExported(service)) {
         requireExportable(find, service);
-        requireSameTargets(entries.find, chain);
+        requireSameTargets(entries.find, chain, compile);
       }
     } catch (error) {
       if (!(error instanceof LimitError)) throw error;
@@ -210,38 +218,48 @@ function* dependentsOf(
 function* referrersOf(
   entries: ConfigEntries,
   services: readonly string[],
+  keyOf = (name: string): string => name,
 ): Generator<void, ReadonlyMap<string, readonly string[]>> {
-  const referrers = new Map(services.map((name) => [name, [] as string[]]));
+  const referrers = new Map(services.map((name) => [keyOf(name), [] as string[]]));
   let count = 0;
   for (const entry of chainEntries(entries)) {
     for (const service of referencesOf(entry)) {
-      referrers.get(service)?.push(entry.Name);
+      referrers.get(keyOf(service))?.push(entry.Name);
       if (++count % REFERENCES_PER_STEP === 0) yield;
     }
   }
   return referrers;
 }
 
-/** Returns the services whose chains can contain the changed service; the changed one first. */
+/** Returns the services whose chains can contain the changed service, in each spelling that Consul validates; the changed one first. */
 function* affectedServices(
   entries: ConfigEntries,
   isGlobal: boolean,
   changed: string,
 ): Generator<void, ReadonlySet<string>> {
   const names = chainEntries(entries).map(({ Name }) => Name);
-  if (isGlobal) return new Set(names);
+  if (isGlobal) return withOtherSpellings(entries, new Set(names));
   // A service without such an entry refers to no other service.
-  const referrers = yield* referrersOf(entries, [changed, ...names]);
+  const referrers = yield* referrersOf(entries, [changed, ...names], foldCase);
   const affected = new Set([changed]);
   let count = 0;
   // Also the services that refer to it through others: the set grows during the loop.
   for (const service of affected) {
-    for (const referrer of referrers.get(service) ?? []) {
+    for (const referrer of referrers.get(foldCase(service)) ?? []) {
       affected.add(referrer);
       if (++count % REFERENCES_PER_STEP === 0) yield;
     }
   }
-  return affected;
+  return withOtherSpellings(entries, affected);
+}
+
+function withOtherSpellings(entries: ConfigEntries, services: ReadonlySet<string>): Set<string> {
+  const folded = new Set([...services].map(foldCase));
+  const named = [
+    ...[...chainEntries(entries), ...entries.list("service-intentions")].map(({ Name }) => Name),
+    ...entries.list("ingress-gateway").flatMap(servicesOf),
+  ];
+  return new Set([...services, ...named.filter((name) => folded.has(foldCase(name)))]);
 }
 
 interface ChainSummary {

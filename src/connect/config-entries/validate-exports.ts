@@ -6,7 +6,7 @@ import { isHttpLike, relatedServices, type FindEntry } from "../discovery-chain/
 import {
   CHAIN_KINDS,
   chainEntries,
-  compileChain,
+  type compileChain,
   type ConfigEntries,
   type ConfigEntryChange,
 } from "./entry-change.ts";
@@ -97,10 +97,14 @@ export function requireExportable(find: FindEntry, service: string): void {
 }
 
 /** A peer knows the identities behind a TCP service, so that its chain must not get new ones. @param find the entries before the change */
-export function requireSameTargets(find: FindEntry, chain: DiscoveryChain): void {
+export function requireSameTargets(
+  find: FindEntry,
+  chain: DiscoveryChain,
+  compile: typeof compileChain,
+): void {
   const { ServiceName: service, Protocol } = chain;
   if (isHttpLike(Protocol)) return;
-  const known = identitiesOf(compileBefore(find, service));
+  const known = identitiesOf(compileBefore(find, service, compile));
   for (const [identity, id] of identitiesOf(chain)) {
     if (known.has(identity)) continue;
     throw refused(
@@ -109,9 +113,13 @@ export function requireSameTargets(find: FindEntry, chain: DiscoveryChain): void
   }
 }
 
-function compileBefore(find: FindEntry, service: string): DiscoveryChain {
+function compileBefore(
+  find: FindEntry,
+  service: string,
+  compile: typeof compileChain,
+): DiscoveryChain {
   try {
-    return compileChain(find, service);
+    return compile(find, service);
   } catch (error) {
     if (error instanceof LimitError) throw error;
     throw refused(`error compiling current discovery chain for "${service}": ${messageOf(error)}`);

@@ -130,7 +130,7 @@ class ChainCompiler {
     const { service } = this.#request;
     const router = this.#unlessDisabled(this.#find("service-router", service));
     if (router === undefined) return this.#splitterOrResolver(this.#local({ Service: service }));
-    this.#requireProtocol(service);
+    this.#requireProtocol(router.Name);
     return this.#router(router);
   }
 

@@ -56,15 +56,39 @@ export function referencesOf(entry: ConfigEntry): readonly string[] {
   return [entry.Redirect, ...failovers].map((to) => to?.Service ?? "");
 }
 
-/** Returns the services whose entries Consul reads for a chain, whether or not requests can reach them. */
-export function relatedServices(find: FindEntry, service: string): ReadonlySet<string> {
-  const related = new Set([service]);
-  const addReferences = (entry: ConfigEntry | undefined): void => {
-    for (const name of entry === undefined ? [] : referencesOf(entry)) related.add(name || service);
+/** Returns the names under which Consul reads the entries of a chain, whether or not requests can reach them. */
+function namesReadFor(find: FindEntry, service: string) {
+  // Consul does not follow the references of an entry to its own name, even if it has found the entry under another spelling.
+  const addOthers = (names: Set<string>, entry: ConfigEntry | undefined): void => {
+    for (const name of entry === undefined ? [] : referencesOf(entry))
+      if (name !== "" && name !== entry?.Name) names.add(name);
   };
-  addReferences(find("service-router", service));
-  // The set grows during the loops.
-  for (const name of related) addReferences(find("service-splitter", name));
-  for (const name of related) addReferences(find("service-resolver", name));
-  return related;
+  const router = find("service-router", service);
+  const splitters = new Set([router?.Name ?? service]);
+  addOthers(splitters, router);
+  // The sets grow during the loops.
+  for (const name of splitters) addOthers(splitters, find("service-splitter", name));
+  const resolvers = new Set(splitters);
+  for (const name of resolvers) addOthers(resolvers, find("service-resolver", name));
+  return {
+    "service-splitter": splitters,
+    "service-resolver": resolvers,
+    "service-defaults": new Set([service, ...resolvers]),
+  };
+}
+
+/** Returns the services whose entries Consul reads for a chain. */
+export const relatedServices = (find: FindEntry, service: string): ReadonlySet<string> =>
+  namesReadFor(find, service)["service-defaults"];
+
+/** Returns the entries that Consul's compiler has for a chain: it reads them in advance, and then looks them up by their exact spelling. */
+export function findLikeConsul(find: FindEntry, service: string): FindEntry {
+  let names: Partial<Record<ConfigEntryKind, ReadonlySet<string>>> | undefined;
+  return (kind, name) => {
+    if (names?.[kind]?.has(name) === false) return undefined;
+    const entry = find(kind, name);
+    // Until a name has two spellings, Consul has read all entries that the compiler needs.
+    if (entry !== undefined && entry.Name !== name) names ??= namesReadFor(find, service);
+    return entry;
+  };
 }

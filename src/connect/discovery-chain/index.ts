@@ -1,6 +1,7 @@
 /** The discovery chains of services, compiled from config entries. */
 export { compileDiscoveryChain, type ChainRequest } from "./compile-chain.ts";
 export {
+  findLikeConsul,
   GLOBAL,
   globalProtocolOf,
   isHttpLike,

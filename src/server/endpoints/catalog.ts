@@ -20,9 +20,17 @@ import {
   type NodeService,
   type RegisterRequest,
   type ServiceNode,
+  type Command,
 } from "../../model/index.ts";
 import type { ServiceQuery } from "../../rpc/index.ts";
-import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
+import {
+  indexRow,
+  respellCheckCommands,
+  type ApplyResult,
+  type IndexView,
+  type ReadView,
+  type ServiceRecord,
+} from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode } from "../access/index.ts";
 import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
@@ -52,6 +60,25 @@ import {
 const nodeFilters = new FilterCache(NodeSchema);
 const instanceFilters = new FilterCache(ServiceNodeSchema);
 const serviceFilters = new FilterCache(NodeServiceSchema);
+
+/** Proposes a command that deletes instances, and before it those that Consul needs. There is no pause, in which permissions could change. */
+export function applyDeletion(
+  context: EndpointContext,
+  command: Command,
+  instances: readonly (readonly [node: string, id: string])[],
+): Promise<ApplyResult> {
+  const seen = new Set<string>();
+  for (const [node, id] of instances) {
+    const key = JSON.stringify([foldCase(node), foldCase(id)]);
+    if (seen.has(key)) continue;
+    seen.add(key);
+    for (const first of respellCheckCommands(context.store.view(), node, id)) {
+      // After a failure, all servers refuse the deletion.
+      context.apply(first, "delete").catch(() => {});
+    }
+  }
+  return context.apply(command);
+}
 
 export const catalogHandlers: Handlers<"Catalog"> = {
   "Catalog.Register": async (context, request) => {
@@ -91,8 +118,8 @@ export const catalogHandlers: Handlers<"Catalog"> = {
   },
   "Catalog.Deregister": async (context, { Node, ServiceID, CheckID }) => {
     if (Node === "") throw refused("Must provide node");
-    const body = { Datacenter: context.datacenter, Node, ServiceID, CheckID };
-    valueOf(await context.apply({ type: "Deregister", body }));
+    const body = { Datacenter: context.datacenter, Node, ServiceID, CheckID, PeerName: "" };
+    valueOf(await applyDeletion(context, { type: "Deregister", body }, [[Node, ServiceID]]));
   },
   "Catalog.ListDatacenters": ({ datacenters }) => datacenters.names(),
   "Catalog.VirtualIPForService": ({ store }, { ServiceName, PeerName }) =>

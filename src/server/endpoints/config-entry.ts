@@ -73,6 +73,12 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       await writeLegacyEntry(context, isDeleted ? { ...intentions, Sources: null } : intentions);
       return true;
     }
+    // Consul's servers would disagree on its virtual IPs: their snapshots lose the earlier spelling.
+    if (!isDeleted && known?.Kind === "terminating-gateway" && known.Name !== entry.Name) {
+      throw refused(
+        `The terminating gateway exists as "${known.Name}". Use that spelling, or delete it first`,
+      );
+    }
     const next = isDeleted ? undefined : asStored(context, entry);
     // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected index.
     if (known !== undefined && next?.Hash && sameRecord(known, entryOfRecord(recordOfEntry(next))))

@@ -46,7 +46,7 @@ export const sessionHandlers: Handlers<"Session"> = {
     const session = view.session(SessionID);
     const Index = view.index(indexRow.sessions);
     if (session === undefined) return { Sessions: [], Index };
-    sessionTimers.renew(SessionID);
+    sessionTimers.renew(session.ID);
     return { Sessions: [session], Index };
   },
 };

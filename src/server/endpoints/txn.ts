@@ -18,7 +18,7 @@ import {
 } from "../../model/index.ts";
 import { isIgnored, readableResults, txnAccessFaults } from "../access/index.ts";
 import { faultOfCheckKey } from "../state/index.ts";
-import { ANY_ADDRESSES, requireFewRepeatedTags } from "./catalog.ts";
+import { ANY_ADDRESSES, applyDeletion, requireFewRepeatedTags } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, replicatedKeyFault } from "./kv.ts";
@@ -55,9 +55,12 @@ export const txnHandlers: Handlers<"Txn"> = {
       applied.flatMap(({ Check: op }) => (isUpsert(op) ? [op.Check] : [])),
     );
     const exists = expectedKeys(context.store.view(), applied);
+    const deleted = applied.flatMap(({ Service: op }) =>
+      op !== null && isDeletion(op.Verb) ? [[op.Node, op.Service.ID] as const] : [],
+    );
     for (let attempt = 1; ; attempt += 1) {
       const body = { Datacenter: context.datacenter, Ops: withoutGetOrEmpty(applied, exists) };
-      const value = valueOf(await context.apply({ type: "Txn", body }));
+      const value = valueOf(await applyDeletion(context, { type: "Txn", body }, deleted));
       if (typeof value !== "object" || value === null || !("Errors" in value)) {
         throw new Error("the result of a transaction is not a response");
       }

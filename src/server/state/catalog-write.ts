@@ -23,6 +23,7 @@ import {
   type ServiceAddress,
 } from "../../model/index.ts";
 import { keptFieldsOf } from "../../msgpack/index.ts";
+import { deletesMisspelledInstance, MISSING_SERVICE } from "./check-spelling.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { destroySessionsOfCheck, destroySessionsOfNode } from "./session-write.ts";
 import { indexRow, type ServiceRecord, type Tables } from "./tables.ts";
@@ -223,7 +224,7 @@ export function putCheck(tx: WriteTx, check: HealthCheck): void {
       ? undefined
       : tables.services.get(joinKey(foldCase(check.Node), foldCase(check.ServiceID)));
   if (check.ServiceID !== "" && instance === undefined) {
-    throw refused("Missing service registration");
+    throw refused(MISSING_SERVICE);
   }
   if (check.CheckID === "") throw refused("failed inserting check: object missing primary index");
   const record: HealthCheck = {
@@ -258,6 +259,9 @@ export function deregister(local: WriteTx, request: DeregisterRequest): void {
   if (request.ServiceID !== "") deleteService(tx, request.Node, request.ServiceID);
   else if (request.CheckID !== "") deleteCheck(tx, request.Node, request.CheckID);
   else deleteNode(tx, request.Node);
+  // Leaders of Rollcall 1.0.0 have acknowledged such commands, and omit the peer name.
+  if (request.PeerName !== undefined && deletesMisspelledInstance(tx))
+    throw refused(MISSING_SERVICE);
 }
 
 export function deleteNode(tx: WriteTx, name: string): void {

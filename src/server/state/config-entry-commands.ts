@@ -18,13 +18,13 @@ import { commandBuilder } from "./acl-commands.ts";
 
 const intentionRequest = commandBuilder(
   "Intention",
-  struct("IntentionRequest", { Op: text(), Mutation: IntentionMutation }),
+  struct("IntentionRequest", { Datacenter: text(), Op: text(), Mutation: IntentionMutation }),
 );
 
 export const intentionCommand = (
   Op: "create" | "update" | "upsert" | "delete",
   Mutation: IntentionMutation,
-): Command => intentionRequest({ Op, Mutation });
+): Command => intentionRequest({ Datacenter: "local", Op, Mutation });
 
 const federationStateRequest = commandBuilder("FederationState", FederationStateRequest);
 

@@ -1,5 +1,5 @@
 /** Log commands 22 ConfigEntry and 30 FederationState (Consul: agent/consul/state/config_entry.go, federation_state.go). */
-import { validateLikeConsul } from "../../connect/config-entries/index.ts";
+import { validateLikeConsul, type compileChain } from "../../connect/config-entries/index.ts";
 import { globalProtocolOf } from "../../connect/discovery-chain/index.ts";
 import { withCreateTimes } from "../../connect/intentions/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
@@ -26,8 +26,15 @@ const CONTROLLED_KINDS: ReadonlySet<string> = new Set(["api-gateway", "http-rout
 
 const OPS = ["upsert", "upsert-cas", "upsert-with-status-cas", "delete", "delete-cas"];
 
-/** @returns whether it was applied; null for `delete` */
-export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | null {
+/**
+ * @param compile see `validateLikeConsul`
+ * @returns whether it was applied; null for `delete`
+ */
+export function applyConfigEntry(
+  tx: WriteTx,
+  request: OpaqueRecord,
+  compile?: typeof compileChain,
+): boolean | null {
   const entry = getRecord(request, "Entry");
   const table = tx.tables.opaque.configEntries;
   const op = getText(request, "Op");
@@ -40,7 +47,7 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
     return false;
   if (op.startsWith("delete")) {
     if (known !== undefined) {
-      requireValidChange(tx, request);
+      requireValidChange(tx, request, compile);
       deleteConfigEntry(tx, known);
     }
     return op === "delete" ? null : known !== undefined;
@@ -49,7 +56,7 @@ export function applyConfigEntry(tx: WriteTx, request: OpaqueRecord): boolean | 
   if (kind === "sameness-group") throw refused("sameness-groups are an enterprise-only feature");
   if (getText(entry, "Name") === "")
     throw refused("failed inserting config entry: object missing primary index");
-  requireValidChange(tx, request);
+  requireValidChange(tx, request, compile);
   const keepsStatus = CONTROLLED_KINDS.has(kind) && op !== "upsert-with-status-cas";
   putConfigEntry(
     tx,
@@ -108,7 +115,11 @@ export function deleteConfigEntry(tx: WriteTx, entry: OpaqueRecord): void {
  * leader validates before it proposes, with pauses, and shows this by a request without a datacenter. The requests of Consul's
  * controllers have none either.
  */
-function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
+function requireValidChange(
+  tx: WriteTx,
+  request: OpaqueRecord,
+  compile?: typeof compileChain,
+): void {
   const entry = getRecord(request, "Entry");
   const kind = getText(entry, "Kind");
   const isOfController = CONTROLLED_KINDS.has(kind) || kind === "bound-api-gateway";
@@ -119,7 +130,8 @@ function requireValidChange(tx: WriteTx, request: OpaqueRecord): void {
       ? undefined
       : decodeStoredEntry(asValidated(entry));
     const change = { kind, name: getText(entry, "Name"), next };
-    Array.from(validateLikeConsul(new ReadView(tx.tables).configEntries.withoutDerived(), change));
+    const entries = new ReadView(tx.tables).configEntries.withoutDerived();
+    Array.from(validateLikeConsul(entries, change, compile));
   } catch (error) {
     // Consul can read entries that this version cannot, such as those with integers above 2^53.
     if (!(error instanceof RollcallError) || error.code !== "wire/malformed") throw error;

@@ -10,6 +10,7 @@ export {
 export { OPAQUE_INDEX_ROWS } from "./opaque-tables.ts";
 export type { ConfigEntryView } from "./config-entry-view.ts";
 export { nodeOf } from "./catalog-write.ts";
+export { respellCheckCommands } from "./check-spelling.ts";
 export { ChunkCollector, faultOfChunk, isChunk, splitCommand } from "./command-chunks.ts";
 export type { ChunkingState, CommandChunk } from "./command-chunks.ts";
 export { describeChanges, NAME_MAX_CHARS } from "./describe-changes.ts";

@@ -1,4 +1,5 @@
 /** Log command 12 Intention: changes one source of a `service-intentions` entry (Consul: agent/consul/state/intention.go). */
+import { compileChain } from "../../connect/config-entries/index.ts";
 import { mutateIntentions } from "../../connect/intentions/index.ts";
 import { refused } from "../../errors/index.ts";
 import { configEntryHash, IntentionMutation, type OpaqueRecord } from "../../model/index.ts";
@@ -32,6 +33,8 @@ export function applyIntention(tx: WriteTx, request: OpaqueRecord): null {
     { ...entry, Hash: configEntryHash(entry) },
     { isValidated: false },
   );
-  applyConfigEntry(tx, body as OpaqueRecord);
+  // Only Rollcall 1.0.0 omits the datacenter. An intention that it has acknowledged must survive the replay of its log.
+  const compile = request["Datacenter"] === undefined ? compileChain : undefined;
+  applyConfigEntry(tx, body as OpaqueRecord, compile);
   return null;
 }

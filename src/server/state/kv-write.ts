@@ -10,6 +10,7 @@ import {
 } from "../../model/index.ts";
 import { KEPT_FIELDS } from "../../msgpack/index.ts";
 import { commonLengthOf } from "./keys.ts";
+import { foldCase } from "./keys.ts";
 import { indexRow, type TombstoneRecord } from "./tables.ts";
 import type { WriteTx } from "./write-tx.ts";
 
@@ -62,7 +63,7 @@ function lock(tx: WriteTx, wanted: DirEntry, known: DirEntry | undefined): boole
 
 function requireSession(tx: WriteTx, id: string, { mustExist }: { mustExist: boolean }): void {
   if (id === "") throw refused("missing session");
-  if (mustExist && tx.tables.sessions.get(id) === undefined) {
+  if (mustExist && tx.tables.sessions.get(foldCase(id)) === undefined) {
     throw refused(`invalid session "${id}"`);
   }
 }

@@ -28,7 +28,9 @@ import {
   type MessageType,
   RegisterRequest,
   SessionRequest,
+  struct,
   SystemMetadataRequest,
+  text,
   TombstoneRequest,
   TxnRequest,
   type Codec,
@@ -58,10 +60,30 @@ const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
   write: (into, body) => into.bytes(type.encode(body)),
 });
 
+const SHORT_DEREGISTER = msgpackCodec(DeregisterRequest);
+const FULL_DEREGISTER = msgpackCodec(
+  struct(
+    "DeregisterRequest",
+    { ...DeregisterRequest.properties, PeerName: text() },
+    { Token: text() },
+  ),
+);
+const MAP_OF_FIVE = 0x85;
+
+/** Keeps an empty `PeerName`. Only Consul 1.8 and Rollcall 1.0.0 omit it, and their commands follow another rule (`deregister`). */
+const DEREGISTER: BodyCodec<DeregisterRequest> = {
+  read: (from) =>
+    (from.bytes[from.offset] === MAP_OF_FIVE ? SHORT_DEREGISTER : FULL_DEREGISTER).read(from),
+  write: (into, { PeerName, ...body }) =>
+    PeerName === undefined
+      ? SHORT_DEREGISTER.write(into, body)
+      : FULL_DEREGISTER.write(into, { ...body, PeerName }),
+};
+
 /** Type 41, the checkpoint of Consul's log verifier, has the ignore flag and no effect. */
 const KINDS: { readonly [T in Command["type"]]: Kind } = {
   Register: kind(0, msgpackCodec(RegisterRequest)),
-  Deregister: kind(1, msgpackCodec(DeregisterRequest)),
+  Deregister: kind(1, DEREGISTER),
   KVS: kind(2, msgpackCodec(KvsRequest)),
   Session: kind(3, msgpackCodec(SessionRequest)),
   ACL: kind(4, OPAQUE_RECORD),

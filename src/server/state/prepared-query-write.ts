@@ -33,7 +33,7 @@ function putQuery(tx: WriteTx, query: PreparedQuery): void {
   const existing = preparedQueries.get(foldCase(query.ID));
   if (isTemplate(query)) requireValidTemplate(query);
   requireUniqueName(tx, query);
-  requireQuerySession(query, (id) => sessions.get(id) !== undefined);
+  requireQuerySession(query, (id) => sessions.get(foldCase(id)) !== undefined);
   tx.put(preparedQueries, {
     ...query,
     CreateIndex: existing?.CreateIndex ?? tx.index,
@@ -57,13 +57,13 @@ function requireUniqueName(tx: WriteTx, { ID, Name, Template }: PreparedQuery): 
   const { preparedQueries } = tx.tables;
   if (Name === "") {
     const other = Template.Type === "" ? undefined : preparedQueries.index("byPrefix").get("");
-    if (other !== undefined && other.ID !== ID) {
+    if (other !== undefined && foldCase(other.ID) !== foldCase(ID)) {
       throw refused("a query template with an empty name already exists");
     }
     return;
   }
   const sameName = preparedQueries.index("byName").get(foldCase(Name));
-  if (sameName !== undefined && sameName.ID !== ID) {
+  if (sameName !== undefined && foldCase(sameName.ID) !== foldCase(ID)) {
     throw refused(`name '${Name}' aliases an existing query name`);
   }
   if (preparedQueries.get(foldCase(Name)) !== undefined) {

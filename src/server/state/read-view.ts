@@ -388,8 +388,8 @@ export class ReadView extends IndexView {
   }
 
   session(id: string): Session | undefined {
-    this.#dependencies.add(dependency.session(id));
-    return this.#tables.sessions.get(id);
+    this.#dependencies.add(dependency.session(foldCase(id)));
+    return this.#tables.sessions.get(foldCase(id));
   }
   sessions(): Session[] {
     this.#dependencies.add(dependency.row(indexRow.sessions));

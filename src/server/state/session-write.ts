@@ -51,12 +51,16 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
     ModifyIndex: tx.index,
   });
   tx.bump(indexRow.sessions);
-  tx.invalidate(dependency.session(session.ID), dependency.nodeSessions(foldCase(session.Node)));
+  tx.invalidate(
+    dependency.session(foldCase(session.ID)),
+    dependency.nodeSessions(foldCase(session.Node)),
+  );
   tx.createdSessions.push(session.ID);
   return session.ID;
 }
 
-function destroySession(tx: WriteTx, id: string): void {
+function destroySession(tx: WriteTx, given: string): void {
+  const id = foldCase(given);
   const session = tx.tables.sessions.get(id);
   if (session === undefined) return;
   deleteSession(tx, id);
@@ -76,11 +80,11 @@ function destroySession(tx: WriteTx, id: string): void {
 
 /** Deletes a session without releasing its locks. Transactions delete sessions in this way. */
 export function deleteSession(tx: WriteTx, id: string): void {
-  const session = tx.remove(tx.tables.sessions, id);
+  const session = tx.remove(tx.tables.sessions, foldCase(id));
   if (session === undefined) throw refused("failed deleting session: not found");
   tx.bump(indexRow.sessions);
-  tx.invalidate(dependency.session(id), dependency.nodeSessions(foldCase(session.Node)));
-  tx.destroyedSessions.push(id);
+  tx.invalidate(dependency.session(foldCase(id)), dependency.nodeSessions(foldCase(session.Node)));
+  tx.destroyedSessions.push(session.ID);
 }
 
 function releaseLock(tx: WriteTx, entry: DirEntry): void {

@@ -112,7 +112,8 @@ const kvTable = (): Table<DirEntry, "bySession"> =>
   new Table({
     key: (entry) => entry.Key,
     indexes: {
-      bySession: (entry) => (entry.Session === "" ? NONE : [joinKey(entry.Session, entry.Key)]),
+      bySession: (entry) =>
+        entry.Session === "" ? NONE : [joinKey(foldCase(entry.Session), entry.Key)],
     },
     sizeOf: sizeOfEntry,
     keyOrder: new KeyComparator(),
@@ -136,7 +137,7 @@ const tombstoneTable = (): Table<TombstoneRecord> =>
   });
 const sessionTable = (): Table<Session, "byNode" | "byCheck"> =>
   new Table({
-    key: (session) => session.ID,
+    key: (session) => foldCase(session.ID),
     indexes: {
       byNode: (session) => [joinKey(foldCase(session.Node), session.ID)],
       byCheck: (session) =>
@@ -186,7 +187,8 @@ const queryTable = (): Table<PreparedQuery, "byName" | "byPrefix" | "bySession">
     indexes: {
       byName: (query) => (query.Name === "" ? [] : [foldCase(query.Name)]),
       byPrefix: (query) => (query.Template.Type === "" ? [] : [foldCase(query.Name)]),
-      bySession: (query) => (query.Session === "" ? [] : [joinKey(query.Session, query.ID)]),
+      bySession: (query) =>
+        query.Session === "" ? [] : [joinKey(foldCase(query.Session), query.ID)],
     },
   });
 

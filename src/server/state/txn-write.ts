@@ -28,6 +28,7 @@ import {
   putNode,
   putService,
 } from "./catalog-write.ts";
+import { deletesMisspelledInstance, MISSING_SERVICE } from "./check-spelling.ts";
 import { applyIntentionOfTxn } from "./legacy-intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv-write.ts";
@@ -49,6 +50,10 @@ export function applyTxn(tx: WriteTx, ops: readonly TxnOp[]): TxnResponse {
       if (!(error instanceof RollcallError)) throw error;
       Errors.push({ OpIndex, What: error.message });
     }
+  }
+  const hasInstances = ops.some(({ Service }) => Service !== null);
+  if (Errors.length === 0 && hasInstances && deletesMisspelledInstance(tx)) {
+    Errors.push({ OpIndex: 0, What: MISSING_SERVICE });
   }
   if (Errors.length === 0) return { Results, Errors: null };
   tx.rollback();

@@ -166,7 +166,9 @@ export function assignVirtualIpsOfEntry(
   for (const name of linkedNamesOf(replaced)) {
     const isInMesh = tx.tables.services.index("byMesh").hasPrefix(joinKey(foldCase(name), ""));
     if (!Object.hasOwn(addresses, gatewayVirtualIpTag(name)) && !isInMesh) {
-      releaseVirtualIp(tx, name, { replaced });
+      // Consul takes the entry in another spelling for another gateway, which still needs the address.
+      if (getText(replaced, "Name") === getText(entry, "Name"))
+        releaseVirtualIp(tx, name, { replaced });
     }
   }
   return addresses;

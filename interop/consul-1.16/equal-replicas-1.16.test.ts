@@ -1,151 +1,192 @@
 /**
  * Rollcall and Consul 1.16 have the same state after random writes, by `operator verify`, with each of them as the leader. `SEED` selects
  * the writes, and `SEQUENCES` their number. `RECORD=1` rewrites the recordings that `src/server/mixed-log.test.ts` replays.
+ * @module-tag consul-1_16
  */
 import { describe, expect, test } from "vitest";
 import type { Verification } from "../../src/model/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
 import { MoveRecording, readLog } from "./move-recording.ts";
-import { TOKEN as ROOT } from "./move-workload.ts";
+import { TOKEN } from "./move-workload.ts";
 import { RandomWrites } from "./random-writes.ts";
-import { fetchLeader, ServerFleet, type ServerSpec } from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
 
 const SEED = process.env["SEED"] ?? "1";
 const SEQUENCES = Number(process.env["SEQUENCES"] ?? 200);
 const WRITES_PER_SEQUENCE = 10;
-const headers = { "X-Consul-Token": ROOT };
-const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }
-  limits { kv_max_value_size = 1000000 }`;
-const CONSUL: ServerSpec = {
-  name: "consul",
-  address: "127.0.172.1",
-  implementation: "consul-1.16",
-};
-const ROLLCALL: ServerSpec = {
-  name: "rollcall",
-  address: "127.0.172.2",
-  implementation: "rollcall-1.16",
-};
-
-async function verify(): Promise<Verification["Servers"]> {
-  const response = await http(ROLLCALL.address, "/v1/operator/verify", { method: "PUT", headers });
-  return (response.json() as Verification).Servers;
-}
+const SETTINGS = `-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "${TOKEN}", agent = "${TOKEN}" } }
+  limits { kv_max_value_size = 1000000 } performance { raft_multiplier = 5 } autopilot { server_stabilization_time = "1s" }`;
+const CONSUL = { name: "consul", implementation: "consul-1.16" } as const;
+const ROLLCALL = { name: "rollcall" } as const;
 const EQUAL = [
   { Name: "consul", Status: "equal", Table: "", Record: "", Error: "" },
   { Name: "rollcall", Status: "equal", Table: "", Record: "", Error: "" },
 ];
 
-async function startCluster(leader: ServerSpec, follower: ServerSpec): Promise<ServerFleet> {
-  const fleet = new ServerFleet([SETTINGS]);
-  const patient = "-hcl=performance { raft_multiplier = 5 }";
-  fleet.start(leader, ["-bootstrap", patient]);
-  fleet.start(follower, [`-retry-join=${leader.address}`, patient]);
-  try {
-    await eventually(
-      "both servers are voters",
-      () => http(leader.address, "/v1/operator/raft/configuration", { headers }),
-      ({ body }) => body.match(/"Voter":true/g)?.length === 2,
-      90_000,
-    );
-    // Consul takes no snapshot between a change of the Raft configuration and the next command.
-    await http(leader.address, "/v1/kv/started", { method: "PUT", headers });
-    const areKnown = (servers: Verification["Servers"]): boolean =>
-      servers?.filter(({ Error }) => Error === "").length === 2;
-    await eventually("both servers have applied the log", verify, areKnown, 60_000);
-    return fleet;
-  } catch (error) {
-    await fleet[Symbol.asyncDispose]();
-    throw error;
-  }
+const send = (agent: AgentProcess, method: string, path: string, body?: object) =>
+  agent.request(`/v1/${path}`, { method, ...(body && { body: JSON.stringify(body) }) });
+
+async function verify(cluster: Cluster): Promise<Verification["Servers"]> {
+  const response = await send(cluster.agent("rollcall"), "PUT", "operator/verify");
+  return (response.json() as Verification).Servers;
 }
 
-describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16", () => {
-  test.each([
-    { leader: CONSUL, follower: ROLLCALL },
-    { leader: ROLLCALL, follower: CONSUL },
-  ])(
-    "random writes of all kinds leave equal states, with $leader.name as the leader",
-    { timeout: 120_000 + SEQUENCES * 2000 },
-    async ({ leader, follower }) => {
-      await using fleet = await startCluster(leader, follower);
-      const recording = process.env["RECORD"] === "1" ? new MoveRecording() : undefined;
-      await recording?.addSnapshot(CONSUL.address);
-      const writes = new RandomWrites(new SimRandom(SEED), leader.address, ROOT, "1.16");
-      for (let sequence = 0; sequence < SEQUENCES; sequence += 1) {
-        for (let count = 0; count < WRITES_PER_SEQUENCE; count += 1) await writes.next();
-        expect(await verify(), `sequence ${sequence}`).toMatchObject(EQUAL);
-      }
-      expect(await fetchLeader(follower.address)).toBe(leader.address);
-      // Updates of records need many attempts, because most of the known IDs are deleted.
-      const frequent = [...writes.counts].filter(([, { failed }]) => failed >= 50);
-      expect(frequent.filter(([, { succeeded }]) => succeeded === 0)).toEqual([]);
-      if (recording === undefined) return;
-      await recording.addSnapshot(CONSUL.address);
-      await http(leader.address, "/v1/kv/ended", { method: "PUT", headers });
-      await fleet.kill(ROLLCALL.name, "SIGKILL");
-      recording.save(
-        `${leader.name}-leader-log.json.gz`,
-        await readLog(fleet.dataDirectory(ROLLCALL)),
-      );
-    },
+async function startServers(leader: string): Promise<Cluster> {
+  const servers = leader === "consul" ? [CONSUL, ROLLCALL] : [ROLLCALL, CONSUL];
+  const cluster = await startCluster({
+    servers,
+    bootstrap: "first",
+    flags: [SETTINGS],
+    token: TOKEN,
+  });
+  await cluster.waitForVoters();
+  // Consul takes no snapshot between a change of the Raft configuration and the next command.
+  await send(cluster.agent(leader), "PUT", "kv/started");
+  await eventually(
+    "both servers have applied the log",
+    () => verify(cluster),
+    (found) => found?.filter(({ Error }) => Error === "").length === 2,
   );
+  return cluster;
+}
 
-  test.each(["accepts", "dials"])(
-    "a peering that the Consul leader %s leaves equal states, and no imported instance in local results",
-    { timeout: 240_000 },
-    async (role) => {
-      await using fleet = await startCluster(CONSUL, ROLLCALL);
-      const other = {
-        name: "other",
-        address: "127.0.172.3",
-        implementation: "consul-1.16",
-      } as const;
-      fleet.start(other, ["-bootstrap"]);
-      const send = ({ address }: ServerSpec, method: string, path: string, body?: object) =>
-        eventually(
-          `${address} accepts ${path}`,
-          () =>
-            http(address, `/v1/${path}`, {
-              method,
-              headers,
-              ...(body && { body: JSON.stringify(body) }),
-            }),
-          ({ status }) => status === 200,
-          60_000,
-        );
-      const [acceptor, dialer] = role === "accepts" ? [CONSUL, other] : [other, CONSUL];
-      const Meta = { a: "1", b: "2", c: "3" };
-      const token = await send(acceptor, "POST", "peering/token", { PeerName: "p", Meta });
-      await send(dialer, "POST", "peering/establish", {
-        PeerName: "p",
-        ...(token.json() as object),
-      });
-      const Service = { Service: "db", Port: 1, Connect: { Native: true } };
-      const Check = { CheckID: "c", Status: "passing", ServiceID: "db" };
-      await send(other, "PUT", "catalog/register", {
-        Node: "n",
-        Address: "10.0.0.1",
-        Service,
-        Check,
-      });
-      const Services = [{ Name: "db", Consumers: [{ Peer: "p" }] }];
-      await send(other, "PUT", "config", { Kind: "exported-services", Name: "default", Services });
-      const waitFor = (path: string, length: number) =>
-        eventually(
-          `${path} has ${length} items`,
-          async () => (await send(CONSUL, "GET", path)).json() as readonly unknown[],
-          (items) => items.length === length,
-          60_000,
-        );
-      await waitFor("health/service/db?peer=p", 1);
-      expect(await verify()).toMatchObject(EQUAL);
-      expect((await send(ROLLCALL, "GET", "health/service/db?stale")).json()).toEqual([]);
-      await send(CONSUL, "DELETE", "peering/p");
-      await waitFor("peerings", 0);
-      expect(await verify()).toMatchObject(EQUAL);
-    },
-  );
+describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
+  test("random writes of all kinds leave equal states", { timeout: 3_600_000 }, async () => {
+    await using cluster = await startServers(name);
+    const [leader, consul] = [cluster.agent(name), cluster.agent("consul")];
+    const recording = process.env["RECORD"] === "1" ? new MoveRecording() : undefined;
+    await recording?.addSnapshot(consul.address);
+    const writes = new RandomWrites(new SimRandom(SEED), leader.address, TOKEN, "1.16");
+    for (let sequence = 0; sequence < SEQUENCES; sequence += 1) {
+      for (let count = 0; count < WRITES_PER_SEQUENCE; count += 1) await writes.next();
+      const description = [`sequence ${sequence}`, ...writes.takeRequests()].join("\n");
+      expect(await verify(cluster), description).toMatchObject(EQUAL);
+    }
+    expect(await cluster.waitForLeader()).toBe(leader);
+    // Updates of records need many attempts, because most of the known IDs are deleted.
+    const frequent = [...writes.counts].filter(([, { failed }]) => failed >= 50);
+    expect(frequent.filter(([, { succeeded }]) => succeeded === 0)).toEqual([]);
+    if (recording === undefined) return;
+    await recording.addSnapshot(consul.address);
+    await send(leader, "PUT", "kv/ended");
+    const rollcall = cluster.agent("rollcall");
+    await rollcall.kill("SIGKILL");
+    recording.save(`${name}-leader-log.json.gz`, await readLog(rollcall.dataDirectory));
+  });
+
+  test("names and IDs in two spellings leave equal states", async () => {
+    await using cluster = await startServers(name);
+    /** Returns the status, after it has compared the servers. */
+    const put = async (path: string, body?: object): Promise<number> => {
+      const { status } = await send(cluster.agent(name), "PUT", path, body);
+      expect(await verify(cluster), `${path} ${JSON.stringify(body)}`).toMatchObject(EQUAL);
+      return status;
+    };
+    const putEntry = (kind: string, Name: string, fields: object) =>
+      put("config", { Kind: `service-${kind}`, Name, ...fields });
+    const Permissions = [{ Action: "deny", HTTP: { PathPrefix: "/admin" } }];
+    const [http, deny] = [{ Protocol: "http" }, { Sources: [{ Name: "*", Permissions }] }];
+    // Consul accepts the resolver, and then refuses entries of other services. Rollcall refuses the resolver.
+    const [early, late] = name === "consul" ? [200, 500] : [500, 200];
+    expect([
+      await putEntry("defaults", "api", http),
+      await putEntry("defaults", "Web", http),
+      await putEntry("intentions", "api", deny),
+      await putEntry("splitter", "api", { Splits: [{ Weight: 100, Service: "web" }] }),
+      await putEntry("resolver", "Web", { Redirect: { Service: "Web" } }),
+      await putEntry("defaults", "pay", http),
+      await putEntry("intentions", "pay", deny),
+    ]).toEqual([200, 200, 200, 200, early, late, late]);
+
+    // Consul cannot delete an instance whose check spells its ID in another way. Rollcall corrects the check first.
+    const node = { Node: "x", Address: "10.0.0.1" };
+    const Check = { CheckID: "c", Name: "c", ServiceID: "db1", Status: "passing" };
+    const register = async (): Promise<number[]> => [
+      await put("catalog/register", { ...node, Service: { ID: "db1", Service: "db" }, Check }),
+      await put("catalog/register", { ...node, Service: { ID: "Db1", Service: "db" } }),
+    ];
+    const deletion = { Verb: "delete", Node: "x", Service: { ID: "Db1", Service: "db" } };
+    expect([
+      ...(await register()),
+      await put("catalog/deregister", { Node: "x", ServiceID: "Db1" }),
+      ...(await register()),
+      await put("txn", [{ Service: deletion }]),
+    ]).toEqual([200, 200, late, 200, 200, name === "consul" ? 409 : 200]);
+
+    const created = await send(cluster.agent(name), "PUT", "session/create", {
+      Node: "x",
+      Checks: [],
+    });
+    const id = (created.json() as { readonly ID: string }).ID.toUpperCase();
+    expect([await put(`kv/lock?acquire=${id}`), await put(`session/destroy/${id}`)]).toEqual([
+      200, 200,
+    ]);
+  });
 });
+
+// Consul keeps the earlier spelling in a table that its snapshots omit, so that its own servers differ after a restore.
+// docs/differences.md lists this, and a Rollcall leader refuses the second write.
+test.fails("a terminating gateway that a Consul leader renames only in case leaves equal states", async () => {
+  await using cluster = await startServers("consul");
+  for (const [Name, linked] of [
+    ["exit", "a"],
+    ["Exit", "a"],
+    ["Exit", "b"],
+  ]) {
+    const entry = { Kind: "terminating-gateway", Name, Services: [{ Name: linked }] };
+    await send(cluster.agent("consul"), "PUT", "config", entry);
+  }
+  expect(await verify(cluster)).toMatchObject(EQUAL);
+});
+
+test.each(["accepts", "dials"])(
+  "a peering that the Consul leader %s leaves equal states, and no imported instance in local results",
+  async (role) => {
+    await using cluster = await startServers("consul");
+    await using peer = await startCluster({
+      servers: [{ ...CONSUL, name: "other" }],
+      flags: [SETTINGS],
+      token: TOKEN,
+    });
+    const [consul, other] = [cluster.agent("consul"), peer.agent("other")];
+    const accept = async (...request: Parameters<typeof send>): Promise<unknown> => {
+      const response = await send(...request);
+      expect(response).toMatchObject({ status: 200 });
+      return response.body && response.json();
+    };
+    for (const server of [consul, other]) {
+      await eventually(
+        `${server.name} has the certificate for peers`,
+        () => send(server, "POST", "peering/token", { PeerName: "probe" }),
+        ({ status }) => status === 200,
+      );
+      await accept(server, "DELETE", "peering/probe");
+    }
+    const [acceptor, dialer] = role === "accepts" ? [consul, other] : [other, consul];
+    const Meta = { a: "1", b: "2", c: "3" };
+    const token = await accept(acceptor, "POST", "peering/token", { PeerName: "p", Meta });
+    await accept(dialer, "POST", "peering/establish", { PeerName: "p", ...(token as object) });
+    const Service = { Service: "db", Port: 1, Connect: { Native: true } };
+    const Check = { CheckID: "c", Status: "passing", ServiceID: "db" };
+    await accept(other, "PUT", "catalog/register", {
+      Node: "n",
+      Address: "10.0.0.1",
+      Service,
+      Check,
+    });
+    const Services = [{ Name: "db", Consumers: [{ Peer: "p" }] }];
+    await accept(other, "PUT", "config", { Kind: "exported-services", Name: "default", Services });
+    const waitFor = (path: string, length: number) =>
+      eventually(
+        `${path} has ${length} items`,
+        async () => (await accept(consul, "GET", path)) as readonly unknown[],
+        (items) => items.length === length,
+      );
+    await waitFor("health/service/db?peer=p", 1);
+    expect(await verify(cluster)).toMatchObject(EQUAL);
+    expect(await accept(cluster.agent("rollcall"), "GET", "health/service/db?stale")).toEqual([]);
+    await accept(consul, "DELETE", "peering/p");
+    await waitFor("peerings", 0);
+    expect(await verify(cluster)).toMatchObject(EQUAL);
+  },
+);

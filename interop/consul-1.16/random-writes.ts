@@ -1,15 +1,15 @@
-/** Random writes of all kinds for the HTTP API. They use few names, so that they meet each other, and many of them fail. */
+/** Random writes of all kinds for the HTTP API. They use few names, so that they meet each other, and many of them fail. Names and IDs have two spellings. */
 import { generateKeyPairSync } from "node:crypto";
 import type { SimRandom } from "../../src/platform/sim/index.ts";
-import { RandomConfigEntries, SERVICES } from "../mesh/random-config-entries.ts";
-import { http } from "../harness/testkit.ts";
+import { RandomConfigEntries, SERVICES, type RandomEntry } from "../mesh/random-config-entries.ts";
+import { http } from "../harness/index.ts";
 
 type Kind = "session" | "query" | "intention" | "policy" | "role" | "token";
 
 const KEYS = ["a", "a/", "a/b", "a/c", "ab", "b/é", "b/😀"];
 const NODES = ["n1", "n2", "n3"];
 const MESH_SERVICES = [...SERVICES, "e", "f", "A"];
-const NODE_IDS = ["", "", ...[1, 2, 3].map((at) => `00000000-0000-4000-8000-00000000000${at}`)];
+const NODE_IDS = ["", "", ...[1, 2, 3].map((at) => `abcdef00-0000-4000-8000-00000000000${at}`)];
 const CHECKS = ["c1", "c2", "serfHealth"];
 const KV_VERBS = "set set cas lock unlock delete delete-tree delete-cas get check-not-exists";
 const PUBLIC_KEY = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
@@ -26,6 +26,7 @@ export class RandomWrites {
   readonly #token: string;
   readonly #entries: RandomConfigEntries;
   readonly #isCurrent: boolean;
+  readonly #requests: string[] = [];
   readonly #ids = new Map<Kind, string[]>();
 
   /** @param version of the oldest server, which must know all fields */
@@ -66,13 +67,22 @@ export class RandomWrites {
     )();
   }
 
+  /** Returns the requests since the last call, with the status of each, for the message of a failure. */
+  takeRequests(): readonly string[] {
+    return this.#requests.splice(0);
+  }
+
   /** @returns the ID in the response, if any */
   async send(method: string, path: string, body: unknown = ""): Promise<string | undefined> {
+    const text = typeof body === "string" ? body : JSON.stringify(body);
     const response = await http(this.#address, `/v1/${encodeURI(path)}`, {
       method,
       headers: { "X-Consul-Token": this.#token },
-      body: typeof body === "string" ? body : JSON.stringify(body),
+      body: text,
     });
+    this.#requests.push(
+      `${response.status} ${method} ${path} ${text.replace(/("(?:tag|traefik[^"]+)",)+/g, "").slice(0, 1000)}`,
+    );
     const name = `${method} ${/^((acl|session|catalog|connect)\/[\w-]+|\w+)/.exec(path)?.[0]}`;
     const count = this.counts.get(name) ?? { succeeded: 0, failed: 0 };
     count[response.status === 200 ? "succeeded" : "failed"] += 1;
@@ -97,8 +107,8 @@ export class RandomWrites {
 
   #node() {
     return {
-      ID: this.#oneOf(...NODE_IDS),
-      // Consul 1.8 deletes a node whose name changes only in case.
+      ID: this.#spell(this.#oneOf(...NODE_IDS)),
+      // Consul 1.8 deletes a node whose name changes only in case: see the expected failure in consul-1.8/equal-replicas.test.ts.
       Node: this.#oneOf(...NODES, ...(this.#isCurrent ? ["N1"] : [])),
       ...this.#current({ Locality: this.#locality() }),
       Address: this.#oneOf("10.0.0.1", "10.0.0.2"),
@@ -111,8 +121,7 @@ export class RandomWrites {
     const [Service, Port] = [this.#oneOf<string>(...names), this.#random.between(1, 2)];
     const manyTags = this.#list(200, 200, (at) => `traefik.http.routers.shop-${at}.tls=true`);
     return {
-      // Consul 1.16 cannot deregister an instance whose check spells its ID in another way. Rollcall can.
-      ID: this.#oneOf("s1", "s2", this.#isCurrent ? "s3" : "S1"),
+      ID: this.#oneOf("s1", "s2", "S1"),
       Service,
       Port,
       Tags: this.#oneOf(null, [], ["v1"], ["v1", "v2"], manyTags),
@@ -146,13 +155,17 @@ export class RandomWrites {
   }
 
   #locality = () => this.#oneOf(undefined, undefined, { Region: "r" }, { Region: "r", Zone: "z" });
+  /** Sometimes returns a name or an ID in upper case, beside Consul 1.16. */
+  #spell = (name: string): string =>
+    this.#isCurrent && this.#random.chance(0.15) ? name.toUpperCase() : name;
+  #checkId = (): string => this.#spell(this.#oneOf(...CHECKS));
+  #nodeName = (): string => this.#spell(this.#oneOf(...NODES));
   #current = (fields: object): object => (this.#isCurrent ? fields : {});
 
   /** Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8 lacks. */
   #writeMesh(): Promise<unknown> {
-    // Consul compiles other chains when entries spell a name in two ways, and can then refuse what Rollcall accepts.
-    const Name = this.#oneOf(...MESH_SERVICES).toLowerCase();
-    const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b")}&destination=${Name}`;
+    const Name = this.#oneOf(...MESH_SERVICES);
+    const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b", "A")}&destination=${Name}`;
     const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/" } }];
     const rule = this.#oneOf<object>({ Action: "allow" }, { Action: "deny" }, { Permissions });
     const Sources = this.#list(1, 2, () => ({ Name: this.#oneOf("*", ...SERVICES), ...rule }));
@@ -161,6 +174,8 @@ export class RandomWrites {
       { Kind: "service-intentions", Name, Sources },
       { Kind: "service-defaults", Name, Protocol: "http", Mode: this.#oneOf("", "transparent") },
       { Kind: "terminating-gateway", Name: "exit", Services },
+      // Its services differ from those of "exit". The same services are an expected failure in equal-replicas-1.16.test.ts.
+      { Kind: "terminating-gateway", Name: "Exit", Services: [...Services, { Name: "g" }] },
       { Kind: "mesh", Name: "mesh", TransparentProxy: { MeshDestinationsOnly: true } },
       {
         Kind: "exported-services",
@@ -184,9 +199,9 @@ export class RandomWrites {
   #check(Node: string) {
     return {
       Node,
-      CheckID: this.#random.chance(0.03) ? "" : this.#oneOf(...CHECKS),
+      CheckID: this.#random.chance(0.03) ? "" : this.#checkId(),
       Status: this.#oneOf("passing", "passing", "passing", "warning", "critical", ""),
-      ServiceID: this.#oneOf("", "", "s1", "s2"),
+      ServiceID: this.#spell(this.#oneOf("", "", "s1", "s2")),
       Output: this.#oneOf("", "ok"),
       ...this.#current({ Type: this.#oneOf("", "ttl"), Interval: this.#oneOf("", "1s") }),
     };
@@ -204,13 +219,13 @@ export class RandomWrites {
   }
 
   #deregister(): Promise<unknown> {
-    const part = this.#oneOf({}, { ServiceID: "s1" }, { CheckID: this.#oneOf(...CHECKS) });
-    return this.send("PUT", "catalog/deregister", { Node: this.#oneOf(...NODES), ...part });
+    const part = this.#oneOf({}, { ServiceID: this.#spell("s1") }, { CheckID: this.#checkId() });
+    return this.send("PUT", "catalog/deregister", { Node: this.#nodeName(), ...part });
   }
 
   #op(): object {
     const Verb = this.#oneOf("set", "set", "set", "cas", "get", "delete", "delete-cas");
-    const Node = this.#oneOf(...NODES);
+    const Node = this.#nodeName();
     const KV = {
       Verb: this.#oneOf(...KV_VERBS.split(" ")),
       Key: this.#oneOf(...KEYS),
@@ -229,8 +244,8 @@ export class RandomWrites {
   #writeSession(): Promise<unknown> {
     if (this.#random.chance(0.2)) return this.send("PUT", `session/destroy/${this.#id("session")}`);
     return this.#create("session", "PUT", "session/create", {
-      Node: this.#oneOf(...NODES),
-      Checks: this.#list(0, 1, () => this.#oneOf(...CHECKS)),
+      Node: this.#nodeName(),
+      Checks: this.#list(0, 1, () => this.#checkId()),
       Behavior: this.#oneOf("release", "delete"),
       LockDelay: this.#oneOf("0s", "1ms"),
     });
@@ -251,7 +266,9 @@ export class RandomWrites {
   }
 
   async #writeConfigEntry(): Promise<void> {
-    const entry = this.#oneOf(...this.#entries.entries());
+    const json = JSON.stringify(this.#oneOf(...this.#entries.entries()));
+    const respelled = json.replace(/(?<="(?:Name|Service)":")[a-d](?=")/g, this.#spell);
+    const entry = JSON.parse(respelled) as RandomEntry;
     if (this.#random.chance(0.3)) await this.send("DELETE", `config/${entry.Kind}/${entry.Name}`);
     else await this.send("PUT", `config${this.#oneOf("", "", "", "?cas=0")}`, entry);
   }
@@ -259,7 +276,7 @@ export class RandomWrites {
   #writeIntention(): Promise<unknown> {
     return this.#writeRecord("intention", "POST", "connect/intentions", {
       SourceName: this.#oneOf("*", ...SERVICES),
-      DestinationName: this.#oneOf("*", "a", "b"),
+      DestinationName: this.#spell(this.#oneOf("*", "a", "b")),
       Action: this.#oneOf("allow", "deny"),
       Meta: this.#oneOf(undefined, { a: "1" }),
     });
@@ -279,12 +296,12 @@ export class RandomWrites {
 
   #writeOther(): Promise<unknown> {
     // The snapshots of Consul 1.8.7 contain only the first auth method.
-    const Name = this.#oneOf("m", this.#isCurrent ? "n" : "m");
+    const Name = this.#spell(this.#oneOf("m", this.#isCurrent ? "n" : "m"));
     const method = { Name, Type: "jwt", Config: { JWTValidationPubKeys: [PUBLIC_KEY] } };
     const rule = { AuthMethod: Name, BindType: "service", BindName: "a" };
     const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
     const Vec = this.#list(8, 8, () => this.#random.float() / 10);
-    const coordinate = { Node: this.#oneOf(...NODES), Coord: { Vec, Error: 1, Height: 0.001 } };
+    const coordinate = { Node: this.#nodeName(), Coord: { Vec, Error: 1, Height: 0.001 } };
     const ca = {
       Provider: "consul",
       Config: { IntermediateCertTTL: "8760h0m0s", LeafCertTTL: this.#oneOf("72h", "48h") },
@@ -328,7 +345,7 @@ export class RandomWrites {
   }
 
   #id(kind: Kind): string {
-    return this.#oneOf(...(this.#ids.get(kind) ?? [MISSING_ID]));
+    return this.#spell(this.#oneOf(...(this.#ids.get(kind) ?? [MISSING_ID])));
   }
 
   #oneOf<T>(...choices: readonly T[]): T {

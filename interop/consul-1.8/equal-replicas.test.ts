@@ -1,6 +1,7 @@
 /**
  * A Rollcall follower has the same state as its Consul leader after random writes, by `operator verify`. `SEED` selects the writes, and
  * `ROUNDS` the number of sequences. The follower runs in this process, so that a test can damage its state.
+ * @module-tag consul-1_8
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startAgent } from "../../src/agent/index.ts";
@@ -12,13 +13,21 @@ import { SimRandom } from "../../src/platform/sim/index.ts";
 import { kvs } from "../../src/server/endpoints/testkit.ts";
 import { Store } from "../../src/server/state/index.ts";
 import { RandomWrites } from "../consul-1.16/random-writes.ts";
-import { ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
+import {
+  createDirectory,
+  eventually,
+  http,
+  IS_FULL_SIZE,
+  nextAddress,
+  ROLLCALL,
+  run,
+  startCluster,
+} from "../harness/index.ts";
 
 const SEED = process.env["SEED"] ?? "1";
-const ROUNDS = Number(process.env["ROUNDS"] ?? 20);
+const ROUNDS = Number(process.env["ROUNDS"] ?? (IS_FULL_SIZE ? 100 : 20));
 const WRITES_PER_ROUND = 100;
-const [LEADER, FOLLOWER] = ["127.0.171.1", "127.0.171.2"];
+const [LEADER, FOLLOWER] = [nextAddress(), nextAddress()];
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const headers = { "X-Consul-Token": ROOT };
 /** The follower never becomes a voter, and so never the leader. */
@@ -37,16 +46,15 @@ const EQUAL = [
 ];
 
 beforeAll(async () => {
-  const fleet = scope.use(new ServerFleet([SETTINGS]));
-  fleet.start({ name: "consul", address: LEADER, implementation: "consul" }, ["-bootstrap"]);
-  const spec = { name: "rollcall", address: FOLLOWER, implementation: "rollcall" } as const;
+  const consul = { name: "consul", address: LEADER, implementation: "consul-1.8" } as const;
+  scope.use(await startCluster({ servers: [consul], flags: [SETTINGS] }));
   const argv = [
     "-server",
     "-node=rollcall",
     `-bind=${FOLLOWER}`,
     `-client=${FOLLOWER}`,
     SETTINGS,
-    `-data-dir=${fleet.dataDirectory(spec)}`,
+    `-data-dir=${createDirectory()}`,
     `-retry-join=${LEADER}`,
     "-retry-interval=1s",
   ];
@@ -60,41 +68,54 @@ beforeAll(async () => {
     "the follower has the state of the leader",
     verify,
     ({ Servers }) => Servers?.filter(({ Status }) => Status === "equal").length === 2,
-    60_000,
   );
 });
 afterAll(() => scope[Symbol.asyncDispose]());
 
+test("random writes of all kinds leave equal states", async () => {
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (let count = 0; count < WRITES_PER_ROUND; count += 1) await writes.next();
+    const description = [`round ${round}`, ...writes.takeRequests()].join("\n");
+    expect((await verify()).Servers, description).toMatchObject(EQUAL);
+  }
+  const neverSucceeded = [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
+  expect(neverSucceeded).toEqual([]);
+  expect(writes.counts.get("PUT config")?.failed).toBeGreaterThan(0);
+});
+
 test(
-  "random writes of all kinds leave equal states",
+  "a transaction that deletes 100,032 keys and then compares an index leaves equal states",
+  { tags: ["long"] },
   async () => {
-    for (let round = 0; round < ROUNDS; round += 1) {
-      for (let count = 0; count < WRITES_PER_ROUND; count += 1) await writes.next();
-      expect((await verify()).Servers, `round ${round}`).toMatchObject(EQUAL);
+    const set = (at: number) => ({ KV: { Verb: "set", Key: `big/${at}` } });
+    for (let first = 0; first < 100_032; first += 64) {
+      await writes.send(
+        "PUT",
+        "txn",
+        Array.from({ length: 64 }, (_, at) => set(first + at)),
+      );
     }
-    const neverSucceeded = [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
-    expect(neverSucceeded).toEqual([]);
-    expect(writes.counts.get("PUT config")?.failed).toBeGreaterThan(0);
+    await verify();
+    expect(store.view().keysUnder("big/").length).toBe(100_032);
+    const ops = [
+      { KV: { Verb: "delete-tree", Key: "big/" } },
+      { KV: { Verb: "cas", Key: "done" } },
+    ];
+    await writes.send("PUT", "txn", ops);
+    expect((await verify()).Servers).toMatchObject(EQUAL);
+    expect(store.view().key("done")).toBeDefined();
   },
-  60_000 + ROUNDS * 10_000,
 );
 
-test("a transaction that deletes 100,032 keys and then compares an index leaves equal states", async () => {
-  const set = (at: number) => ({ KV: { Verb: "set", Key: `big/${at}` } });
-  for (let first = 0; first < 100_032; first += 64) {
-    await writes.send(
-      "PUT",
-      "txn",
-      Array.from({ length: 64 }, (_, at) => set(first + at)),
-    );
-  }
-  await verify();
-  expect(store.view().keysUnder("big/").length).toBe(100_032);
-  const ops = [{ KV: { Verb: "delete-tree", Key: "big/" } }, { KV: { Verb: "cas", Key: "done" } }];
-  await writes.send("PUT", "txn", ops);
-  expect((await verify()).Servers).toMatchObject(EQUAL);
-  expect(store.view().key("done")).toBeDefined();
-}, 240_000);
+// Later versions keep the node, and so does Rollcall: docs/differences.md. Deleting the node makes the states equal again.
+test.fails("a node whose name changes only in case leaves equal states", async () => {
+  const node = { ID: "abcdef00-0000-4000-8000-0000000000aa", Address: "10.0.0.9" };
+  await writes.send("PUT", "catalog/register", { ...node, Node: "n9", Service: { Service: "a" } });
+  await writes.send("PUT", "catalog/register", { ...node, Node: "N9" });
+  const { Servers } = await verify();
+  await writes.send("PUT", "catalog/deregister", { Node: "n9" });
+  expect(Servers).toMatchObject(EQUAL);
+});
 
 test("the command finds a planted difference", async () => {
   const command = [ROLLCALL, "operator", "verify", `-http-addr=${FOLLOWER}:8500`, `-token=${ROOT}`];

@@ -18,10 +18,9 @@ import {
   TRANSCRIPTS,
   type Replayed,
 } from "./cli-runner.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { run } from "../harness/testkit.ts";
+import { PROGRAMS, run } from "../harness/index.ts";
 
-const CONSUL = CONSUL_1_16 ?? "";
+const CONSUL = PROGRAMS["consul-1.16"];
 const NAMES = TRANSCRIPTS.filter((name) => !name.startsWith("legacy-"));
 const UPDATE = process.env["UPDATE"] === "1";
 
@@ -73,7 +72,7 @@ test("the comparison does not depend on how a random ID is sorted", () => {
   }
 });
 
-test("Rollcall's commands with its agent differ only as listed", { timeout: 300_000 }, async () => {
+test("Rollcall's commands with its agent differ only as listed", async () => {
   let differences = "";
   for (const name of NAMES) {
     const programs = { commands: "rollcall", agent: "rollcall" };
@@ -83,7 +82,7 @@ test("Rollcall's commands with its agent differ only as listed", { timeout: 300_
   expect(CLI_DIFFERENCES.filter((entry) => !needed.has(entry))).toEqual([]);
 });
 
-describe.skipIf(CONSUL_1_16 === undefined)("with Consul 1.16", { timeout: 900_000 }, () => {
+describe("with Consul 1.16", { tags: ["consul-1_16"] }, () => {
   /** Returns `command` and `command -flag` for all commands in the help of a group. */
   async function listHelp(words: readonly string[]): Promise<string[]> {
     const { stdout, stderr } = await run([CONSUL, ...words, "-help"]);

@@ -11,12 +11,11 @@ import {
   type Outcome,
 } from "../../src/cli/transcript.testkit.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
+import { DEADLINE_MS } from "../harness/index.ts";
 
 const PLATFORM = nodePlatform();
 const ETH0 = { name: "eth0", address: "10.0.0.5", internal: false };
 const DAY_MS = 86_400_000;
-/** A command that still runs after this time is interrupted. */
-const LIMIT_MS = 30_000;
 
 /** The output of a running command. Emits SIGINT when the command should be interrupted. */
 class Output extends EventEmitter {
@@ -55,7 +54,7 @@ export async function runInvocation(
   }
   const before = listFiles(directory);
   const output = new Output(invocation.until);
-  const timer = setTimeout(() => output.emit("SIGINT"), LIMIT_MS);
+  const timer = setTimeout(() => output.emit("SIGINT"), DEADLINE_MS);
   const env = { PATH: process.env["PATH"] ?? "", ...invocation.env };
   const previous = process.cwd();
   process.chdir(directory);

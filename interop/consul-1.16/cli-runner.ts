@@ -1,8 +1,7 @@
 /** Replays the transcripts of the command line (`src/cli/transcript.testkit.ts`) with the commands of one program and the agent of another. */
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   agentFlagsOf,
@@ -15,13 +14,14 @@ import {
   type Step,
 } from "../../src/cli/transcript.testkit.ts";
 import { runInvocation } from "./cli-process.ts";
-import { startAgentAt, eventually, Program } from "../harness/testkit.ts";
+import { startAgentAt } from "../harness/embedded-agent.ts";
+import { AgentProcess, createDirectory, eventually, RECORDED_ADDRESSES } from "../harness/index.ts";
 
 const NODE_ID = "11111111-2222-3333-4444-555555555555";
 const API_PORT = 8500;
 const PROXY_PORT = 8599;
 /** The agent's address in transcripts. */
-const RECORDED_ADDRESS = "127.0.0.66";
+const RECORDED_ADDRESS = RECORDED_ADDRESSES.commandTranscripts;
 
 export const TRANSCRIPT_FOLDER = new URL("../../src/cli/testdata/", import.meta.url);
 export const TRANSCRIPTS: readonly string[] = readdirSync(TRANSCRIPT_FOLDER);
@@ -33,7 +33,7 @@ export interface ReplayOptions {
   readonly commands: string;
   readonly agent: string;
   readonly agentFlags?: readonly string[];
-  /** Of the agent, with as many characters as the one in transcripts. Results contain that one instead. */
+  /** Of the agent. Results contain the address of the transcripts instead, in columns of another width. */
   readonly address?: string;
 }
 export interface Replayed {
@@ -49,8 +49,7 @@ export async function replayTranscript(
 ): Promise<Replayed[]> {
   const flags = [...agentFlags, ...agentFlagsOf(steps)];
   await using _agent = await startTranscriptAgent(address, agent, flags);
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-cli-"));
-  using _directory = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) };
+  const directory = createDirectory();
   await using proxy = await startRecordingProxy(address, directory);
   const results: Replayed[] = [];
   for (const next of walkSteps(steps)) {
@@ -91,12 +90,11 @@ export async function startTranscriptAgent(
   program: string,
   agentFlags: readonly string[] = [],
 ): Promise<AsyncDisposable> {
-  const identity = ["-node=n1", `-node-id=${NODE_ID}`, ...agentFlags];
-  const flags = ["-dev", `-bind=${address}`, `-client=${address}`, ...identity];
+  const flags = ["-node=n1", `-node-id=${NODE_ID}`, ...agentFlags];
   const agent =
     program === "rollcall"
-      ? await startAgentAt(address, identity)
-      : new Program([program, "agent", ...flags]);
+      ? await startAgentAt(address, flags)
+      : new AgentProcess("dev", { address, command: [program], flags });
   const waitFor = (description: string, path: string, text: string) =>
     eventually(
       `the agent at ${address} ${description}`,

@@ -1,18 +1,21 @@
 /** Checks that the metrics reference lists every metric that an agent reports, with the right type, and that agents have the key metrics of Consul. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   METRIC_DESCRIPTIONS,
   type MetricDescription,
 } from "../../src/agent/telemetry/metric-descriptions.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, startAgentAt, startAgentWithFlags, http } from "../harness/testkit.ts";
+import { startAgentAt, startAgentWithFlags } from "../harness/embedded-agent.ts";
+import {
+  AgentProcess,
+  Cluster,
+  createDirectory,
+  eventually,
+  http,
+  nextAddress,
+} from "../harness/index.ts";
 
-const ADDRESS = "127.0.55.1";
-const TELEMETRY = 'telemetry { prometheus_retention_time = "1m" disable_hostname = true }';
+const ADDRESS = nextAddress();
+const TELEMETRY = 'telemetry { prometheus_retention_time = "1h" disable_hostname = true }';
 const PATHS = ["/v1/health/service/none?tag=a", "/v1/catalog/service/consul", "/v1/kv/none"];
 const KINDS = { gauge: "gauge", counter: "counter", sample: "summary" } as const;
 
@@ -56,12 +59,10 @@ async function keyMetricsOf(address: string): Promise<readonly string[]> {
 test.each(["client", "server"] as const)(
   "a %s has the key metrics at its start, without a cluster",
   async (kind) => {
-    const directory = mkdtempSync(join(tmpdir(), "rollcall-metrics-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const flags = [
       `-bind=${ADDRESS}`,
       `-client=${ADDRESS}`,
-      `-data-dir=${directory}`,
+      `-data-dir=${createDirectory()}`,
       `-hcl=${TELEMETRY}`,
     ];
     await using _agent = await startAgentWithFlags([
@@ -76,28 +77,17 @@ test.each(["client", "server"] as const)(
   },
 );
 
-test.skipIf(CONSUL_1_16 === undefined)(
-  "Consul 1.16 has the same key metrics",
-  { timeout: 90_000 },
-  async () => {
-    await using fleet = new ServerFleet([]);
-    const [server, client] = ["127.0.55.2", "127.0.55.3"];
-    fleet.start({ name: "s", address: server, implementation: "consul-1.16" }, [
-      "-bootstrap",
-      `-hcl=${TELEMETRY}`,
-    ]);
-    fleet.startClient({ name: "c", address: client, implementation: "consul-1.16" }, [
-      `-hcl=${TELEMETRY}`,
-    ]);
-    const read = async () => ({
-      client: await keyMetricsOf(client),
-      server: await keyMetricsOf(server),
-    });
-    await eventually(
-      "Consul has measured all",
-      read,
-      (found) => JSON.stringify(found) === JSON.stringify(KEY_METRICS),
-      60_000,
-    );
-  },
-);
+test("Consul 1.16 has the same key metrics", { tags: ["consul-1_16"] }, async () => {
+  const flags = [`-hcl=${TELEMETRY}`];
+  await using cluster = new Cluster({ servers: ["consul-1.16"], flags });
+  await using client = new AgentProcess("client", { implementation: "consul-1.16", flags });
+  const read = async () => ({
+    client: await keyMetricsOf(client.address),
+    server: await keyMetricsOf(cluster.agent("s1").address),
+  });
+  await eventually(
+    "Consul has measured all",
+    read,
+    (found) => JSON.stringify(found) === JSON.stringify(KEY_METRICS),
+  );
+});

@@ -1,13 +1,14 @@
 /**
  * Three servers and two clients of Consul 1.16.4 become Rollcall with the steps of docs/moving-from-consul.md, and Consul again.
  * `RECORD=1` rewrites the recording that `src/server/mixed-log.test.ts` replays.
+ * @module-tag consul-1_16
+ * @module-tag envoy
  */
 import { describe, expect, test } from "vitest";
 import type { Report } from "../../src/cli/migrate/report.ts";
-import { Certificates } from "../harness/certificates.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { Certificates } from "../harness/index.ts";
 import { MoveRecording, readLog } from "./move-recording.ts";
-import { LIMIT_MS, MoveWorkload, TOKEN } from "./move-workload.ts";
+import { MoveWorkload, TOKEN } from "./move-workload.ts";
 import {
   CLIENTS,
   MovingCluster,
@@ -16,7 +17,6 @@ import {
   type Kind,
   type Settings,
 } from "./moving-cluster.ts";
-import { waitForLeader } from "../harness/server-fleet.ts";
 
 async function secureSettings(certificates: Certificates): Promise<Settings> {
   await certificates.createCa();
@@ -33,21 +33,19 @@ async function secureSettings(certificates: Certificates): Promise<Settings> {
   };
 }
 
-describe.skipIf(CONSUL_1_16 === undefined)("a cluster moves to Rollcall and back", () => {
+describe("a cluster moves to Rollcall and back", { tags: ["consul-1_8"] }, () => {
   test.each([
-    { title: "the default settings", network: "127.0.49.1", isSecure: false },
+    { title: "the default settings", isSecure: false },
     {
       title: "ACLs, TLS, auto_encrypt and a verified write-ahead log",
-      network: "127.0.49.2",
       isSecure: true,
     },
-  ])("loses nothing with $title", { timeout: 1_800_000 }, async ({ network, isSecure }) => {
+  ])("loses nothing with $title", { timeout: 1_800_000 }, async ({ isSecure }) => {
     using certificates = new Certificates();
     const settings = isSecure ? await secureSettings(certificates) : { server: "", client: "" };
-    await using cluster = new MovingCluster(network, settings);
+    await using cluster = new MovingCluster(settings);
     const at = (name: string): string => cluster.addressOf(name);
-    for (const name of NAMES) cluster.start(name, "consul-1.16");
-    await waitForLeader(NAMES.map(at), LIMIT_MS);
+    await cluster.waitForLeader();
     await cluster.waitUntilReady();
     await using workload = new MoveWorkload([at("c1"), at("c2")]);
     await workload.start(isSecure ? NAMES.map(at) : []);
@@ -69,8 +67,8 @@ describe.skipIf(CONSUL_1_16 === undefined)("a cluster moves to Rollcall and back
     // The check takes a snapshot, which shortens the leader's log.
     let report = await cluster.waitUntilReady();
     for (const [from, to] of [
-      ["consul-1.16", "rollcall-1.16"],
-      ["rollcall-1.16", "consul-1.16"],
+      ["consul-1.16", "rollcall"],
+      ["rollcall", "consul-1.16"],
     ] as const) {
       if (leaderOf(report) === firstMoved) {
         await cluster.transferLeadership(SERVERS.find((name) => name !== firstMoved) ?? "");
@@ -79,8 +77,8 @@ describe.skipIf(CONSUL_1_16 === undefined)("a cluster moves to Rollcall and back
       for (let count = 1; count <= SERVERS.length; count += 1) {
         const leader = leaderOf(report);
         const follower = cluster.serversOf(from).find((name) => name !== leader) ?? leader;
-        const next = to === "rollcall-1.16" ? report.NextServer : follower;
-        if (to === "rollcall-1.16" && next === leader) await recording?.addSnapshot(at(leader));
+        const next = to === "rollcall" ? report.NextServer : follower;
+        if (to === "rollcall" && next === leader) await recording?.addSnapshot(at(leader));
         const old = await cluster.replaceServer(next, to);
         if (to === "consul-1.16" && next === firstMoved) {
           const log = await readLog(old);
@@ -91,7 +89,7 @@ describe.skipIf(CONSUL_1_16 === undefined)("a cluster moves to Rollcall and back
         }
         firstMoved ??= next;
         report = await settle(`${next} runs ${to}`);
-        if (to === "rollcall-1.16" && count === 1) await recording?.addSnapshot(at(leader));
+        if (to === "rollcall" && count === 1) await recording?.addSnapshot(at(leader));
         if (count > 1) continue;
         for (const name of [next, leader]) {
           await cluster.transferLeadership(name);

@@ -1,19 +1,18 @@
 /**
  * A cluster of Consul 1.16.4 with an API gateway and two peerings becomes Rollcall, one agent at a time. It dials the peer `east`, and the
  * peer `west` dials it; both stay Consul. The gateway leads to `web`, whose sidecar reaches `db` through the mesh gateway of `east`.
+ * @module-tag consul-1_16
+ * @module-tag envoy
  */
 import { createServer, get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { DisposableScope } from "../../src/platform/index.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { eventually, nextAddress, Program, PROGRAMS, startDevAgent } from "../harness/index.ts";
 import { request, send, TOKEN } from "./move-workload.ts";
-import { CLIENTS, MovingCluster, NAMES, SERVERS } from "./moving-cluster.ts";
-import { waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, Program, run } from "../harness/testkit.ts";
+import { CLIENTS, MovingCluster, SERVERS } from "./moving-cluster.ts";
 
-const LIMIT_MS = 90_000;
-const PEERS = { east: "127.0.52.41", west: "127.0.52.42" } as const;
+const PEERS = { east: nextAddress(), west: nextAddress() } as const;
 const [LOCAL_PORT, PEERED_PORT] = [8080, 8090];
 const SETTINGS = `disable_update_check = true
   acl { enabled = true default_policy = "deny" tokens { initial_management = "${TOKEN}" agent = "${TOKEN}" } }`;
@@ -25,8 +24,6 @@ const NEWEST_ROUTE = {
   Name: "newest",
   Rules: [{ Filters: { TimeoutFilter: { RequestTimeout: "1s" } } }],
 };
-const probe = await run(["envoy", "--version"]).catch(String);
-const isSkipped = CONSUL_1_16 === undefined || typeof probe === "string" || probe.code !== 0;
 
 /** Repeats a request while there is no leader. */
 const sendSoon = <T>(...args: Parameters<typeof send>): Promise<T> =>
@@ -34,7 +31,6 @@ const sendSoon = <T>(...args: Parameters<typeof send>): Promise<T> =>
     args[2],
     () => send<T>(...args),
     () => true,
-    LIMIT_MS,
   );
 const write = (host: string, entry: object) => sendSoon(host, "PUT", "/v1/config", entry);
 
@@ -53,14 +49,13 @@ const until = (what: string, read: () => Promise<string>, expected: string) =>
     `${what}: ${expected}`,
     () => sleep(200).then(read),
     (text) => text === expected,
-    LIMIT_MS,
   );
 
 function startEnvoy(host: string, adminPort: number, ...flags: readonly string[]): Program {
   const agent = [`-http-addr=${host}:8500`, `-grpc-addr=${host}:8502`, `-token=${TOKEN}`];
   const own = [`-admin-bind=${host}:${adminPort}`, "-ignore-envoy-compatibility", ...flags];
   return new Program([
-    CONSUL_1_16 ?? "",
+    PROGRAMS["consul-1.16"],
     "connect",
     "envoy",
     ...agent,
@@ -113,19 +108,18 @@ async function expectImport(from: string, to: string, peer: string, tag: string)
   );
 }
 
-test.skipIf(isSkipped)(
+test(
   "peerings and an API gateway keep working while a cluster moves to Rollcall",
   { timeout: 1_200_000 },
   async () => {
-    await using cluster = new MovingCluster("127.0.52.3", { server: SETTINGS, client: SETTINGS });
+    await using cluster = new MovingCluster({ server: SETTINGS, client: SETTINGS });
     await using scope = new DisposableScope();
     const [edge = "", web = ""] = CLIENTS.map((name) => cluster.addressOf(name));
-    for (const name of NAMES) cluster.start(name, "consul-1.16");
-    for (const [name, host] of Object.entries(PEERS)) {
-      const flags = [`-datacenter=${name}`, `-bind=${host}`, `-client=${host}`, "-log-level=info"];
-      scope.use(new Program([CONSUL_1_16 ?? "", "agent", "-dev", ...flags]));
+    for (const [name, address] of Object.entries(PEERS)) {
+      const flags = [`-datacenter=${name}`, "-log-level=info"];
+      scope.use(await startDevAgent({ implementation: "consul-1.16", address, flags }));
     }
-    for (const host of [edge, web, ...Object.values(PEERS)]) await waitForLeader([host], LIMIT_MS);
+    await cluster.waitForLeader();
     for (const [acceptor, dialerName, dialer, PeerName] of [
       [PEERS.east, "main", edge, "east"],
       [edge, "west", PEERS.west, "main"],
@@ -219,7 +213,7 @@ test.skipIf(isSkipped)(
     for (let count = 1; count <= SERVERS.length; count += 1) {
       const next = report.NextServer;
       const leader = report.Servers.find(({ Role }) => Role === "leader")?.Name ?? "";
-      await cluster.replaceServer(next, "rollcall-1.16");
+      await cluster.replaceServer(next, "rollcall");
       await cluster.waitUntilReady();
       await expectWorking(`${next} runs Rollcall`);
       for (const name of count === 1 ? [next, leader] : []) {
@@ -236,7 +230,7 @@ test.skipIf(isSkipped)(
     console.log(`${traffic.count} requests while the servers moved`);
     expect(failures).toEqual([]);
 
-    for (const name of CLIENTS) await cluster.replaceClient(name, "rollcall-1.16");
+    for (const name of CLIENTS) await cluster.replaceClient(name, "rollcall");
     await expectWorking("the clients run Rollcall");
     await write(edge, NEWEST_ROUTE);
     // The gateway of Consul 1.16.4 cannot follow a redirect to a peer.

@@ -4,8 +4,7 @@
  */
 import { createServer, get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, http, Program, type HttpResponse } from "../harness/testkit.ts";
+import { eventually, http, Program, PROGRAMS, type HttpResponse } from "../harness/index.ts";
 
 export const TOKEN = "11111111-2222-3333-4444-555555555555";
 export const LIMIT_MS = 180_000;
@@ -93,13 +92,11 @@ export class MoveWorkload implements AsyncDisposable {
       "a change of the databases",
       () => this.#tagDatabases(),
       () => true,
-      LIMIT_MS,
     );
     await eventually(
       "writes of the mesh",
       () => this.#extendMesh(),
       () => true,
-      LIMIT_MS,
     );
     const tags = DATABASES.map(() => this.#round).join();
     await eventually(
@@ -110,7 +107,6 @@ export class MoveWorkload implements AsyncDisposable {
         late: [...this.#seen].filter(([, seen]) => seen !== tags),
       }),
       (progress) => progress.writes >= 8 && progress.passed >= 4 && progress.late.length === 0,
-      LIMIT_MS,
     );
   }
 
@@ -211,7 +207,7 @@ export class MoveWorkload implements AsyncDisposable {
       { Name: "web", Address: web, Upstreams: [upstream] },
       { Name: "api", Address: api, Upstreams: [] },
     ];
-    const connect = [CONSUL_1_16 ?? "", "connect"];
+    const connect = [PROGRAMS["consul-1.16"], "connect"];
     for (const { Name, Address, Upstreams } of services) {
       const Check = { TCP: `${Address}:21000`, Interval: "1s" };
       const Proxy = { Upstreams, LocalServiceAddress: Address, Config: { bind_address: Address } };
@@ -243,9 +239,9 @@ export class MoveWorkload implements AsyncDisposable {
     // Only the intention stops the intruder.
     const intrude = (): Promise<string> =>
       sleep(PAUSE_MS).then(() => callApi(web, PORTS.denied).catch(String));
-    await eventually("the intruder reaches api", intrude, (body) => body === "api", LIMIT_MS);
+    await eventually("the intruder reaches api", intrude, (body) => body === "api");
     await setDefault("deny");
-    await eventually("the intruder is denied", intrude, (body) => body !== "api", LIMIT_MS);
+    await eventually("the intruder is denied", intrude, (body) => body !== "api");
   }
 }
 

@@ -1,15 +1,20 @@
 /** Three servers and two clients that are replaced with the steps of docs/moving-from-consul.md. */
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import type { Report } from "../../src/cli/migrate/report.ts";
-import { LIMIT_MS, request, send, TOKEN } from "./move-workload.ts";
-import { ServerFleet, waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, ROLLCALL, run, type Program } from "../harness/testkit.ts";
+import { request, send, TOKEN } from "./move-workload.ts";
+import {
+  Cluster,
+  createDirectory,
+  eventually,
+  ROLLCALL,
+  run,
+  type Program,
+} from "../harness/index.ts";
 
-export type Kind = "consul-1.16" | "rollcall-1.16";
+export type Kind = "consul-1.16" | "rollcall";
 export const SERVERS = ["s1", "s2", "s3"];
 export const CLIENTS = ["c1", "c2"];
 export const NAMES = [...SERVERS, ...CLIENTS];
@@ -22,54 +27,47 @@ const TIMING = `
 
 export type Settings = Readonly<Record<"server" | "client", string>>;
 
-export class MovingCluster implements AsyncDisposable {
-  /** Every agent that has run. */
-  readonly programs: { readonly name: string; readonly kind: Kind; readonly program: Program }[] =
-    [];
-  readonly #fleet = new ServerFleet([]);
-  readonly #directory = mkdtempSync(join(tmpdir(), "rollcall-move-"));
-  readonly #network: string;
-  readonly #settings: Settings;
+/** With a short log, a leader sends a snapshot to each new server. */
+const SHORT_LOG =
+  '-hcl=raft_trailing_logs = 20 raft_snapshot_threshold = 50 raft_snapshot_interval = "5s"';
 
-  constructor(network: string, settings: Settings) {
-    this.#network = network;
-    this.#settings = settings;
+/** Starts with Consul on all agents. */
+export class MovingCluster extends Cluster {
+  /** Every agent that has run. */
+  readonly programs: { readonly name: string; readonly kind: Kind; readonly program: Program }[];
+
+  constructor(settings: Settings) {
+    super({
+      servers: SERVERS.map(() => ({ implementation: "consul-1.16", flags: [SHORT_LOG] })),
+      clients: CLIENTS.map(() => "consul-1.16"),
+      flags: [`-hcl=${TIMING}`],
+      serverFlags: [`-hcl=${settings.server}`],
+      clientFlags: ["-grpc-port=8502", `-hcl=${settings.client}`],
+    });
+    this.programs = this.agents.map(({ name, program }) => ({
+      name,
+      kind: "consul-1.16",
+      program,
+    }));
   }
 
   addressOf(name: string): string {
-    return `${this.#network}${NAMES.indexOf(name) + 1}`;
+    return this.agent(name).address;
   }
 
   serversOf(kind: Kind): readonly string[] {
-    return SERVERS.filter((name) =>
-      this.#fleet.specs.some((one) => one.name === name && one.implementation === kind),
-    );
+    return this.servers.filter((one) => one.implementation === kind).map(({ name }) => name);
   }
 
-  start(name: string, kind: Kind): void {
-    const spec = { name, address: this.addressOf(name), implementation: kind };
-    const flags = [
-      `-data-dir=${join(this.#directory, name)}`,
-      `-hcl=${TIMING}`,
-      ...SERVERS.map((server) => `-retry-join=${this.addressOf(server)}`),
-    ];
-    // With a short log, a leader sends a snapshot to each new server. The first Rollcall server keeps its log for the recording.
-    const isFirst = kind === "rollcall-1.16" && !this.programs.some((one) => one.kind === kind);
-    const log = isFirst
-      ? ""
-      : 'raft_trailing_logs = 20 raft_snapshot_threshold = 50 raft_snapshot_interval = "5s"';
-    const program = SERVERS.includes(name)
-      ? this.#fleet.start(spec, [
-          ...flags,
-          "-bootstrap-expect=3",
-          `-hcl=${this.#settings.server} ${log}`,
-        ])
-      : this.#fleet.startClient(spec, [
-          ...flags,
-          "-grpc-port=8502",
-          `-hcl=${this.#settings.client}`,
-        ]);
-    this.programs.push({ name, kind, program });
+  #start(name: string, kind: Kind): void {
+    // The first Rollcall server keeps its log for the recording.
+    const isFirst = !this.programs.some((one) => one.kind === kind);
+    const agent = this.agent(name);
+    agent.start({
+      implementation: kind,
+      flags: isFirst || agent.role === "client" ? [] : [SHORT_LOG],
+    });
+    this.programs.push({ name, kind, program: agent.program });
   }
 
   /** @returns the directory that has the server's old `raft` */
@@ -80,21 +78,20 @@ export class MovingCluster implements AsyncDisposable {
       sleep(500).then(() => send<string[]>(this.addressOf("c1"), "GET", "/v1/status/peers"));
     const isRemoved = (addresses: readonly string[]): boolean =>
       !addresses.includes(`${this.addressOf(name)}:8300`);
-    await eventually(`${name} has left`, peers, isRemoved, LIMIT_MS);
+    await eventually(`${name} has left`, peers, isRemoved);
     await sleep(2000);
-    await this.#fleet.kill(name, "SIGKILL");
+    await this.agent(name).kill("SIGKILL");
     expect((await this.check())?.Ready).not.toBe(true);
-    const old = join(this.#directory, `${name}-before-${kind}`);
-    mkdirSync(old);
-    renameSync(join(this.#directory, name, "raft"), join(old, "raft"));
-    this.start(name, kind);
+    const old = createDirectory();
+    renameSync(join(this.agent(name).dataDirectory, "raft"), join(old, "raft"));
+    this.#start(name, kind);
     return old;
   }
 
   async replaceClient(name: string, kind: Kind): Promise<void> {
-    await this.#fleet.kill(name, "SIGKILL");
-    this.start(name, kind);
-    await waitForLeader([this.addressOf(name)], LIMIT_MS);
+    await this.agent(name).kill("SIGKILL");
+    this.#start(name, kind);
+    await this.waitForLeader([this.agent(name)]);
   }
 
   command(at: string, ...words: readonly string[]): ReturnType<typeof run> {
@@ -113,7 +110,6 @@ export class MovingCluster implements AsyncDisposable {
       "migrate check passes",
       check,
       (one) => one?.Ready === true,
-      LIMIT_MS,
     )) as Report;
   }
 
@@ -128,30 +124,17 @@ export class MovingCluster implements AsyncDisposable {
     const transfer = async (): Promise<string> => {
       await request(this.addressOf("c1"), "POST", `/v1/operator/raft/transfer-leader?id=${id}`);
       await sleep(2000);
-      return waitForLeader(
-        SERVERS.map((name) => this.addressOf(name)),
-        LIMIT_MS,
-      );
+      return (await this.waitForLeader(this.servers)).address;
     };
-    await eventually(
-      `${to} leads`,
-      transfer,
-      (address) => address === this.addressOf(to),
-      LIMIT_MS,
-    );
+    await eventually(`${to} leads`, transfer, (address) => address === this.addressOf(to));
   }
 
   async verify(): Promise<void> {
-    const [at] = this.serversOf("rollcall-1.16");
+    const [at] = this.serversOf("rollcall");
     if (at === undefined) return;
     // 1: a server could not be compared, which a repetition can change.
     const verify = () => this.command(at, "operator", "verify");
-    const result = await eventually("a comparison", verify, ({ code }) => code !== 1, LIMIT_MS);
+    const result = await eventually("a comparison", verify, ({ code }) => code !== 1);
     expect(result.code, result.stdout).toBe(0);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#fleet[Symbol.asyncDispose]();
-    rmSync(this.#directory, { recursive: true, force: true });
   }
 }

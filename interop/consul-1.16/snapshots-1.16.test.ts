@@ -3,13 +3,18 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import { Certificates } from "../harness/certificates.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import {
+  Certificates,
+  Cluster,
+  eventually,
+  http,
+  nextAddress,
+  run,
+  type Implementation,
+} from "../harness/index.ts";
 import { RandomWrites } from "./random-writes.ts";
-import { ServerFleet, type ServerSpec } from "../harness/server-fleet.ts";
-import { eventually, http, run } from "../harness/testkit.ts";
 
-const ADDRESS = "127.0.173.1";
+const ADDRESS = nextAddress();
 /** The management token of the recorded snapshots. */
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const headers = { "X-Consul-Token": ROOT };
@@ -61,19 +66,13 @@ async function readLists(paths: readonly string[]): Promise<Lists> {
 }
 
 /** Starts a new cluster of one server. */
-async function startServer(
-  implementation: ServerSpec["implementation"],
-  settings: string,
-): Promise<ServerFleet> {
-  const fleet = new ServerFleet([`-hcl=${settings}`]);
-  fleet.start({ name: "s1", address: ADDRESS, implementation }, ["-bootstrap"]);
-  try {
-    await waitUntilReady();
-    return fleet;
-  } catch (error) {
-    await fleet[Symbol.asyncDispose]();
-    throw error;
-  }
+async function startServer(implementation: Implementation, settings: string): Promise<Cluster> {
+  const cluster = new Cluster({
+    servers: [{ implementation, address: ADDRESS }],
+    flags: [`-hcl=${settings}`],
+  });
+  await waitUntilReady();
+  return cluster;
 }
 
 const waitUntilReady = () =>
@@ -81,7 +80,6 @@ const waitUntilReady = () =>
     "the server has a certificate authority",
     () => http(ADDRESS, "/v1/agent/connect/ca/leaf/web", { headers }),
     ({ status }) => status === 200,
-    60_000,
   );
 
 async function restore(body: Buffer): Promise<void> {
@@ -99,7 +97,7 @@ test.each(Object.keys(RECORDED))(
   "Rollcall serves the recorded snapshot %s as Consul did",
   async (name) => {
     const recorded = RECORDED[name] as Lists;
-    await using _ = await startServer("rollcall-1.16", name === "default.snap" ? "" : ACLS);
+    await using _ = await startServer("rollcall", name === "default.snap" ? "" : ACLS);
     await restore(
       readFileSync(new URL(`../../src/server/state/testdata/consul-1.16/${name}`, import.meta.url)),
     );
@@ -119,19 +117,28 @@ const PATHS = [
   ),
 ];
 
+/** Coordinates are written in batches. The batch with a further coordinate also has all earlier ones. */
+async function waitForCoordinates(writes: RandomWrites): Promise<void> {
+  await writes.send("PUT", "catalog/register", { Node: "last", Address: "10.0.0.9" });
+  const Coord = { Vec: Array.from({ length: 8 }, () => 0), Error: 1, Height: 0.001 };
+  await writes.send("PUT", "coordinate/update", { Node: "last", Coord });
+  const read = () => http(ADDRESS, "/v1/coordinate/nodes", { headers });
+  await eventually("the last coordinate", read, ({ body }) => body.includes('"last"'));
+}
+
 async function readVirtualIps(): Promise<string> {
   const names = NAMES.map((name) => `${name}.virtual.consul`);
   return (await run(["dig", "+noall", "+answer", "-p", "8600", `@${ADDRESS}`, ...names])).stdout;
 }
 
-describe.skipIf(CONSUL_1_16 === undefined).each(["defaults", "ACLs and TLS"])("with %s", (mode) => {
-  test.each([
-    ["consul-1.16", "rollcall-1.16"],
-    ["rollcall-1.16", "consul-1.16"],
-  ] as const)(
-    "a snapshot moves from %s to %s and back",
-    { timeout: 300_000 },
-    async (first, second) => {
+describe.each(["defaults", "ACLs and TLS"])(
+  "with %s",
+  { tags: ["consul-1_16", "consul-1_8", "dig"] },
+  (mode) => {
+    test.each([
+      ["consul-1.16", "rollcall"],
+      ["rollcall", "consul-1.16"],
+    ] as const)("a snapshot moves from %s to %s and back", async (first, second) => {
       using certificates = new Certificates();
       await certificates.createCa();
       await certificates.create("server");
@@ -145,8 +152,7 @@ describe.skipIf(CONSUL_1_16 === undefined).each(["defaults", "ACLs and TLS"])("w
         if (snapshot === undefined) {
           const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
           for (let count = 0; count < 600; count += 1) await writes.next();
-          // Coordinates are written in batches, every five seconds.
-          await new Promise((resolve) => setTimeout(resolve, 6000));
+          await waitForCoordinates(writes);
         } else await restore(snapshot);
         await waitUntilReady();
         const state = {
@@ -159,6 +165,6 @@ describe.skipIf(CONSUL_1_16 === undefined).each(["defaults", "ACLs and TLS"])("w
         const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
         snapshot = Buffer.from(await saved.arrayBuffer());
       }
-    },
-  );
-});
+    });
+  },
+);

@@ -1,33 +1,29 @@
 /**
  * Tests commands that run until they are stopped, or that start programs: `lock`, `watch` and `monitor`. `consul` with a
  * Consul agent, `rollcall` with a Consul agent, and `consul` with a Rollcall agent must behave the same.
+ * @module-tag consul-1_8
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { startTranscriptAgent } from "../consul-1.16/cli-runner.ts";
-import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
+import { createDirectory, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
 
-const CONSUL_AGENT = "127.0.0.96";
-const ROLLCALL_AGENT = "127.0.0.97";
+const CONSUL_AGENT = nextAddress();
+const ROLLCALL_AGENT = nextAddress();
 const COMBINATIONS = [
   { combination: "consul with a Consul agent", command: "consul", address: CONSUL_AGENT },
   { combination: "rollcall with a Consul agent", command: ROLLCALL, address: CONSUL_AGENT },
   { combination: "consul with a Rollcall agent", command: "consul", address: ROLLCALL_AGENT },
 ] as const;
 
-const agents: AsyncDisposable[] = [];
 beforeAll(async () => {
-  agents.push(
-    await startTranscriptAgent(CONSUL_AGENT, "consul"),
-    await startTranscriptAgent(ROLLCALL_AGENT, ROLLCALL),
-  );
-}, 30_000);
-afterAll(async () => {
-  for (const agent of agents) await agent[Symbol.asyncDispose]();
+  await Promise.all([
+    startTranscriptAgent(CONSUL_AGENT, "consul"),
+    startTranscriptAgent(ROLLCALL_AGENT, ROLLCALL),
+  ]);
 });
 
 /** A command that runs in the background, and its output so far. */
@@ -90,9 +86,9 @@ const verboseOutput = (setup: string, ...rest: readonly string[]): string =>
 
 /** Shell command that runs until a trap ends it. Traps run between two sleeps. */
 const LOOP_FOREVER = "while :; do sleep 0.1; done";
-const LIMIT_MS = 30_000;
+const WAIT = "echo ready; exec sleep 600";
 
-describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, address }) => {
+describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
   const start = (args: readonly string[], stdin = ""): BackgroundCommand =>
     new BackgroundCommand(command, address, args, stdin);
   const runToEnd = async (args: readonly string[], stdin = "") => {
@@ -155,8 +151,8 @@ describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, a
 
     test("fails after -timeout, and rejects the key of a lock as a semaphore", async () => {
       const key = newKey();
-      await using holder = start(["lock", "-verbose", key, "exec sleep 20"]);
-      await holder.waitForOutput("Starting handler");
+      await using holder = start(["lock", "-verbose", key, WAIT]);
+      await holder.waitForOutput("ready");
       expect(await runToEnd(["lock", "-timeout=300ms", key, "true"])).toEqual({
         exitCode: 1,
         stdout: "",
@@ -173,12 +169,14 @@ describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, a
 
     test("waits for a free slot of a semaphore, and rejects another limit", async () => {
       const key = newKey();
-      await using first = start(["lock", "-n=1", "-verbose", `${key}x`, "sleep 1"]);
-      await first.waitForOutput("Starting handler");
-      const second = await runToEnd(["lock", "-verbose", `${key}x`, "echo mine"]);
-      expect(second.stdout).toContain("mine\n");
-      await using one = start(["lock", "-n=2", "-verbose", key, "exec sleep 20"]);
-      await one.waitForOutput("Starting handler");
+      await using first = start(["lock", "-n=1", "-verbose", `${key}x`, WAIT]);
+      await first.waitForOutput("ready");
+      await using second = start(["lock", "-verbose", `${key}x`, "echo mine"]);
+      await second.waitForOutput("Attempting lock acquisition");
+      first.kill("SIGTERM");
+      expect((await second.end()).stdout).toContain("mine\n");
+      await using one = start(["lock", "-n=2", "-verbose", key, WAIT]);
+      await one.waitForOutput("ready");
       expect(await runToEnd(["lock", "-n=3", key, "true"])).toEqual({
         exitCode: 1,
         stdout: "",
@@ -196,7 +194,7 @@ describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, a
         "lock",
         "-verbose",
         key,
-        'trap "echo told; exit 7" TERM; echo ready; sleep 30 >/dev/null 2>&1 & wait',
+        `trap "echo told; exit 7" TERM; echo ready; ${LOOP_FOREVER}`,
       ]);
       await running.waitForOutput("ready");
       await put(address, `/v1/session/destroy/${await fetchLockHolder(address, key)}`);
@@ -326,13 +324,12 @@ describe.each(COMBINATIONS)("$combination", { timeout: LIMIT_MS }, ({ command, a
 test.each(["SIGTERM", "SIGHUP", "SIGQUIT", "SIGKILL"] as const)(
   "%s ends lock together with all processes of its program",
   async (signal) => {
-    const args = ["lock", newKey(), "(echo ready; exec sleep 100) & wait"];
+    const args = ["lock", newKey(), "(echo ready; exec sleep 3600) & wait"];
     await using running = new BackgroundCommand(ROLLCALL, ROLLCALL_AGENT, args);
     await running.waitForOutput("ready");
     running.kill(signal);
     expect((await running.end()).exitCode).toBe(signal === "SIGKILL" ? null : 0);
   },
-  LIMIT_MS,
 );
 
 test("lock stops no process that its program has left behind", async () => {
@@ -342,8 +339,7 @@ test("lock stops no process that its program has left behind", async () => {
 });
 
 test("connect envoy passes SIGHUP and SIGUSR1 on, and Envoy ends when the command is killed", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-envoy-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = createDirectory();
   const envoy = join(directory, "envoy");
   const traps = "trap 'echo hangup' HUP; trap 'echo reopen' USR1";
   writeFileSync(envoy, `#!/bin/sh\n${traps}; echo ready; ${LOOP_FOREVER}`, { mode: 0o755 });
@@ -389,8 +385,7 @@ describe.each(
 });
 
 test("through a link named consul, version starts with Consul's line", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "rollcall-link-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = createDirectory();
   const link = join(directory, "consul");
   symlinkSync(ROLLCALL, link);
   expect((await run([link, "version"])).stdout).toMatch(/^Consul v1\.16\.4\nRollcall v\d/);

@@ -1,6 +1,7 @@
 /**
  * Runs the commands of the transcripts in src/cli/testdata with Consul 1.8.7: its commands with a Rollcall agent, and Rollcall's
  * commands with its agent. Where Consul 1.8.7 and 1.16.4 differ, Rollcall's commands follow 1.16.4 (cli-compatibility.test.ts).
+ * @module-tag consul-1_8
  */
 import { expect, test } from "vitest";
 import { printOutcome, type Outcome, type Step } from "../../src/cli/transcript.testkit.ts";
@@ -10,7 +11,7 @@ import {
   TRANSCRIPTS,
   type ReplayOptions,
 } from "../consul-1.16/cli-runner.ts";
-import { LIKE_CONSUL_1_8 } from "../harness/testkit.ts";
+import { LIKE_CONSUL_1_8, nextAddress } from "../harness/index.ts";
 
 /** Commands whose output differs with a Rollcall agent, with the reason. The test fails if an entry no longer differs. */
 const KNOWN_DIFFERENCES: Readonly<Record<string, string>> = {
@@ -53,13 +54,14 @@ function mask({ stdout, ...rest }: Outcome): string {
   return `${rest.exitCode} ${text}`;
 }
 
+const ADDRESS = nextAddress();
 const NAMES = TRANSCRIPTS.filter((name) =>
   readCommonSteps(name).some(({ kind }) => kind === "run"),
 );
 
-test.each(NAMES)("%s", { timeout: 270_000 }, async (name) => {
-  const replay = (options: ReplayOptions) =>
-    replayTranscript(readCommonSteps(name), { ...options, address: "127.0.0.94" });
+test.each(NAMES)("%s", async (name) => {
+  const replay = (options: Omit<ReplayOptions, "address">) =>
+    replayTranscript(readCommonSteps(name), { ...options, address: ADDRESS });
   const expected = await replay({ commands: "consul", agent: "consul" });
 
   const ofCommands = await replay({ commands: "rollcall", agent: "consul" });

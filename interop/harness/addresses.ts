@@ -3,7 +3,12 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 
 /** Addresses that are part of a recording. Each belongs to one test file, and all are in 127.0.0.0/16. */
-export const RECORDED_ADDRESSES = {} as const;
+export const RECORDED_ADDRESSES = {
+  /** consul-1.16/api-comparison/ */
+  apiComparison: { defaults: "127.0.149.1", acl: "127.0.149.2" },
+  /** consul-1.16/cli-compatibility.test.ts: the widths of columns depend on it. */
+  commandTranscripts: "127.0.0.66",
+} as const;
 
 const NETWORK_COUNT = 254;
 /** All hosts have three digits, so that addresses have the same order as texts and as numbers. */

@@ -8,8 +8,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
 import { CONSUL_DIFFERENCES } from "../../../codegen/consul-differences.ts";
-import { CONSUL_1_16 } from "../../harness/consul-1.16.ts";
-import { Program, startAgentWithFlags } from "../../harness/testkit.ts";
+import { startAgentWithFlags } from "../../harness/embedded-agent.ts";
+import { Program, PROGRAMS } from "../../harness/index.ts";
 import { casesOf, OPERATIONS, OWN_OPERATIONS } from "./cases.ts";
 import { listDifferences } from "./comparable.ts";
 import { BODIES, isConfigEntry, STRUCTS } from "./field-cases.ts";
@@ -18,7 +18,6 @@ import { runCases, type Responses } from "./run-cases.ts";
 import { SAMPLES } from "./samples.ts";
 
 const RECORDING = new URL("testdata/consul-1.16.json.br", import.meta.url);
-const TIMEOUT_MS = 600_000;
 
 type Run = Readonly<Record<Setup, Responses>>;
 
@@ -53,11 +52,13 @@ function expectOnlyListed(lines: readonly string[]): void {
 let rollcall: Run;
 beforeAll(async () => {
   rollcall = await runSetups(startAgentWithFlags);
-}, TIMEOUT_MS);
+});
 
-describe.skipIf(CONSUL_1_16 === undefined)("beside Consul 1.16.4", () => {
-  test("responds alike", { timeout: TIMEOUT_MS }, async () => {
-    const consul = await runSetups((flags) => new Program([CONSUL_1_16 ?? "", "agent", ...flags]));
+describe("beside Consul 1.16.4", { tags: ["consul-1_16"] }, () => {
+  test("responds alike", async () => {
+    const consul = await runSetups(
+      (flags) => new Program([PROGRAMS["consul-1.16"], "agent", ...flags]),
+    );
     if (process.env["RECORD"] !== undefined) {
       const params = { [constants.BROTLI_PARAM_QUALITY]: 9 };
       writeFileSync(RECORDING, brotliCompressSync(JSON.stringify(consul), { params }));

@@ -1,5 +1,6 @@
 /** The two configurations of the compared servers, and the records that both get before the comparison. */
 import { generateKeyPairSync, sign } from "node:crypto";
+import { RECORDED_ADDRESSES } from "../../harness/index.ts";
 
 /**
  * `METHOD path`, the body (a text as it is, all else as JSON), and a name for the ID in the response (default: `id`).
@@ -22,9 +23,9 @@ export const TOKENS = {
 export const GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
 export const SETUPS = {
-  defaults: { address: "127.0.149.1", settings: "" },
+  defaults: { address: RECORDED_ADDRESSES.apiComparison.defaults, settings: "" },
   acl: {
-    address: "127.0.149.2",
+    address: RECORDED_ADDRESSES.apiComparison.acl,
     settings: `encrypt = "${GOSSIP_KEY}"
       acl { enabled = true default_policy = "deny" tokens { initial_management = "${TOKENS.management}" agent = "${TOKENS.management}" } }`,
   },

@@ -1,12 +1,9 @@
 /** Starts a server, creates the records, and sends all cases to it. */
-import { mkdtemp, rm } from "node:fs/promises";
 import { Agent as ConnectionPool, request as sendRequest, type IncomingMessage } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import { DisposableScope } from "../../../src/platform/index.ts";
-import { eventually } from "../../harness/testkit.ts";
+import { createDirectory, eventually } from "../../harness/index.ts";
 import { casesOf, type Case } from "./cases.ts";
 import { toComparable, type Comparable } from "./comparable.ts";
 import { fixedId, RECORDS, SETUPS, TOKENS, type Setup, type Step } from "./records.ts";
@@ -21,11 +18,9 @@ export async function runCases(
 ): Promise<Responses> {
   const { address, settings } = SETUPS[setup];
   await using scope = new DisposableScope();
-  const directory = await mkdtemp(join(tmpdir(), "rollcall-api-"));
-  scope.use({ [Symbol.asyncDispose]: () => rm(directory, { recursive: true }) });
   const flags = `-server -bootstrap -node=s1 -node-id=${fixedId(200)} -bind=${address} -client=${address}`;
   const hcl = `-hcl=disable_update_check = true\n${settings}`;
-  scope.use(await start([...flags.split(" "), `-data-dir=${directory}`, hcl]));
+  scope.use(await start([...flags.split(" "), `-data-dir=${createDirectory()}`, hcl]));
   const client = scope.use(new CaseClient(address, setup === "acl" ? TOKENS.management : ""));
   await client.createRecords(RECORDS[setup]);
   const responses: Record<string, readonly Comparable[]> = {};
@@ -98,7 +93,7 @@ class CaseClient implements Disposable {
 
   async #waitFor(path: string, pattern: RegExp): Promise<Response> {
     const read = () => this.#step(`GET /v1/${path}`);
-    return eventually(`${path} matches ${pattern}`, read, ({ text }) => pattern.test(text), 60_000);
+    return eventually(`${path} matches ${pattern}`, read, ({ text }) => pattern.test(text));
   }
 
   async #step(step: Step, caller: Pick<Case, "headers" | "token"> = {}): Promise<Response> {

@@ -194,7 +194,7 @@ describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
         "lock",
         "-verbose",
         key,
-        `trap "echo told; exit 7" TERM; echo ready; ${LOOP_FOREVER}`,
+        "sleep 600 >/dev/null 2>&1 & trap 'kill $! 2>/dev/null; echo told; exit 7' TERM; echo ready; wait",
       ]);
       await running.waitForOutput("ready");
       await put(address, `/v1/session/destroy/${await fetchLockHolder(address, key)}`);

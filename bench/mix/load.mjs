@@ -38,7 +38,8 @@ export class Load {
 
   /**
    * @param options.limitMs the time after which an answer is missing
-   * @param options.onError called with the text of a failed request, or of a result that lacks instances; writes are repeated
+   * @param options.onError called with the text of a failed request; writes are then repeated
+   * @param options.onIncomplete called with the text of a result that lacks instances
    * @param options.onWrong called with the text of a wrong or missing answer
    */
   constructor(options) {

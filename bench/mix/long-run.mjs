@@ -6,7 +6,8 @@
  *
  * Run `npm run build` first. DIRECTORY receives `samples.jsonl`, with a line for each minute, and the logs of the agents.
  * The full rates need up to one core: lower them on a busy machine.
- * Exits with 1 after a wrong or missing answer, or if an agent grew by more than 10 % after the first quarter of the run.
+ * Exits with 1 after a wrong or missing answer, after an incomplete result outside a restart, or if an agent grew by more than 10 %
+ * after the first quarter of the run.
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -176,6 +177,8 @@ async function run(cluster) {
   const load = new Load({
     limitMs: LIMIT_MS,
     onError: (text) => count(cycleCount > 0 ? "errorsInCycles" : "errors", text),
+    // Instances are not passing while their agent restarts.
+    onIncomplete: (text) => count(cycleCount > 0 ? "errorsInCycles" : "wrong", text),
     onWrong: (text) => count("wrong", text),
   });
   await cluster.start();
@@ -213,7 +216,7 @@ async function run(cluster) {
   const total = (name) => [...samples, counts].reduce((sum, row) => sum + (row[name] ?? 0), 0);
   console.log(
     `\n${total("changes")} changes, ${total("wrong")} wrong or missing answers. ` +
-      `Failed requests and incomplete results: ${total("errorsInCycles")} around restarts, ${total("errors")} at other times.`,
+      `${total("errorsInCycles")} failed requests and incomplete results around restarts, ${total("errors")} failed requests at other times.`,
   );
   return isStable && total("wrong") === 0;
 }

@@ -29,7 +29,7 @@ export async function measureMix(options) {
   const cluster = new SecureCluster({ config: CONFIG, ...settings });
   let fail;
   const failed = new Promise((_, reject) => (fail = (text) => reject(new Error(`R13: ${text}`))));
-  const load = new Load({ limitMs: LIMIT_MS, onError: fail, onWrong: fail });
+  const load = new Load({ limitMs: LIMIT_MS, onError: fail, onIncomplete: fail, onWrong: fail });
   try {
     return await Promise.race([failed, measure(cluster, load, settings)]);
   } finally {

@@ -94,8 +94,7 @@ export class WatchedState {
     if (isWaiting && (change.previous ?? state) === state) return;
     const allowed = new Set(`${this.#state} ${isWaiting ? change.previous : ""} `.split(" "));
     const unexpected = state.split(" ").filter((word) => !allowed.has(word));
-    // Instances are not passing while their agent restarts, or after it was too slow for gossip.
-    if (unexpected.length === 0) this.#load.onError(`${this.#path}: the result is incomplete`);
+    if (unexpected.length === 0) this.#load.onIncomplete(`${this.#path}: the result is incomplete`);
     else this.#load.onWrong(`${this.#path}: the result contains ${unexpected.join(", ")}`);
   }
 }

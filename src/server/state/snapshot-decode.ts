@@ -186,7 +186,7 @@ const opaqueReader =
 const READERS: ReadonlyMap<number, ReadRecord> = new Map<number, ReadRecord>([
   [
     RECORD_TYPE.registration,
-    (from, { tables }) => putRegistration(tables, CODEC.registration.read(from)),
+    (from, content) => putRegistration(content, CODEC.registration.read(from)),
   ],
   [
     RECORD_TYPE.coordinates,
@@ -296,9 +296,13 @@ function readVirtualIp(from: MsgpackReader): ServiceVirtualIp {
   return { ...record, Service: { Peer: "", ServiceName: { Name } } };
 }
 
-function putRegistration(local: Tables, request: RegisterRequest): void {
-  const tables = tablesOfPeer(local, request.PeerName ?? "");
-  const node = nodeOf(request);
+function putRegistration(content: SnapshotContent, request: RegisterRequest): void {
+  const tables = tablesOfPeer(content.tables, request.PeerName ?? "");
+  // Snapshots before Consul 1.8.3 lack the indexes of nodes. Consul uses that of the header.
+  const { lastIndex } = content;
+  const node = nodeOf(
+    request.CreateIndex ? request : { ...request, CreateIndex: lastIndex, ModifyIndex: lastIndex },
+  );
   if (tables.nodes.get(foldCase(node.Node)) === undefined) tables.nodes.put(node);
   raiseIndex(tables, node.ModifyIndex, indexRow.nodes);
   const { Service, Check, Checks } = request;

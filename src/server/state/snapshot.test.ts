@@ -127,14 +127,26 @@ describe("a snapshot from Consul", () => {
     }
     let yieldCount = 0;
     const scheduler = { yield: () => void (yieldCount += 1) };
-    expect((await decodeSnapshot([encoded(store)], { scheduler })).tables.kv.size).toBe(100);
-    expect(yieldCount).toBeGreaterThanOrEqual(10);
+    const bytes = encoded(store);
+    expect((await decodeSnapshot([bytes], { scheduler })).tables.kv.size).toBe(100);
+    expect(yieldCount).toBeGreaterThanOrEqual(Math.floor(bytes.length / (8192 + 1100)));
   });
 
   test("is rejected if it is truncated", async () => {
     await expect(decodeSnapshot([stateBin.subarray(0, 5000)])).rejects.toThrow(RollcallError);
     await expect(decodeSnapshot([])).rejects.toThrow("empty");
   });
+});
+
+test("a node without indexes gets the index of the snapshot's header, as in Consul", async () => {
+  const store = new Store();
+  store.apply(1, { type: "Register", body: registration("n1") });
+  const tables = store.snapshot();
+  for (const node of tables.nodes.rows.values("")) {
+    tables.nodes.put({ ...node, CreateIndex: 0, ModifyIndex: 0 });
+  }
+  const copy = await decodeSnapshot(encodeSnapshot({ tables, lastIndex: 7, chunks: new Map() }));
+  expect(copy.tables.nodes.get("n1")).toMatchObject({ CreateIndex: 7, ModifyIndex: 7 });
 });
 
 test("a restore invalidates every cached result and wakes its waiters, even if the index decreases", async () => {

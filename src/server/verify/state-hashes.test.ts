@@ -80,6 +80,15 @@ test("ignores the order of metadata, but no key with an empty value", async () =
   expect(await differenceOf(withMeta({ a: "" }), withMeta({}))).toMatchObject({ Record: "n" });
 });
 
+test("finds a node with another index, which decides a check-and-set", async () => {
+  const registeredAt = (index: number): Tables => {
+    const store = new Store();
+    store.apply(index, { type: "Register", body: registration("n") });
+    return store.snapshot();
+  };
+  expect(await differenceOf(registeredAt(1), registeredAt(2))).toMatchObject({ Record: "n" });
+});
+
 test("names a token by its accessor, never by its secret", async () => {
   const tables = new Store().snapshot();
   tables.opaque.aclTokens.put({ SecretID: "secret", AccessorID: "accessor" });

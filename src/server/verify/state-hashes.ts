@@ -2,8 +2,9 @@
  * Hashes of a state, by table and by page of records, and the search for the first record in which two states differ.
  *
  * The hash of a record is the same whether a server has applied its commands, or restored it from a snapshot of Rollcall or Consul.
- * So it leaves out what snapshots do not keep: the order of maps, empty fields, the indexes and localities of nodes, and the indexes for blocking queries.
- * It also ignores the case of the node of a check or coordinate, which Consul keeps as it was written.
+ * So it leaves out what snapshots do not keep: the order of maps, empty fields, and the localities of nodes.
+ * It also ignores the indexes for blocking queries, which Consul raises at other writes, and the case of the node of a check or
+ * coordinate, which Consul keeps as it was written.
  */
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../go/index.ts";
@@ -34,14 +35,7 @@ const SHOWN_ID_CHARS = 8;
 const shortId = ([id]: Row): string => `${id.slice(0, SHOWN_ID_CHARS)}...`;
 
 const SPECIAL_TABLES: Readonly<Record<string, Omit<ComparedTable, "rowsFrom">>> = {
-  nodes: {
-    contentOf: ([, node]) => ({
-      ...(node as object),
-      Locality: null,
-      CreateIndex: 0,
-      ModifyIndex: 0,
-    }),
-  },
+  nodes: { contentOf: ([, node]) => ({ ...(node as object), Locality: null }) },
   checks: { contentOf: ([key, check]) => ({ ...(check as object), Node: key }) },
   coordinates: { contentOf: ([key, coordinate]) => ({ ...(coordinate as object), Node: key }) },
   // A restore of Consul 1.16.4 changes the hash of `proxy-defaults`.

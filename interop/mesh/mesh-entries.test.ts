@@ -89,15 +89,12 @@ function changesOf(set: number): readonly Change[] {
 
 /** Removes indexes, the status that a controller writes later, and keys that differ between runs. */
 function normalize(json: string): unknown {
-  // Consul stores a list of one argument as its item, and computes the hash from that.
-  const hasHash = !/"(Status|Patches)"|-----BEGIN/.test(json);
+  const hasHash = !/"Status"|-----BEGIN/.test(json);
   return JSON.parse(json.replace(/"Hash": ?(\d+)/, '"Hash":"$1"'), (key, value: unknown) => {
     if (/^(CreateIndex|ModifyIndex|Status)$/.test(key) || (key === "Hash" && !hasHash))
       return undefined;
     if (typeof value === "string" && value.startsWith("-----BEGIN")) return "PEM";
-    if (Array.isArray(value)) {
-      return /^(Patches|Services)$/.test(key) && value.length === 1 ? value[0] : value;
-    }
+    if (Array.isArray(value)) return value;
     const isRecord = typeof value === "object" && value !== null;
     return isRecord
       ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))

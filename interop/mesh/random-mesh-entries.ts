@@ -11,11 +11,14 @@ const KEY_SET = btoa(JSON.stringify({ keys: [{ kty: "oct", alg: "HS256", k: "c2V
 /** The services `a`, `b` and `c` speak HTTP, and `d` speaks TCP. Host names end with `localhost`, so that Envoy sends no DNS queries. */
 export class RandomMeshEntries {
   readonly #random: SimRandom;
+  /** Chooses among the forms of the same arguments. */
+  readonly #shapes: SimRandom;
   readonly #hasNewest: boolean;
 
   /** @param hasNewest adds fields that Consul 1.16 does not have */
   constructor(random: SimRandom, hasNewest = false) {
     this.#random = random;
+    this.#shapes = random.fork("shapes");
     this.#hasNewest = hasNewest;
   }
 
@@ -152,8 +155,12 @@ export class RandomMeshEntries {
     };
   }
 
-  /** Each list has two items: Consul 1.16.4 cannot decode a list of arguments with one. */
+  /** `Config` can be a block, as tools write it. Consul 1.16.4 then refuses inner lists with one item: see docs/differences.md. */
   #authorization(): object {
+    const isBlock = this.#shapes.chance(0.3);
+    const block = (fields: object): object => (isBlock ? [fields] : fields);
+    const some = (items: readonly object[]) =>
+      this.#maybe(0.3, isBlock || this.#shapes.chance(0.5) ? items : items.slice(0, 1));
     const URI = this.#mostly(
       this.#oneOf("127.0.0.1:1", "localhost:2", ":3", "http://::1:4"),
       "a:1",
@@ -164,19 +171,23 @@ export class RandomMeshEntries {
       ...this.#mostly<object>(this.#oneOf<object>({ URI }, { Service }), {}, { URI, Service }),
       Timeout: this.#maybe(0.3, this.#mostly("250ms", "soon")),
     };
-    const headers = this.#maybe(0.3, [
+    const headers = some([
       { Key: "x-a", Value: "1" },
       { Key: "x-b", Value: "2" },
     ]);
     const matchers = () =>
-      this.#maybe(0.3, [
+      some([
         {
           [this.#oneOf("Exact", "Prefix", "Suffix", "Contains", "SafeRegex")]: "x",
           IgnoreCase: this.#chance(0.5),
         },
         this.#mostly<object>({ Exact: "y" }, {}, { Exact: "y", Prefix: "y" }),
       ]);
-    const GrpcService = { Target, Authority: this.#maybe(0.3, "authz"), InitialMetadata: headers };
+    const GrpcService = {
+      Target: block(Target),
+      Authority: this.#maybe(0.3, "authz"),
+      InitialMetadata: headers,
+    };
     const HttpService = {
       Target,
       PathPrefix: this.#maybe(0.3, "/check"),
@@ -192,7 +203,7 @@ export class RandomMeshEntries {
         Location: this.#oneOf("First", "Last", "AfterFirstMatch", "BeforeLastMatch"),
         FilterName: this.#oneOf("envoy.filters.http.rbac", "envoy.filters.http.router"),
       }),
-      Config: {
+      Config: block({
         ...this.#mostly<object>(
           this.#oneOf<object>({ GrpcService }, { HttpService }),
           {},
@@ -201,7 +212,7 @@ export class RandomMeshEntries {
         StatusOnError: this.#maybe(0.3, this.#mostly(this.#oneOf(401, 429, 503), 418, 999)),
         IncludePeerCertificate: this.#maybe(0.3, true),
         WithRequestBody: this.#maybe(0.3, { MaxRequestBytes: 1024, AllowPartialMessage: true }),
-      },
+      }),
     };
   }
 

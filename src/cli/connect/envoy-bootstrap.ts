@@ -315,14 +315,18 @@ function statsConfig({
 }: BootstrapOptions): unknown {
   const custom = textOf(config, "envoy_stats_config_json");
   if (custom !== "") return parseJson(custom, "envoy_stats_config_json");
+  // Servers store a list with one item as this item.
   const given = config["envoy_stats_tags"];
-  const tags = (Array.isArray(given) ? given : []).map(String).map((tag) => {
-    const [name = "", ...value] = tag.split("=");
-    return {
-      tag_name: name.toLowerCase(),
-      fixed_value: value.length === 0 ? "1" : value.join("="),
-    };
-  });
+  const tags = [given ?? []]
+    .flat()
+    .map(String)
+    .map((tag) => {
+      const [name = "", ...value] = tag.split("=");
+      return {
+        tag_name: name.toLowerCase(),
+        fixed_value: value.length === 0 ? "1" : value.join("="),
+      };
+    });
   return {
     stats_tags: [
       ...listExtractedTags(omitsDeprecatedTags),

@@ -75,6 +75,12 @@ interface Bootstrap {
   readonly static_resources: Readonly<Record<"clusters" | "listeners", readonly object[]>>;
 }
 
+test("applies a single tag for metrics, which servers store without its list", () => {
+  const withTags = (envoy_stats_tags: unknown) =>
+    bootstrap({ ...OPTIONS, config: { envoy_stats_tags } });
+  expect(withTags("a=b")).toBe(withTags(["a=b"]));
+});
+
 test("the clusters and listeners for metrics are valid", () => {
   const config = {
     envoy_prometheus_bind_addr: "0.0.0.0:9102",

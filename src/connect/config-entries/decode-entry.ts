@@ -117,7 +117,7 @@ class Decoder {
       case "list":
         return this.#list(schema.items ?? {}, value, path);
       case "any":
-        return plainValue(value);
+        return plainValue(isSingleList(value) ? unwrapFields(value[0]) : value);
       case "duration":
         return this.#duration(value, path);
       case "bytes":
@@ -211,6 +211,24 @@ const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 const joinPath = (path: string, name: string): string => (path === "" ? name : `${path}.${name}`);
+
+const isSingleList = (value: JsonValue): value is readonly [JsonValue] =>
+  Array.isArray(value) && value.length === 1;
+
+/**
+ * Replaces each field that is a list with one item by the item, at any depth. Tools write a block of HCL as such a list.
+ * Consul does so before it stores a value without a type, and its proxies skip an extension whose arguments are still lists.
+ */
+function unwrapFields(value: JsonValue): JsonValue {
+  if (Array.isArray(value)) return (value as readonly JsonValue[]).map(unwrapFields);
+  if (!isJsonObject(value)) return value;
+  return mapFromEntries(
+    Object.entries(value).map(([key, field]) => [
+      key,
+      unwrapFields(isSingleList(field) ? field[0] : field),
+    ]),
+  );
+}
 
 /** Replaces exact numbers by doubles, as Go does for values without a type. */
 function plainValue(value: JsonValue): unknown {

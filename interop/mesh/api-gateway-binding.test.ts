@@ -4,25 +4,20 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
+import { beforeAll, describe, expect, test } from "vitest";
 import { SimRandom } from "../../src/platform/sim/index.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { eventually, http, nextAddress } from "../harness/index.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 import { randomGatewayEntries } from "./random-gateway-entries.ts";
-import { eventually, http, Program, startAgentAt } from "../harness/testkit.ts";
 
 const SETS = Number(process.env["FUZZ_RUNS"] ?? 50);
 const RECORDED_SETS = 20;
-const ROLLCALL = "127.0.52.21";
-const CONSUL = "127.0.52.22";
+const ROLLCALL = nextAddress();
+const CONSUL = nextAddress();
 const RECORDING = new URL("../testdata/api-gateway-binding-1.16.json", import.meta.url);
 const KINDS = ["api-gateway", "bound-api-gateway", "http-route", "tcp-route"];
 
-let agent: Agent;
-beforeAll(async () => {
-  agent = await startAgentAt(ROLLCALL);
-});
-afterAll(() => agent[Symbol.asyncDispose]());
+beforeAll(async () => void (await startMeshAgent({ address: ROLLCALL })));
 
 const entriesOf = (set: number) => randomGatewayEntries(new SimRandom(`gateways ${set}`));
 
@@ -93,12 +88,13 @@ test("refuses, stores and binds as recorded", async () => {
   }
 });
 
-describe.skipIf(CONSUL_1_16 === undefined)("Consul 1.16", () => {
-  test("refuses, stores and binds the same", { timeout: 60_000 + SETS * 3000 }, async () => {
-    const flags = ["-dev", `-bind=${CONSUL}`, `-client=${CONSUL}`, "-log-level=err"];
-    await using _consul = new Program([CONSUL_1_16 ?? "", "agent", ...flags]);
-    const readChain = () => http(CONSUL, "/v1/discovery-chain/a");
-    await eventually("Consul leads", readChain, ({ status }) => status === 200, 60_000);
+describe("Consul 1.16", { tags: ["consul-1_16"] }, () => {
+  test("refuses, stores and binds the same", { timeout: 600_000 + SETS * 3000 }, async () => {
+    await startMeshAgent({
+      implementation: "consul-1.16",
+      address: CONSUL,
+      flags: ["-log-level=err"],
+    });
     const outcomes: Outcome[] = [];
     for (let set = 0; set < SETS; set += 1) {
       const [ours, responses] = await Promise.all([write(ROLLCALL, set), write(CONSUL, set)]);

@@ -1,24 +1,23 @@
 /**
- * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: whoever leads, all have the same
+ * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: with either leader, all have the same
  * roots, and issue certificates that OpenSSL verifies. Another datacenter of either program trusts them too.
+ * @module-tag openssl
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_VERSIONS } from "../harness/consul-versions.ts";
+import { expect, test } from "vitest";
 import {
+  Cluster,
+  createDirectory,
+  eventually,
   fetchRaftServers,
-  ServerFleet,
-  waitForLeader,
-  type Implementation,
-} from "../harness/server-fleet.ts";
-import { eventually, http, run } from "../harness/testkit.ts";
-
-const CONSUL = "127.0.41.1";
-const SERVERS = [CONSUL, "127.0.41.2", "127.0.41.3"];
-const SECONDARIES = { consul: "127.0.41.4", rollcall: "127.0.41.5" } as const;
+  http,
+  run,
+  startCluster,
+  tagsOf,
+  type AgentProcess,
+} from "../harness/index.ts";
 
 interface Root {
   readonly ID: string;
@@ -34,11 +33,6 @@ interface Leaf {
   readonly CertPEM: string;
   readonly ServiceURI: string;
 }
-
-const directory = mkdtempSync(join(tmpdir(), "rollcall-ca-"));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
-
-const nameOf = (address: string): string => `s${address.slice(-1)}`;
 
 const fetchRoots = async (address: string): Promise<Roots> => {
   const { status, body } = await http(address, "/v1/connect/ca/roots");
@@ -57,7 +51,6 @@ async function waitForRoots(addresses: readonly string[], other = ""): Promise<R
       all.every(
         ({ ActiveRootID }) => ActiveRootID !== "" && ActiveRootID === all[0]?.ActiveRootID,
       ) && all[0]?.ActiveRootID !== other,
-    30_000,
   );
   return roots as Roots;
 }
@@ -72,6 +65,7 @@ async function verifyLeaf(address: string, service: string, root: string): Promi
   );
   expect(response, response.body).toMatchObject({ status: 200 });
   const leaf = response.json() as Leaf;
+  const directory = createDirectory();
   const [rootFile, chainFile] = ["root.pem", "chain.pem"].map((name) => join(directory, name));
   writeFileSync(rootFile ?? "", root);
   writeFileSync(chainFile ?? "", leaf.CertPEM);
@@ -108,98 +102,88 @@ async function configure(address: string, fields: object): Promise<void> {
   expect(response, response.body).toMatchObject({ status: 200 });
 }
 
-describe.each(CONSUL_VERSIONS)("with Consul $version", ({ programs }) => {
-  const fleet = new ServerFleet(["-hcl=connect { enabled = true }"]);
-  afterAll(() => fleet[Symbol.asyncDispose]());
-
-  const startServer = (address: string): void => {
-    const implementation = programs[address === CONSUL ? "consul" : "rollcall"];
-    fleet.start({ name: nameOf(address), address, implementation }, [
-      "-bootstrap-expect=3",
-      ...SERVERS.map((other) => `-retry-join=${other}`),
-    ]);
-  };
-
-  /** Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
-  async function makeLeader(kind: Implementation): Promise<string> {
-    const leader = await waitForLeader(SERVERS);
-    if ((leader === CONSUL) === (kind === "consul")) return leader;
-    if (leader === CONSUL) {
-      await fleet.kill(nameOf(CONSUL), "SIGKILL");
-      await waitForLeader(SERVERS.filter((address) => address !== CONSUL));
-      startServer(CONSUL);
+/** Moves the leadership to Consul or to a server of Rollcall. Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
+function makeLeader(cluster: Cluster, kind: "consul" | "rollcall"): Promise<AgentProcess> {
+  const consul = cluster.agent("consul");
+  const isWanted = (leader: AgentProcess): boolean => (leader === consul) === (kind === "consul");
+  const changeLeader = async (): Promise<AgentProcess> => {
+    const leader = await cluster.waitForLeader();
+    if (isWanted(leader)) return leader;
+    if (leader === consul) {
+      await consul.kill("SIGKILL");
+      await cluster.waitForLeader();
+      consul.start();
     } else {
-      const id = (await fetchRaftServers(leader)).find(({ Address }) =>
-        Address.startsWith(CONSUL),
-      )?.ID;
-      await http(leader, `/v1/operator/raft/transfer-leader?id=${id}`, { method: "PUT" });
+      const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === consul.name)?.ID;
+      await leader.request(`/v1/operator/raft/transfer-leader?id=${id}`, { method: "PUT" });
     }
-    return makeLeader(kind);
-  }
+    return cluster.waitForLeader();
+  };
+  return eventually(`${kind} leads`, changeLeader, isWanted);
+}
 
-  beforeAll(async () => {
-    for (const address of SERVERS) startServer(address);
-    await waitForLeader(SERVERS);
-  }, 60_000);
+const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): string =>
+  `spiffe://${TrustDomain}/ns/default/dc/${datacenter}/svc/${service}`;
 
-  /** Starts a datacenter of a single server, whose services trust those of the first datacenter. */
-  function startSecondary(kind: Implementation): void {
-    const address = SECONDARIES[kind];
-    fleet.start({ name: nameOf(address), address, implementation: programs[kind] }, [
-      `-datacenter=${kind}`,
-      "-bootstrap-expect=1",
-      '-hcl=primary_datacenter = "dc1"',
-      "-retry-interval-wan=1s",
-      ...SERVERS.map((other) => `-retry-join-wan=${other}`),
-    ]);
-  }
+const FLAGS = ['-hcl=primary_datacenter = "dc1" connect { enabled = true }'];
 
-  const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): string =>
-    `spiffe://${TrustDomain}/ns/default/dc/${datacenter}/svc/${service}`;
+for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
+  test(
+    `leaders and datacenters of Rollcall and ${implementation} use the same authority, and rotate its root`,
+    { tags: tagsOf(implementation) },
+    async () => {
+      await using cluster = await startCluster({
+        servers: [{ implementation, name: "consul" }, "rollcall", "rollcall"],
+        flags: [...FLAGS, "-hcl=performance { raft_multiplier = 3 }"],
+      });
+      const servers = cluster.servers.map(({ address }) => address);
+      const consul = cluster.agent("consul").address;
+      await makeLeader(cluster, "rollcall");
+      const created = await waitForRoots(servers);
+      for (const address of servers) {
+        const { ServiceURI } = await verifyLeaf(address, "web", activeRoot(created));
+        expect(ServiceURI).toBe(uriOf(created, "dc1", "web"));
+      }
 
-  test("leaders and datacenters of both programs use the same authority, and rotate its root", async () => {
-    await makeLeader("rollcall");
-    const created = await waitForRoots(SERVERS);
-    for (const address of SERVERS) {
-      const { ServiceURI } = await verifyLeaf(address, "web", activeRoot(created));
-      expect(ServiceURI).toBe(uriOf(created, "dc1", "web"));
-    }
+      await makeLeader(cluster, "consul");
+      const secondary = { flags: FLAGS, joinWan: cluster };
+      await using dc2 = new Cluster({ ...secondary, datacenter: "dc2", servers: [implementation] });
+      await using dc3 = new Cluster({ ...secondary, datacenter: "dc3" });
+      const all = [cluster, dc2, dc3].flatMap(({ agents }) => agents.map(({ address }) => address));
+      expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: created.ActiveRootID });
+      for (const address of all) await verifyLeaf(address, "db", activeRoot(created));
 
-    await makeLeader("consul");
-    const secondaries = Object.values(SECONDARIES);
-    for (const kind of ["consul", "rollcall"] as const) startSecondary(kind);
-    const all = [...SERVERS, ...secondaries];
-    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: created.ActiveRootID });
-    for (const address of all) await verifyLeaf(address, "db", activeRoot(created));
+      const leader = await makeLeader(cluster, "rollcall");
+      await configure(leader.address, { Config: { PrivateKeyBits: 384 } });
+      const rotated = await waitForRoots(all, created.ActiveRootID);
+      expect(rotated.TrustDomain).toBe(created.TrustDomain);
+      for (const address of all) {
+        // A service that knows only one of the roots accepts the certificate.
+        await verifyLeaf(address, "api", activeRoot(rotated));
+        await verifyLeaf(address, "api", activeRoot(created));
+      }
 
-    const leader = await makeLeader("rollcall");
-    await configure(leader, { Config: { PrivateKeyBits: 384 } });
-    const rotated = await waitForRoots(all, created.ActiveRootID);
-    expect(rotated.TrustDomain).toBe(created.TrustDomain);
-    for (const address of all) {
-      // A service that knows only one of the roots accepts the certificate.
-      await verifyLeaf(address, "api", activeRoot(rotated));
-      await verifyLeaf(address, "api", activeRoot(created));
-    }
+      await makeLeader(cluster, "consul");
+      expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: rotated.ActiveRootID });
+      await verifyLeaf(consul, "other", activeRoot(created));
 
-    await makeLeader("consul");
-    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: rotated.ActiveRootID });
-    await verifyLeaf(CONSUL, "other", activeRoot(created));
-
-    // Consul 1.8 creates another root only for another key of the operator.
-    const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-    const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
-    const Config = { PrivateKey, IntermediateCertTTL: "8760h" };
-    for (const settings of [Config, { ...Config, LeafCertTTL: "48h" }]) {
-      const { ModifyIndex } = (await http(CONSUL, CONFIGURATION)).json() as { ModifyIndex: number };
-      await configure(CONSUL, { Config: settings, ModifyIndex });
-    }
-    const ofConsul = await waitForRoots(all, rotated.ActiveRootID);
-    const next = await makeLeader("rollcall");
-    expect((await http(next, CONFIGURATION)).json()).toMatchObject({
-      Config: { LeafCertTTL: "48h" },
-    });
-    for (const address of all) await verifyLeaf(address, "last", activeRoot(ofConsul));
-    expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: ofConsul.ActiveRootID });
-  }, 180_000);
-});
+      // Consul 1.8 creates another root only for another key of the operator.
+      const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+      const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
+      const Config = { PrivateKey, IntermediateCertTTL: "8760h" };
+      for (const settings of [Config, { ...Config, LeafCertTTL: "48h" }]) {
+        const { ModifyIndex } = (await http(consul, CONFIGURATION)).json() as {
+          ModifyIndex: number;
+        };
+        await configure(consul, { Config: settings, ModifyIndex });
+      }
+      const ofConsul = await waitForRoots(all, rotated.ActiveRootID);
+      const next = await makeLeader(cluster, "rollcall");
+      expect((await next.request(CONFIGURATION)).json()).toMatchObject({
+        Config: { LeafCertTTL: "48h" },
+      });
+      for (const address of all) await verifyLeaf(address, "last", activeRoot(ofConsul));
+      expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: ofConsul.ActiveRootID });
+    },
+  );
+}

@@ -1,46 +1,44 @@
 /**
- * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same expectations hold for Consul 1.16,
- * if it is installed.
+ * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same expectations hold for Consul 1.16.
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createCertificateRequest } from "../../src/connect/csr/index.ts";
 import { pemOf, signJwt } from "../../src/server/login/testkit.ts";
 import { pem, testFile } from "../../src/tls/testkit.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import {
+  AgentProcess,
+  eventually,
+  http,
+  nextAddress,
+  startCluster,
+  tagsOf,
+  type Cluster,
+  type Program,
+} from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { waitForMesh } from "./mesh-agent.ts";
 import { DataplaneClient } from "./dataplane-client.ts";
-import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
 
 const ROOT = "aaaaaaaa-1111-4111-8111-aaaaaaaaaaaa";
 const NODE = { Node: "pods", ID: "bbbbbbbb-1111-4111-8111-bbbbbbbbbbbb", Address: "10.0.0.1" };
-const POLL = { timeout: 30_000, interval: 50 };
-const hasEnvoy = (await run(["envoy", "--version"]).catch(() => undefined))?.code === 0;
-if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
 
 const CONFIG = `
-  server = true
   acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", default = "${ROOT}" } }
   connect { enabled = true }
-  performance { raft_multiplier = 1 }
-  bootstrap_expect = 2
+  performance { raft_multiplier = 5 }
   tls { grpc { cert_file = "${testFile("server.pem")}", key_file = "${testFile("server.key")}" } }`;
 
 const bearerOf = (sub: string): string =>
   signJwt({ sub, iat: Math.floor(Date.now() / 1000), exp: 2 ** 32 });
 
-describe.each([
-  { name: "Rollcall", program: ROLLCALL, network: "127.0.61" },
-  { name: "Consul 1.16", program: CONSUL_1_16, network: "127.0.62" },
-])("$name", ({ program, network }) => {
-  describe.skipIf(program === undefined)("servers", () => {
-    const POD = `${network}.9`;
-    let [leader, follower] = [`${network}.1`, `${network}.2`];
-    const programs: Program[] = [];
-    let directory: string;
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
+  describe(`servers of ${implementation}`, { tags: tagsOf(implementation) }, () => {
+    const POD = nextAddress();
+    const wanAddresses = [nextAddress(), nextAddress()];
+    let cluster: Cluster;
+    let [leader, follower] = ["", ""];
     let client: DataplaneClient;
 
     async function send(method: string, path: string, body?: unknown): Promise<unknown> {
@@ -76,25 +74,23 @@ describe.each([
       const request = { method: "pods", bearer: bearerOf(name), meta: { pod: name } };
       const { token } = await client.call<{ token: { secret: string } }>("Login", request);
       const read = () => client.start("GetSupportedDataplaneFeatures", {}, token.secret).ended;
-      await expect.poll(read, POLL).toBe("OK");
+      await expect.poll(read).toBe("OK");
       return token.secret;
     }
     const statusOf = (...call: Parameters<DataplaneClient["start"]>): Promise<string> =>
       client.start(...call).ended;
 
     beforeAll(async () => {
-      directory = mkdtempSync(join(tmpdir(), "rollcall-dataplane-"));
-      for (const host of [leader, follower]) {
-        const own = [`-node=${host.replaceAll(".", "-")}`, `-bind=${host}`, `-client=${host}`];
-        own.push(`-advertise-wan=${host}0`, `-data-dir=${join(directory, host)}`);
-        const shared = [`-retry-join=${leader}`, "-retry-interval=100ms", `-hcl=${CONFIG}`];
-        programs.push(new Program([program ?? "", "agent", ...own, ...shared]));
-      }
+      cluster = await startCluster({
+        servers: wanAddresses.map((wan) => ({ implementation, flags: [`-advertise-wan=${wan}`] })),
+        flags: [`-hcl=${CONFIG}`],
+      });
+      const elected = await cluster.waitForLeader();
+      leader = elected.address;
+      follower = cluster.servers.find((server) => server !== elected)?.address ?? "";
+      await waitForMesh(elected);
       const Config = { JWTValidationPubKeys: [pemOf("rsa")], ClaimMappings: { sub: "name" } };
-      const method = { Name: "pods", Type: "jwt", Config };
-      await eventually("a leader", () => send("PUT", "acl/auth-method", method), Boolean, 60_000);
-      if ((await send("GET", "status/leader")) !== `${leader}:8300`)
-        [leader, follower] = [follower, leader];
+      await send("PUT", "acl/auth-method", { Name: "pods", Type: "jwt", Config });
       const rule = { AuthMethod: "pods", Selector: "value.name != nobody", BindType: "service" };
       await send("PUT", "acl/binding-rule", { ...rule, BindName: "${value.name}" });
       await register("db", 5000, { Config: { own: { port: 1.5 } } });
@@ -110,11 +106,10 @@ describe.each([
       client = new DataplaneClient(`${follower}:8503`, pem("ca.pem"));
       const query = { nodeName: "pods", id: "db-1" };
       await eventually("gRPC", () => client.call("GetEnvoyBootstrapParams", query, ROOT), Boolean);
-    }, 120_000);
+    });
     afterAll(async () => {
       client?.[Symbol.dispose]();
-      await Promise.all(programs.map((one) => one[Symbol.asyncDispose]()));
-      rmSync(directory, { recursive: true });
+      await cluster?.[Symbol.asyncDispose]();
     });
 
     test("a login creates a token, and a logout deletes it and ends its streams", async () => {
@@ -130,7 +125,7 @@ describe.each([
         features: [...[1, 2, 3].map((name) => ({ name, supported: true })), { name: 4 }],
       });
       const { responses, ended } = client.start("WatchServers", {}, token);
-      await expect.poll(() => responses.length, POLL).toBeGreaterThan(0);
+      await expect.poll(() => responses.length).toBeGreaterThan(0);
       expect(await statusOf("Logout", { token })).toBe("OK");
       expect(await ended).toMatch(/^UNAUTHENTICATED .*ACL not found/);
       expect(await statusOf("Logout", { token })).toBe("OK");
@@ -208,7 +203,7 @@ describe.each([
       const token = await logIn("db");
       type Roots = { active: string; trustDomain: string; roots: { pem: string }[] };
       const { responses } = client.start<Roots>("WatchRoots", {}, token);
-      await expect.poll(() => responses.at(-1)?.roots, POLL).toHaveLength(1);
+      await expect.poll(() => responses.at(-1)?.roots).toHaveLength(1);
       const { active: id, trustDomain, roots } = responses.at(-1) as Roots;
       const root = new X509Certificate(roots[0]?.pem ?? "");
       const serial = BigInt(`0x${root.serialNumber}`).toString();
@@ -227,47 +222,47 @@ describe.each([
       const Config = { PrivateKeyType: "ec", PrivateKeyBits: 384 };
       const body = JSON.stringify({ Provider: "consul", Config });
       await http(leader, "/v1/connect/ca/configuration", { method: "PUT", body });
-      await expect.poll(() => responses.at(-1)?.roots, POLL).toHaveLength(2);
+      await expect.poll(() => responses.at(-1)?.roots).toHaveLength(2);
     });
 
-    test.skipIf(!hasEnvoy || program !== ROLLCALL)(
-      "Envoys without an agent exchange traffic, and follow the catalog and intentions",
-      async () => {
-        await using _db = createServer((_, response) => response.end("db")).listen(5000, POD);
-        const upstream = { DestinationName: "db", LocalBindAddress: POD, LocalBindPort: 9191 };
-        const startEnvoy = async (name: string, token: string, port: number): Promise<Program> =>
-          new Program([
-            ROLLCALL,
-            ...`connect envoy -node-name=pods -proxy-id=${name}-1-sidecar-proxy -token=${token}`.split(
-              " ",
-            ),
-            `-http-addr=${follower}:8500`,
-            `-grpc-addr=https://${follower}:8503`,
-            `-grpc-ca-file=${testFile("ca.pem")}`,
-            `-admin-bind=${POD}:${port}`,
-            ..."-- --concurrency 1".split(" "),
-          ]);
-        const get = (port: number) => () =>
-          fetch(`http://${POD}:${port}`).then((response) => response.text(), String);
-        await register("web", 5001, { Upstreams: [upstream] });
-        const [dbToken, webToken] = [await logIn("db"), await logIn("web")];
-        await using _dbProxy = await startEnvoy("db", dbToken, 19_000);
-        await using webProxy = await startEnvoy("web", webToken, 19_001);
-        await expect.poll(get(9191), POLL).toBe("RBAC: access denied");
-        const Sources = [{ Name: "web", Action: "allow" }];
-        await send("PUT", "config", { Kind: "service-intentions", Name: "db", Sources });
-        await expect.poll(get(9191), POLL).toBe("db");
+    if (implementation === "rollcall")
+      test(
+        "Envoys without an agent exchange traffic, and follow the catalog and intentions",
+        { tags: ["envoy"] },
+        async () => {
+          await using _db = createServer((_, response) => response.end("db")).listen(5000, POD);
+          const upstream = { DestinationName: "db", LocalBindAddress: POD, LocalBindPort: 9191 };
+          const startProxy = (name: string, token: string, adminPort: number): Program =>
+            startEnvoy(follower, adminPort, [
+              "-node-name=pods",
+              `-proxy-id=${name}-1-sidecar-proxy`,
+              `-token=${token}`,
+              `-grpc-addr=https://${follower}:8503`,
+              `-grpc-ca-file=${testFile("ca.pem")}`,
+            ]);
+          const get = (port: number) => () =>
+            fetch(`http://${POD}:${port}`).then((response) => response.text(), String);
+          await register("web", 5001, { Upstreams: [upstream] });
+          const [dbToken, webToken] = [await logIn("db"), await logIn("web")];
+          await using _dbProxy = startProxy("db", dbToken, 19_000);
+          await using webProxy = startProxy("web", webToken, 19_001);
+          await expect.poll(get(9191)).toBe("RBAC: access denied");
+          const Sources = [{ Name: "web", Action: "allow" }];
+          await send("PUT", "config", { Kind: "service-intentions", Name: "db", Sources });
+          await expect.poll(get(9191)).toBe("db");
 
-        await register("web", 5001, { Upstreams: [{ ...upstream, LocalBindPort: 9192 }] });
-        await expect.poll(get(9192), POLL).toBe("db");
-        await send("PUT", "catalog/deregister", { Node: "pods", ServiceID: "web-1-sidecar-proxy" });
-        await expect.poll(() => webProxy.output, POLL).toContain("was deregistered");
+          await register("web", 5001, { Upstreams: [{ ...upstream, LocalBindPort: 9192 }] });
+          await expect.poll(get(9192)).toBe("db");
+          await send("PUT", "catalog/deregister", {
+            Node: "pods",
+            ServiceID: "web-1-sidecar-proxy",
+          });
+          await expect.poll(() => webProxy.output).toContain("was deregistered");
 
-        await using thief = await startEnvoy("db", webToken, 19_002);
-        await expect.poll(() => thief.output, POLL).toContain("permission denied");
-      },
-      120_000,
-    );
+          await using thief = startProxy("db", webToken, 19_002);
+          await expect.poll(() => thief.output).toContain("permission denied");
+        },
+      );
 
     test("sends the servers that are ready, and again after a change", async () => {
       type Servers = { servers?: { address: string }[] };
@@ -280,28 +275,26 @@ describe.each([
             .toSorted();
       };
       const [lan, wan] = [watch(false), watch(true)];
-      await expect.poll(lan, POLL).toEqual([`${network}.1`, `${network}.2`]);
-      await expect.poll(wan, POLL).toEqual([`${network}.10`, `${network}.20`]);
+      await expect.poll(lan).toEqual([leader, follower].toSorted());
+      await expect.poll(wan).toEqual(wanAddresses);
       void http(leader, "/v1/agent/leave", { method: "PUT" }).catch(() => {});
-      await expect.poll(lan, POLL).toEqual([follower]);
-    }, 120_000);
+      await expect.poll(lan).toEqual([follower]);
+    });
 
-    test.runIf(program === ROLLCALL)(
-      "is unavailable at a read replica until it has the state",
-      async () => {
-        const host = `${network}.3`;
-        const own = ["-node=replica", `-bind=${host}`, `-client=${host}`, "-read-replica"];
-        own.push(`-data-dir=${join(directory, host)}`, `-hcl=${CONFIG}`);
-        await using _replica = new Program([ROLLCALL, "agent", ...own]);
+    if (implementation === "rollcall")
+      test("is unavailable at a read replica until it has the state", async () => {
+        await using replica = new AgentProcess("server", {
+          flags: ["-read-replica", `-hcl=${CONFIG}`],
+        });
+        const host = replica.address;
         await eventually("the replica", () => http(host, "/v1/status/leader"), Boolean);
         using dataplane = new DataplaneClient(`${host}:8503`, pem("ca.pem"));
         const query = { nodeName: "pods", id: "db-1" };
         const read = () => dataplane.start("GetEnvoyBootstrapParams", query, ROOT).ended;
-        await expect.poll(read, POLL).toContain("UNAVAILABLE this server has not caught up");
+        await expect.poll(read).toContain("UNAVAILABLE this server has not caught up");
         const add = () => http(follower, `/v1/agent/join/${host}`, { method: "PUT" });
         await eventually("the join", add, ({ status }) => status === 200);
-        await expect.poll(read, POLL).toBe("OK");
-      },
-    );
+        await expect.poll(read).toBe("OK");
+      });
   });
-});
+}

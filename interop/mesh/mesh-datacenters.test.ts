@@ -1,24 +1,25 @@
 /** Replication of intentions and config entries between datacenters of all programs, with ACLs that deny by default. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { ServerFleet, waitForLeader, type ServerSpec } from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
-
-type Program = ServerSpec["implementation"];
+import {
+  Cluster,
+  eventually,
+  http,
+  nextAddress,
+  tagsOf,
+  type Implementation,
+} from "../harness/index.ts";
+import { waitForMesh } from "./mesh-agent.ts";
 
 const FEDERATIONS: readonly {
-  readonly primary: Program;
-  readonly secondaries: readonly Program[];
-}[] =
-  CONSUL_1_16 === undefined
-    ? [{ primary: "rollcall-1.16", secondaries: ["consul"] }]
-    : [
-        { primary: "rollcall-1.16", secondaries: ["consul-1.16", "consul"] },
-        { primary: "consul-1.16", secondaries: ["rollcall-1.16", "rollcall"] },
-        { primary: "rollcall", secondaries: ["consul-1.16", "consul"] },
-        { primary: "consul", secondaries: ["rollcall-1.16"] },
-      ];
-const LIMIT_MS = 120_000;
+  readonly primary: Implementation;
+  readonly secondaries: readonly Implementation[];
+}[] = [
+  { primary: "rollcall", secondaries: ["consul-1.8"] },
+  { primary: "rollcall", secondaries: ["consul-1.16"] },
+  { primary: "consul-1.16", secondaries: ["rollcall", "rollcall-1.8"] },
+  { primary: "rollcall-1.8", secondaries: ["consul-1.16", "consul-1.8"] },
+  { primary: "consul-1.8", secondaries: ["rollcall"] },
+];
 const MANAGEMENT = "11111111-2222-3333-4444-555555555555";
 const REPLICATION = "aaaaaaaa-2222-3333-4444-555555555555";
 /** The rules that Consul's documentation gives. */
@@ -76,108 +77,113 @@ const ENTRIES_OF_CONSUL = [
   { Kind: "http-route", Name: "route", Parents: [] },
 ];
 
-describe.each(FEDERATIONS.map((one, at) => ({ ...one, network: `127.0.49.${at + 3}` })))(
-  "a primary datacenter of $primary",
-  ({ primary, secondaries, network }) => {
-    const PRIMARY = `${network}0`;
-    const addressOf = (program: Program): string => `${network}${secondaries.indexOf(program) + 1}`;
-    const isMigrated = primary.endsWith("1.16");
-    const fleet = new ServerFleet([
-      '-hcl=primary_datacenter = "dc1" connect { enabled = true }',
-      `-hcl=acl { enabled = true default_policy = "deny" enable_token_replication = true tokens { agent = "${MANAGEMENT}" } }`,
-      "-bootstrap",
-    ]);
-    afterAll(() => fleet[Symbol.asyncDispose]());
+const FLAGS = [
+  '-hcl=primary_datacenter = "dc1" connect { enabled = true }',
+  `-hcl=acl { enabled = true default_policy = "deny" enable_token_replication = true tokens { agent = "${MANAGEMENT}" } }`,
+];
 
-    const write = (method: string, path: string, json?: object) =>
-      send<{ ID: string }>(PRIMARY, method, path, json);
-    const expectAllowed = (program: Program, expected: Readonly<Record<string, boolean>>) =>
-      eventually(
-        `${program} decides ${JSON.stringify(expected)}`,
-        () =>
-          Promise.all(
-            Object.keys(expected).map(async (pair) => {
-              const query = `source=${pair.replace(" ", "&destination=")}`;
-              return (
-                await send<{ Allowed: boolean }>(
-                  addressOf(program),
-                  "GET",
-                  `${PATH}/check?${query}`,
-                )
-              ).Allowed;
-            }),
-          ),
-        (seen) => seen.join() === Object.values(expected).join(),
-        LIMIT_MS,
-      );
+for (const { primary, secondaries } of FEDERATIONS) {
+  describe(
+    `a primary datacenter of ${primary} with ${secondaries.join(" and ")}`,
+    { tags: tagsOf(primary, ...secondaries) },
+    () => {
+      const PRIMARY = nextAddress();
+      const addresses = secondaries.map(nextAddress);
+      const addressOf = (program: Implementation): string =>
+        addresses[secondaries.indexOf(program)] ?? "";
+      const isMigrated = !primary.endsWith("1.8");
+      const clusters: Cluster[] = [];
+      afterAll(() => Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]())));
 
-    let id = "";
-    beforeAll(async () => {
-      fleet.start({ name: "primary", address: PRIMARY, implementation: primary }, [
-        `-hcl=acl { tokens { master = "${MANAGEMENT}" } }`,
-      ]);
-      const policy = { Name: "replication", Rules: RULES };
-      await eventually(
-        "ACLs work",
-        () => write("PUT", "/v1/acl/policy", policy),
-        Boolean,
-        LIMIT_MS,
-      );
-      await write("PUT", "/v1/acl/token", {
-        SecretID: REPLICATION,
-        Policies: [{ Name: policy.Name }],
+      const write = (method: string, path: string, json?: object) =>
+        send<{ ID: string }>(PRIMARY, method, path, json);
+      const expectAllowed = (
+        program: Implementation,
+        expected: Readonly<Record<string, boolean>>,
+      ) =>
+        eventually(
+          `${program} decides ${JSON.stringify(expected)}`,
+          () =>
+            Promise.all(
+              Object.keys(expected).map(async (pair) => {
+                const query = `source=${pair.replace(" ", "&destination=")}`;
+                return (
+                  await send<{ Allowed: boolean }>(
+                    addressOf(program),
+                    "GET",
+                    `${PATH}/check?${query}`,
+                  )
+                ).Allowed;
+              }),
+            ),
+          (seen) => seen.join() === Object.values(expected).join(),
+        );
+
+      let id = "";
+      beforeAll(async () => {
+        const dc1 = new Cluster({
+          servers: [{ address: PRIMARY, implementation: primary }],
+          flags: [...FLAGS, `-hcl=acl { tokens { master = "${MANAGEMENT}" } }`],
+          token: MANAGEMENT,
+        });
+        clusters.push(dc1);
+        await waitForMesh(dc1.agent("s1"));
+        const policy = { Name: "replication", Rules: RULES };
+        await write("PUT", "/v1/acl/policy", policy);
+        await write("PUT", "/v1/acl/token", {
+          SecretID: REPLICATION,
+          Policies: [{ Name: policy.Name }],
+        });
+        for (const entry of ENTRIES.slice(isMigrated ? 0 : 1))
+          await write("PUT", "/v1/config", entry);
+        if (primary === "consul-1.16") {
+          for (const entry of ENTRIES_OF_CONSUL) await write("PUT", "/v1/config", entry);
+          await write("PUT", "/v1/config", {
+            Kind: "exported-services",
+            Name: "default",
+            Services: [{ Name: "db", Consumers: [{ Peer: "east" }] }],
+          });
+        }
+        ({ ID: id } = await write("POST", PATH, {
+          SourceName: "web",
+          DestinationName: "db",
+          Action: "allow",
+        }));
+        await write("POST", PATH, { SourceName: "*", DestinationName: "api", Action: "allow" });
+        if (primary !== "consul-1.8") {
+          const peers = isMigrated ? [{ Name: "pay", Peer: "east", Action: "allow" }] : [];
+          const Sources = [
+            { Name: "web", Permissions },
+            { Name: "cli", Action: "allow" },
+            ...peers,
+          ];
+          await write("PUT", "/v1/config", { Kind: "service-intentions", Name: "api", Sources });
+        }
+        // The secondaries start after the writes, and so replicate each entry once.
+        for (const [at, implementation] of secondaries.entries()) {
+          const servers = [{ address: addressOf(implementation), implementation }];
+          const flags = [...FLAGS, `-hcl=acl { tokens { replication = "${REPLICATION}" } }`];
+          clusters.push(new Cluster({ datacenter: `dc${at + 2}`, servers, flags, joinWan: dc1 }));
+        }
+        for (const cluster of clusters) await cluster.waitForLeader();
       });
-      for (const [at, implementation] of secondaries.entries()) {
-        fleet.start({ name: `s${at}`, address: addressOf(implementation), implementation }, [
-          `-datacenter=dc${at + 2}`,
-          `-retry-join-wan=${PRIMARY}`,
-          `-hcl=acl { tokens { replication = "${REPLICATION}" } }`,
-        ]);
-      }
-      for (const entry of ENTRIES.slice(isMigrated ? 0 : 1))
-        await write("PUT", "/v1/config", entry);
-      if (primary === "consul-1.16") {
-        for (const entry of ENTRIES_OF_CONSUL) await write("PUT", "/v1/config", entry);
-        await write("PUT", "/v1/config", {
-          Kind: "exported-services",
-          Name: "default",
-          Services: [{ Name: "db", Consumers: [{ Peer: "east" }] }],
-        });
-      }
-      ({ ID: id } = await write("POST", PATH, {
-        SourceName: "web",
-        DestinationName: "db",
-        Action: "allow",
-      }));
-      await write("POST", PATH, { SourceName: "*", DestinationName: "api", Action: "allow" });
-      if (primary !== "consul") {
-        const peers = isMigrated ? [{ Name: "pay", Peer: "east", Action: "allow" }] : [];
-        const Sources = [{ Name: "web", Permissions }, { Name: "cli", Action: "allow" }, ...peers];
-        await write("PUT", "/v1/config", { Kind: "service-intentions", Name: "api", Sources });
-      }
-      for (const program of secondaries) await waitForLeader([addressOf(program)], LIMIT_MS);
-    }, 3 * LIMIT_MS);
 
-    test.each(secondaries)(
-      "%s gets the intentions, and allows no local service in place of a peer's",
-      { timeout: 2 * LIMIT_MS },
-      async (program) => {
-        const isOpen = primary === "consul";
-        await expectAllowed(program, {
-          "web db": true,
-          "cli db": false,
-          "cli api": true,
-          "web api": isOpen,
-          "pay api": isOpen,
-        });
-      },
-    );
+      test.each(secondaries)(
+        "%s gets the intentions, and allows no local service in place of a peer's",
+        async (program) => {
+          const isOpen = primary === "consul-1.8";
+          await expectAllowed(program, {
+            "web db": true,
+            "cli db": false,
+            "cli api": true,
+            "web api": isOpen,
+            "pay api": isOpen,
+          });
+        },
+      );
 
-    test.each(secondaries)(
-      "%s gets the config entries",
-      { timeout: 2 * LIMIT_MS },
-      async (program) => {
-        const isComplete = isMigrated && program.endsWith("1.16");
+      test.each(secondaries)("%s gets the config entries", async (program) => {
+        const isComplete = isMigrated && !program.endsWith("1.8");
         const all = [...ENTRIES, ...ENTRIES_OF_CONSUL].map(({ Kind }) => Kind);
         const kinds = isComplete ? all : ["service-resolver", "service-splitter"];
         const read = async (address: string): Promise<string> => {
@@ -198,17 +204,12 @@ describe.each(FEDERATIONS.map((one, at) => ({ ...one, network: `127.0.49.${at + 
           `${program} has ${expected}`,
           () => read(addressOf(program)),
           (own) => own === expected,
-          LIMIT_MS,
         );
         if (isComplete)
           expect(await send(addressOf(program), "GET", "/v1/config/exported-services")).toEqual([]);
-      },
-    );
+      });
 
-    test(
-      "all get later changes, also those that a secondary datacenter forwards",
-      { timeout: 3 * LIMIT_MS },
-      async () => {
+      test("all get later changes, also those that a secondary datacenter forwards", async () => {
         await write("PUT", `${PATH}/${id}`, {
           SourceName: "web",
           DestinationName: "db",
@@ -219,26 +220,24 @@ describe.each(FEDERATIONS.map((one, at) => ({ ...one, network: `127.0.49.${at + 
           await send(addressOf(program), "POST", PATH, intention);
           await expectAllowed(program, { "web db": false, [`s${at} db`]: true });
         }
-      },
-    );
+      });
 
-    test.runIf(secondaries.includes("rollcall-1.16"))(
-      "Rollcall reports no error, and writes nothing again",
-      async () => {
-        type State = Readonly<Record<"Type" | "LastError" | "Written", unknown>>;
-        const states = await send<State[]>(
-          addressOf("rollcall-1.16"),
-          "GET",
-          "/v1/operator/replication",
-        );
-        expect(states).toMatchObject([
-          { Type: "config entries", LastError: "" },
-          { Type: "intentions", LastError: "" },
-        ]);
-        expect(states[0]?.Written).toBe(
-          isMigrated ? ENTRIES.length + ENTRIES_OF_CONSUL.length - 1 : ENTRIES.length - 1,
-        );
-      },
-    );
-  },
-);
+      if (secondaries.includes("rollcall"))
+        test("Rollcall reports no error, and writes nothing again", async () => {
+          type State = Readonly<Record<"Type" | "LastError" | "Written", unknown>>;
+          const states = await send<State[]>(
+            addressOf("rollcall"),
+            "GET",
+            "/v1/operator/replication",
+          );
+          expect(states).toMatchObject([
+            { Type: "config entries", LastError: "" },
+            { Type: "intentions", LastError: "" },
+          ]);
+          expect(states[0]?.Written).toBe(
+            isMigrated ? ENTRIES.length + ENTRIES_OF_CONSUL.length - 1 : ENTRIES.length - 1,
+          );
+        });
+    },
+  );
+}

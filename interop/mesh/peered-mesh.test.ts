@@ -1,20 +1,24 @@
 /**
  * Two peered clusters with real Envoys and ACLs that deny by default. Each cluster exports `db` (TCP) and `api` (HTTP), and its `web`
  * calls those of the other one. The servers also connect through the mesh gateways.
+ * @module-tag envoy
  */
 import { once } from "node:events";
 import { createServer as createHttpServer, get as httpGet } from "node:http";
 import { connect, createServer } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, http, Program, ROLLCALL, run, startAgentAt } from "../harness/testkit.ts";
+import {
+  eventually,
+  http,
+  nextAddress,
+  nextPort,
+  tagsOf,
+  type Implementation,
+} from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { startMeshAgent } from "./mesh-agent.ts";
 
-const probe = await run(["envoy", "--version"]).catch(String);
-const hasEnvoy = typeof probe !== "string" && probe.code === 0;
-if (!hasEnvoy) console.log("SKIPPED: there is no envoy in PATH; scripts/peers.sh installs it");
-
-const LIMIT_MS = 90_000;
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const ACL = `-hcl=acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
 /** The rules that docs/peering.md names. */
@@ -25,21 +29,20 @@ const PASSING = [{ Name: "up", TTL: "1h", Status: "passing" }];
 const PORTS = { db: 9001, api: 9002, store: 9003 };
 const GATEWAY_ADMIN = 19_000;
 
-class Cluster implements AsyncDisposable {
+class PeeredCluster implements AsyncDisposable {
   readonly name: string;
-  readonly host: string;
-  readonly #consul: string | undefined;
+  readonly host = nextAddress();
+  readonly #implementation: Implementation;
   readonly #owned: AsyncDisposable[] = [];
   #adminPort = GATEWAY_ADMIN;
 
-  constructor(name: string, host: string, program: string) {
+  constructor(name: string, implementation: Implementation) {
     this.name = name;
-    this.host = host;
-    this.#consul = program === "consul" ? CONSUL_1_16 : undefined;
+    this.#implementation = implementation;
   }
 
   get isRollcall(): boolean {
-    return this.#consul === undefined;
+    return this.#implementation === "rollcall";
   }
 
   /** Whether `db` is behind a terminating gateway, and `api` does not see certificates. */
@@ -66,16 +69,19 @@ class Cluster implements AsyncDisposable {
   /** @param wanPort the gateway is then reached by a host name, at this port */
   async start(Peer: string, wanPort?: number): Promise<void> {
     const { host, name } = this;
-    const flags = [`-datacenter=${name}`, "-node=n", ACL];
-    const addresses = [`-bind=${host}`, `-client=${host}`];
+    const flags = [`-datacenter=${name}`, ACL];
     this.#owned.push(
-      this.#consul === undefined
-        ? await startAgentAt(host, flags)
-        : new Program([this.#consul, "agent", "-dev", ...addresses, ...flags]),
+      await startMeshAgent({
+        implementation: this.#implementation,
+        name: "n",
+        address: host,
+        token: ROOT,
+        flags,
+      }),
     );
     const HTTP = { SanitizeXForwardedClientCert: this.hasExtras };
     const mesh = { HTTP, Peering: { PeerThroughMeshGateways: true } };
-    await eventually("a leader", () => this.write("mesh", "", mesh), Boolean, LIMIT_MS);
+    await this.write("mesh", "", mesh);
     await this.write("service-defaults", "api", { Protocol: "http" });
     const Failover = { "*": { Targets: [{ Service: "db", Peer }] } };
     await this.write("service-resolver", "store", { Failover });
@@ -142,17 +148,9 @@ class Cluster implements AsyncDisposable {
     const { host } = this;
     const { SecretID } = await this.send<{ SecretID: string }>("PUT acl/token", permissions);
     await this.send("PUT agent/service/register", { ...service, Address: host }, SecretID);
-    const flags = [
-      `-http-addr=${host}:8500`,
-      `-grpc-addr=${host}:8502`,
-      `-token=${SecretID}`,
-      `-proxy-id=${id}`,
-      `-admin-bind=${host}:${this.#adminPort++}`,
-      ...(this.#consul === undefined ? [] : ["-ignore-envoy-compatibility"]),
-    ];
-    const program = this.#consul ?? ROLLCALL;
+    const flags = [`-grpc-addr=${host}:8502`, `-token=${SecretID}`, `-proxy-id=${id}`];
     this.#owned.push(
-      new Program([program, "connect", "envoy", ...flags, "--", "--concurrency", "1"]),
+      startEnvoy(host, this.#adminPort++, flags, { implementation: this.#implementation }),
     );
   }
 
@@ -189,52 +187,46 @@ class Cluster implements AsyncDisposable {
 }
 
 const until = (read: () => Promise<string>, expected: string) =>
-  eventually(`the reply "${expected}"`, read, (text) => text === expected, LIMIT_MS);
+  eventually(`the reply "${expected}"`, read, (text) => text === expected);
 const DENIED = "403 RBAC: access denied";
 
 // The tests of a pair build on each other, in this order.
-describe.each([
-  ["rollcall", "rollcall", 1],
-  ["rollcall", "consul", 2],
-  ["consul", "rollcall", 3],
-])("%s accepts a peering of %s", { timeout: 3 * LIMIT_MS }, (first, second, at) => {
-  const isSkipped = !hasEnvoy || (first !== second && CONSUL_1_16 === undefined);
-  const east = new Cluster("east", `127.0.213.${2 * at}`, first);
-  const west = new Cluster("west", `127.0.213.${2 * at + 1}`, second);
-  const inBothDirections = (check: (client: Cluster, server: Cluster) => Promise<void>) =>
-    Promise.all([check(east, west), check(west, east)]);
+for (const [first, second] of [
+  ["rollcall", "rollcall"],
+  ["rollcall", "consul-1.16"],
+  ["consul-1.16", "rollcall"],
+] as const)
+  describe(`${first} accepts a peering of ${second}`, { tags: tagsOf(first, second) }, () => {
+    const east = new PeeredCluster("east", first);
+    const west = new PeeredCluster("west", second);
+    const inBothDirections = (
+      check: (client: PeeredCluster, server: PeeredCluster) => Promise<void>,
+    ) => Promise.all([check(east, west), check(west, east)]);
 
-  beforeAll(async () => {
-    if (!isSkipped) await Promise.all([east.start("west", 28_440 + at), west.start("east")]);
-  }, 2 * LIMIT_MS);
-  afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
-
-  test.skipIf(isSkipped)("the servers connect through both mesh gateways", async () => {
-    const establish = async (): Promise<unknown> => {
-      const token = await east.send<object>("POST peering/token", { PeerName: "west" });
-      return west.send("POST peering/establish", { ...token, PeerName: "east" });
-    };
-    await eventually("the peering is established", establish, Boolean, LIMIT_MS);
-    await inBothDirections(async (cluster, peer) => {
-      const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
-      await until(async () => (await read()).State, "ACTIVE");
+    beforeAll(async () => {
+      await Promise.all([east.start("west", nextPort()), west.start("east")]);
     });
-    const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
-    expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
-    // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
-    const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
-    const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
-    await eventually(
-      "a server of east",
-      () => west.namesBehindGateway(PeerServerName),
-      hasName,
-      LIMIT_MS,
-    );
-  });
+    afterAll(() => inBothDirections((cluster) => cluster[Symbol.asyncDispose]()));
 
-  test.skipIf(isSkipped)(
-    "TCP crosses, also as a failover, while an intention names the peer",
-    async () => {
+    test("the servers connect through both mesh gateways", async () => {
+      const establish = async (): Promise<unknown> => {
+        const token = await east.send<object>("POST peering/token", { PeerName: "west" });
+        return west.send("POST peering/establish", { ...token, PeerName: "east" });
+      };
+      await eventually("the peering is established", establish, Boolean);
+      await inBothDirections(async (cluster, peer) => {
+        const read = () => cluster.send<{ State: string }>(`GET peering/${peer.name}`);
+        await until(async () => (await read()).State, "ACTIVE");
+      });
+      const stats = await east.request("/stats?filter=peering.*cx_active", {}, GATEWAY_ADMIN);
+      expect(stats).toMatch(/cluster\.server\.east\.peering\.\S+: [1-9]/);
+      // The dialer bypasses its own gateway while that has no route yet, so the test uses the route itself.
+      const { PeerServerName } = await west.send<{ PeerServerName: string }>("GET peering/east");
+      const hasName = (names: string): boolean => names.includes(`DNS:${PeerServerName}`);
+      await eventually("a server of east", () => west.namesBehindGateway(PeerServerName), hasName);
+    });
+
+    test("TCP crosses, also as a failover, while an intention names the peer", async () => {
       await inBothDirections(async (client, server) => {
         await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
         await until(() => client.receive("db"), `db of ${server.name}`);
@@ -244,12 +236,9 @@ describe.each([
         await server.allow("db", { Name: "web", Action: "allow" }, { Name: "*", Action: "allow" });
         await until(() => client.receive("db"), "");
       });
-    },
-  );
+    });
 
-  test.skipIf(isSkipped)(
-    "HTTP crosses both gateways, with the permissions of the client",
-    async () => {
+    test("HTTP crosses both gateways, with the permissions of the client", async () => {
       await inBothDirections(async (client, server) => {
         const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/public" } }];
         const admin = { Name: "admin", Peer: client.name, Action: "allow" };
@@ -264,15 +253,14 @@ describe.each([
         await server.allow("api", all, { Name: "web", Peer: client.name, Action: "deny" });
         await until(() => client.request("/public"), DENIED);
       });
-    },
-  );
+    });
 
-  test.skipIf(isSkipped)("a service that is no longer exported is not reached", async () => {
-    await inBothDirections(async (client, server) => {
-      await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
-      await until(() => client.receive("db"), `db of ${server.name}`);
-      await server.export(client.name, "api");
-      await until(() => client.receive("db"), "");
+    test("a service that is no longer exported is not reached", async () => {
+      await inBothDirections(async (client, server) => {
+        await server.allow("db", { Name: "web", Peer: client.name, Action: "allow" });
+        await until(() => client.receive("db"), `db of ${server.name}`);
+        await server.export(client.name, "api");
+        await until(() => client.receive("db"), "");
+      });
     });
   });
-});

@@ -1,32 +1,24 @@
 /** `rollcall troubleshoot A B` through a client agent whose server runs Consul. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { eventually, Program, ROLLCALL, run } from "../harness/programs.ts";
+import { expect, test } from "vitest";
+import { eventually, ROLLCALL, run, startCluster, tagsOf } from "../harness/index.ts";
+import { waitForMesh } from "./mesh-agent.ts";
 
-test.for([
-  ["1.8", "consul", "127.0.53.11", "127.0.53.12"],
-  ["1.16", CONSUL_1_16, "127.0.53.13", "127.0.53.14"],
-] as const)(
-  "names each fault with a server of Consul %s",
-  async ([, consul, server, client], { skip }) => {
-    if (consul === undefined) return skip();
-    const directory = mkdtempSync(join(tmpdir(), "rollcall-troubleshoot-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    const at = (address: string) => [
-      `-node=n${address.slice(-2)}`,
-      `-bind=${address}`,
-      `-client=${address}`,
-    ];
-    await using _server = new Program([consul, "agent", "-dev", ...at(server)]);
-    const send = (path: string, body: object, method = "PUT"): Promise<Response> =>
-      eventually(
-        path,
-        () => fetch(`http://${server}:8500/v1/${path}`, { method, body: JSON.stringify(body) }),
-        ({ ok }) => ok,
-      );
+for (const consul of ["consul-1.8", "consul-1.16"] as const)
+  test(`names each fault with a server of ${consul}`, { tags: tagsOf(consul) }, async () => {
+    await using cluster = await startCluster({
+      servers: [consul],
+      clients: 1,
+      flags: ["-hcl=connect { enabled = true }"],
+    });
+    const [server, client] = [cluster.agent("s1"), cluster.agent("c1").address];
+    await waitForMesh(server);
+    const send = async (path: string, json: object, method = "PUT"): Promise<void> => {
+      const { status, body } = await server.request(`/v1/${path}`, {
+        method,
+        body: JSON.stringify(json),
+      });
+      expect(status, body).toBe(200);
+    };
     const register = (Service: string, more = {}, Status = "passing") => {
       const Check = { CheckID: Service, Name: "TCP", ServiceID: Service, Status };
       return send("catalog/register", {
@@ -42,13 +34,6 @@ test.for([
         Proxy: { DestinationServiceName: name, DestinationServiceID: name, Upstreams },
       });
     await register("web");
-    await using _client = new Program([
-      ROLLCALL,
-      "agent",
-      `-data-dir=${directory}`,
-      `-retry-join=${server}`,
-      ...at(client),
-    ]);
     const expectAnswer = (part: string) =>
       eventually(
         part,
@@ -70,5 +55,4 @@ test.for([
       "POST",
     );
     expect((await expectAnswer('"intention" fails')).code).toBe(2);
-  },
-);
+  });

@@ -1,11 +1,18 @@
-/** A real Vault as the certificate authority of the mesh: policies, logins, datacenters, traffic of Envoys, and a leader of Consul. */
+/**
+ * A real Vault as the certificate authority of the mesh: policies, logins, datacenters, traffic of Envoys, and a leader of Consul.
+ * @module-tag vault
+ * @module-tag user-namespaces
+ * @module-tag ip
+ * @module-tag consul-1_8
+ * @module-tag openssl
+ */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer, get } from "node:http";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createCertificateRequest, readPrivateKey } from "../../src/connect/csr/index.ts";
 import type { CaRoots, IssuedCertificate } from "../../src/model/index.ts";
-import { DisposableScope, type Random } from "../../src/platform/index.ts";
+import { DisposableScope, type Clock, type Random } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import type { CertificateAuthorityOptions } from "../../src/server/ca/index.ts";
 import {
@@ -15,29 +22,29 @@ import {
   serviceUri,
 } from "../../src/server/ca/testkit.ts";
 import { Store } from "../../src/server/state/index.ts";
-import { Certificates } from "../harness/certificates.ts";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
 import { parsePage } from "../docs/page-blocks.ts";
-import { ServerFleet, waitForLeader, waitForVoters } from "../harness/server-fleet.ts";
 import {
+  Certificates,
   eventually,
   http,
-  Program,
-  ROLLCALL,
+  IS_FULL_SIZE,
+  nextAddress,
   run,
-  startAgentWithFlags,
-} from "../harness/testkit.ts";
-import { hasVault, VaultProgram } from "./vault-program.ts";
+  startCluster,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { startAgentWithFlags } from "../harness/embedded-agent.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { VaultProgram } from "./vault-program.ts";
 
-const [HOST, SECOND_HOST] = ["127.0.151.1", "127.0.151.2"];
-const hasEnvoy = (await run(["envoy", "--version"]).catch(() => undefined))?.code === 0;
-const vault = new VaultProgram(HOST);
-const certificates = new Certificates();
+const HOST = nextAddress();
+let vault: VaultProgram;
+let certificates: Certificates;
 const leadership = new AbortController();
 afterAll(async () => {
   leadership.abort();
-  await vault[Symbol.asyncDispose]();
-  certificates[Symbol.dispose]();
+  await vault?.[Symbol.asyncDispose]();
+  certificates?.[Symbol.dispose]();
 });
 
 const PAGE = parsePage(readFileSync(new URL("../../docs/vault-ca.md", import.meta.url), "utf8"));
@@ -119,15 +126,17 @@ const leafOf = (service: string, address = HOST) =>
   send<IssuedCertificate>(address, `/v1/agent/connect/ca/leaf/${service}`);
 const rootsOf = (address = HOST) => send<CaRoots>(address, "/v1/connect/ca/roots");
 
-describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
+describe("Vault as the CA", () => {
   beforeAll(async () => {
+    vault = new VaultProgram(nextAddress());
+    certificates = new Certificates();
     await certificates.createCa();
     await Promise.all([certificates.create("server"), certificates.create("client")]);
     const name = certificates.path("dc1-server-consul-0");
     await vault.start({ certFile: `${name}.pem`, keyFile: `${name}-key.pem` });
     for (const type of ["approle", "cert", "userpass"])
       await vault.call("PUT", `sys/auth/${type}`, { type });
-  }, 120_000);
+  });
 
   test("signs with the least policy of the docs, on mounts of the operator", async () => {
     for (const path of ["own-root", "own-dc1"]) {
@@ -203,14 +212,24 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
   test("renews its token", async () => {
     const { auth } = await vault.call("PUT", "auth/token/create", {
       policies: ["root"],
-      ttl: "6s",
+      ttl: "1h",
     });
     const lookUp = () => vault.call("PUT", "auth/token/lookup", { token: auth.client_token });
     const endOf = ({ data }: Awaited<ReturnType<typeof lookUp>>) =>
       Date.parse(String(data["expire_time"]));
     const endMs = endOf(await lookUp());
-    authorityOf({ ...mountsOf("renewed"), Token: auth.client_token }).lead();
-    await eventually("the token is renewed twice", lookUp, (token) => endOf(token) > endMs + 2500);
+    const platform = nodePlatform();
+    // The wait for half of the token's lifetime takes a second. All other timers keep their delays.
+    const clock: Clock = {
+      now: () => platform.clock.now(),
+      wallMs: () => platform.clock.wallMs(),
+      after: (delayMs, fire) =>
+        platform.clock.after(delayMs === 30 * 60_000 ? 1000 : delayMs, fire),
+    };
+    const Config = { ...mountsOf("renewed"), Token: auth.client_token };
+    authorityOf(Config, { platform: { ...platform, clock } }).lead();
+    const once = await eventually("the token is renewed", lookUp, (token) => endOf(token) > endMs);
+    await eventually("the token is renewed again", lookUp, (token) => endOf(token) > endOf(once));
   });
 
   test("replaces an intermediate that is old, removed or without its key, but not a lost root", async () => {
@@ -313,14 +332,14 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
     ]);
   });
 
-  test.skipIf(!hasEnvoy)(
+  test(
     "no request between sidecars fails: rotation, changes of provider, Vault sealed and unreachable",
-    { timeout: 300_000 },
+    { tags: ["envoy"] },
     async () => {
       await using scope = new DisposableScope();
       const platform = nodePlatform();
       // Agents spread new certificates over 30 seconds after a rotation.
-      const share = process.env["FULL_SIZE"] === "1" ? 1 : 0.05;
+      const share = IS_FULL_SIZE ? 1 : 0.05;
       const random: Random = {
         float: () => share * platform.random.float(),
         bytes: (count) => platform.random.bytes(count),
@@ -349,14 +368,7 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
           Port: 5000 + index,
           Connect: { SidecarService },
         });
-        const flags = [
-          `-http-addr=${HOST}:8500`,
-          `-sidecar-for=${Name}`,
-          `-admin-bind=${HOST}:${19_000 + index}`,
-        ];
-        scope.use(
-          new Program([ROLLCALL, "connect", "envoy", ...flags, "--", "--concurrency", "1"]),
-        );
+        scope.use(startEnvoy(HOST, 19_000 + index, [`-sidecar-for=${Name}`]));
       }
       /** Each request has a connection, and so a handshake, of its own. */
       const request = (): Promise<string> =>
@@ -366,7 +378,7 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
           );
           sent.on("error", (error) => resolve(error.message));
         });
-      await eventually("web reaches db", request, (status) => status === "200", 60_000);
+      await eventually("web reaches db", request, (status) => status === "200");
 
       const traffic = { step: "start", count: 0, failures: [] as string[], isStopped: false };
       const sending = (async () => {
@@ -386,7 +398,6 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
           "requests",
           async () => traffic.count,
           (count) => count >= end,
-          60_000,
         );
       };
       const rotate = async (Provider: string, Config: object): Promise<void> => {
@@ -400,12 +411,7 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
             const used = await (await fetch(`http://${HOST}:${19_000 + index}/certs`)).text();
             return CertPEM.endsWith(chain) && used.includes(SerialNumber.replaceAll(":", ""));
           };
-          await eventually(
-            `${name} has a certificate of the new root`,
-            hasNewLeaf,
-            Boolean,
-            60_000,
-          );
+          await eventually(`${name} has a certificate of the new root`, hasNewLeaf, Boolean);
         }
       };
       await step("to Vault", () => rotate("vault", withToken("mesh")));
@@ -436,8 +442,9 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
     },
   );
 
-  test.skipIf(CONSUL_1_16 === undefined)(
+  test(
     "Rollcall continues with the mounts and the intermediate of Consul 1.16, and Consul with Rollcall's root",
+    { tags: ["consul-1_16"] },
     async () => {
       await createPolicy("move", "mesh-ca.hcl", "mesh-mounts.hcl", "mesh-rotation.hcl");
       await vault.call("PUT", "sys/policy/move-all", {
@@ -450,47 +457,46 @@ describe.skipIf(!hasVault)("Vault as the CA", { timeout: 120_000 }, () => {
       const settings = `-hcl=connect { ca_provider = "vault" ca_config {
       address = "${vault.address}" root_pki_path = "move-root/" intermediate_pki_path = "move-dc1" leaf_cert_ttl = "24h"
       auth_method { type = "userpass" mount_path = "userpass" params = { username = "consul" password = "p" } } } }`;
-      await using fleet = new ServerFleet(['-hcl=autopilot { server_stabilization_time = "0s" }']);
-      fleet.start({ name: "consul", address: HOST, implementation: "consul-1.16" }, [
-        "-bootstrap",
-        settings,
-      ]);
-      const first = await eventually("Consul signs", () => leafOf("a"), Boolean, 60_000);
+      await using cluster = await startCluster({
+        servers: [{ address: HOST, implementation: "consul-1.16", flags: [settings] }],
+        flags: [
+          '-hcl=performance { raft_multiplier = 5 } autopilot { server_stabilization_time = "0s" }',
+        ],
+      });
+      const first = await eventually("Consul signs", () => leafOf("a"), Boolean);
       const before = await rootsOf();
-      fleet.start({ name: "rollcall", address: SECOND_HOST, implementation: "rollcall-1.16" }, [
-        `-retry-join=${HOST}`,
-      ]);
-      await waitForVoters(HOST, ["consul", "rollcall"]);
-      const transferTo = async (address: string): Promise<void> => {
-        const transfer = async (): Promise<string> => {
-          const leader = await waitForLeader([HOST, SECOND_HOST]);
-          if (leader !== address)
-            await http(leader, "/v1/operator/raft/transfer-leader", { method: "POST" });
+      const rollcall = cluster.addServer();
+      await cluster.waitForVoters();
+      const transferTo = async (server: AgentProcess): Promise<void> => {
+        const transfer = async (): Promise<AgentProcess> => {
+          const leader = await cluster.waitForLeader();
+          if (leader !== server)
+            await leader.request("/v1/operator/raft/transfer-leader", { method: "POST" });
           return leader;
         };
-        await eventually(`${address} leads`, transfer, (leader) => leader === address, 60_000);
+        await eventually(`${server.name} leads`, transfer, (leader) => leader === server);
       };
-      await transferTo(SECOND_HOST);
+      await transferTo(rollcall);
       const { RootCert } = activeOf(before);
-      for (const address of [HOST, SECOND_HOST]) {
+      for (const address of [HOST, rollcall.address]) {
         const { CertPEM } = await leafOf("b", address);
         await expectTrusted(CertPEM, RootCert);
         expect(new X509Certificate(CertPEM).issuer).toBe(new X509Certificate(first.CertPEM).issuer);
       }
-      expect(await rootsOf(SECOND_HOST)).toEqual(before);
+      expect(await rootsOf(rollcall.address)).toEqual(before);
 
       const { Config } = await send<{ Config: object }>(
-        SECOND_HOST,
+        rollcall.address,
         "/v1/connect/ca/configuration",
       );
-      await send(SECOND_HOST, "/v1/connect/ca/configuration", {
+      await send(rollcall.address, "/v1/connect/ca/configuration", {
         Provider: "vault",
         Config: { ...Config, RootPKIPath: "move-root-2" },
       });
-      const rotated = activeOf(await rootsOf(SECOND_HOST));
-      await expectTrusted((await leafOf("c", SECOND_HOST)).CertPEM, RootCert);
-      await transferTo(HOST);
-      const { CertPEM } = await eventually("Consul signs", () => leafOf("d"), Boolean, 60_000);
+      const rotated = activeOf(await rootsOf(rollcall.address));
+      await expectTrusted((await leafOf("c", rollcall.address)).CertPEM, RootCert);
+      await transferTo(cluster.agent(HOST));
+      const { CertPEM } = await eventually("Consul signs", () => leafOf("d"), Boolean);
       await expectTrusted(CertPEM, rotated.RootCert);
       expect((await rootsOf()).ActiveRootID).toBe(rotated.ID);
     },

@@ -1,12 +1,11 @@
 /** Runs Vault without a network of its own: a relay brings it the connections to one loopback address. */
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { request, type IncomingMessage } from "node:http";
 import { connect, createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { eventually, Program, run } from "../harness/programs.ts";
+import { createDirectory, eventually, Program } from "../harness/index.ts";
 
 /** Set `VAULT_PROGRAM` to test with OpenBao or another version. */
 const PROGRAM = process.env["VAULT_PROGRAM"] ?? "vault";
@@ -29,18 +28,13 @@ const RELAY = `
     }).listen(process.argv[1] + "/" + port);
   }`;
 
-export const hasVault =
-  (await run([...UNSHARE, PROGRAM, "version"]).catch(() => undefined))?.code === 0;
-if (!hasVault)
-  console.log("SKIPPED: needs `unshare`, `ip` and vault, which scripts/peers.sh installs");
-
 export interface VaultResponse {
   readonly data: Readonly<Record<string, unknown>>;
   readonly auth: { readonly client_token: string };
 }
 
 export class VaultProgram implements AsyncDisposable {
-  readonly directory = mkdtempSync(join(tmpdir(), "rollcall-vault-"));
+  readonly directory = createDirectory();
   readonly address: string;
   readonly tlsAddress: string;
   token = "";
@@ -75,7 +69,6 @@ export class VaultProgram implements AsyncDisposable {
       "Vault starts",
       async () => vault.output,
       (output) => output.includes("server started"),
-      60_000,
     );
     const enter = [
       "nsenter",
@@ -86,7 +79,7 @@ export class VaultProgram implements AsyncDisposable {
     ];
     this.#programs.push(new Program([...enter, process.execPath, "-e", RELAY, this.directory]));
     await this.connect();
-    await eventually("Vault responds", () => this.call("GET", "sys/init"), Boolean, 60_000);
+    await eventually("Vault responds", () => this.call("GET", "sys/init"), Boolean);
     const created: unknown = await this.call("PUT", "sys/init", {
       secret_shares: 1,
       secret_threshold: 1,
@@ -131,6 +124,5 @@ export class VaultProgram implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.disconnect();
     await Promise.all(this.#programs.map((program) => program.kill("SIGKILL")));
-    rmSync(this.directory, { recursive: true, force: true });
   }
 }

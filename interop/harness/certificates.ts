@@ -1,12 +1,17 @@
 /** Creates certificates with `consul tls` of Consul 1.8. Tests that use it need the tag `consul-1_8`. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { createDirectory } from "./directories.ts";
 import { run } from "./programs.ts";
 
-/** A new CA with certificates, in a directory that is deleted on disposal. */
+/** A new CA with certificates, in a directory that is deleted on disposal or when the test file ends. */
 export class Certificates implements Disposable {
-  readonly directory = mkdtempSync(join(tmpdir(), "rollcall-tls-"));
+  #directory: string | undefined;
+
+  /** Is created at its first use, so that a skipped file leaves nothing. */
+  get directory(): string {
+    return (this.#directory ??= createDirectory());
+  }
 
   path(name: string): string {
     return join(this.directory, name);
@@ -37,7 +42,7 @@ export class Certificates implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    rmSync(this.directory, { recursive: true, force: true });
+    if (this.#directory !== undefined) rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async #tls(...args: readonly string[]): Promise<void> {

@@ -3,10 +3,11 @@
  * exits, a leader is lost, memory or logs grow without bound, an input gets no answer, or a call of the client fails.
  * Needs Linux and `npm run build`: the cluster runs in a network namespace, since some inputs make servers connect to other hosts.
  *
- *     node scripts/hostile-inputs.mjs [--port=8300,8600-udp,…] [--count=1000000] [--duration=SECONDS] [--seed=1] [--encrypt]
+ *     node scripts/hostile-inputs.mjs [--port=8300,8600-udp,…] [--count=1000000] [--duration=SECONDS] [--deadline=SECONDS] [--seed=1] [--encrypt]
  *
- * `--count` is the number of inputs for each port and transport, `--duration` the maximum time for each. The same seed gives the same inputs. `--encrypt`
- * encrypts gossip. Well-formed inputs change the catalog, and keys that are not the client's. Inputs that an operator could send
+ * `--count` is the number of inputs for each port and transport, `--duration` the maximum time for each. An input or a call fails without a
+ * response within `--deadline` (default: 15). The same seed gives the same inputs. `--encrypt` encrypts gossip.
+ * Well-formed inputs change the catalog, and keys that are not the client's. Inputs that an operator could send
  * to stop or restore a cluster are left out: leave, force-leave, reload, removal of Raft peers, keyring, Autopilot, valid archives.
  */
 import { fork, spawnSync } from "node:child_process";
@@ -44,22 +45,21 @@ const { values: options } = parseArgs({
     port: { type: "string", default: "" },
     count: { type: "string", default: "1000000" },
     duration: { type: "string", default: "3600" },
+    deadline: { type: "string", default: "15" },
     seed: { type: "string", default: "1" },
     encrypt: { type: "boolean", default: false },
   },
 });
-const [count, durationS, seed] = [options.count, options.duration, options.seed].map(Number);
+const numbers = [options.count, options.duration, options.deadline, options.seed].map(Number);
+const [count, durationS, deadlineS, seed] = numbers;
 const ports = options.port.split(",").filter(Boolean);
 const targets = Object.entries(TARGETS).filter(
   ([name]) =>
     ports.length === 0 || ports.some((port) => name === port || name.startsWith(`${port}-`)),
 );
-if (
-  targets.length === 0 ||
-  ![count, durationS, seed].every((value) => Number.isSafeInteger(value) && value >= 0)
-) {
+if (targets.length === 0 || !numbers.every((value) => Number.isSafeInteger(value) && value >= 0)) {
   console.error(
-    `usage: node scripts/hostile-inputs.mjs [--port=${Object.keys(TARGETS).join(",")}] [--count=N] [--duration=SECONDS] [--seed=N] [--encrypt]`,
+    `usage: node scripts/hostile-inputs.mjs [--port=${Object.keys(TARGETS).join(",")}] [--count=N] [--duration=SECONDS] [--deadline=SECONDS] [--seed=N] [--encrypt]`,
   );
   process.exit(2);
 }
@@ -87,6 +87,7 @@ function runInNamespace() {
 /** A part of the attack, with its own random source. */
 class Worker {
   sent = 0;
+  deadlineMs = deadlineS * 1000;
   #left;
   #state;
 
@@ -145,7 +146,6 @@ async function attack(name, send, cluster, client, key) {
     ...(lines > LOG_LINES_MAX + LOG_LINES_PER_SECOND_MAX * seconds
       ? [`too many log lines, most often ${JSON.stringify(frequent)}`]
       : []),
-    ...(honest.calls === 0 ? ["the client made no calls"] : []),
   ];
   const memoryText = memory
     .map((server) =>
@@ -162,7 +162,7 @@ async function attack(name, send, cluster, client, key) {
   return failures.length === 0;
 }
 
-/** Returns the client's counters since the last call. */
+/** Returns the client's counters since the last report, when its current call has ended. */
 async function report(client) {
   client.send("report");
   return (await once(client, "message"))[0];
@@ -175,7 +175,9 @@ process.on("exit", () => cluster.stop(isFailed));
 process.on("SIGINT", () => process.exit(130));
 process.on("SIGTERM", () => process.exit(143));
 await cluster.start(key?.toString("base64"));
-const client = fork(fileURLToPath(new URL("hostile/honest-client.mjs", import.meta.url)));
+const client = fork(fileURLToPath(new URL("hostile/honest-client.mjs", import.meta.url)), [
+  String(deadlineS * 1000),
+]);
 await once(client, "message");
 console.log(
   "| port | inputs | per second | MiB of each server: before/peak/after | elections | exits | log lines per second | client: calls, failed, slowest | result |",

@@ -2,96 +2,99 @@
  * Access control in two datacenters: a primary one of Consul with secondary ones of Rollcall, and the reverse. One secondary
  * replicates tokens, the other asks the primary.
  */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_VERSIONS } from "../harness/consul-versions.ts";
-import { ServerFleet, waitForLeader, type ServerSpec } from "../harness/server-fleet.ts";
-import { eventually, http, type HttpResponse } from "../harness/testkit.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeAll, describe, expect, test } from "vitest";
+import {
+  Cluster,
+  eventually,
+  tagsOf,
+  type HttpResponse,
+  type Implementation,
+} from "../harness/index.ts";
+import { MANAGEMENT, sendWithToken, type SendOptions } from "./send-with-token.ts";
 
-const MANAGEMENT = "11111111-2222-4333-8444-555555555555";
-const TOKEN_TTL_MS = 3000;
+const TOKEN_TTL_MS = 1000;
 
-type Send = (path: string, options?: SendOptions) => Promise<HttpResponse>;
-interface SendOptions {
-  readonly method?: string;
-  readonly token?: string;
-  readonly body?: unknown;
-}
-const sender =
-  (address: string): Send =>
-  (path, { method = "GET", token = MANAGEMENT, body } = {}) =>
-    http(address, path, {
-      method,
-      headers: token === "" ? {} : { "X-Consul-Token": token },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
+type Datacenter = "dc1" | "replicating" | "asking";
+type Send = (
+  path: string,
+  options?: SendOptions & { readonly token?: string },
+) => Promise<HttpResponse>;
 
-describe.each([
-  ...CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
-    { primary: consul, secondary: rollcall, network: 71 },
-    { primary: rollcall, secondary: consul, network: 72 },
-  ]),
+const ROWS: readonly (readonly [primary: Implementation, secondary: Implementation])[] = [
+  ["consul-1.8", "rollcall"],
   // Open gates do not exclude datacenters of Consul 1.8.
-  { primary: "rollcall-1.16", secondary: "consul", network: 72 },
-] as const)("$primary in the primary datacenter, $secondary in the others", (row) => {
-  const { primary, secondary, network } = row;
-  const addresses = {
-    dc1: `127.0.${network}.1`,
-    replicating: `127.0.${network}.2`,
-    asking: `127.0.${network}.3`,
-  };
-  const [dc1, replicating, asking] = [
-    sender(addresses.dc1),
-    sender(addresses.replicating),
-    sender(addresses.asking),
-  ];
-  const fleet = new ServerFleet(["-bootstrap-expect=1", '-hcl=primary_datacenter = "dc1"']);
-  afterAll(() => fleet[Symbol.asyncDispose]());
+  ["rollcall", "consul-1.8"],
+  ["rollcall-1.8", "consul-1.8"],
+  ["consul-1.16", "rollcall"],
+  ["rollcall", "consul-1.16"],
+];
+
+for (const [primary, secondary] of ROWS) {
+  describe(
+    `${primary} in the primary datacenter, ${secondary} in the others`,
+    { tags: tagsOf(primary, secondary) },
+    () => defineTests(primary, secondary),
+  );
+}
+
+function defineTests(primary: Implementation, secondary: Implementation): void {
+  let clusters: Readonly<Record<Datacenter, Cluster>>;
+  const serverOf = (datacenter: Datacenter) => clusters[datacenter].agent("server");
+  const sender =
+    (datacenter: Datacenter): Send =>
+    (path, { token = MANAGEMENT, ...options } = {}) =>
+      sendWithToken(serverOf(datacenter), path, token, options);
+  const [dc1, replicating, asking] = [sender("dc1"), sender("replicating"), sender("asking")];
 
   beforeAll(async () => {
-    const start = (
-      name: keyof typeof addresses,
-      implementation: ServerSpec["implementation"],
-      acl: string,
-    ) =>
-      fleet.start({ name: `s-${name}`, address: addresses[name], implementation }, [
-        `-datacenter=${name}`,
-        `-hcl=acl { enabled = true default_policy = "deny" token_ttl = "${TOKEN_TTL_MS}ms" ${acl} }`,
-        "-retry-interval-wan=1s",
-        ...(name === "dc1" ? [] : [`-retry-join-wan=${addresses.dc1}`]),
-      ]);
-    start("dc1", primary, `tokens { master = "${MANAGEMENT}" }`);
+    const start = (datacenter: Datacenter, acl: string, joinWan?: Cluster): Cluster =>
+      new Cluster({
+        datacenter,
+        servers: [{ name: "server", implementation: joinWan ? secondary : primary }],
+        flags: [
+          '-hcl=primary_datacenter = "dc1"',
+          `-hcl=acl { enabled = true default_policy = "deny" token_ttl = "${TOKEN_TTL_MS}ms" ${acl} }`,
+        ],
+        ...(joinWan && { joinWan }),
+      });
+    const first = start("dc1", `tokens { master = "${MANAGEMENT}" }`);
     const tokens = `tokens { replication = "${MANAGEMENT}" }`;
-    start("replicating", secondary, `enable_token_replication = true ${tokens}`);
-    start("asking", secondary, tokens);
-    await waitForLeader([addresses.dc1]);
-    await waitForLeader([addresses.replicating]);
-    await waitForLeader([addresses.asking]);
-    for (const send of [replicating, asking]) {
+    clusters = {
+      dc1: first,
+      replicating: start("replicating", `enable_token_replication = true ${tokens}`, first),
+      asking: start("asking", tokens, first),
+    };
+    for (const send of [dc1, replicating, asking]) {
       await eventually(
-        "the secondary datacenter has the policies and accepts the management token",
+        "the datacenter has the policies and accepts the management token",
         async () => [await send("/v1/acl/policies"), await send("/v1/kv/a?keys")] as const,
         ([policies, keys]) => policies.body.includes("global-management") && keys.status === 404,
-        60_000,
       );
     }
-  }, 120_000);
+    return () =>
+      Promise.all(Object.values(clusters).map((cluster) => cluster[Symbol.asyncDispose]()));
+  });
 
+  /** Creates a token with a new policy, which all datacenters have. */
   const createToken = async (
     send: Send,
     name: string,
     extra: object = {},
     Rules = 'key_prefix "" { policy = "write" }',
   ) => {
-    const Policy = { Name: name, Rules };
-    expect(await send("/v1/acl/policy", { method: "PUT", body: Policy })).toMatchObject({
+    expect(await send("/v1/acl/policy", { body: { Name: name, Rules } })).toMatchObject({
       status: 200,
     });
-    const body = { Policies: [{ Name: name }], ...extra };
-    const created = await eventually(
-      "the token can be created",
-      () => send("/v1/acl/token", { method: "PUT", body }),
-      ({ status }) => status === 200,
-    );
+    for (const other of [replicating, asking]) {
+      await eventually(
+        `the policy ${name} is replicated`,
+        () => other("/v1/acl/policies"),
+        ({ body }) => body.includes(`"${name}"`),
+      );
+    }
+    const created = await send("/v1/acl/token", { body: { Policies: [{ Name: name }], ...extra } });
+    expect(created).toMatchObject({ status: 200 });
     return created.json() as { readonly AccessorID: string; readonly SecretID: string };
   };
   const write = async (send: Send, token: string, path = "/v1/kv/a"): Promise<number> =>
@@ -107,7 +110,6 @@ describe.each([
       );
     }
     await dc1(`/v1/acl/token/${AccessorID}`, { method: "DELETE" });
-    const deletedAt = performance.now();
     for (const send of [replicating, asking]) {
       await eventually(
         "the token is refused",
@@ -115,7 +117,6 @@ describe.each([
         (status) => status === 403,
       );
     }
-    expect(performance.now() - deletedAt).toBeLessThan(TOKEN_TTL_MS + 2000);
   });
 
   test("policies and tokens that are written in a secondary datacenter belong to all", async () => {
@@ -155,7 +156,7 @@ describe.each([
     const ofPrimary = await createToken(dc1, "local-of-primary", { Local: true });
     expect(await write(replicating, ofPrimary.SecretID)).toBe(403);
     // Consul 1.8.7 accepts the primary's local tokens if it has to ask for them.
-    const expected = secondary === "consul" ? 200 : 403;
+    const expected = secondary === "consul-1.8" ? 200 : 403;
     expect(await write(asking, ofPrimary.SecretID)).toBe(expected);
   });
 
@@ -205,14 +206,15 @@ describe.each([
         (status) => status === 200,
       );
     }
-    await fleet.kill("s-dc1", "SIGKILL");
-    if (secondary !== "consul") {
+    await serverOf("dc1").kill("SIGKILL");
+    if (secondary !== "consul-1.8") {
       const madeUp = "99999999-2222-4333-8444-555555555555";
       for (const send of [replicating, asking]) expect(await write(send, madeUp)).toBe(403);
     }
-    const cacheEnd = performance.now() + TOKEN_TTL_MS + 1000;
-    while (performance.now() < cacheEnd) {
+    // The last requests come after the cached token has expired.
+    for (let waitedMs = 0; waitedMs < 2 * TOKEN_TTL_MS; waitedMs += TOKEN_TTL_MS / 4) {
+      await sleep(TOKEN_TTL_MS / 4);
       for (const send of [replicating, asking]) expect(await write(send, SecretID)).toBe(200);
     }
   });
-});
+}

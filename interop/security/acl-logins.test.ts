@@ -1,30 +1,27 @@
 /**
  * Sends the same logins to a Consul server and to a Rollcall server, which use the same identity providers: key sets, an
  * OpenID Connect issuer, and a stand-in for the Kubernetes API.
+ * @module-tag consul-1_8
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { TestServer } from "../../src/http/testkit.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../src/server/access/testkit.ts";
 import { pemOf, publicJwk, signJwt, type JwtOptions } from "../../src/server/login/testkit.ts";
 import { startAclServer } from "../consul-1.8/acl-server.ts";
-import { eventually, http, Program } from "../harness/testkit.ts";
+import { eventually, nextAddress, startDevAgent, type AgentProcess } from "../harness/index.ts";
 
-const CONSUL = "127.0.32.71";
-const PROVIDER = "127.0.32.73";
+const PROVIDER = nextAddress();
 const SERVERS = ["consul", "rollcall"] as const;
 const ISSUER = `http://${PROVIDER}:8080`;
-/** Address of the stand-in for the Kubernetes API. The certificate is valid only for this one. */
-const KUBERNETES = "https://127.0.0.1:38443";
 
 const certificate = (name: string): string =>
   readFileSync(new URL(`../../src/platform/node/testdata/${name}`, import.meta.url), "utf8");
-const directory = mkdtempSync(join(tmpdir(), "rollcall-acl-"));
 const listening: Server[] = [];
 const documents: Record<string, unknown> = {
   "/jwks": {
@@ -32,7 +29,9 @@ const documents: Record<string, unknown> = {
   },
   "/.well-known/openid-configuration": { issuer: ISSUER, jwks_uri: `${ISSUER}/jwks` },
 };
-let consul: Program;
+/** The URL of the stand-in for the Kubernetes API. */
+let kubernetes: string;
+let consul: AgentProcess;
 let rollcall: TestServer;
 
 interface Response {
@@ -53,7 +52,7 @@ async function call(
     headers,
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   };
-  if (server === "consul") return http(CONSUL, path, options);
+  if (server === "consul") return consul.request(path, options);
   const response = await rollcall.send({ path, ...options });
   return { ...response, body: Buffer.from(response.body, "latin1").toString() };
 }
@@ -65,14 +64,13 @@ beforeAll(async () => {
     response.end(JSON.stringify(document ?? {}));
   };
   const tls = { key: certificate("server.key"), cert: certificate("server.pem") };
-  listening.push(createServer(respond), createTlsServer(tls, respond) as Server);
-  await new Promise<void>((resolve) => listening[0]?.listen(8080, PROVIDER, resolve));
-  await new Promise<void>((resolve) => listening[1]?.listen(38443, "127.0.0.1", resolve));
-  const file = join(directory, "acl.json");
-  const acl = { enabled: true, default_policy: "deny", tokens: { master: MANAGEMENT_SECRET } };
-  writeFileSync(file, JSON.stringify({ acl }));
-  const flags = [`-bind=${CONSUL}`, `-client=${CONSUL}`, `-config-file=${file}`];
-  consul = new Program(["consul", "agent", "-dev", ...flags]);
+  // The certificate is valid only for this address.
+  const api = createTlsServer(tls, respond).listen(0, "127.0.0.1");
+  listening.push(createServer(respond).listen(8080, PROVIDER), api);
+  await Promise.all(listening.map((server) => once(server, "listening")));
+  kubernetes = `https://127.0.0.1:${(api.address() as AddressInfo).port}`;
+  const acl = `enabled = true default_policy = "deny" tokens { master = "${MANAGEMENT_SECRET}" }`;
+  consul = await startDevAgent({ implementation: "consul-1.8", flags: [`-hcl=acl { ${acl} }`] });
   rollcall = await startAclServer(ACL_CONFIG, "1.8", nodePlatform());
   for (const server of SERVERS) {
     await eventually(
@@ -84,10 +82,8 @@ beforeAll(async () => {
   }
 });
 afterAll(async () => {
-  await consul[Symbol.asyncDispose]();
   await rollcall[Symbol.asyncDispose]();
   for (const provider of listening) provider.close();
-  rmSync(directory, { recursive: true });
 });
 
 interface Rule {
@@ -96,8 +92,20 @@ interface Rule {
   readonly selector?: string;
 }
 
-const nowS = Math.floor(Date.now() / 1000);
-const TIMES = { exp: nowS + 600, iat: nowS };
+/** Stands for the time at which `signNow` signs a token, in seconds. */
+const NOW = 1_000_000_000;
+
+/** Signs a token, after moving the times around `NOW` to the present. */
+function signNow(claims: object, options?: JwtOptions): string {
+  const shiftS = Math.floor(Date.now() / 1000) - NOW;
+  const shifted = Object.entries(claims).map(([name, value]: [string, unknown]) => {
+    const isTime = typeof value === "number" && Math.abs(value - NOW) < 86_400;
+    return [name, isTime ? value + shiftS : value] as const;
+  });
+  return signJwt(Object.fromEntries(shifted), options);
+}
+
+const TIMES = { exp: NOW + 600, iat: NOW };
 const MAPPINGS = {
   ClaimMappings: { sub: "name", num: "num", "/a/b": "deep", "/l/0": "first", "/x~1y": "escaped" },
   ListClaimMappings: { groups: "groups" },
@@ -174,18 +182,18 @@ const TOKENS: ReadonlyArray<TokenCase> = [
   ["a critical extension", TIMES, { header: { crit: ["x"], x: 1 } }],
   ["an unencoded payload", TIMES, { header: { b64: false } }],
   ["no times", {}, {}],
-  ["expired within the leeway", { exp: nowS - 30, iat: nowS - 500 }, {}],
-  ["expired", { exp: nowS - 90, iat: nowS - 500 }, {}],
-  ["expires before 1970", { exp: -5, iat: nowS }, {}],
-  ["not yet valid, within the leeway", { ...TIMES, nbf: nowS + 30 }, {}],
-  ["not yet valid", { ...TIMES, nbf: nowS + 90 }, {}],
-  ["issued in the future", { ...TIMES, iat: nowS + 90, nbf: nowS }, {}],
-  ["only issued", { iat: nowS - 180 }, {}],
-  ["only issued, long ago", { iat: nowS - 240 }, {}],
-  ["only nbf", { nbf: nowS }, {}],
-  ["only exp", { exp: nowS + 180 }, {}],
-  ["only a distant exp", { exp: nowS + 240 }, {}],
-  ["null and fractions as times", { exp: nowS + 60.5, nbf: null, iat: 0 }, {}],
+  ["expired within the leeway", { exp: NOW - 30, iat: NOW - 500 }, {}],
+  ["expired", { exp: NOW - 90, iat: NOW - 500 }, {}],
+  ["expires before 1970", { exp: -5, iat: NOW }, {}],
+  ["not yet valid, within the leeway", { ...TIMES, nbf: NOW + 30 }, {}],
+  ["not yet valid", { ...TIMES, nbf: NOW + 90 }, {}],
+  ["issued in the future", { ...TIMES, iat: NOW + 90, nbf: NOW }, {}],
+  ["only issued", { iat: NOW - 180 }, {}],
+  ["only issued, long ago", { iat: NOW - 240 }, {}],
+  ["only nbf", { nbf: NOW }, {}],
+  ["only exp", { exp: NOW + 180 }, {}],
+  ["only a distant exp", { exp: NOW + 240 }, {}],
+  ["null and fractions as times", { exp: NOW + 60.5, nbf: null, iat: 0 }, {}],
   ["an audience", { ...TIMES, aud: "a" }, {}],
   ["no audience in a list", { ...TIMES, aud: [] }, {}],
 ];
@@ -199,7 +207,7 @@ describe.each([
     method = await createMethod("jwt", config, [{}]);
   });
   test.each(TOKENS)("%s", async (_, claims, options) => {
-    await expectEqualLogins(method, signJwt({ sub: "web", ...claims }, options));
+    await expectEqualLogins(method, signNow({ sub: "web", ...claims }, options));
   });
   test.each(["", "x", "a.b", "a.b.c", "a.b.c.d", "!.e30.AA", "e30.!!.AA", "e30.e30.A="])(
     "%j",
@@ -223,13 +231,13 @@ describe("uses a token of an issuer like Consul", () => {
     ["ES256", ISSUED, { alg: "ES256", key: "ec" }],
     ["signed with another key", ISSUED, { key: "otherRsa" }],
   ] as readonly TokenCase[])("%s", async (_, claims, options) => {
-    await expectEqualLogins(method, signJwt({ sub: "web", ...claims }, options));
+    await expectEqualLogins(method, signNow({ sub: "web", ...claims }, options));
   });
   test.each([
-    ["expired within the leeway", { ...ISSUED, exp: nowS - 1 }, {}],
-    ["without expiration", { iat: nowS, iss: ISSUER }, {}],
+    ["expired within the leeway", { ...ISSUED, exp: NOW - 1 }, {}],
+    ["without expiration", { iat: NOW, iss: ISSUER }, {}],
   ] as readonly TokenCase[])("refuses %s, with a shorter text", async (_, claims) => {
-    const BearerToken = signJwt({ sub: "web", ...claims });
+    const BearerToken = signNow({ sub: "web", ...claims });
     for (const server of SERVERS) {
       const login = { AuthMethod: method, BearerToken };
       const { status, body } = await call(server, "POST", "/v1/acl/login", login);
@@ -239,7 +247,7 @@ describe("uses a token of an issuer like Consul", () => {
   test("checks the audiences", async () => {
     const bound = await createMethod("jwt", { ...DISCOVERY, BoundAudiences: ["a", "b"] }, [{}]);
     for (const aud of [undefined, "b", ["c", "a"], "c"]) {
-      await expectEqualLogins(bound, signJwt({ ...ISSUED, aud }));
+      await expectEqualLogins(bound, signNow({ ...ISSUED, aud }));
     }
   });
 });
@@ -257,7 +265,7 @@ test("checks issuer and audiences like Consul", async () => {
     { aud: "a" },
     { iss: "you", aud: "b" },
   ]) {
-    await expectEqualLogins(method, signJwt({ ...TIMES, ...claims }));
+    await expectEqualLogins(method, signNow({ ...TIMES, ...claims }));
   }
 });
 
@@ -265,12 +273,12 @@ test("uses the configured leeways like Consul", async () => {
   const [SECOND, none] = [1e9, -1];
   const without = { ExpirationLeeway: none, NotBeforeLeeway: none, ClockSkewLeeway: none };
   const strict = await createMethod("jwt", { ...STATIC, ...without }, [{}]);
-  for (const claims of [{ iat: nowS - 9 }, { exp: nowS + 99 }, { exp: nowS - 3, iat: nowS - 9 }]) {
-    await expectEqualLogins(strict, signJwt(claims));
+  for (const claims of [{ iat: NOW - 9 }, { exp: NOW + 99 }, { exp: NOW - 3, iat: NOW - 9 }]) {
+    await expectEqualLogins(strict, signNow(claims));
   }
   const long = { ExpirationLeeway: 1000 * SECOND, ClockSkewLeeway: 1 * SECOND };
   const lax = await createMethod("jwt", { ...STATIC, ...long }, [{}]);
-  for (const iat of [nowS - 900, nowS - 1100]) await expectEqualLogins(lax, signJwt({ iat }));
+  for (const iat of [NOW - 900, NOW - 1100]) await expectEqualLogins(lax, signNow({ iat }));
 });
 
 type BindingCase = readonly [rules: Rule | readonly Rule[], claims: object];
@@ -320,7 +328,7 @@ test.each([
   [[{ name: "ok" }, { name: "${value.name}" }], { sub: "a b" }],
 ] as readonly BindingCase[])("binding rules work like in Consul: %j %j", async (rules, claims) => {
   const method = await createMethod("jwt", STATIC, [rules].flat());
-  await expectEqualLogins(method, signJwt({ ...TIMES, ...claims }));
+  await expectEqualLogins(method, signNow({ ...TIMES, ...claims }));
 });
 
 test("describes tokens like Consul, and sets their lifetime and locality", async () => {
@@ -329,7 +337,7 @@ test("describes tokens like Consul, and sets their lifetime and locality", async
     TokenLocality: "global",
   });
   for (const Meta of [undefined, {}, { b: "<1>", a: 'é"' }]) {
-    expect(await expectEqualLogins(method, signJwt(TIMES), { Meta })).toMatchObject({
+    expect(await expectEqualLogins(method, signNow(TIMES), { Meta })).toMatchObject({
       ServiceIdentities: [{ ServiceName: "x" }],
       Local: false,
       lifetimeMs: 300_000,
@@ -337,7 +345,7 @@ test("describes tokens like Consul, and sets their lifetime and locality", async
   }
   const { body } = await call("rollcall", "POST", "/v1/acl/login", {
     AuthMethod: method,
-    BearerToken: signJwt(TIMES),
+    BearerToken: signNow(TIMES),
   });
   const { SecretID } = JSON.parse(body) as { readonly SecretID: string };
   expect(await call("rollcall", "GET", "/v1/acl/token/self", undefined, SecretID)).toMatchObject({
@@ -352,12 +360,12 @@ test("describes tokens like Consul, and sets their lifetime and locality", async
 describe("kubernetes", () => {
   const REVIEW = "/apis/authentication.k8s.io/v1/tokenreviews";
   const ACCOUNT = "/api/v1/namespaces/default/serviceaccounts/web";
-  const token = signJwt({ sub: "x" });
+  const token = signNow({ sub: "x" });
   const WEB = { username: "system:serviceaccount:default:web", uid: "u1" };
   const metadata = { name: "web", namespace: "default", uid: "u2" };
   let method: string;
   beforeAll(async () => {
-    const Config = { Host: KUBERNETES, CACert: certificate("ca.pem"), ServiceAccountJWT: token };
+    const Config = { Host: kubernetes, CACert: certificate("ca.pem"), ServiceAccountJWT: token };
     method = await createMethod("kubernetes", Config, [
       {
         name: "${serviceaccount.name}-${serviceaccount.namespace}-${serviceaccount.uid}",
@@ -392,7 +400,7 @@ describe("kubernetes", () => {
 test("refuses the settings that Consul refuses", async () => {
   const json = { JWKSCACert: "zz" };
   for (const [Type, Config] of [
-    ["jwt", { JWKSURL: "http://127.0.32.73:1/x" }, {}],
+    ["jwt", { JWKSURL: `http://${PROVIDER}:1/x` }, {}],
     ["jwt", { JWKSURL: "file:///etc/passwd" }, {}],
     ["jwt", { JWKSURL: `${ISSUER}/jwks`, ...json }, {}],
     ["jwt", { ...STATIC, ...json }, {}],

@@ -1,10 +1,15 @@
 /** Client agents with ACLs and servers of the other implementation: tokens work on both sides. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_VERSIONS } from "../harness/consul-versions.ts";
-import { ServerFleet, waitForLeader } from "../harness/server-fleet.ts";
-import { eventually, http, type HttpResponse } from "../harness/testkit.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import {
+  eventually,
+  startCluster,
+  tagsOf,
+  type AgentProcess,
+  type HttpResponse,
+  type Implementation,
+} from "../harness/index.ts";
+import { MANAGEMENT, sendWithToken, waitForAcls, type SendOptions } from "./send-with-token.ts";
 
-const ROOT = "11111111-2222-4333-8444-555555555555";
 const TOKEN = "33333333-2222-4333-8444-555555555555";
 const UNKNOWN = "99999999-2222-4333-8444-555555555555";
 const ACL = `enabled = true default_policy = "deny" token_ttl = "1s"`;
@@ -14,56 +19,54 @@ const RULES = [
   'node_prefix "" { policy = "read" }',
 ].join(" ");
 
-describe.each(
-  CONSUL_VERSIONS.flatMap(({ programs: { consul, rollcall } }) => [
-    [rollcall, consul, "127.0.35"] as const,
-    [consul, rollcall, "127.0.36"] as const,
-  ]),
-)("a client agent of %s with a server of %s", (client, server, net) => {
-  const [SERVER, CLIENT] = [`${net}.1`, `${net}.2`];
-  const fleet = new ServerFleet([]);
-  afterAll(() => fleet[Symbol.asyncDispose]());
+for (const consul of ["consul-1.8", "consul-1.16"] as const) {
+  const options = { tags: tagsOf(consul) };
+  describe(`a client agent of rollcall with a server of ${consul}`, options, () =>
+    defineTests("rollcall", consul),
+  );
+  describe(`a client agent of ${consul} with a server of rollcall`, options, () =>
+    defineTests(consul, "rollcall"),
+  );
+}
 
-  const send = (
-    path: string,
-    token: string,
-    { host = CLIENT, body }: { readonly host?: string; readonly body?: object } = {},
-  ): Promise<HttpResponse> => {
-    const headers = token === "" ? {} : { "X-Consul-Token": token };
-    const write = body === undefined ? {} : { method: "PUT", body: JSON.stringify(body) };
-    return http(host, path, { headers, ...write });
-  };
+function defineTests(clientProgram: Implementation, serverProgram: Implementation): void {
+  let server: AgentProcess;
+  let client: AgentProcess;
+
+  const send = (path: string, token: string, options?: SendOptions): Promise<HttpResponse> =>
+    sendWithToken(client, path, token, options);
   const statusOf = async (path: string, token: string): Promise<number> =>
     (await send(path, token)).status;
 
   beforeAll(async () => {
-    fleet.start({ name: "server", address: SERVER, implementation: server }, [
-      "-bootstrap-expect=1",
-      `-hcl=acl { ${ACL} tokens { master = "${ROOT}" agent = "${ROOT}" } }`,
-    ]);
-    await waitForLeader([SERVER]);
-    fleet.startClient({ name: "client", address: CLIENT, implementation: client }, [
-      `-retry-join=${SERVER}`,
-      `-hcl=acl { ${ACL} tokens { agent = "${ROOT}" } }`,
-    ]);
-    await waitForLeader([SERVER, CLIENT]);
-    const Policies = [{ Name: "p" }];
-    const onServer = { host: SERVER };
-    await eventually(
-      "the management token exists",
-      () => send("/v1/acl/policy", ROOT, { ...onServer, body: { Name: "p", Rules: RULES } }),
-      ({ status }) => status === 200,
-    );
-    await send("/v1/acl/role", ROOT, { ...onServer, body: { Name: "r", Policies } });
-    const body = { SecretID: TOKEN, Roles: [{ Name: "r" }] };
-    expect(await send("/v1/acl/token", ROOT, { ...onServer, body })).toMatchObject({ status: 200 });
+    const cluster = await startCluster({
+      servers: [serverProgram],
+      serverFlags: [
+        `-hcl=acl { ${ACL} tokens { master = "${MANAGEMENT}" agent = "${MANAGEMENT}" } }`,
+      ],
+      clientFlags: [`-hcl=acl { ${ACL} tokens { agent = "${MANAGEMENT}" } }`],
+    });
+    server = cluster.agent("s1");
+    await waitForAcls(server);
+    for (const [kind, body] of Object.entries({
+      policy: { Name: "p", Rules: RULES },
+      role: { Name: "r", Policies: [{ Name: "p" }] },
+      token: { SecretID: TOKEN, Roles: [{ Name: "r" }] },
+    })) {
+      expect(await sendWithToken(server, `/v1/acl/${kind}`, MANAGEMENT, { body })).toMatchObject({
+        status: 200,
+      });
+    }
+    client = cluster.addClient(clientProgram);
+    await cluster.waitForLeader();
     // A client of Consul starts in the mode for servers before version 1.4.
     await eventually(
       "the client knows the ACL mode of the servers",
       () => statusOf("/v1/agent/self", TOKEN),
       (status) => status === 200,
     );
-  }, 60_000);
+    return () => cluster[Symbol.asyncDispose]();
+  });
 
   test("the client authorizes its own requests", async () => {
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
@@ -94,22 +97,23 @@ describe.each(
 
   test("the client fires events, and the server saves snapshots, with permission only", async () => {
     expect((await send("/v1/event/fire/x", TOKEN, { body: {} })).status).toBe(403);
-    expect((await send("/v1/event/fire/x", ROOT, { body: {} })).status).toBe(200);
-    expect([await statusOf("/v1/snapshot", TOKEN), await statusOf("/v1/snapshot", ROOT)]).toEqual([
-      403, 200,
-    ]);
+    expect((await send("/v1/event/fire/x", MANAGEMENT, { body: {} })).status).toBe(200);
+    expect([
+      await statusOf("/v1/snapshot", TOKEN),
+      await statusOf("/v1/snapshot", MANAGEMENT),
+    ]).toEqual([403, 200]);
   });
 
   test("without servers, known tokens keep their permissions", async () => {
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
-    await fleet.kill("server", "SIGKILL");
+    await server.kill("SIGKILL");
     await eventually(
       "the server is no longer known",
-      async () => (await http(CLIENT, "/v1/status/leader")).status,
+      async () => (await client.request("/v1/status/leader")).status,
       (status) => status !== 200,
     );
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
-    if (client !== "consul")
+    if (clientProgram !== "consul-1.8")
       expect(await statusOf("/v1/agent/self", UNKNOWN.replace("9", "8"))).toBe(403);
   });
-});
+}

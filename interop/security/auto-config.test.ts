@@ -3,29 +3,27 @@
  * asks, and the leader to which that server forwards the request.
  */
 import { generateKeyPairSync, sign } from "node:crypto";
-import { copyFileSync, mkdirSync } from "node:fs";
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
-import { CONSUL_VERSIONS } from "../harness/consul-versions.ts";
-import { ServerFleet, type Implementation, type ServerSpec } from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import {
+  AgentProcess,
+  Certificates,
+  Cluster,
+  createDirectory,
+  eventually,
+  nextAddress,
+  tagsOf,
+  type Implementation,
+} from "../harness/index.ts";
+import { MANAGEMENT, sendWithToken, waitForAcls } from "./send-with-token.ts";
 
-const MANAGEMENT = { headers: { "X-Consul-Token": "11111111-2222-4333-8444-555555555555" } };
 const GOSSIP_KEY = Buffer.alloc(32, 7).toString("base64");
-/** By the program of the leader. The other server runs the other program. */
-const CLUSTERS = {
-  consul: { leader: "127.0.42.1", follower: "127.0.42.2" },
-  rollcall: { leader: "127.0.42.3", follower: "127.0.42.4" },
-} as const;
-/** By the program of the leader, then that of the client. */
-const CLIENTS = {
-  "consul consul": "127.0.42.5",
-  "consul rollcall": "127.0.42.6",
-  "rollcall consul": "127.0.42.7",
-  "rollcall rollcall": "127.0.42.8",
-} as const;
-type Pair = keyof typeof CLIENTS;
+
+type Product = "consul" | "rollcall";
+/** The program of the leader, then that of the client. */
+const PAIRS = ["consul consul", "consul rollcall", "rollcall consul", "rollcall rollcall"] as const;
+type Pair = (typeof PAIRS)[number];
 
 const issuer = generateKeyPairSync("ec", { namedCurve: "P-256" });
 const publicKey = issuer.publicKey.export({ type: "spki", format: "pem" }).toString();
@@ -34,38 +32,42 @@ function introToken(node: string): string {
   const encode = (value: unknown): string =>
     Buffer.from(JSON.stringify(value)).toString("base64url");
   const iat = Math.floor(Date.now() / 1000);
-  const claims = { iss: "interop", aud: "consul", iat, exp: iat + 600, node };
+  const claims = { iss: "interop", aud: "consul", iat, exp: iat + 3600, node };
   const signed = `${encode({ alg: "ES256", typ: "JWT" })}.${encode(claims)}`;
   const key = { key: issuer.privateKey, dsaEncoding: "ieee-p1363" } as const;
   return `${signed}.${sign("sha256", Buffer.from(signed), key).toString("base64url")}`;
 }
 
-const programsOf = (pair: Pair) => pair.split(" ") as [Implementation, Implementation];
+const programsOf = (pair: Pair) => pair.split(" ") as [Product, Product];
 const nodeOf = (pair: Pair): string => pair.replace(" ", "-");
 
-describe.each(CONSUL_VERSIONS)("with Consul $version", ({ programs }) => {
+for (const consul of ["consul-1.8", "consul-1.16"] as const) {
+  describe(`with ${consul}`, { tags: tagsOf("consul-1.8", consul) }, () =>
+    defineTests({ consul, rollcall: "rollcall" }),
+  );
+}
+
+function defineTests(programs: Readonly<Record<Product, Implementation>>): void {
   const certificates = new Certificates();
-  const fleet = new ServerFleet([]);
-  afterAll(async () => {
-    await fleet[Symbol.asyncDispose]();
-    certificates[Symbol.dispose]();
-  });
+  /** By the program of the leader, s1. The other server runs the other program. */
+  let clusters: Readonly<Record<Product, Cluster>>;
+  let clients: Readonly<Record<Pair, AgentProcess>>;
 
-  const specOf = (pair: Pair, kind = programsOf(pair)[1]) => ({
-    name: nodeOf(pair),
-    address: CLIENTS[pair],
-    implementation: programs[kind],
-  });
-
-  function startClient(spec: ServerSpec, pair: Pair, token: string): void {
-    const hcl = `${certificates.ca} verify_outgoing = true ports { https = 8501 }
+  const clientFlags = (server: AgentProcess, address: string, token: string): string[] => [
+    `-hcl=${certificates.ca} verify_outgoing = true ports { https = 8501 }
     auto_config {
       enabled = true
       intro_token = "${token}"
-      server_addresses = ["${CLUSTERS[programsOf(pair)[0]].follower}"]
-      ip_sans = ["${CLIENTS[pair]}"]
-    }`;
-    fleet.startClient(spec, [`-hcl=${hcl}`]);
+      server_addresses = ["${server.address}"]
+      ip_sans = ["${address}"]
+    }`,
+  ];
+
+  function startClient(pair: Pair): AgentProcess {
+    const [leader, client] = programsOf(pair);
+    const [name, address] = [nodeOf(pair), nextAddress()];
+    const flags = clientFlags(clusters[leader].agent("s2"), address, introToken(name));
+    return new AgentProcess("client", { name, address, implementation: programs[client], flags });
   }
 
   beforeAll(async () => {
@@ -77,7 +79,7 @@ describe.each(CONSUL_VERSIONS)("with Consul $version", ({ programs }) => {
     acl {
       enabled = true
       default_policy = "deny"
-      tokens { master = "${MANAGEMENT.headers["X-Consul-Token"]}" agent = "${MANAGEMENT.headers["X-Consul-Token"]}" }
+      tokens { master = "${MANAGEMENT}" agent = "${MANAGEMENT}" }
     }
     auto_config { authorization { enabled = true static {
       jwt_validation_pub_keys = [<<PEM
@@ -88,45 +90,44 @@ ${publicKey}PEM
       claim_mappings { node = "node_name" }
       claim_assertions = ["value.node_name == \\"$\{node}\\""]
     } } }`;
-    for (const implementation of ["consul", "rollcall"] as const) {
-      const { leader, follower } = CLUSTERS[implementation];
-      const other = implementation === "consul" ? "rollcall" : "consul";
-      const flags = [`-hcl=${hcl}`];
-      fleet.start(
-        { name: `l-${implementation}`, address: leader, implementation: programs[implementation] },
-        [...flags, "-bootstrap"],
-      );
-      fleet.start({ name: `f-${other}`, address: follower, implementation: programs[other] }, [
-        ...flags,
-        `-retry-join=${leader}`,
-      ]);
-    }
-    for (const pair of Object.keys(CLIENTS) as Pair[]) {
-      startClient(specOf(pair), pair, introToken(nodeOf(pair)));
-    }
-  }, 60_000);
+    // The first server stays the leader on a busy machine.
+    const flags = [`-hcl=${hcl}`, "-hcl=performance { raft_multiplier = 5 }"];
+    const start = (...servers: Implementation[]) =>
+      new Cluster({ servers, flags, bootstrap: "first" });
+    clusters = {
+      consul: start(programs.consul, programs.rollcall),
+      // In the default mode, the leader would use features that exclude a server of Consul 1.8.
+      rollcall: start(
+        programs.consul === "consul-1.8" ? "rollcall-1.8" : "rollcall",
+        programs.consul,
+      ),
+    };
+    // Clients wait longer after each failed attempt.
+    const servers = Object.values(clusters).flatMap(({ agents }) => agents);
+    await waitForAcls(...servers);
+    clients = Object.fromEntries(PAIRS.map((pair) => [pair, startClient(pair)])) as typeof clients;
+    return () =>
+      Promise.all([...servers, ...Object.values(clients)].map((agent) => agent.kill("SIGKILL")));
+  });
 
   /** Waits until the client accepts tokens: its own calls then have a certificate that the servers accept. */
   async function describeClient(pair: Pair): Promise<object> {
     const { body } = await eventually(
       `${pair} accepts a token`,
-      () => http(CLIENTS[pair], "/v1/agent/self", MANAGEMENT),
+      () => sendWithToken(clients[pair], "/v1/agent/self", MANAGEMENT),
       ({ status }) => status === 200,
-      60_000,
     );
     return JSON.parse(body) as object;
   }
 
-  test.each(Object.keys(CLIENTS) as Pair[])(
+  test.each(PAIRS)(
     "%s: the leader of the first program configures a client of the second",
-    { timeout: 90_000 },
     async (pair) => {
-      const { leader } = CLUSTERS[programsOf(pair)[0]];
+      const leader = clusters[programsOf(pair)[0]].agent("s1");
       await eventually(
         `${pair} is registered`,
-        () => http(leader, `/v1/catalog/node/${nodeOf(pair)}`, MANAGEMENT),
-        ({ body }) => body.includes(CLIENTS[pair]),
-        60_000,
+        () => sendWithToken(leader, `/v1/catalog/node/${nodeOf(pair)}`, MANAGEMENT),
+        ({ body }) => body.includes(clients[pair].address),
       );
       const described = await describeClient(pair);
       expect(described).toMatchObject({
@@ -144,35 +145,30 @@ ${publicKey}PEM
     ["rollcall", "consul"],
   ] as const)(
     "the configuration that %s has stored is valid for %s, without a valid JWT",
-    { timeout: 90_000 },
     async (before, after) => {
       const pair: Pair = `rollcall ${before}`;
-      const [from, to] = [specOf(pair, before), specOf(pair, after)];
-      await fleet.kill(nodeOf(pair), "SIGTERM");
-      const fileOf = (spec: ServerSpec): string =>
-        join(fleet.dataDirectory(spec), "auto-config.json");
-      mkdirSync(fleet.dataDirectory(to), { recursive: true });
-      copyFileSync(fileOf(from), fileOf(to));
-      startClient(to, pair, "none");
+      const client = clients[pair];
+      await client.kill("SIGTERM");
+      const dataDirectory = createDirectory();
+      const file = "auto-config.json";
+      copyFileSync(join(client.dataDirectory, file), join(dataDirectory, file));
+      const flags = clientFlags(clusters.rollcall.agent("s2"), client.address, "none");
+      client.start({ implementation: programs[after], dataDirectory, flags });
       expect(await describeClient(pair)).toMatchObject({ DebugConfig: { ACLsEnabled: true } });
     },
   );
 
   test("both programs refuse the token of another node with the same text", async () => {
     const refusal = "Permission denied: Failed JWT claim assertion";
-    const address = "127.0.42.9";
-    for (const { leader } of Object.values(CLUSTERS)) {
-      const hcl = `${certificates.ca} verify_outgoing = true auto_config {
-      enabled = true intro_token = "${introToken("web")}" server_addresses = ["${leader}"]
-    }`;
-      const spec = { name: "other", address, implementation: programs.rollcall };
-      const program = fleet.startClient(spec, [`-hcl=${hcl}`]);
+    for (const cluster of Object.values(clusters)) {
+      const address = nextAddress();
+      const flags = clientFlags(cluster.agent("s1"), address, introToken("web"));
+      await using client = new AgentProcess("client", { name: "other", address, flags });
       await eventually(
         "the refusal",
-        async () => program.output,
+        async () => client.output,
         (log) => log.includes(refusal),
       );
-      await fleet.kill("other", "SIGKILL");
     }
   });
-});
+}

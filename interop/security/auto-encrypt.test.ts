@@ -1,75 +1,66 @@
 /**
  * Client agents without certificate files (`auto_encrypt`): servers of both programs issue certificates to client agents of
  * both, and accept no other connections.
+ * @module-tag consul-1_8
  */
 import { connect } from "node:tls";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
-import { ServerFleet, type Implementation } from "../harness/server-fleet.ts";
-import { eventually, http } from "../harness/testkit.ts";
+import { beforeAll, expect, test } from "vitest";
+import {
+  AgentProcess,
+  Certificates,
+  eventually,
+  http,
+  nextAddress,
+  startCluster,
+} from "../harness/index.ts";
+import { waitForCa } from "./wait-for-ca.ts";
 
-const SERVERS = { consul: "127.0.92.1", rollcall: "127.0.92.2" } as const;
-/** By the program of the server, then that of the client. */
-const CLIENTS = {
-  "consul consul": "127.0.92.3",
-  "consul rollcall": "127.0.92.4",
-  "rollcall consul": "127.0.92.5",
-  "rollcall rollcall": "127.0.92.6",
-} as const;
-type Pair = keyof typeof CLIENTS;
+const PROGRAMS = ["consul-1.8", "rollcall"] as const;
+type Product = (typeof PROGRAMS)[number];
+const SERVERS = { "consul-1.8": nextAddress(), rollcall: nextAddress() };
+const PAIRS = PROGRAMS.flatMap((server) => PROGRAMS.map((client) => [server, client] as const));
 
 const certificates = new Certificates();
-const fleet = new ServerFleet([]);
-afterAll(async () => {
-  await fleet[Symbol.asyncDispose]();
-  certificates[Symbol.dispose]();
-});
+/** By the program of the server, then that of the client. */
+const clients = new Map<string, AgentProcess>();
 
-const programsOf = (pair: Pair) => pair.split(" ") as [Implementation, Implementation];
-const nodeOf = (pair: Pair): string => pair.replace(" ", "-");
+function startClient(server: Product, implementation: Product): void {
+  const address = nextAddress();
+  const hcl = `${certificates.ca} auto_encrypt { tls = true ip_san = ["${address}"] } ports { https = 8501 }`;
+  const flags = [`-retry-join=${SERVERS[server]}`, `-hcl=${hcl}`];
+  clients.set(
+    `${server} ${implementation}`,
+    new AgentProcess("client", { implementation, address, flags }),
+  );
+}
 
 beforeAll(async () => {
   await certificates.createCa();
   await certificates.create("server");
-  // First, so that they have to wait for their certificate.
-  for (const pair of Object.keys(CLIENTS) as Pair[]) {
-    const [server, implementation] = programsOf(pair);
-    const spec = { name: nodeOf(pair), address: CLIENTS[pair], implementation };
-    const hcl = `${certificates.ca} auto_encrypt { tls = true ip_san = ["${CLIENTS[pair]}"] }
-      ports { https = 8501 }`;
-    fleet.startClient(spec, [`-retry-join=${SERVERS[server]}`, `-hcl=${hcl}`]);
-  }
-  for (const implementation of ["consul", "rollcall"] as const) {
-    const address = SERVERS[implementation];
-    const hcl = `verify_incoming = true verify_outgoing = true verify_server_hostname = true
-      ${certificates.ca} ${certificates.files("server")}
-      auto_encrypt { allow_tls = true }`;
-    fleet.start({ name: `s-${implementation}`, address, implementation }, [
-      "-bootstrap",
-      `-hcl=${hcl}`,
-    ]);
-  }
-}, 60_000);
+  const hcl = `verify_incoming = true verify_outgoing = true verify_server_hostname = true
+    ${certificates.ca} ${certificates.files("server")} auto_encrypt { allow_tls = true }`;
+  const startDatacenter = async (implementation: Product): Promise<void> => {
+    // First, so that it has to wait for its certificate.
+    startClient(implementation, "rollcall");
+    const servers = [{ implementation, address: SERVERS[implementation] }];
+    await waitForCa((await startCluster({ servers, flags: [`-hcl=${hcl}`] })).agent("s1"));
+    startClient(implementation, "consul-1.8");
+  };
+  await Promise.all(PROGRAMS.map(startDatacenter));
+});
 
-test.each(Object.keys(CLIENTS) as Pair[])(
-  "%s: a server of the first program issues the certificate of a client of the second",
-  { timeout: 60_000 },
-  async (pair) => {
-    const address = CLIENTS[pair];
-    const [server] = programsOf(pair);
-    await eventually(
-      `${pair} writes`,
-      () =>
-        http(address, `/v1/kv/${nodeOf(pair)}`, { method: "PUT", body: "a" }).catch(
-          () => undefined,
-        ),
-      (response) => response?.body === "true",
-      40_000,
-    );
-    const { body } = await http(SERVERS[server], `/v1/kv/${nodeOf(pair)}?raw`);
-    expect(body).toBe("a");
+test.each(PAIRS)(
+  "a server of %s issues the certificate of a client of %s",
+  async (server, program) => {
+    const client = clients.get(`${server} ${program}`) as AgentProcess;
+    await eventually(`${client.name} knows the leader`, () => client.fetchLeader(), Boolean);
+    const key = `/v1/kv/${client.name}`;
+    expect((await client.request(key, { method: "PUT", body: "a" })).body).toBe("true");
+    expect((await http(SERVERS[server], `${key}?raw`)).body).toBe("a");
     const roots = (await http(SERVERS[server], "/v1/connect/ca/roots?pem=true")).body;
-    expect(await namesOfHttps(address, roots)).toContain(`/agent/client/dc/dc1/id/${nodeOf(pair)}`);
+    expect(await namesOfHttps(client.address, roots)).toContain(
+      `/agent/client/dc/dc1/id/${client.name}`,
+    );
   },
 );
 

@@ -1,20 +1,19 @@
-/** `rollcall tls` beside `consul tls`: the same output, files and certificates. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * `rollcall tls` beside `consul tls`: the same output, files and certificates.
+ * @module-tag consul-1_8
+ * @module-tag openssl
+ */
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
-import { ROLLCALL, run, type CommandResult } from "../harness/testkit.ts";
-
-const root = mkdtempSync(join(tmpdir(), "rollcall-certificates-"));
-afterAll(() => rmSync(root, { recursive: true }));
+import { expect, test } from "vitest";
+import { createDirectory, ROLLCALL, run, type CommandResult } from "../harness/index.ts";
 
 const runIn = (directory: string, argv: readonly string[]): Promise<CommandResult> =>
   run(["sh", "-c", 'cd "$0" && exec "$@"', directory, ...argv]);
 
 /** Runs commands in an empty directory, and returns their results and the created files. */
-async function runAll(name: string, program: string, commands: readonly string[]) {
-  const directory = join(root, name);
-  mkdirSync(directory);
+async function runAll(program: string, commands: readonly string[]) {
+  const directory = createDirectory();
   const results: CommandResult[] = [];
   for (const command of commands) {
     results.push(await runIn(directory, [program, "tls", ...command.split(" ")]));
@@ -30,12 +29,16 @@ async function runAll(name: string, program: string, commands: readonly string[]
   return { directory, results, certificates };
 }
 
-/** Removes keys, signatures, serial numbers and times of day. */
+/** Returns the distance from now, which does not depend on the time of day. */
+const inDays = (time: string): string =>
+  `${Math.round((Date.parse(time) - Date.now()) / 86_400_000)} days`;
+
+/** Removes keys, signatures and serial numbers, and rounds times. */
 const withoutRandomParts = (text: string): string =>
   text
     .replace(/(?<=Consul Agent CA )\d+/g, "N")
     .replace(/(?:\s*\b[0-9a-f]{2}:){3,}(?:\s*[0-9a-f]{2}\b)?/gi, " HEX")
-    .replace(/\d\d:\d\d:\d\d(?= \d{4} GMT)/g, "");
+    .replace(/\w{3} +\d+ \d\d:\d\d:\d\d \d{4} GMT/g, inDays);
 
 const COMMANDS = [
   "ca create",
@@ -53,10 +56,13 @@ const COMMANDS = [
 ];
 
 test("certificates, files and output are the same as those of consul tls", async () => {
-  const consul = await runAll("consul", "consul", COMMANDS);
-  const rollcall = await runAll("rollcall", ROLLCALL, COMMANDS);
+  const consul = await runAll("consul", COMMANDS);
+  const rollcall = await runAll(ROLLCALL, COMMANDS);
   const withoutTimes = ({ results }: typeof consul) =>
-    results.map((result) => ({ ...result, stderr: result.stderr.replace(/\d\d:\d\d:\d\dZ/g, "") }));
+    results.map((result) => ({
+      ...result,
+      stderr: result.stderr.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, inDays),
+    }));
   expect(withoutTimes(rollcall)).toEqual(withoutTimes(consul));
   expect(Object.keys(consul.certificates)).toHaveLength(16);
   expect(rollcall.certificates).toEqual(consul.certificates);
@@ -70,12 +76,11 @@ test("certificates, files and output are the same as those of consul tls", async
 });
 
 test("each program signs with the authority of the other, and OpenSSL verifies the result", async () => {
-  const created = { consul: "consul", rollcall: ROLLCALL };
   for (const [authority, program] of [
-    ["consul", created.rollcall],
-    ["rollcall", created.consul],
+    ["consul", ROLLCALL],
+    [ROLLCALL, "consul"],
   ] as const) {
-    const directory = join(root, authority);
+    const { directory } = await runAll(authority, ["ca create"]);
     const { stderr, stdout } = await runIn(directory, [program, ...CREATE_SERVER]);
     expect(stderr).toBe("");
     const certificate = /Saved (\S*-\d+\.pem)/.exec(stdout)?.[1] ?? "";

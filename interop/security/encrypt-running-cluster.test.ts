@@ -3,43 +3,39 @@
  * replaces its authority and all certificates. Clients read and write through all agents meanwhile, and no request fails.
  */
 import { Resolver } from "node:dns/promises";
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { ServerFleet, waitForLeader, waitForVoters } from "../harness/server-fleet.ts";
-import { eventually, http, ROLLCALL, run, type CommandResult } from "../harness/testkit.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeAll, expect, test } from "vitest";
+import {
+  createDirectory,
+  DEADLINE_MS,
+  eventually,
+  http,
+  IS_FULL_SIZE,
+  ROLLCALL,
+  run,
+  startCluster,
+  type Cluster,
+  type CommandResult,
+} from "../harness/index.ts";
 
-const SERVERS = { s1: "127.0.89.1", s2: "127.0.89.2", s3: "127.0.89.3" } as const;
-const CLIENTS = { c1: "127.0.89.4", c2: "127.0.89.5" } as const;
-const AGENTS: Readonly<Record<string, string>> = { ...SERVERS, ...CLIENTS };
-const NAMES = Object.keys(AGENTS);
+const SERVERS = ["s1", "s2", "s3"];
+const CLIENTS = ["c1", "c2"];
+const NAMES = [...SERVERS, ...CLIENTS];
+/** On a busy machine the leader stays, no member fails, and requests wait for the end of an election. */
+const LONG_TIMEOUTS =
+  '-hcl=performance { raft_multiplier = 5 rpc_hold_timeout = "2m" } gossip_lan { suspicion_mult = 100 }';
+/** Between two requests of each kind. */
+const PAUSE_MS = IS_FULL_SIZE ? 5 : 40;
 
-const root = mkdtempSync(join(tmpdir(), "rollcall-encrypt-"));
+let root: string;
+let cluster: Cluster;
 const files = (name: string): string => join(root, name);
 /** The configuration directory of an agent. */
 const configOf = (name: string): string => join(root, "conf", name);
-const fleet = new ServerFleet([]);
-
-function start(name: string): void {
-  const address = AGENTS[name] as string;
-  const spec = { name, address, implementation: "rollcall" } as const;
-  const flags = [
-    `-config-dir=${configOf(name)}`,
-    ...Object.values(SERVERS).map((to) => `-retry-join=${to}`),
-  ];
-  if (name in SERVERS) fleet.start(spec, ["-bootstrap-expect=3", ...flags]);
-  else fleet.startClient(spec, flags);
-}
+const addressOf = (name: string): string => cluster.agent(name).address;
 
 /** Clients that use all agents except the one that is restarted, and record what fails. */
 class Traffic {
@@ -67,7 +63,7 @@ class Traffic {
       return status === 404 ? "" : `${status} ${body}`;
     }),
     this.#repeat("DNS", async (address) => {
-      const resolver = new Resolver({ timeout: 5000, tries: 1 });
+      const resolver = new Resolver({ timeout: DEADLINE_MS, tries: 1 });
       resolver.setServers([`${address}:8600`]);
       const addresses = await resolver.resolve4("web.service.consul");
       return addresses.length > 0 ? "" : "no address";
@@ -82,11 +78,11 @@ class Traffic {
       const names = NAMES.filter((name) => name !== this.#restarting);
       const name = names[at % names.length] as string;
       this.#current.set(what, name);
-      const failure = await request(AGENTS[name] as string, at).catch(String);
+      const failure = await request(addressOf(name), at).catch(String);
       this.#current.delete(what);
       this.count += 1;
       if (failure !== "") this.failures.push(`${what} through ${name}: ${failure}`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      await sleep(PAUSE_MS);
     }
   }
 
@@ -108,14 +104,19 @@ class Traffic {
   }
 }
 
-/** Returns the clients' ends of the connections to port 8300 of all servers. */
+/** Returns the inodes of the clients' sockets that are connected to port 8300 of all servers. */
 function rpcConnections(): ReadonlySet<string> {
   const lines = readFileSync("/proc/net/tcp", "utf8").split("\n");
   const open = lines
     .map((line) => line.trim().split(/\s+/))
     .filter(([, , , state]) => state === "01");
-  const isServer = (end = ""): boolean => /^..59007F:206C$/.test(end);
-  return new Set(open.flatMap(([, local = "", remote]) => (isServer(remote) ? [local] : [])));
+  const servers = cluster.servers.map(({ address }) => {
+    const bytes = Buffer.from(address.split(".").map(Number).toReversed());
+    return `${bytes.toString("hex").toUpperCase()}:206C`;
+  });
+  return new Set(
+    open.flatMap(([, , remote = "", ...rest]) => (servers.includes(remote) ? [rest[6] ?? ""] : [])),
+  );
 }
 
 /** Waits until all these connections are closed. Calls in progress get 30 seconds. */
@@ -123,9 +124,8 @@ async function waitForReplacement(old: ReadonlySet<string>): Promise<void> {
   expect(old.size).toBeGreaterThan(4);
   await eventually(
     "the connections are replaced",
-    async () => [...rpcConnections()].filter((end) => old.has(end)),
+    async () => [...rpcConnections()].filter((inode) => old.has(inode)),
     (left) => left.length === 0,
-    45_000,
   );
 }
 
@@ -144,59 +144,65 @@ function useStep(step: number): void {
 }
 
 async function reloadAll(): Promise<void> {
-  for (const address of Object.values(AGENTS)) {
+  for (const { address } of cluster.agents) {
     const { status, body } = await http(address, "/v1/agent/reload", { method: "PUT" });
     expect([status, body]).toEqual([200, ""]);
   }
 }
 
+/** Waits until all agents return both instances of the service. */
+async function waitForService(): Promise<void> {
+  for (const agent of cluster.agents) {
+    await eventually(
+      `${agent.name} returns both instances`,
+      () => agent.request("/v1/health/service/web?passing&stale"),
+      ({ body }) => body.split('"Service":"web"').length === 3,
+    );
+  }
+}
+
 async function restart(name: string): Promise<void> {
-  await fleet.kill(name, "SIGTERM");
-  start(name);
-  const address = AGENTS[name] as string;
-  await eventually(
-    `${name} answers`,
-    () => http(address, "/v1/health/service/web?passing"),
-    ({ body }) => body.split('"Service":"web"').length === 3,
-  );
-  await waitForLeader(Object.values(SERVERS));
-  await waitForVoters(address, Object.keys(SERVERS));
+  const agent = cluster.agent(name);
+  await agent.kill("SIGTERM");
+  agent.start();
+  await cluster.waitForLeader();
+  await cluster.waitForVoters();
+  await waitForService();
 }
 
 let traffic: Traffic;
 
 beforeAll(async () => {
+  root = createDirectory();
   for (const name of NAMES) {
     mkdirSync(configOf(name), { recursive: true });
     writeFileSync(join(configOf(name), "agent.hcl"), "leave_on_terminate = false");
   }
-  for (const name of Object.keys(CLIENTS)) {
+  for (const name of CLIENTS) {
     writeFileSync(join(configOf(name), "web.hcl"), 'service { name = "web", port = 80 }');
   }
-  for (const name of NAMES) start(name);
-  await waitForLeader(Object.values(AGENTS));
-  await eventually(
-    "the service is in the catalog",
-    () => http(SERVERS.s1, "/v1/health/service/web?passing"),
-    ({ body }) => body.split('"Service":"web"').length === 3,
-  );
-  await http(SERVERS.s1, "/v1/kv/k/0", { method: "PUT", body: "a" });
+  const optionsOf = (name: string) => ({ flags: [`-config-dir=${configOf(name)}`] });
+  cluster = await startCluster({
+    servers: SERVERS.map(optionsOf),
+    clients: CLIENTS.map(optionsOf),
+    flags: [LONG_TIMEOUTS],
+  });
+  await waitForService();
+  await http(addressOf("s1"), "/v1/kv/k/0", { method: "PUT", body: "a" });
   traffic = new Traffic();
-}, 60_000);
-afterAll(async () => {
-  await fleet[Symbol.asyncDispose]();
-  rmSync(root, { recursive: true });
+  return () => traffic.stop();
 });
 
 /** Writes a new authority and certificates to a directory. */
 async function createFiles(output: string): Promise<void> {
-  const flags = [`-http-addr=${CLIENTS.c1}:8500`, `-output=${files(output)}`];
+  const flags = [`-http-addr=${addressOf("c1")}:8500`, `-output=${files(output)}`];
   const written = await run([ROLLCALL, "secure", "init", "-existing", ...flags]);
   expect(written).toMatchObject({ code: 0, stderr: "" });
 }
 
 /** The directory of an agent's certificate. */
-const directoryOf = (name: string): string => (name in SERVERS ? `server-${name}` : "client");
+const directoryOf = (name: string): string =>
+  SERVERS.includes(name) ? `server-${name}` : "client";
 
 /** Sends a request to the HTTPS port of a server, with the certificate for operators. */
 const operate = (directory: string): Promise<CommandResult> =>
@@ -215,9 +221,9 @@ test("a running cluster requires encryption after three steps, and no request fa
   for (const name of NAMES) await traffic.without(name, () => restart(name));
   expect(traffic.failures).toEqual([]);
 
-  await waitForLeader(Object.values(SERVERS));
+  await cluster.waitForLeader();
   // Servers answer these themselves, without a connection.
-  const blocking = Object.values(CLIENTS).map((address) =>
+  const blocking = cluster.clients.map(({ address }) =>
     http(address, "/v1/kv/other?index=1000000&wait=10m"),
   );
   const plaintext = rpcConnections();
@@ -230,7 +236,7 @@ test("a running cluster requires encryption after three steps, and no request fa
 
   useStep(3);
   await reloadAll();
-  for (const address of Object.values(SERVERS))
+  for (const { address } of cluster.servers)
     expect(await answerTo(address, "\u0004")).toBe("closed");
   expect(await operate("secure")).toMatchObject({ code: 0, stdout: "a\n" });
   const before = traffic.count;
@@ -240,7 +246,7 @@ test("a running cluster requires encryption after three steps, and no request fa
     (count) => count > before + 50,
   );
   expect(traffic.failures).toEqual([]);
-}, 120_000);
+});
 
 /** Sends a text to port 8300 without TLS. */
 function answerTo(host: string, text: string): Promise<string> {
@@ -272,4 +278,4 @@ test("the authority and all certificates are replaced, and no request fails", as
   expect(await operate("next")).toMatchObject({ code: 0, stdout: "a\n" });
   await traffic.stop();
   expect(traffic.failures).toEqual([]);
-}, 120_000);
+});

@@ -2,16 +2,22 @@
  * A server with 512 MB of memory, filled until it refuses. `FULL_SIZE=1` keeps the default quota, a quarter of the memory limit, and
  * takes minutes.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { AGENT_NODE, eventually, Program, ROLLCALL } from "../harness/programs.ts";
+import {
+  AGENT_NODE,
+  AgentProcess,
+  eventually,
+  IS_FULL_SIZE,
+  nextAddress,
+  ROLLCALL,
+  type Program,
+} from "../harness/index.ts";
 
 const MEMORY_BYTES = 512 * 2 ** 20;
-const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 const SMALL_QUOTA_BYTES = 4 * 2 ** 20;
-const ADDRESS = "127.0.35.44";
+const ADDRESS = nextAddress();
 const WRITERS = 8;
 
 interface Limited extends Disposable {
@@ -118,36 +124,38 @@ test.each(Object.entries(KINDS))(
   "a server that is full of %s warns, refuses, keeps its lead, restarts, and accepts writes after deletes",
   async (name, kind) => {
     using limited = limitMemory();
-    const dataDir = mkdtempSync(join(tmpdir(), "rollcall-full-"));
-    using _files = { [Symbol.dispose]: () => rmSync(dataDir, { recursive: true, force: true }) };
-    const argv = [
-      ...limited.command,
-      ...`agent -server -bootstrap -bind=${ADDRESS} -client=${ADDRESS}`.split(" "),
-      `-data-dir=${dataDir}`,
+    const flags = [
+      "-bootstrap",
       `-hcl=limits { storage_max_bytes = ${IS_FULL_SIZE ? 0 : SMALL_QUOTA_BYTES} }`,
-      '-hcl=performance { raft_multiplier = 1 } raft_snapshot_threshold = 200 raft_snapshot_interval = "5s"',
+      '-hcl=raft_snapshot_threshold = 200 raft_snapshot_interval = "5s"',
     ];
     const waitForLeader = () =>
       eventually(
         "the server leads",
         () => send("GET", "kv/none?consistent"),
         ({ status }) => status === 404,
-        120_000,
       );
 
-    await using first = new Program(argv);
+    await using server = new AgentProcess("server", {
+      address: ADDRESS,
+      command: limited.command,
+      flags,
+    });
     await waitForLeader();
-    expect(Number(/Memory limit: bytes=(\d+)/.exec(first.output)?.[1])).toBeLessThan(MEMORY_BYTES);
+    expect(Number(/Memory limit: bytes=(\d+)/.exec(server.output)?.[1])).toBeLessThan(MEMORY_BYTES);
     const unwritten = await fill(kind);
-    const [, size, quota] =
-      /nearly full.*size_bytes=(\d+) quota_bytes=(\d+)/.exec(first.output) ?? [];
+    const [, size, quota] = await eventually(
+      "the server warns",
+      async () => /nearly full.*size_bytes=(\d+) quota_bytes=(\d+)/.exec(server.output) ?? [],
+      ({ length }) => length > 0,
+    );
     expect(Number(size) / Number(quota)).toBeGreaterThanOrEqual(0.8);
     expect(Number(size) / Number(quota)).toBeLessThan(0.85);
-    expect(first.output.match(/cluster leadership \w+/g)).toEqual(["cluster leadership acquired"]);
-    const filledPeakBytes = peakBytesOf(first);
-    await first.kill("SIGKILL");
+    expect(server.output.match(/cluster leadership \w+/g)).toEqual(["cluster leadership acquired"]);
+    const filledPeakBytes = peakBytesOf(server.program);
+    await server.kill("SIGKILL");
 
-    await using second = new Program(argv);
+    server.start();
     await waitForLeader();
     expect(await kind.write(unwritten)).toMatchObject({ status: 507 });
     for (let i = 0; i < 10; i += 1) expect(await kind.remove(i)).toMatchObject({ status: 200 });
@@ -156,7 +164,7 @@ test.each(Object.entries(KINDS))(
     const archive = await (await fetch(`http://${ADDRESS}:8500/v1/snapshot`)).arrayBuffer();
     expect(await send("PUT", "snapshot", archive)).toEqual({ status: 200, text: "" });
 
-    const peaks = [filledPeakBytes, peakBytesOf(second)];
+    const peaks = [filledPeakBytes, peakBytesOf(server.program)];
     const peaksMb = peaks.map((bytes) => Math.round(bytes / 2 ** 20)).join(" and ");
     if (IS_FULL_SIZE)
       console.log(
@@ -164,5 +172,4 @@ test.each(Object.entries(KINDS))(
       );
     expect(Math.max(...peaks)).toBeLessThan(MEMORY_BYTES);
   },
-  600_000,
 );

@@ -1,26 +1,35 @@
 /**
  * The files of `rollcall secure init` start a cluster with a Consul server and Rollcall agents, in which all connections are
  * encrypted. Rollcall's commands manage it over HTTPS.
+ * @module-tag consul-1_8
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { Client, NoAnswerError } from "@rollcall/client";
-import { DisposableScope } from "../../src/platform/index.ts";
-import { eventually, Program, ROLLCALL, run, type CommandResult } from "../harness/testkit.ts";
+import {
+  createDirectory,
+  eventually,
+  http,
+  nextAddress,
+  Program,
+  ROLLCALL,
+  run,
+  type CommandResult,
+} from "../harness/index.ts";
 
-const SERVERS = ["127.0.77.1", "127.0.77.2", "127.0.77.3"] as const;
-const CLIENT = "127.0.77.4";
-const root = mkdtempSync(join(tmpdir(), "rollcall-secure-"));
-const output = join(root, "secure");
-const scope = new DisposableScope();
+const SERVERS = [nextAddress(), nextAddress(), nextAddress()] as const;
+const CLIENT = nextAddress();
+let root: string;
+let output: string;
+let servers: readonly Program[];
 
 /** Runs a command with the settings for operators. */
 const operate = (...argv: readonly string[]): Promise<CommandResult> =>
   run(["sh", "-c", '. "$0"/operator/environment.sh && exec "$@"', output, ...argv]);
 
-function startAgent(program: string, directory: string, address: string): void {
+/** Starts an agent without the flags of the harness, which would replace settings of the files. */
+function startAgent(program: string, directory: string, address: string): Program {
   const path = join(output, directory);
   // The file is made for one agent on each machine.
   const config = readFileSync(join(path, "agent.hcl"), "utf8")
@@ -28,18 +37,17 @@ function startAgent(program: string, directory: string, address: string): void {
     .replaceAll("/var/lib/rollcall", join(root, `data-${directory}`));
   writeFileSync(join(path, "agent.hcl"), config);
   const flags = [`-bind=${address}`, `-client=${address}`];
-  scope.use(new Program([program, "agent", `-config-dir=${path}`, `-node=${directory}`, ...flags]));
+  return new Program([program, "agent", `-config-dir=${path}`, `-node=${directory}`, ...flags]);
 }
 
 beforeAll(async () => {
+  root = createDirectory();
+  output = join(root, "secure");
   const written = await run([ROLLCALL, "secure", "init", `-output=${output}`, ...SERVERS]);
   expect(written).toMatchObject({ code: 0, stderr: "" });
-  for (const [at, address] of SERVERS.entries())
-    startAgent(at === 0 ? "consul" : ROLLCALL, `server-${at + 1}`, address);
-});
-afterAll(async () => {
-  await scope[Symbol.asyncDispose]();
-  rmSync(root, { recursive: true });
+  servers = SERVERS.map((address, at) =>
+    startAgent(at === 0 ? "consul" : ROLLCALL, `server-${at + 1}`, address),
+  );
 });
 
 test("only the owner can read the files, and they are never replaced", async () => {
@@ -55,7 +63,12 @@ test("only the owner can read the files, and they are never replaced", async () 
 
 test("the servers elect a leader, and the tokens let all agents register themselves", async () => {
   await eventually(
-    "a leader",
+    "a server logs its election",
+    async () => servers.some((server) => server.output.includes("cluster leadership acquired")),
+    Boolean,
+  );
+  await eventually(
+    "three voters",
     () => operate(ROLLCALL, "operator", "raft", "list-peers"),
     ({ stdout }) => /leader/.test(stdout) && stdout.match(/ true /g)?.length === 3,
   );
@@ -73,20 +86,19 @@ test("the servers elect a leader, and the tokens let all agents register themsel
   // Reads with the token for requests without one.
   await eventually(
     "the client's own registration in the catalog",
-    () => run([ROLLCALL, "catalog", "nodes", "-detailed", address]),
-    ({ stdout }) => new RegExp(`^client .*lan=${CLIENT}`, "m").test(stdout),
-    // Consul repeats a failed registration after up to 30 s.
-    45_000,
+    () => http(CLIENT, "/v1/catalog/node/client"),
+    ({ body }) => body.includes(`"lan":"${CLIENT}"`),
   );
+  const { stdout } = await run([ROLLCALL, "catalog", "nodes", "-detailed", address]);
+  expect(stdout).toMatch(new RegExp(`^client .*lan=${CLIENT}`, "m"));
   expect(await run([ROLLCALL, "kv", "put", address, "a", "b"])).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("Permission denied") as string,
   });
 });
 
-const files = ["ca-file=ca", "client-cert=certificate", "client-key=key"].map((file) =>
-  file.replace(/^(.*)=(.*)$/, `-$1=${output}/operator/$2.pem`),
-);
+/** In the directory for operators. */
+const files = ["-ca-file=ca.pem", "-client-cert=certificate.pem", "-client-key=key.pem"];
 const address = `https://${SERVERS[0]}:8501`;
 test.each<[string, readonly string[], number, RegExp]>([
   ["with a certificate", files, 0, /^dc1\n$/],
@@ -111,7 +123,8 @@ test.each<[string, readonly string[], number, RegExp]>([
   ],
   ["without the key", files.slice(0, 2), 1, /both client cert and client key must be provided/],
 ])("a command connects over HTTPS %s", async (_, flags, code, text) => {
-  const result = await run([ROLLCALL, "catalog", "datacenters", `-http-addr=${address}`, ...flags]);
+  const command = [ROLLCALL, "catalog", "datacenters", `-http-addr=${address}`, ...flags];
+  const result = await run(["env", `--chdir=${output}/operator`, ...command]);
   expect(result.stdout + result.stderr).toMatch(text);
   expect(result.code).toBe(code);
 });

@@ -1,32 +1,29 @@
 /**
  * Client agents with wrong TLS settings: one log line of a Rollcall agent names the cause, the address of the other side, and what
  * to change, whether the agent is the server or the client. The other side is Consul.
+ * @module-tag consul-1_8
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { DisposableScope, lineLogger } from "../../src/platform/index.ts";
-import { nodePlatform } from "../../src/platform/node/index.ts";
+import { beforeAll, expect, test } from "vitest";
 import { testFile } from "../../src/tls/testkit.ts";
-import { eventually, Program, startAgentWithFlags } from "../harness/testkit.ts";
+import {
+  eventually,
+  startCluster,
+  type AgentProcess,
+  type Cluster,
+  type Implementation,
+} from "../harness/index.ts";
 
 const ca = (name: string): string => `ca_file = "${testFile(`${name}.pem`)}"`;
 const certificate = (name: string): string =>
   `cert_file = "${testFile(`${name}.pem`)}" key_file = "${testFile(`${name}.key`)}"`;
 const OUTGOING = "verify_outgoing = true";
 
-/** By the certificate of the server. */
-const SERVERS = {
-  server: { consul: "127.0.43.11", rollcall: "127.0.43.13" },
-  expired: { consul: "127.0.43.12", rollcall: "127.0.43.14" },
-} as const;
-
 interface Cause {
   readonly name: string;
   /** Of the client agent. */
   readonly settings: string;
-  readonly server?: keyof typeof SERVERS;
+  /** The certificate of the server. Default: `server`. */
+  readonly server?: "expired";
   /** What the server logs, and what the client logs: the cause and the advice. */
   readonly logs: readonly [server: RegExp, client: RegExp];
 }
@@ -78,74 +75,54 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
-const root = mkdtempSync(join(tmpdir(), "rollcall-tls-errors-"));
-const scope = new DisposableScope();
-/** The lines that Rollcall agents log about TLS. */
-const lines: string[] = [];
+/** Agents log equal failures again after a minute. */
+const QUIET_MS = 59_000;
 
-async function start(program: "consul" | "rollcall", address: string, flags: readonly string[]) {
-  const all = [`-bind=${address}`, `-client=${address}`, ...flags];
-  if (program === "consul") {
-    scope.use(new Program(["consul", "agent", ...all]));
-    return;
-  }
-  const platform = nodePlatform();
-  const write = (line: string): void => {
-    if (line.includes("[WARN]  agent.tls: ")) lines.push(`${address} ${line}`);
-  };
-  const logger = lineLogger({ clock: platform.clock, level: "info", json: false, write });
-  scope.use(await startAgentWithFlags(all, { platform, logger }));
-}
+/** By the program of the server, then its certificate. */
+const clusters = new Map<string, Cluster>();
 
-/** Clients of Consul call servers of Rollcall, and the other way around. */
-const clientOf = (server: "consul" | "rollcall", cause: Cause): string =>
-  `127.0.43.${(server === "consul" ? 20 : 40) + CAUSES.indexOf(cause)}`;
+const clusterOf = (server: Implementation, cause: Cause): Cluster =>
+  clusters.get(`${server} ${cause.server ?? "server"}`) as Cluster;
 
 beforeAll(async () => {
-  for (const [name, addresses] of Object.entries(SERVERS)) {
-    const hcl = `${ca("ca")} ${certificate(name)} verify_incoming = true ${OUTGOING}`;
-    for (const program of ["consul", "rollcall"] as const) {
-      await start(program, addresses[program], ["-dev", `-node=${program}-${name}`, `-hcl=${hcl}`]);
-    }
-  }
-  for (const cause of CAUSES) {
-    for (const [server, client] of [
-      ["consul", "rollcall"],
-      ["rollcall", "consul"],
-    ] as const) {
-      const address = clientOf(server, cause);
-      await start(client, address, [
-        `-node=${address.replaceAll(".", "-")}`,
-        `-data-dir=${join(root, address)}`,
-        `-retry-join=${SERVERS[cause.server ?? "server"][server]}`,
-        "-retry-interval=1s",
-        `-hcl=${cause.settings}`,
-      ]);
-    }
-  }
-}, 60_000);
-afterAll(async () => {
-  await scope[Symbol.asyncDispose]();
-  rmSync(root, { recursive: true });
+  const start = async (server: Implementation, name: string): Promise<void> => {
+    const hcl = `${ca("ca")} ${certificate(name)} verify_incoming = true ${OUTGOING} limits { rpc_handshake_timeout = "1h" }`;
+    clusters.set(
+      `${server} ${name}`,
+      await startCluster({ servers: [server], serverFlags: [`-hcl=${hcl}`] }),
+    );
+  };
+  await Promise.all(
+    ["server", "expired"].flatMap((name) => [start("consul-1.8", name), start("rollcall", name)]),
+  );
 });
 
-test.each(CAUSES)(
-  "$name: the server and the client log it once",
-  { timeout: 60_000 },
-  async (cause) => {
-    const { consul, rollcall } = SERVERS[cause.server ?? "server"];
-    const [byServer, byClient] = cause.logs;
-    for (const [logger, peer, expected] of [
-      [rollcall, clientOf("rollcall", cause), byServer],
-      [clientOf("consul", cause), `${consul}:8300`, byClient],
-    ] as const) {
-      const found = await eventually(
-        `${logger} logs about ${peer}`,
-        async () => lines.filter((line) => line.startsWith(`${logger} `) && line.includes(peer)),
-        ({ length }) => length > 0,
-        40_000,
-      );
-      expect(found).toEqual([expect.stringMatching(expected)]);
-    }
-  },
-);
+/** Waits until an agent warns about a peer. Returns that line, and those that follow within `QUIET_MS`. */
+async function waitForWarnings(agent: AgentProcess, peer: string): Promise<readonly string[]> {
+  const isWarning = (line: string): boolean =>
+    line.includes("[WARN]  agent.tls: ") && line.includes(peer);
+  const lines = await eventually(
+    `${agent.name} logs about ${peer}`,
+    async () => agent.output.split("\n").slice(0, -1).filter(isWarning),
+    ({ length }) => length > 0,
+  );
+  const timeOf = (line = ""): number => Date.parse(line.trim().split(" ")[0] ?? "");
+  return lines.filter((line) => timeOf(line) < timeOf(lines[0]) + QUIET_MS);
+}
+
+test.concurrent.each(CAUSES)("$name: the server and the client log it once", async (cause) => {
+  const [ofConsul, ofRollcall] = [clusterOf("consul-1.8", cause), clusterOf("rollcall", cause)];
+  const flags = [`-hcl=${cause.settings}`];
+  const consulClient = ofRollcall.addClient({ implementation: "consul-1.8", flags });
+  const rollcallClient = ofConsul.addClient({ flags });
+  const [byServer, byClient] = cause.logs;
+  for (const [agent, client, peer, expected] of [
+    [ofRollcall.agent("s1"), consulClient, consulClient.address, byServer],
+    [rollcallClient, rollcallClient, `${ofConsul.agent("s1").address}:8300`, byClient],
+  ] as const) {
+    await waitForWarnings(agent, peer);
+    // One more failed call must add no line.
+    expect((await client.request("/v1/catalog/nodes")).status).toBe(500);
+    expect(await waitForWarnings(agent, peer)).toEqual([expect.stringMatching(expected)]);
+  }
+});

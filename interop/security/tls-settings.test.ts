@@ -1,19 +1,20 @@
 /**
  * Servers of both programs with every combination of TLS settings: which connections they accept on the ports 8300 and 8501,
  * and which of them a client agent can call. The expected results are those of Consul 1.8.7.
+ * @module-tag consul-1_8
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { loadConfig } from "../../src/config/index.ts";
 import { testMemory } from "../../src/limits/testkit.ts";
-import { DisposableScope, noLogger } from "../../src/platform/index.ts";
+import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import { RpcPool } from "../../src/rpc/index.ts";
 import { loadTls, TlsConfigurator } from "../../src/tls/index.ts";
 import { pem, testFile } from "../../src/tls/testkit.ts";
-import { eventually, http, Program, startAgentAt } from "../harness/testkit.ts";
+import { nextAddress, startDevAgent } from "../harness/index.ts";
 
 const CA = `ca_file = "${testFile("ca.pem")}"`;
 const OTHER_CA = `ca_file = "${testFile("other-ca.pem")}"`;
@@ -28,29 +29,18 @@ const SETTINGS = [
   `${CA} ${certificate("server")} verify_incoming = true verify_outgoing = true`,
 ] as const;
 /** The addresses of the servers by program, in the same order. */
-const SERVERS = {
-  consul: SETTINGS.map((_, i) => `127.0.88.${11 + i}`),
-  rollcall: SETTINGS.map((_, i) => `127.0.88.${21 + i}`),
-} as const;
-const scope = new DisposableScope();
+const SERVERS = { consul: SETTINGS.map(nextAddress), rollcall: SETTINGS.map(nextAddress) } as const;
 
 beforeAll(async () => {
+  const limits = 'limits { https_handshake_timeout = "1h" rpc_handshake_timeout = "1h" }';
   for (const [i, settings] of SETTINGS.entries()) {
-    const flag = `-hcl=ports { https = 8501 } ${settings}`;
-    const address = SERVERS.consul[i] as string;
-    const flags = [`-bind=${address}`, `-client=${address}`, flag];
-    scope.use(new Program(["consul", "agent", "-dev", ...flags]));
-    scope.use(await startAgentAt(SERVERS.rollcall[i] as string, [flag]));
+    const flags = [`-hcl=ports { https = 8501 } ${limits} ${settings}`];
+    await Promise.all([
+      startDevAgent({ implementation: "consul-1.8", address: SERVERS.consul[i] as string, flags }),
+      startDevAgent({ address: SERVERS.rollcall[i] as string, flags }),
+    ]);
   }
-  for (const address of Object.values(SERVERS).flat()) {
-    await eventually(
-      `${address} has a leader`,
-      () => http(address, "/v1/status/leader").catch(() => undefined),
-      (response) => response?.body.includes(address) === true,
-    );
-  }
-}, 60_000);
-afterAll(() => scope[Symbol.asyncDispose]());
+});
 
 /** Calls a server as an agent with these settings does. */
 async function ping(hcl: string, address: string): Promise<string> {

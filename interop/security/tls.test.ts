@@ -2,129 +2,149 @@
  * Mutual TLS and access control in a datacenter of Rollcall and Consul: each program leads, follows, and is a client with a
  * certificate from the servers (`auto_encrypt`), and each calls the other in another datacenter. The certificates of the servers are
  * those of `consul tls`.
+ * @module-tag consul-1_8
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { Certificates } from "../harness/certificates.ts";
+import { beforeAll, expect, test } from "vitest";
 import {
-  fetchLeader,
-  ServerFleet,
-  waitForLeader,
-  waitForVoters,
-  type Implementation,
-} from "../harness/server-fleet.ts";
-import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
-
-const CONSUL = "127.0.88.1";
-const ROLLCALL_1 = "127.0.88.2";
-const ROLLCALL_2 = "127.0.88.3";
-const CLIENTS = { consul: "127.0.88.4", rollcall: "127.0.88.5" } as const;
-/** Servers of other datacenters. */
-const DC2_CONSUL = "127.0.88.6";
-const DC3_ROLLCALL = "127.0.88.7";
+  Certificates,
+  Cluster,
+  eventually,
+  http,
+  ROLLCALL,
+  run,
+  type AgentProcess,
+} from "../harness/index.ts";
+import { MANAGEMENT } from "./send-with-token.ts";
+import { waitForCa } from "./wait-for-ca.ts";
 
 const certificates = new Certificates();
-const fleet = new ServerFleet([
-  '-hcl=autopilot { server_stabilization_time = "1s" }',
-  "-retry-interval-wan=1s",
-]);
-afterAll(async () => {
-  await fleet[Symbol.asyncDispose]();
-  certificates[Symbol.dispose]();
-});
+let dc1: Cluster;
+/** The agents of all datacenters. */
+let agents: readonly AgentProcess[];
 
-const TOKEN = "11111111-2222-4333-8444-555555555555";
-const authorized = { headers: { "X-Consul-Token": TOKEN } };
+const agent = (name: string): AgentProcess =>
+  agents.find((one) => one.name === name) as AgentProcess;
 
 /** Settings that require TLS for every connection, and a token for every request. */
 const secure = (tokens: string): string => `${certificates.ca}
   verify_incoming = true verify_outgoing = true verify_server_hostname = true
   encrypt = "${Buffer.alloc(32, 7).toString("base64")}" ports { https = 8501 }
-  acl { enabled = true default_policy = "deny" tokens { agent = "${TOKEN}" ${tokens} } }`;
+  acl { enabled = true default_policy = "deny" tokens { agent = "${MANAGEMENT}" ${tokens} } }`;
 
-/** Servers use the token also for requests without one, so that the test can wait for them. */
-const server = (datacenter = "dc1"): string => `-hcl=datacenter = "${datacenter}"
-  ${secure(`master = "${TOKEN}" default = "${TOKEN}"`)}
-  ${certificates.files("server", datacenter)} auto_encrypt { allow_tls = true }`;
-const client = (): string => `-hcl=${secure("")} auto_encrypt { tls = true }`;
+const serverFlags = (datacenter: string): string[] => [
+  `-hcl=${secure(`master = "${MANAGEMENT}"`)} ${certificates.files("server", datacenter)} auto_encrypt { allow_tls = true }`,
+];
 
-function start(address: string, implementation: Implementation, flags: readonly string[]): void {
-  fleet.start({ name: nameOf(address), address, implementation }, flags);
+/** Waits until these agents can call the leader of a datacenter. */
+async function waitForRoute(names: readonly string[], datacenter: string): Promise<void> {
+  for (const name of names) {
+    await eventually(
+      `${name} reaches ${datacenter}`,
+      () => agent(name).request(`/v1/kv/none?consistent&dc=${datacenter}`),
+      ({ status }) => status === 404,
+    );
+  }
 }
-const nameOf = (address: string): string => `s${address.split(".")[3]}`;
 
 /** Writes a key through an agent, and reads it through another one. */
-async function expectWritable(by: string, readBy: string, query = ""): Promise<void> {
-  const key = `/v1/kv/${by}-${readBy}`;
-  await eventually(
-    `${by} writes`,
-    () => http(by, `${key}${query}`, { ...authorized, method: "PUT", body: "a" }),
-    ({ body }) => body === "true",
-    40_000,
-  );
-  const { body } = await http(readBy, `${key}?raw${query.replace("?", "&")}`, authorized);
-  expect(body).toBe("a");
+async function expectWritable(by: string, readBy: string, datacenter = "dc1"): Promise<void> {
+  await waitForRoute([by, readBy], datacenter);
+  const key = `/v1/kv/${by}-${readBy}?dc=${datacenter}`;
+  expect((await agent(by).request(key, { method: "PUT", body: "a" })).body).toBe("true");
+  expect((await agent(readBy).request(`${key}&raw`)).body).toBe("a");
 }
 
 beforeAll(async () => {
   await certificates.createCa();
   for (const datacenter of ["dc1", "dc2", "dc3"]) await certificates.create("server", datacenter);
-  start(CONSUL, "consul", [server(), "-bootstrap"]);
-  const join1 = `-retry-join=${CONSUL}`;
-  start(ROLLCALL_1, "rollcall", [server(), join1]);
-  start(ROLLCALL_2, "rollcall", [server(), join1]);
-  for (const implementation of ["consul", "rollcall"] as const) {
-    const address = CLIENTS[implementation];
-    const spec = { name: `c-${implementation}`, address, implementation };
-    fleet.startClient(spec, [client(), join1, `-retry-join=${ROLLCALL_1}`]);
-  }
-  const joinWan = `-retry-join-wan=${ROLLCALL_1}`;
-  start(DC2_CONSUL, "consul", [server("dc2"), "-bootstrap", joinWan]);
-  start(DC3_ROLLCALL, "rollcall", [server("dc3"), "-bootstrap", joinWan]);
-  await waitForLeader([CONSUL, ROLLCALL_1, ROLLCALL_2]);
-}, 60_000);
+  dc1 = new Cluster({
+    servers: [
+      { name: "consul", implementation: "consul-1.8" },
+      { name: "rollcall-1" },
+      { name: "rollcall-2" },
+    ],
+    bootstrap: "first",
+    serverFlags: [
+      ...serverFlags("dc1"),
+      // The leader stays on a busy machine, and a restarted server stays a voter.
+      "-hcl=performance { raft_multiplier = 5 }",
+      '-hcl=autopilot { server_stabilization_time = "1s" cleanup_dead_servers = false }',
+    ],
+    clientFlags: [`-hcl=${secure("")} auto_encrypt { tls = true }`],
+    token: MANAGEMENT,
+  });
+  const others = (
+    [
+      ["dc2", "consul-1.8"],
+      ["dc3", "rollcall"],
+    ] as const
+  ).flatMap(([datacenter, implementation]) => {
+    const servers = [
+      { name: `${datacenter}-${implementation.replace("-1.8", "")}`, implementation },
+    ];
+    return new Cluster({
+      datacenter,
+      servers,
+      serverFlags: serverFlags(datacenter),
+      joinWan: dc1,
+      token: MANAGEMENT,
+    }).servers;
+  });
+  for (const server of dc1.servers) await waitForCa(server);
+  dc1.addClient({ name: "consul-client", implementation: "consul-1.8" });
+  dc1.addClient({ name: "rollcall-client" });
+  agents = [...dc1.agents, ...others];
+  await dc1.waitForVoters();
+});
 
 test("Consul leads, and all agents write through it", async () => {
-  expect(await waitForLeader([CONSUL, ROLLCALL_1, ROLLCALL_2])).toBe(CONSUL);
-  await waitForVoters(CONSUL, [CONSUL, ROLLCALL_1, ROLLCALL_2].map(nameOf));
-  await expectWritable(ROLLCALL_1, CONSUL);
-  await expectWritable(CLIENTS.consul, ROLLCALL_2);
-  await expectWritable(CLIENTS.rollcall, CLIENTS.consul);
-}, 90_000);
+  expect((await dc1.waitForLeader()).name).toBe("consul");
+  await expectWritable("rollcall-1", "consul");
+  await expectWritable("consul-client", "rollcall-2");
+  await expectWritable("rollcall-client", "consul-client");
+});
 
 test("snapshots pass between the programs", async () => {
-  for (const client of Object.values(CLIENTS)) {
-    const file = certificates.path(`${client}.snap`);
-    const flag = `-http-addr=${client}:8500`;
-    // Between Consul's own agents, a response is lost at times: the server resets the connection.
-    const attempt = (program: string, command: string) =>
-      eventually(
-        `${program} snapshot ${command} through ${client}`,
-        () => run([program, "snapshot", command, flag, `-token=${TOKEN}`, file]),
-        ({ code }) => code === 0,
-      );
-    await attempt(ROLLCALL, "save");
-    await attempt("consul", "restore");
+  for (const { name, address, implementation } of dc1.clients) {
+    const args = [
+      `-http-addr=${address}:8500`,
+      `-token=${MANAGEMENT}`,
+      certificates.path(`${name}.snap`),
+    ];
+    for (const command of [
+      [ROLLCALL, "snapshot", "save"],
+      ["consul", "snapshot", "restore"],
+    ]) {
+      const send = () => run([...command, ...args]);
+      // Between Consul's own agents, a response is lost at times: the server resets the connection.
+      const result = await (implementation === "rollcall"
+        ? send()
+        : eventually(command.join(" "), send, ({ code }) => code === 0));
+      expect(result).toMatchObject({ code: 0 });
+    }
   }
 });
 
 test("calls to other datacenters use TLS in both directions", async () => {
-  await expectWritable(ROLLCALL_1, DC2_CONSUL, "?dc=dc2");
-  await expectWritable(CLIENTS.rollcall, DC3_ROLLCALL, "?dc=dc3");
-  await expectWritable(DC2_CONSUL, DC3_ROLLCALL, "?dc=dc1");
-  await expectWritable(DC3_ROLLCALL, DC2_CONSUL, "?dc=dc2");
+  // A client calls any server.
+  await waitForRoute(["consul", "rollcall-1", "rollcall-2"], "dc3");
+  await expectWritable("rollcall-1", "dc2-consul", "dc2");
+  await expectWritable("rollcall-client", "dc3-rollcall", "dc3");
+  await expectWritable("dc2-consul", "dc3-rollcall", "dc1");
+  await expectWritable("dc3-rollcall", "dc2-consul", "dc2");
 });
 
 test("a client without a certificate gets nowhere", async () => {
-  for (const address of Object.values(CLIENTS)) {
+  for (const { address } of dc1.clients) {
     expect(await http(address, "/v1/kv/a")).toMatchObject({ status: 403 });
   }
-  for (const address of [CONSUL, ROLLCALL_1, CLIENTS.rollcall]) {
+  for (const { address } of ["consul", "rollcall-1", "rollcall-client"].map(agent)) {
     expect(await outcomeOf(address, 8501, "GET / HTTP/1.0\r\n\r\n")).toBe("closed");
   }
-  for (const address of [CONSUL, ROLLCALL_1]) {
+  for (const { address } of ["consul", "rollcall-1"].map(agent)) {
     // A multiplexed connection, and one for Raft.
     for (const first of ["\u0004", "\u0001"]) {
       const plaintext = connect({ host: address, port: 8300 });
@@ -150,14 +170,10 @@ function answerOf(stream: Duplex): Promise<string> {
 }
 
 test("Rollcall leads, and Consul follows", async () => {
-  await fleet.kill(nameOf(CONSUL), "SIGKILL");
-  await eventually(
-    "a Rollcall server leads",
-    () => fetchLeader(ROLLCALL_1),
-    (leader) => leader === ROLLCALL_1 || leader === ROLLCALL_2,
-  );
-  start(CONSUL, "consul", [server(), `-retry-join=${ROLLCALL_1}`]);
-  await waitForLeader([CONSUL, ROLLCALL_1, ROLLCALL_2]);
-  await expectWritable(CONSUL, ROLLCALL_1);
-  await expectWritable(CLIENTS.consul, CLIENTS.rollcall);
+  await agent("consul").kill("SIGKILL");
+  await dc1.waitForLeader();
+  agent("consul").start();
+  expect((await dc1.waitForLeader()).implementation).toBe("rollcall");
+  await expectWritable("consul", "rollcall-1");
+  await expectWritable("consul-client", "rollcall-client");
 });

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 const ROLLCALL =
   process.env.ROLLCALL ?? fileURLToPath(new URL("../../bin/rollcall", import.meta.url));
-const START_LIMIT_MS = 60_000;
+const DEADLINE_MS = 120_000;
 const SAMPLE_MS = 200;
 /** Blocking queries return at once, so that they do not delay the requests behind them. */
 const SHORT_QUERIES = ['-hcl=default_query_time = "20ms"', '-hcl=max_query_time = "20ms"'];
@@ -65,7 +65,7 @@ export class Cluster {
       for (const server of this.#servers)
         server.peakBytes = Math.max(server.peakBytes, residentBytes(server));
     }, SAMPLE_MS);
-    await this.#waitForLeader();
+    await this.#waitForCatalog();
   }
 
   get directory() {
@@ -108,24 +108,21 @@ export class Cluster {
     if (!isFailed) rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  async #waitForLeader() {
-    for (
-      const end = performance.now() + START_LIMIT_MS;
-      performance.now() < end;
-      await sleep(100)
-    ) {
+  /** Waits until each server has a leader, and all servers in its catalog: the client resolves their names. */
+  async #waitForCatalog() {
+    for (const end = performance.now() + DEADLINE_MS; performance.now() < end; await sleep(100)) {
       if (this.exits.length > 0) break;
-      const leaders = await Promise.all(SERVERS.map(({ host }) => fetchLeader(host)));
-      if (leaders[0] !== "" && leaders.every((leader) => leader === leaders[0])) return;
+      const counts = await Promise.all(SERVERS.map(({ host }) => fetchNodeCount(host)));
+      if (counts.every((count) => count === SERVERS.length)) return;
     }
-    throw new Error(`the servers have no leader: ${this.exits.join(", ")}; see ${this.#directory}`);
+    throw new Error(`the servers are not ready: ${this.exits.join(", ")}; see ${this.#directory}`);
   }
 
   /** The highest Raft term. Each election increases it. */
   async #term() {
     const terms = SERVERS.map(async ({ host }) => {
       const response = await fetch(`http://${host}:8500/v1/agent/self`, {
-        signal: AbortSignal.timeout(10_000),
+        signal: AbortSignal.timeout(DEADLINE_MS),
       });
       return Number((await response.json()).Stats.raft.term);
     });
@@ -156,11 +153,11 @@ export class Cluster {
   }
 }
 
-async function fetchLeader(host) {
+async function fetchNodeCount(host) {
   try {
-    return await (await fetch(`http://${host}:8500/v1/status/leader`)).json();
+    return (await (await fetch(`http://${host}:8500/v1/catalog/nodes?stale`)).json()).length;
   } catch {
-    return "";
+    return 0;
   }
 }
 

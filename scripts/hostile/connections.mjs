@@ -3,8 +3,6 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
 
-/** Far above what a server needs to answer, or to close a connection. */
-const LIMIT_MS = 15_000;
 const RETRY_MS = 250;
 const TEXT_MAX = 300;
 
@@ -30,7 +28,7 @@ export function exchange(worker, port, bytes, isComplete) {
     const timer = setTimeout(() => {
       worker.fault(`${host}:${port} keeps a connection open after ${printable(bytes)}`);
       socket.destroy();
-    }, LIMIT_MS);
+    }, worker.deadlineMs);
     socket.on("error", () => {});
     socket.on("data", (chunk) => {
       received.push(chunk);
@@ -75,7 +73,7 @@ export class DatagramSender {
     ask();
     const retries = setInterval(ask, RETRY_MS);
     const limit = new AbortController();
-    const timeout = setTimeout(() => limit.abort(), LIMIT_MS);
+    const timeout = setTimeout(() => limit.abort(), this.#worker.deadlineMs);
     const aborted = once(limit.signal, "abort");
     if ((await Promise.race([answered, aborted])) !== "answered") {
       this.#worker.fault(

@@ -1,6 +1,6 @@
 /**
  * A client that writes and reads keys and resolves a name, during an attack. A process of its own, so that its response times
- * do not depend on the attacker. Sends its counters to its parent, for each message that it receives.
+ * do not depend on the attacker. After a message from its parent, it finishes its call and sends its counters.
  */
 import { createSocket } from "node:dgram";
 import { Agent, request } from "node:http";
@@ -9,16 +9,17 @@ import * as dnsPacket from "dns-packet";
 import { SERVERS } from "./cluster.mjs";
 
 const PAUSE_MS = 50;
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = Number(process.argv[2]);
 /** Repeats a query like a resolver, because packets are lost if a socket buffer is full. */
-const DNS_ATTEMPTS = 5;
 const DNS_TIMEOUT_MS = 2000;
+const DNS_ATTEMPTS = Math.ceil(TIMEOUT_MS / DNS_TIMEOUT_MS);
 const SOURCE = "127.0.0.9";
 const KEYS = 100;
 const FAILURES_MAX = 20;
 
 const connections = new Agent({ keepAlive: true });
 let counters = emptyCounters();
+let isReportDue = false;
 
 function emptyCounters() {
   return { calls: 0, failed: 0, slowestMs: 0, failures: [] };
@@ -78,15 +79,18 @@ async function expectResult(name, expected, call) {
   const result = await call().catch(String);
   counters.calls += 1;
   counters.slowestMs = Math.max(counters.slowestMs, performance.now() - startedAt);
-  if (result === expected) return;
-  counters.failed += 1;
-  if (counters.failures.length < FAILURES_MAX) counters.failures.push(`${name}: ${String(result)}`);
-}
-
-process.on("message", () => {
+  if (result !== expected) {
+    counters.failed += 1;
+    if (counters.failures.length < FAILURES_MAX)
+      counters.failures.push(`${name}: ${String(result)}`);
+  }
+  if (!isReportDue) return;
+  isReportDue = false;
   process.send(counters);
   counters = emptyCounters();
-});
+}
+
+process.on("message", () => (isReportDue = true));
 process.on("disconnect", () => process.exit());
 process.send("ready");
 for (let number = 0; ; number += 1) {

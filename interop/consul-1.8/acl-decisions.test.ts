@@ -1,11 +1,9 @@
 /**
  * Compares decisions with a real Consul server: random policies, linked to a token, and random questions about it. `SEED`
  * repeats a failed run, `FUZZ_RUNS` sets the number of policy sets.
+ * @module-tag consul-1_8
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import {
   createAuthorizer,
   parsePolicy,
@@ -14,17 +12,15 @@ import {
 } from "../../src/acl/index.ts";
 import { SimRandom } from "../../src/platform/sim/index.ts";
 import { CLUSTER, NAMED, oneOf, randomPolicy } from "./random-policies.ts";
-import { eventually, http, Program } from "../harness/testkit.ts";
+import { eventually, http, nextAddress, startDevAgent } from "../harness/index.ts";
 
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const POLICY_SETS = Number(process.env["FUZZ_RUNS"] ?? 2000);
 const QUESTIONS = 30;
 const SEED = process.env["SEED"] ?? "1";
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-acl-"));
-const DEFAULT_POLICIES = { deny: "127.0.32.61", allow: "127.0.32.62" } as const;
+const DEFAULT_POLICIES = { deny: nextAddress(), allow: nextAddress() } as const;
 type DefaultPolicy = keyof typeof DEFAULT_POLICIES;
-const servers: Program[] = [];
 let policyCount = 0;
 
 /** Sends a request with the management token, or another one. */
@@ -44,24 +40,16 @@ async function call<T>(
 }
 
 beforeAll(async () => {
-  for (const [default_policy, address] of Object.entries(DEFAULT_POLICIES)) {
-    const file = join(directory, `${default_policy}.json`);
-    const acl = { enabled: true, default_policy, tokens: { master: ROOT } };
-    writeFileSync(file, JSON.stringify({ acl, log_level: "err" }));
-    const addressFlags = [`-bind=${address}`, `-client=${address}`, `-config-file=${file}`];
-    servers.push(new Program(["consul", "agent", "-dev", ...addressFlags]));
-  }
   for (const server of ["deny", "allow"] as const) {
+    const acl = `enabled = true default_policy = "${server}" tokens { master = "${ROOT}" }`;
+    const flags = ["-log-level=err", `-hcl=acl { ${acl} }`];
+    await startDevAgent({ implementation: "consul-1.8", address: DEFAULT_POLICIES[server], flags });
     await eventually(
       "the management token works",
       () => call<{ AccessorID: string }>(server, ["GET", "/v1/acl/token/self"]),
       ({ AccessorID }) => AccessorID !== "",
     );
   }
-});
-afterAll(async () => {
-  for (const server of servers) await server[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
 });
 
 const NAMES = [
@@ -100,7 +88,7 @@ function randomQuestion(chance: SimRandom, resources: readonly AclResource[]): Q
   return { Resource, Access: oneOf(chance, accesses), Segment: oneOf(chance, names) };
 }
 
-test(`decides like Consul (seed ${SEED})`, { timeout: 300_000 }, async () => {
+test(`decides like Consul (seed ${SEED})`, async () => {
   const random = new SimRandom(`acl decisions ${SEED}`);
   const counts = { allowed: 0, denied: 0 };
   for (let set = 0; set < POLICY_SETS; set++) {

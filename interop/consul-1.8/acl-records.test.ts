@@ -1,8 +1,10 @@
-/** Consul restores a snapshot with the ACL records that Rollcall wrote, and authorizes requests with them. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/**
+ * Consul restores a snapshot with the ACL records that Rollcall wrote, and authorizes requests with them.
+ * @module-tag consul-1_8
+ */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { testConfig } from "../../src/config/testkit.ts";
 import { testMemory } from "../../src/limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../src/model/index.ts";
@@ -12,15 +14,16 @@ import { simPlatform } from "../../src/platform/sim/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../src/server/access/testkit.ts";
 import { startServer } from "../../src/server/server.ts";
 import { NODE_ID, singleServerPool } from "../../src/server/testkit.ts";
-import { eventually, http, Program, run } from "../harness/testkit.ts";
+import {
+  createDirectory,
+  eventually,
+  http,
+  nextAddress,
+  run,
+  startCluster,
+} from "../harness/index.ts";
 
-const CONSUL = "127.0.34.51";
-const directory = mkdtempSync(join(tmpdir(), "rollcall-acl-"));
-const programs: Program[] = [];
-afterAll(async () => {
-  for (const program of programs) await program[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true, force: true });
-});
+const CONSUL = nextAddress();
 
 const get = (path: string, token: string) =>
   http(CONSUL, path, { headers: { "X-Consul-Token": token } });
@@ -66,14 +69,18 @@ async function writeSnapshot(file: string): Promise<AclToken> {
 }
 
 test("Consul uses the tokens, roles and policies of Rollcall", async () => {
-  const file = join(directory, "acl.snap");
+  const file = join(createDirectory(), "acl.snap");
   const token = await writeSnapshot(file);
   const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${MANAGEMENT_SECRET}" } }`;
-  const flags = ["-server", "-bootstrap-expect=1", `-bind=${CONSUL}`, `-client=${CONSUL}`];
-  const data = `-data-dir=${join(directory, "data")}`;
-  programs.push(new Program(["consul", "agent", ...flags, data, "-node=n1", `-hcl=${acl}`]));
+  await startCluster({
+    servers: [{ implementation: "consul-1.8", name: "n1", address: CONSUL }],
+    flags: [`-hcl=${acl}`],
+  });
   const nodes = () => get("/v1/catalog/node/n1", MANAGEMENT_SECRET).then(({ body }) => body);
-  await eventually("Consul leads", nodes, (body) => body.includes("n1"), 30_000);
+  await eventually("Consul leads", nodes, (body) => body.includes("n1"));
+  // It starts in its mode for servers before version 1.4.
+  const policies = () => get("/v1/acl/policies", MANAGEMENT_SECRET);
+  await eventually("Consul supports policies", policies, ({ status }) => status === 200);
 
   const address = `-http-addr=${CONSUL}:8500`;
   const restored = await run([
@@ -101,7 +108,7 @@ test("Consul uses the tokens, roles and policies of Rollcall", async () => {
     });
   expect((await put("a/b")).status).toBe(200);
   expect((await put("b")).status).toBe(403);
-  expect((await get("/v1/acl/policies", MANAGEMENT_SECRET)).json()).toMatchObject([
+  expect((await policies()).json()).toMatchObject([
     { Name: "global-management", ModifyIndex: 1 },
     { Name: "writer" },
   ]);

@@ -32,7 +32,7 @@ const RUNS = Array.from({ length: Math.ceil(TOKENS / TOKENS_PER_SERVER) }, (_, i
 
 test.each(RUNS)(
   "responds like Consul: seed $seed, default policy $defaultPolicy",
-  { timeout: 120_000 },
+  { tags: ["consul-1_8"] },
   async ({ seed, defaultPolicy }) => {
     const random = new SimRandom(`acl requests ${seed}`);
     await using _servers = await startServers(defaultPolicy);

@@ -1,15 +1,20 @@
-/** Output of common `consul` commands with a Rollcall agent. */
-import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Agent } from "../../src/agent/index.ts";
-import { startAgentAt, run } from "../harness/testkit.ts";
+/**
+ * Output of common `consul` commands with a Rollcall agent.
+ * @module-tag consul-1_8
+ */
+import { beforeAll, expect, test } from "vitest";
+import { eventually, nextAddress, run, startDevAgent } from "../harness/index.ts";
 
-const ADDRESS = "127.0.0.63";
-let agent: Agent;
+const ADDRESS = nextAddress();
 
 beforeAll(async () => {
-  agent = await startAgentAt(ADDRESS, ["-node=here"]);
+  const agent = await startDevAgent({ name: "here", address: ADDRESS });
+  await eventually(
+    "the agent is in its catalog",
+    () => agent.request("/v1/health/service/consul?passing"),
+    ({ body }) => body.includes('"here"'),
+  );
 });
-afterAll(() => agent[Symbol.asyncDispose]());
 
 const consul = (...args: readonly string[]) => {
   // The flag must follow the subcommand, which is at most two words.
@@ -94,4 +99,4 @@ test("lock runs a command while it holds the lock", async () => {
   expect(locked.stdout + locked.stderr).toContain("Attempting lock acquisition");
   expect(locked.stdout).toContain("done\n");
   expect(locked.code).toBe(0);
-}, 30_000);
+});

@@ -1,55 +1,46 @@
 /**
  * An encrypted LAN pool of a Consul server, a Consul client and two Rollcall agents. All must report the same members,
  * also after one fails, returns or leaves, receive all events, and follow key rotations by either implementation.
+ * @module-tag consul-1_8
  */
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import { AgentProcess, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
 
 const KEY = randomBytes(32).toString("base64");
 const NEXT_KEY = randomBytes(16).toString("base64");
 const STATUSES = ["none", "alive", "leaving", "left", "failed"];
-const CONSUL = { server: "127.0.0.141", client: "127.0.0.142" };
-const ROLLCALL_AGENTS = { first: "127.0.0.143", second: "127.0.0.144" };
+const CONSUL = { server: nextAddress(), client: nextAddress() };
+const ROLLCALL_AGENTS = { first: nextAddress(), second: nextAddress() };
 const ALL = { ...CONSUL, ...ROLLCALL_AGENTS };
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-pool-"));
-const running = new Map<string, Program>();
-afterAll(async () => {
-  for (const program of running.values()) await program[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
-});
+/** The timers of `-dev` would mark members as failed, and end keyring queries, on a busy machine. */
+const TIMERS =
+  'gossip_interval = "500ms" probe_interval = "500ms" probe_timeout = "250ms" suspicion_mult = 10';
+const FLAGS = [
+  `-encrypt=${KEY}`,
+  "-disable-keyring-file",
+  `-hcl=gossip_lan { ${TIMERS} } gossip_wan { ${TIMERS} }`,
+  // Autopilot would change failed servers to left.
+  "-hcl=autopilot { cleanup_dead_servers = false }",
+];
 
-function start(name: keyof typeof ALL): Program {
-  const address = ALL[name];
-  const shared = [
-    `-node=${name}`,
-    `-bind=${address}`,
-    `-client=${address}`,
-    `-encrypt=${KEY}`,
-    // Autopilot would change failed servers to left.
-    "-hcl=autopilot { cleanup_dead_servers = false }",
-  ];
-  const argv: Record<keyof typeof ALL, readonly string[]> = {
-    server: ["consul", "agent", "-dev", ...shared],
-    client: [
-      "consul",
-      "agent",
-      `-data-dir=${join(directory, "client")}`,
-      "-disable-keyring-file",
-      `-retry-join=${CONSUL.server}`,
-      "-retry-interval=1s",
-      ...shared,
-    ],
-    first: [ROLLCALL, "agent", "-dev", ...shared, `-retry-join=${CONSUL.server}`],
-    second: [ROLLCALL, "agent", "-dev", ...shared, `-join=${ROLLCALL_AGENTS.first}`],
+const agents = new Map<string, AgentProcess>();
+
+function start(name: keyof typeof ALL): void {
+  const joins = {
+    server: [],
+    client: [`-retry-join=${CONSUL.server}`],
+    first: [`-retry-join=${CONSUL.server}`],
+    second: [`-join=${ROLLCALL_AGENTS.first}`],
   };
-  const program = new Program(argv[name]);
-  running.set(name, program);
-  return program;
+  const agent = new AgentProcess(name === "client" ? "client" : "dev", {
+    name,
+    address: ALL[name],
+    implementation: name in CONSUL ? "consul-1.8" : "rollcall",
+    flags: [...FLAGS, ...joins[name]],
+  });
+  agents.set(name, agent);
 }
 
 async function fetchStatuses(at: string): Promise<Record<string, string | undefined>> {
@@ -74,7 +65,6 @@ async function waitForStatuses(
       `${at} reports ${JSON.stringify(expected)}`,
       () => fetchStatuses(at),
       (seen) => Object.entries(expected).every(([name, status]) => seen[name] === status),
-      60_000,
     );
   }
 }
@@ -97,7 +87,14 @@ beforeAll(async () => {
   );
   start("second");
   await waitForStatuses(ALL_ALIVE);
-}, 60_000);
+  for (const at of observers(["client"])) {
+    await eventually(
+      `${at} lists all servers in the WAN pool, whose keys also change`,
+      async () => (await http(at, "/v1/agent/members?wan=1")).json() as readonly unknown[],
+      ({ length }) => length === 3,
+    );
+  }
+});
 
 const COMMANDS = { consul: "consul", rollcall: ROLLCALL };
 
@@ -107,12 +104,9 @@ test.each(["consul", "rollcall"] as const)(
     const table = async (at: string): Promise<string> =>
       (await run([COMMANDS[command], "members", `-http-addr=${at}:8500`])).stdout;
     const expected = await table(CONSUL.server);
-    expect(expected).toMatch(
-      /^first +127\.0\.0\.143:8301 +alive +server +1\.16\.4 +2 +dc1 +(default +)?<all>/m,
-    );
-    expect(expected).toMatch(
-      /^client +127\.0\.0\.142:8301 +alive +client +1\.8\.7 +2 +dc1 +(default +)?<default>/m,
-    );
+    const rows = expected.replace(/ +(default +)?/g, " ");
+    expect(rows).toContain(`\nfirst ${ALL.first}:8301 alive server 1.16.4 2 dc1 <all>`);
+    expect(rows).toContain(`\nclient ${ALL.client}:8301 alive client 1.8.7 2 dc1 <default>`);
     for (const at of observers()) expect(await table(at)).toBe(expected);
   },
 );
@@ -151,7 +145,7 @@ describe("keyring", () => {
     ["consul", CONSUL.server, NEXT_KEY, KEY],
   ];
   test.each(rows)(
-    "the %s command rotates the encryption key through %s",
+    "the %s command rotates the encryption key through an agent of its program",
     async (command, at, from, to) => {
       await keyring(command, at, `-install=${to}`);
       await keyring(command, at, `-use=${to}`);
@@ -162,36 +156,36 @@ describe("keyring", () => {
       }
       await waitForStatuses(ALL_ALIVE);
     },
-    60_000,
   );
 });
+
+async function waitForHealth(name: string, status: string): Promise<void> {
+  await eventually(
+    `serfHealth of ${name} is ${status} in the catalog`,
+    async () =>
+      (await http(ROLLCALL_AGENTS.first, `/v1/health/node/${name}`)).json() as readonly {
+        CheckID: string;
+        Status: string;
+      }[],
+    (checks) =>
+      checks.map(({ CheckID, Status }) => `${CheckID} ${Status}`).join() === `serfHealth ${status}`,
+  );
+}
 
 describe("a killed member fails for all agents, and is alive again after a restart:", () => {
   const rows: readonly (keyof typeof ALL)[] = ["client", "second"];
-  test.each(rows)(
-    "%s",
-    async (name) => {
-      await running.get(name)?.kill("SIGKILL");
-      await waitForStatuses({ ...ALL_ALIVE, [name]: "failed" }, [name]);
-      const health = (await http(ROLLCALL_AGENTS.first, `/v1/health/node/${name}`)).json();
-      expect(health).toMatchObject([{ CheckID: "serfHealth", Status: "critical" }]);
-      start(name);
-      await waitForStatuses(ALL_ALIVE);
-      await eventually(
-        "its check passes again in the catalog",
-        async () =>
-          (
-            await http(ROLLCALL_AGENTS.first, `/v1/health/node/${name}`)
-          ).json() as readonly unknown[],
-        (checks) => JSON.stringify(checks).includes('"Status":"passing"'),
-      );
-    },
-    120_000,
-  );
+  test.each(rows)("%s", async (name) => {
+    await agents.get(name)?.kill("SIGKILL");
+    await waitForStatuses({ ...ALL_ALIVE, [name]: "failed" }, [name]);
+    await waitForHealth(name, "critical");
+    agents.get(name)?.start();
+    await waitForStatuses(ALL_ALIVE);
+    await waitForHealth(name, "passing");
+  });
 });
 
 test("force-leave changes a failed member to left for all agents", async () => {
-  await running.get("second")?.kill("SIGKILL");
+  await agents.get("second")?.kill("SIGKILL");
   await waitForStatuses({ second: "failed" }, ["second"]);
   const forced = await run([
     ROLLCALL,
@@ -201,9 +195,9 @@ test("force-leave changes a failed member to left for all agents", async () => {
   ]);
   expect(forced).toMatchObject({ code: 0 });
   await waitForStatuses({ second: "left" }, ["second"]);
-  start("second");
+  agents.get("second")?.start();
   await waitForStatuses(ALL_ALIVE);
-}, 120_000);
+});
 
 test.each(["client", "second"] as const)(
   "%s leaves, and has the status left for all agents",
@@ -220,5 +214,4 @@ test.each(["client", "second"] as const)(
       (body) => body === "null",
     );
   },
-  60_000,
 );

@@ -2,20 +2,18 @@
  * A Consul server and a Rollcall server with the same data, which must respond to requests with the same content. Records are
  * created in Consul, and Rollcall restores its snapshot.
  */
-import { DisposableScope } from "../../src/platform/index.ts";
 import {
   eventually,
   http,
-  LIKE_CONSUL_1_8,
-  Program,
-  startAgentAt,
+  nextAddress,
+  startDevAgent,
   type HttpResponse,
-} from "../harness/testkit.ts";
+} from "../harness/index.ts";
 
 /** The secret of the management token. */
 const ROOT = "11111111-1111-1111-1111-111111111111";
-const CONSUL = "127.0.139.1";
-const ROLLCALL = "127.0.139.2";
+const CONSUL = nextAddress();
+const ROLLCALL = nextAddress();
 const BOTH = [CONSUL, ROLLCALL] as const;
 
 /** `{name}` stands for the ID of an object, and `{address}` for the agent's address. */
@@ -42,22 +40,14 @@ export async function startServers(defaultPolicy: string): Promise<AsyncDisposab
   const flags = [`acl { ${acl} }`, service("web"), service("db"), check].map(
     (hcl) => `-hcl=${hcl}`,
   );
-  const node = ["-node=n1", "-node-id=00000000-0000-0000-0000-0000000000a1"];
-  const scope = new DisposableScope();
-  try {
-    await startBoth(scope, [...node, ...flags]);
-  } catch (error) {
-    await scope[Symbol.asyncDispose]();
-    throw error;
-  }
-  return scope;
-}
-
-async function startBoth(scope: DisposableScope, flags: readonly string[]): Promise<void> {
-  scope.use(
-    new Program(["consul", "agent", "-dev", `-bind=${CONSUL}`, `-client=${CONSUL}`, ...flags]),
-  );
-  scope.use(await startAgentAt(ROLLCALL, [LIKE_CONSUL_1_8, ...flags]));
+  const options = {
+    name: "n1",
+    flags: ["-node-id=00000000-0000-0000-0000-0000000000a1", ...flags],
+  };
+  const agents = await Promise.all([
+    startDevAgent({ ...options, implementation: "consul-1.8", address: CONSUL }),
+    startDevAgent({ ...options, implementation: "rollcall-1.8", address: ROLLCALL }),
+  ]);
   for (const address of BOTH) {
     await eventually(
       `${address} has registered its services`,
@@ -65,6 +55,11 @@ async function startBoth(scope: DisposableScope, flags: readonly string[]): Prom
       ({ status, body }) => status === 200 && body.includes("db1"),
     );
   }
+  return {
+    async [Symbol.asyncDispose]() {
+      for (const agent of agents) await agent.kill("SIGKILL");
+    },
+  };
 }
 
 async function send(
@@ -200,7 +195,8 @@ function toComparable({ status, body }: HttpResponse): ComparableResponse {
       "Permission denied",
     )
     .replace(/Permission denied: Missing .*/, "Permission denied")
-    .replace(/127\.0\.139\.[12]/g, "<address>")
+    .replaceAll(CONSUL, "<address>")
+    .replaceAll(ROLLCALL, "<address>")
     .replace(/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g, "<id>")
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")
     .replace(/(?<=current modify index )\d+/, "<index>");

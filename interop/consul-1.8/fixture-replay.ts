@@ -3,9 +3,8 @@
  * request whose response is compared, and its teardown. testdata/http/README.md describes the format.
  */
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { Agent as ConnectionPool, request } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import {
@@ -14,7 +13,8 @@ import {
   type Variation,
   type RawResponse,
 } from "./fixture-normalize.ts";
-import { startAgentWithFlags, eventually, http } from "../harness/testkit.ts";
+import { startAgentWithFlags } from "../harness/embedded-agent.ts";
+import { createDirectory, eventually, http, nextAddress } from "../harness/index.ts";
 
 const FIXTURES = new URL("../testdata/http/", import.meta.url);
 
@@ -73,14 +73,10 @@ export interface ReplayAgent extends AsyncDisposable {
 const UNSUPPORTED = { ports: {} };
 
 /** @param config replaces keys of the recorded configuration */
-export async function startReplayAgent(
-  name: string,
-  host: string,
-  config: object = {},
-): Promise<ReplayAgent> {
+export async function startReplayAgent(name: string, config: object = {}): Promise<ReplayAgent> {
   const recorded = INDEX.agents[name];
   if (recorded === undefined) throw new Error(`the recording has no agent ${name}`);
-  const folder = await mkdtemp(join(tmpdir(), "rollcall-replay-"));
+  const [host, folder] = [nextAddress(), createDirectory()];
   const configFile = join(folder, "agent.json");
   const own = { data_dir: join(folder, "data"), bind_addr: host, client_addr: host };
   await writeFile(
@@ -96,10 +92,7 @@ export async function startReplayAgent(
   return {
     host,
     recordedHost: recorded.address.replace(/:\d+$/, ""),
-    async [Symbol.asyncDispose]() {
-      await agent[Symbol.asyncDispose]();
-      await rm(folder, { recursive: true });
-    },
+    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
   };
 }
 
@@ -126,7 +119,7 @@ export function normalizeBoth(
 /** Sends the cases to one agent, over persistent connections. */
 export class Replay implements Disposable {
   readonly #pool = new ConnectionPool({ keepAlive: true, maxSockets: 4 });
-  readonly #host: string;
+  readonly host: string;
   readonly #recordedHost: string;
   /** All requests and responses so far, including those of setup and teardown. */
   readonly exchanges: Exchange[] = [];
@@ -134,7 +127,7 @@ export class Replay implements Disposable {
 
   /** Replaces the recorded agent's address by this agent's, in requests and in recorded responses. */
   constructor({ host, recordedHost }: ReplayAgent) {
-    this.#host = host;
+    this.host = host;
     this.#recordedHost = recordedHost;
   }
 
@@ -181,7 +174,7 @@ export class Replay implements Disposable {
   }
 
   #withOwnAddress(text: string): string {
-    return text.replaceAll(this.#recordedHost, this.#host);
+    return text.replaceAll(this.#recordedHost, this.host);
   }
 
   #send(
@@ -193,7 +186,7 @@ export class Replay implements Disposable {
     return new Promise((resolve, reject) => {
       // Node sends no Content-Length for the body of a DELETE.
       const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) };
-      const options = { host: this.#host, port: 8500, method, path, agent: this.#pool };
+      const options = { host: this.host, port: 8500, method, path, agent: this.#pool };
       const sent = request({ ...options, headers: { ...length, ...headers } }, (response) => {
         const chunks: Buffer[] = [];
         response.on("data", (chunk: Buffer) => chunks.push(chunk));

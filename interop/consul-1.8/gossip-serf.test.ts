@@ -1,6 +1,7 @@
 /**
  * Tests `src/gossip`, with a minimal delegate in place of Serf's layer, in a pool with `serf agent` processes: both
  * sides join, probe, suspect and mark as failed.
+ * @module-tag serf
  */
 import { afterEach, expect, test } from "vitest";
 import {
@@ -13,14 +14,14 @@ import {
 import { noLogger } from "../../src/platform/index.ts";
 import { nodePlatform } from "../../src/platform/node/index.ts";
 import { encodeSerfMessage, encodeTags } from "../../src/gossip/serf/wire/index.ts";
-import { eventually, Program, run } from "../harness/programs.ts";
+import { DEADLINE_MS, eventually, nextAddress, Program, run } from "../harness/index.ts";
 
 const PORT = 7946;
 const VSN = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const KEY = Buffer.from("0123456789abcdef0123456789ABCDEF");
-const SERF_A = "127.0.50.11";
-const SERF_B = "127.0.50.12";
-const ROLLCALL = "127.0.50.13";
+const SERF_A = nextAddress();
+const SERF_B = nextAddress();
+const ROLLCALL = nextAddress();
 const signal = new AbortController().signal;
 
 const resources: AsyncDisposable[] = [];
@@ -38,7 +39,7 @@ async function startSerfAgent(
   const program = new Program([
     "serf",
     "agent",
-    "-profile=local",
+    "-profile=lan",
     `-node=${name}`,
     bind,
     rpc,
@@ -91,7 +92,8 @@ async function startRollcallNode(keyring?: Keyring): Promise<RollcallNode> {
     name: "rollcall",
     bind: { host: ROLLCALL, port: PORT },
     vsn: VSN,
-    profile: LOCAL_PROFILE,
+    // On a busy machine, a member needs more time to respond and to refute.
+    profile: { ...LOCAL_PROFILE, tcpTimeoutMs: DEADLINE_MS, suspicionMult: 10 },
     ...(keyring && { keyring }),
     delegate: {
       meta: () => encodeTags({ role: "test" }),
@@ -153,14 +155,15 @@ test.each([
     await gossip[Symbol.asyncDispose]();
     for (const address of [SERF_A, SERF_B]) {
       const isFailed = areMembers("a alive", "b alive", "rollcall failed");
-      await eventually("the Rollcall node is failed", () => membersOf(address), isFailed, 30_000);
+      await eventually("the Rollcall node is failed", () => membersOf(address), isFailed);
     }
   },
 );
 
 test("marks a killed Serf agent as dead and a leaving one as left, and a paused one refutes its suspicion", async () => {
-  const a = await startSerfAgent("a", SERF_A);
-  const b = await startSerfAgent("b", SERF_B);
+  // With these timers, only the Rollcall node marks a member as dead.
+  const a = await startSerfAgent("a", SERF_A, "-profile=wan");
+  const b = await startSerfAgent("b", SERF_B, "-profile=wan");
   const { gossip, events } = await startRollcallNode();
   await gossip.join([SERF_A, SERF_B], { signal });
   await eventually(
@@ -174,14 +177,12 @@ test("marks a killed Serf agent as dead and a leaving one as left, and a paused 
     "b is suspect",
     async () => gossip.member("b")?.state,
     (state) => state === "suspect",
-    30_000,
   );
   b.child.kill("SIGCONT");
   await eventually(
     "b is alive again",
     async () => gossip.member("b")?.state,
     (state) => state === "alive",
-    30_000,
   );
   expect(gossip.member("b")?.incarnation).toBeGreaterThan(1);
 
@@ -196,7 +197,6 @@ test("marks a killed Serf agent as dead and a leaving one as left, and a paused 
     "b is dead",
     async () => gossip.member("b")?.state,
     (state) => state === "dead",
-    30_000,
   );
   expect(events.filter((event) => event.startsWith("leave"))).toEqual([
     "leave a left",
@@ -205,7 +205,7 @@ test("marks a killed Serf agent as dead and a leaving one as left, and a paused 
 });
 
 test("Serf marks a member as failed at once if it leaves without a leave intent", async () => {
-  await startSerfAgent("a", SERF_A);
+  const a = await startSerfAgent("a", SERF_A);
   const { gossip } = await startRollcallNode();
   await gossip.join([SERF_A], { signal });
   await eventually(
@@ -213,8 +213,9 @@ test("Serf marks a member as failed at once if it leaves without a leave intent"
     () => membersOf(SERF_A),
     areMembers("a alive", "rollcall alive"),
   );
-  await gossip.leave({ timeoutMs: 5000 });
+  await gossip.leave({ timeoutMs: DEADLINE_MS });
   // Serf's layer, which sends the intent, is missing here.
   const isFailed = areMembers("a alive", "rollcall failed");
-  await eventually("the Rollcall node is failed", () => membersOf(SERF_A), isFailed, 2000);
+  await eventually("the Rollcall node is failed", () => membersOf(SERF_A), isFailed);
+  expect(a.output).not.toContain("suspect timeout");
 });

@@ -6,11 +6,8 @@
 import { randomBytes } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { clientTags } from "../../src/rpc/wire/index.ts";
 import {
   compound,
@@ -37,11 +34,18 @@ import {
   encodeTags,
   type SerfMessage,
 } from "../../src/gossip/serf/wire/index.ts";
-import { eventually, http, Program, run } from "../harness/testkit.ts";
+import {
+  AgentProcess,
+  DEADLINE_MS,
+  eventually,
+  http,
+  nextAddress,
+  Program,
+  run,
+} from "../harness/index.ts";
 
 const SERF_PORT = 7946;
 const CONSUL_PORT = 8301;
-const NODE_ADDRESS = "127.0.0.109";
 const KEY = Buffer.from("0123456789abcdef0123456789ABCDEF");
 
 /** How packets are encoded. */
@@ -56,28 +60,33 @@ interface Peer {
   readonly address: string;
   readonly port: number;
   readonly encoding: Encoding;
-  readonly argv: readonly string[];
+  /** The requirement of the agent. */
+  readonly tag: string;
+  readonly start: () => AsyncDisposable;
   /** Status of the node in the agent's member list: alive, left … */
   readonly nodeStatus: () => Promise<string>;
 }
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-gossip-"));
-afterAll(() => rmSync(directory, { recursive: true }));
-
-function serf(address: string, encoding: Encoding, flags: readonly string[]): Peer {
+function serf(encoding: Encoding, flags: readonly string[]): Peer {
+  const address = nextAddress();
   const rpc = `${address}:7373`;
   return {
     name: "serf",
     address,
     port: SERF_PORT,
     encoding,
-    argv: [
-      "serf",
-      "agent",
-      "-node=peer",
-      `-bind=${address}:${SERF_PORT}`,
-      `-rpc-addr=${rpc}`,
-    ].concat("-profile=local", flags),
+    tag: "serf",
+    // The node refutes no suspicion, so the agent must wait long for its acks.
+    start: () =>
+      new Program([
+        "serf",
+        "agent",
+        "-node=peer",
+        `-bind=${address}:${SERF_PORT}`,
+        `-rpc-addr=${rpc}`,
+        "-profile=wan",
+        ...flags,
+      ]),
     nodeStatus: async () => {
       const { stdout } = await run(["serf", "members", `-rpc-addr=${rpc}`, "-format=json"]);
       const { members } = JSON.parse(stdout) as {
@@ -88,21 +97,22 @@ function serf(address: string, encoding: Encoding, flags: readonly string[]): Pe
   };
 }
 
-function consul(address: string, encoding: Encoding, flags: readonly string[]): Peer {
+function consul(encoding: Encoding, flags: readonly string[]): Peer {
+  const address = nextAddress();
   const statuses = ["none", "alive", "leaving", "left", "failed"];
   return {
     name: "consul",
     address,
     port: CONSUL_PORT,
     encoding,
-    argv: [
-      "consul",
-      "agent",
-      "-dev",
-      "-node=peer",
-      `-bind=${address}`,
-      `-client=${address}`,
-    ].concat(flags),
+    tag: "consul-1_8",
+    start: () =>
+      new AgentProcess("dev", {
+        implementation: "consul-1.8",
+        name: "peer",
+        address,
+        flags: ["-hcl=gossip_lan { suspicion_mult = 10000 }", ...flags],
+      }),
     nodeStatus: async () => {
       const members = (await http(address, "/v1/agent/members")).json() as readonly {
         readonly Name: string;
@@ -116,19 +126,21 @@ function consul(address: string, encoding: Encoding, flags: readonly string[]): 
 
 const ENCRYPT = `-encrypt=${KEY.toString("base64")}`;
 const PEERS: readonly Peer[] = [
-  serf("127.0.0.101", { compress: false, crc: false, cipher: undefined }, ["-disable-compression"]),
-  serf("127.0.0.102", { compress: true, crc: true, cipher: undefined }, []),
-  serf("127.0.0.103", { compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
-  serf("127.0.0.104", { compress: false, crc: false, cipher: 0 }, [
-    ENCRYPT,
-    "-disable-compression",
-  ]),
-  consul("127.0.0.105", { compress: true, crc: true, cipher: undefined }, []),
-  consul("127.0.0.106", { compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
+  serf({ compress: false, crc: false, cipher: undefined }, ["-disable-compression"]),
+  serf({ compress: true, crc: true, cipher: undefined }, []),
+  serf({ compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
+  serf({ compress: false, crc: false, cipher: 0 }, [ENCRYPT, "-disable-compression"]),
+  consul({ compress: true, crc: true, cipher: undefined }, []),
+  consul({ compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
 ];
 
-test.each(PEERS)("$name at $address accepts the node as a member: $encoding", async (peer) => {
-  await using _agent = new Program(peer.argv);
+for (const peer of PEERS) {
+  const title = `${peer.name} accepts the node as a member: ${JSON.stringify(peer.encoding)}`;
+  test.concurrent(title, { tags: [peer.tag] }, () => expectMembership(peer));
+}
+
+async function expectMembership(peer: Peer): Promise<void> {
+  await using _agent = peer.start();
   await using node = await WireNode.start(peer);
   await eventually(
     "the agent listens",
@@ -179,32 +191,36 @@ test.each(PEERS)("$name at $address accepts the node as a member: $encoding", as
   node.send({ kind: "dead", body: { Incarnation: 1, Node: "rollcall", From: "rollcall" } });
   await eventually("the node has left", peer.nodeStatus, (status) => status === "left");
   expect(node.errors).toEqual([]);
-});
+}
 
-test("decodes the errors of a Serf agent for unencrypted messages, and for a message with an unknown key", async () => {
-  const peer = serf("127.0.0.107", { compress: false, crc: false, cipher: 1 }, [ENCRYPT]);
-  await using _agent = new Program(peer.argv);
-  await using node = await WireNode.start(peer);
-  await eventually(
-    "the agent listens",
-    () => node.exchange(TCP_PING),
-    (response) => response !== undefined,
-  );
-  const unencrypted = wrapStream(encodeStreamMessage(TCP_PING), { compress: false });
-  expect(await node.exchangeBytes(unencrypted)).toEqual({
-    kind: "err",
-    body: { Error: "Encryption is configured but remote state is not encrypted" },
-  });
-  const encryption = { key: gossipKey(randomBytes(16)), nonce: randomBytes(NONCE_BYTES) };
-  const withUnknownKey = wrapStream(encodeStreamMessage(TCP_PING), {
-    compress: false,
-    encryption,
-  });
-  expect(await node.exchangeBytes(withUnknownKey)).toEqual({
-    kind: "err",
-    body: { Error: "No installed keys could decrypt the message" },
-  });
-});
+test(
+  "decodes the errors of a Serf agent for unencrypted messages, and for a message with an unknown key",
+  { tags: ["serf"] },
+  async () => {
+    const peer = serf({ compress: false, crc: false, cipher: 1 }, [ENCRYPT]);
+    await using _agent = peer.start();
+    await using node = await WireNode.start(peer);
+    await eventually(
+      "the agent listens",
+      () => node.exchange(TCP_PING),
+      (response) => response !== undefined,
+    );
+    const unencrypted = wrapStream(encodeStreamMessage(TCP_PING), { compress: false });
+    expect(await node.exchangeBytes(unencrypted)).toEqual({
+      kind: "err",
+      body: { Error: "Encryption is configured but remote state is not encrypted" },
+    });
+    const encryption = { key: gossipKey(randomBytes(16)), nonce: randomBytes(NONCE_BYTES) };
+    const withUnknownKey = wrapStream(encodeStreamMessage(TCP_PING), {
+      compress: false,
+      encryption,
+    });
+    expect(await node.exchangeBytes(withUnknownKey)).toEqual({
+      kind: "err",
+      body: { Error: "No installed keys could decrypt the message" },
+    });
+  },
+);
 
 const TCP_PING: StreamMessage = {
   kind: "ping",
@@ -220,8 +236,9 @@ class WireNode implements AsyncDisposable {
   readonly #messages: GossipMessage[] = [];
 
   static async start(peer: Peer): Promise<WireNode> {
-    const udp = createSocket("udp4").bind(peer.port, NODE_ADDRESS);
-    const tcp = createServer().listen(peer.port, NODE_ADDRESS);
+    const address = nextAddress();
+    const udp = createSocket("udp4").bind(peer.port, address);
+    const tcp = createServer().listen(peer.port, address);
     await Promise.all([once(udp, "listening"), once(tcp, "listening")]);
     return new WireNode(peer, udp, tcp);
   }
@@ -247,7 +264,7 @@ class WireNode implements AsyncDisposable {
 
   get source() {
     return {
-      SourceAddr: addressBytes(NODE_ADDRESS),
+      SourceAddr: addressBytes(this.#udp.address().address),
       SourcePort: this.#peer.port,
       SourceNode: "rollcall",
     };
@@ -257,13 +274,13 @@ class WireNode implements AsyncDisposable {
     const body = {
       LTime: 9,
       ID: 77,
-      Addr: addressBytes(NODE_ADDRESS),
+      Addr: addressBytes(this.#udp.address().address),
       Port: this.#peer.port,
       SourceNode: "rollcall",
       Filters: null,
       Flags: 1,
       RelayFactor: 0,
-      Timeout: 5_000_000_000,
+      Timeout: DEADLINE_MS * 1e6,
       Name: "_serf_ping",
       Payload: null,
     };
@@ -378,7 +395,7 @@ class WireNode implements AsyncDisposable {
     });
     const node: PushPullNode = {
       Name: "rollcall",
-      Addr: addressBytes(NODE_ADDRESS),
+      Addr: addressBytes(this.#udp.address().address),
       Port: this.#peer.port,
       Meta: encodeTags(tags),
       Incarnation: 1,

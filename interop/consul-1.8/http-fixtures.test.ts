@@ -30,23 +30,22 @@ import {
   type ReplayAgent,
 } from "./fixture-replay.ts";
 import { OpenApiConformance } from "./openapi-conformance.ts";
-import { http } from "../harness/testkit.ts";
+import { eventually, http } from "../harness/index.ts";
 
 const GENERATIONS = ["1.8", "current"] as const;
 type Generation = (typeof GENERATIONS)[number];
 
 /**
- * Address and configuration of the Rollcall agent for each recorded agent, with "1.8". The recorded agent `c` is a client; a server
+ * The changed settings of the Rollcall agent for each recorded agent. The recorded agent `c` is a client; a server
  * replaces it, for the cases in which both respond alike.
  */
-const REPLAY_AGENTS: Readonly<Record<string, { readonly host: string; readonly config?: object }>> =
-  {
-    a: { host: "127.0.0.71" },
-    e: { host: "127.0.0.72" },
-    // Without ACLs, so only for requests that ACLs allow.
-    d: { host: "127.0.0.75", config: { acl: {} } },
-    c: { host: "127.0.0.73", config: { server: true, bootstrap: true, retry_join: [] } },
-  };
+const REPLAY_AGENTS: Readonly<Record<string, object>> = {
+  a: {},
+  e: {},
+  // Without ACLs, so only for requests that ACLs allow.
+  d: { acl: {} },
+  c: { server: true, bootstrap: true, retry_join: [] },
+};
 
 /** A node in the recorded catalog, besides that of the agent. */
 const OTHER_NODE = {
@@ -81,16 +80,14 @@ const replays: Readonly<Record<Generation, Map<string, Replay>>> = {
   "1.8": new Map(),
   current: new Map(),
 };
-const hostOf = (host: string, generation: Generation): string =>
-  generation === "1.8" ? host : host.replace("127.0.0.", "127.0.46.");
 
 beforeAll(async () => {
   await Promise.all(GENERATIONS.map(startAgents));
 });
 
 async function startAgents(generation: Generation): Promise<void> {
-  for (const [name, { host, config }] of Object.entries(REPLAY_AGENTS)) {
-    const agent = await startReplayAgent(name, hostOf(host, generation), {
+  for (const [name, config] of Object.entries(REPLAY_AGENTS)) {
+    const agent = await startReplayAgent(name, {
       ...config,
       api_compatibility: generation,
     });
@@ -98,7 +95,7 @@ async function startAgents(generation: Generation): Promise<void> {
     replays[generation].set(name, new Replay(agent));
   }
   const body = JSON.stringify(OTHER_NODE);
-  const address = hostOf("127.0.0.71", generation);
+  const address = replays[generation].get("a")?.host ?? "";
   const registered = await http(address, "/v1/catalog/register", { method: "PUT", body });
   expect(registered.status).toBe(200);
   await updateCoordinate(address, OTHER_NODE.Node);
@@ -115,12 +112,11 @@ async function updateCoordinate(address: string, Node: string): Promise<void> {
   const Coord = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
   const body = JSON.stringify({ Node, Coord });
   await http(address, "/v1/coordinate/update", { method: "PUT", body });
-  let status = 0;
-  for (let index = "0"; status !== 200;) {
-    const response = await http(address, `/v1/coordinate/nodes?index=${index}&wait=10s`);
-    index = String(response.headers["x-consul-index"]);
-    ({ status } = await http(address, `/v1/coordinate/node/${Node}`));
-  }
+  await eventually(
+    "the coordinate is stored",
+    () => http(address, `/v1/coordinate/node/${Node}`),
+    ({ status }) => status === 200,
+  );
 }
 
 function replay(fixture: Fixture, generation: Generation): Promise<ReplayResult> {
@@ -239,7 +235,7 @@ const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
 describe("conforms to /v1/openapi.json", () => {
   let openApi: OpenApiConformance;
   beforeAll(async () => {
-    const address = hostOf("127.0.0.71", "current");
+    const address = replays.current.get("a")?.host ?? "";
     openApi = new OpenApiConformance((await http(address, "/v1/openapi.json")).json());
     for (const [method, path, body] of EXTRA_REQUESTS)
       await replays.current.get("a")?.request(method, path, body);

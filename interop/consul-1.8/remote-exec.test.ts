@@ -1,7 +1,14 @@
-/** Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must be the same. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ServerFleet, waitForLeader, type Implementation } from "../harness/server-fleet.ts";
-import { eventually, http, ROLLCALL, run } from "../harness/testkit.ts";
+/**
+ * Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must be the same.
+ * @module-tag consul-1_8
+ */
+import { beforeAll, describe, expect, test, vi } from "vitest";
+import { eventually, ROLLCALL, run, startCluster, type Cluster } from "../harness/index.ts";
+
+/** A command ends after this time without news from the nodes, or twice this time while a node runs it. */
+const WAIT_S = 10;
+// All commands wait at the same time.
+vi.setConfig({ maxConcurrency: 100 });
 
 const ENABLED = "-hcl=disable_remote_exec = false";
 
@@ -47,7 +54,7 @@ const JOBS: readonly Job[] = [
   },
   {
     title: "a command that is silent for longer than the sender waits",
-    args: ["sleep 5; echo late"],
+    args: [`sleep ${2 * WAIT_S + 1}; echo late`],
     output: "late\n",
     nodeExitCode: 0,
   },
@@ -72,31 +79,25 @@ function parseResults(stdout: string): Readonly<Record<string, NodeResult>> {
   return results;
 }
 
-describe.each<readonly [server: Implementation, client: Implementation, network: string]>([
-  ["consul", "rollcall", "127.0.132"],
-  ["rollcall", "consul", "127.0.133"],
-])("a %s server with a %s client", (server, client, network) => {
-  const [serverAddress, clientAddress, otherAddress] = [1, 2, 3].map(
-    (host) => `${network}.${host}`,
-  ) as [string, string, string];
-  const fleet = new ServerFleet(["-bootstrap-expect=1"]);
-  afterAll(() => fleet[Symbol.asyncDispose]());
+describe.concurrent.each([
+  ["consul-1.8", "rollcall"],
+  ["rollcall", "consul-1.8"],
+] as const)("a %s server with a %s client", (server, client) => {
+  let cluster: Cluster;
 
   beforeAll(async () => {
-    const join = `-retry-join=${serverAddress}`;
-    fleet.start({ name: "server", address: serverAddress, implementation: server }, [ENABLED]);
-    const specs = [
-      [{ name: "client", address: clientAddress, implementation: client }, [join, ENABLED]],
-      [{ name: "other", address: otherAddress, implementation: "rollcall" }, [join]],
-    ] as const;
-    for (const [spec, flags] of specs) fleet.startClient(spec, flags);
-    await waitForLeader([serverAddress, clientAddress, otherAddress]);
+    cluster = await startCluster({
+      servers: [{ name: "server", implementation: server, flags: [ENABLED] }],
+      clients: [{ name: "client", implementation: client, flags: [ENABLED] }, { name: "other" }],
+      // A failed member would lose its sessions.
+      flags: ["-hcl=gossip_lan { suspicion_mult = 100 }"],
+    });
     await eventually(
       "all nodes are in the catalog",
-      () => http(serverAddress, "/v1/catalog/nodes"),
-      ({ body }) => ["server", "client", "other"].every((name) => body.includes(`"${name}"`)),
+      () => cluster.agent("server").request("/v1/catalog/nodes"),
+      ({ body }) => cluster.agents.every(({ name }) => body.includes(`"${name}"`)),
     );
-  }, 60_000);
+  });
 
   describe.each([
     ["consul", "consul"],
@@ -105,7 +106,13 @@ describe.each<readonly [server: Implementation, client: Implementation, network:
     test.concurrent.each(JOBS)(
       "runs $title",
       async ({ args, stdin = "", output, nodeExitCode }) => {
-        const argv = [program, "exec", `-http-addr=${clientAddress}:8500`, ...args];
+        const argv = [
+          program,
+          "exec",
+          `-http-addr=${cluster.agent("client").address}:8500`,
+          `-wait=${WAIT_S}s`,
+          ...args,
+        ];
         const { code, stdout, stderr } = await run(argv, stdin);
         expect(stderr).toBe("");
         const results = parseResults(stdout);

@@ -1,7 +1,7 @@
-/** Tests the RPC client with a Consul server: each method's request and response. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+/**
+ * Tests the RPC client with a Consul server: each method's request and response.
+ * @module-tag consul-1_8
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { testMemory } from "../../src/limits/testkit.ts";
 import type {
@@ -22,13 +22,12 @@ import {
 } from "../../src/rpc/index.ts";
 import { outcomeOf } from "../../src/rpc/call-failure.ts";
 import { encodeConsulUserEvent, USER_EVENT_VERSION } from "../../src/rpc/wire/index.ts";
-import { eventually, Program } from "../harness/programs.ts";
+import { eventually, nextAddress, startCluster } from "../harness/index.ts";
 
-const ADDRESS = "127.0.32.20";
+const ADDRESS = nextAddress();
 const SERVER = { name: "server", address: `${ADDRESS}:8300` };
 const UNKNOWN_ID = "9deca294-5e69-a973-5ed4-6211cf0527fb";
 
-const directory = mkdtempSync(join(tmpdir(), "rollcall-rpc-"));
 const { clock, scheduler, network } = nodePlatform();
 let dials = 0;
 const pool = new RpcPool({
@@ -42,7 +41,7 @@ const pool = new RpcPool({
     return network.connect({ host: ADDRESS, port: 8300 }, { signal });
   },
 });
-let consul: Program;
+const loadedAtMs = clock.wallMs();
 
 type Args<M extends keyof RemoteMethods> = RemoteMethods[M]["args"];
 const call = <M extends keyof RemoteMethods>(method: M, args: Args<M>, options?: CallOptions) =>
@@ -54,31 +53,16 @@ const errorOf = (failing: Promise<unknown>): Promise<unknown> =>
   );
 
 beforeAll(async () => {
-  const addressFlags = [`-bind=${ADDRESS}`, `-client=${ADDRESS}`, `-data-dir=${directory}`];
-  consul = new Program([
-    "consul",
-    "agent",
-    "-server",
-    "-bootstrap-expect=1",
-    "-node=server",
-    ...addressFlags,
-  ]);
-  await eventually(
-    "the server leads",
-    () => call("Status.Leader", { Datacenter: "" }),
-    (leader) => leader === SERVER.address,
-  );
+  await startCluster({
+    servers: [{ implementation: "consul-1.8", name: SERVER.name, address: ADDRESS }],
+  });
   await eventually(
     "the server is in its own catalog",
     () => call("Health.NodeChecks", { ...DEFAULT_QUERY, Node: "server" }),
     ({ value }) => value.HealthChecks.length === 1,
   );
 });
-afterAll(async () => {
-  await pool[Symbol.asyncDispose]();
-  await consul[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => pool[Symbol.asyncDispose]());
 
 test("Status", async () => {
   expect(await call("Status.Ping", {})).toBeUndefined();
@@ -359,7 +343,7 @@ const session = {
   Node: "server",
   LockDelay: 1_000_000_000,
   Behavior: "delete",
-  TTL: "30s",
+  TTL: "1h",
   NodeChecks: ["serfHealth"],
   ServiceChecks: null,
   Checks: null,
@@ -372,7 +356,7 @@ test("Session", async () => {
   const ID = await call("Session.Apply", create);
   const got = await call("Session.Get", { ...DEFAULT_QUERY, SessionID: ID });
   expect(got.value.Sessions).toMatchObject([
-    { ID, Name: "mine", LockDelay: 1_000_000_000, TTL: "30s", NodeChecks: ["serfHealth"] },
+    { ID, Name: "mine", LockDelay: 1_000_000_000, TTL: "1h", NodeChecks: ["serfHealth"] },
   ]);
   const renewed = await call("Session.Renew", { Datacenter: "", SessionID: ID });
   expect(renewed).toEqual({ Sessions: got.value.Sessions, Index: got.meta.Index });
@@ -469,7 +453,6 @@ test("Coordinate", async () => {
     "the leader has stored the coordinate",
     () => call("Coordinate.ListNodes", DEFAULT_QUERY),
     ({ value }) => value.Coordinates.length > 0,
-    30_000,
   );
   expect(listed.value.Coordinates[0]).toMatchObject({ Node: "server", Segment: "" });
   const node = { ...DEFAULT_QUERY, Node: "server" };
@@ -496,9 +479,9 @@ describe("Operator", () => {
         RaftProtocol: "3",
       },
     ]);
-    const ageMs = clock.wallMs() - (servers[0]?.StableSinceMs ?? 0);
-    expect(ageMs).toBeGreaterThan(-1000);
-    expect(ageMs).toBeLessThan(300_000);
+    // Consul rounds the time to seconds.
+    expect(servers[0]?.StableSinceMs).toBeGreaterThan(loadedAtMs - 1000);
+    expect(servers[0]?.StableSinceMs).toBeLessThan(clock.wallMs() + 1000);
   });
 
   test("returns Consul's error when an unknown server is removed", async () => {

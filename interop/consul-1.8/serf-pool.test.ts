@@ -1,38 +1,38 @@
 /**
  * Tests Rollcall nodes in a pool with `serf agent` processes, without encryption and with keys of each size: both sides have
  * the same member list, and events, queries and key changes of each side reach the other.
+ * @module-tag serf
  */
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { WAN_PROFILE } from "../../src/gossip/index.ts";
 import { waitForMembers, keyringOption, RollcallNode, SerfAgent } from "./serf-testkit.ts";
-import { eventually } from "../harness/programs.ts";
-
-const directory = mkdtempSync(join(tmpdir(), "rollcall-serf-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+import { createDirectory, DEADLINE_MS, eventually, nextAddress } from "../harness/index.ts";
 
 const ENCRYPTIONS = [
-  { encryption: "no encryption", subnet: 10, keyBytes: 0 },
-  { encryption: "AES-128", subnet: 20, keyBytes: 16 },
-  { encryption: "AES-192", subnet: 30, keyBytes: 24 },
-  { encryption: "AES-256", subnet: 40, keyBytes: 32 },
+  { encryption: "no encryption", keyBytes: 0 },
+  { encryption: "AES-128", keyBytes: 16 },
+  { encryption: "AES-192", keyBytes: 24 },
+  { encryption: "AES-256", keyBytes: 32 },
 ] as const;
 
-function addressIn(subnet: number, host: number): string {
-  return `127.0.51.${subnet + host}`;
+/** Returns a function that returns the same new address for the same number. */
+function createAddresses(): (host: number) => string {
+  const addresses: string[] = [];
+  return (host) => (addresses[host] ??= nextAddress());
 }
 
-function keyFile(name: string, key: Uint8Array | undefined): string {
-  const path = join(directory, `${name}.keyring`);
+function keyFile(key: Uint8Array | undefined): string {
+  const path = join(createDirectory(), "keyring");
   writeFileSync(path, JSON.stringify([Buffer.from(key ?? []).toString("base64")]));
   return path;
 }
 
 /** Serf's `-encrypt` flag accepts only keys of 32 bytes, so all keys are read from a file. */
-function keyFlags(name: string, key: Uint8Array | undefined): readonly string[] {
-  return key === undefined ? [] : [`-keyring-file=${keyFile(name, key)}`];
+function keyFlags(key: Uint8Array | undefined): readonly string[] {
+  return key === undefined ? [] : [`-keyring-file=${keyFile(key)}`];
 }
 
 /** Output of `serf query -format=json`. */
@@ -41,11 +41,19 @@ interface QueryResult {
   readonly Responses: Readonly<Record<string, string>>;
 }
 
-/** Runs a query. Returns `name` for each ack and `name=payload` for each response, sorted. */
-async function runQuery({ serf }: RollcallNode, query: string): Promise<readonly string[]> {
+/** Runs a query until it has `count` replies. Returns `name` for each ack and `name=payload` for each response, sorted. */
+async function runQuery(
+  { serf }: RollcallNode,
+  query: string,
+  count: number,
+): Promise<readonly string[]> {
   const replies: string[] = [];
-  for await (const reply of serf.query(query, bytes(""), { requestAck: true })) {
+  for await (const reply of serf.query(query, bytes(""), {
+    requestAck: true,
+    timeoutMs: DEADLINE_MS,
+  })) {
     replies.push(reply.kind === "ack" ? reply.from : `${reply.from}=${text(reply.payload)}`);
+    if (replies.length === count) break;
   }
   return replies.toSorted();
 }
@@ -56,12 +64,11 @@ const bytes = (content: string): Uint8Array => new Uint8Array(Buffer.from(conten
 describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
   test.each(ENCRYPTIONS)(
     "$encryption: members, events, queries, tags, failures, leaves",
-    async (row) => {
-      const { encryption, subnet, keyBytes } = row;
-      const at = (host: number): string => addressIn(subnet, host);
+    async ({ keyBytes }) => {
+      const at = createAddresses();
       const key = keyBytes === 0 ? undefined : new Uint8Array(randomBytes(keyBytes));
       const startSerfAgent = (name: string, host: number, ...flags: readonly string[]): SerfAgent =>
-        new SerfAgent(name, at(host), [...keyFlags(`${encryption}-${name}`, key), ...flags]);
+        new SerfAgent(name, at(host), [...keyFlags(key), ...flags]);
       const startRollcallNode = (name: string, host: number): Promise<RollcallNode> =>
         RollcallNode.start(name, at(host), { ...keyringOption(key), tags: { side: "rollcall" } });
 
@@ -89,10 +96,9 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
         (received) => received.every((events) => events.join(" ") === "deploy:v1 restart:now"),
       );
 
-      await eventually(
-        "all acknowledge the query, and the agent with a handler responds",
-        () => runQuery(node1, "uptime"),
-        (replies) => replies.join(" ") === "rollcall-1 rollcall-2 serf-1 serf-1=35m serf-2",
+      // All acknowledge the query, and the agent with a handler responds.
+      expect((await runQuery(node1, "uptime", 5)).join(" ")).toBe(
+        "rollcall-1 rollcall-2 serf-1 serf-1=35m serf-2",
       );
 
       using _subscription = node2.serf.subscribe((event) => {
@@ -103,17 +109,15 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
         "-format=json",
         "-tag=side=^ro",
         "-relay-factor=1",
-        "-timeout=2s",
+        "-timeout=10s",
         "load",
         "1m",
       ];
-      await eventually(
-        "both Rollcall nodes acknowledge the query, and one responds",
-        async () => JSON.parse((await serf2.command("query", ...load)).stdout) as QueryResult,
-        ({ Acks, Responses }) =>
-          Acks.toSorted().join(" ") === "rollcall-1 rollcall-2" &&
-          JSON.stringify(Responses) === '{"rollcall-2":"1m=0.5"}',
-      );
+      const { Acks, Responses } = JSON.parse(
+        (await serf2.command("query", ...load)).stdout,
+      ) as QueryResult;
+      expect(Acks.toSorted()).toEqual(["rollcall-1", "rollcall-2"]);
+      expect(Responses).toEqual({ "rollcall-2": "1m=0.5" });
 
       await Promise.all([
         node1.serf.setTags({ side: "rollcall", role: "web" }),
@@ -147,16 +151,21 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
   );
 
   test("rotates the encryption key from a Rollcall node, and from a Serf agent", async () => {
-    const at = (host: number): string => addressIn(50, host);
+    const at = createAddresses();
     const [first, second, third] = [16, 24, 32].map((size) => new Uint8Array(randomBytes(size)));
     const base64 = (key?: Uint8Array): string => Buffer.from(key ?? []).toString("base64");
-    const serfKeyFile = keyFile("rotated-serf", first);
-    const rollcallKeyFile = keyFile("rotated-rollcall", first);
-    await using serf1 = new SerfAgent("serf-1", at(1), [`-keyring-file=${serfKeyFile}`]);
-    await using serf2 = new SerfAgent("serf-2", at(2), keyFlags("rotated-serf-2", first));
+    const serfKeyFile = keyFile(first);
+    const rollcallKeyFile = keyFile(first);
+    // The WAN profile waits longest for the responses to a key change.
+    await using serf1 = new SerfAgent("serf-1", at(1), [
+      "-profile=wan",
+      `-keyring-file=${serfKeyFile}`,
+    ]);
+    await using serf2 = new SerfAgent("serf-2", at(2), ["-profile=wan", ...keyFlags(first)]);
     await using node = await RollcallNode.start("rollcall", at(3), {
       ...keyringOption(first),
       keyringFile: rollcallKeyFile,
+      profile: WAN_PROFILE,
     });
     await Promise.all([serf1.waitUntilReady(), serf2.waitUntilReady()]);
     await node.serf.join([at(1), at(2)]);
@@ -173,12 +182,7 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
       () => keys.remove(first ?? new Uint8Array()),
     ];
     for (const change of keyChanges) {
-      const outcome = await eventually(
-        "all nodes apply the change",
-        change,
-        ({ failure }) => failure === undefined,
-      );
-      expect(outcome).toMatchObject({ nodeCount: 3, responseCount: 3 });
+      expect(await change()).toMatchObject({ failure: undefined, nodeCount: 3, responseCount: 3 });
     }
     const listed = (await serf2.command("keys", "-list")).stdout.replaceAll(/\s+/g, " ");
     expect(listed).toContain(`${base64(second)} [3/3]`);
@@ -189,11 +193,7 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
       `-use=${base64(third)}`,
       `-remove=${base64(second)}`,
     ]) {
-      await eventually(
-        `all nodes apply ${change}`,
-        () => serf1.command("keys", change),
-        ({ code }) => code === 0,
-      );
+      expect(await serf1.command("keys", change), change).toMatchObject({ code: 0 });
     }
     expect(JSON.parse(readFileSync(rollcallKeyFile, "utf8"))).toEqual([base64(third)]);
     expect(await keys.list()).toMatchObject({
@@ -211,7 +211,7 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
   });
 
   test("exchanges three kilobytes of earlier events in a join, in both directions", async () => {
-    const at = (host: number): string => addressIn(60, host);
+    const at = createAddresses();
     await using serfAgent = new SerfAgent("serf", at(1), []);
     await using node = await RollcallNode.start("rollcall", at(2));
     await serfAgent.waitUntilReady();

@@ -9,7 +9,7 @@ import {
   type SerfEvent,
   type SerfOptions,
 } from "../../src/gossip/serf/index.ts";
-import { eventually, Program, run, type CommandResult } from "../harness/programs.ts";
+import { eventually, Program, run, type CommandResult } from "../harness/index.ts";
 
 const PORT = 7946;
 const RPC_PORT = 7373;
@@ -69,15 +69,11 @@ export class SerfAgent implements Member {
   }
 
   async waitUntilReady(): Promise<this> {
-    try {
-      await eventually(
-        `${this.name} responds`,
-        () => this.members(),
-        (members) => members.has(this.name),
-      );
-    } catch (error) {
-      throw new Error(`${this.name} did not start: ${this.program.output}`, { cause: error });
-    }
+    await eventually(
+      `${this.name} responds`,
+      () => this.members(),
+      (members) => members.has(this.name),
+    );
     return this;
   }
 
@@ -149,7 +145,6 @@ export async function waitForMembers(
       `${member.name} sees ${JSON.stringify(expected)}`,
       async () => Object.fromEntries(await member.members()),
       (seen) => Object.entries(expected).every(([name, state]) => seen[name] === state),
-      40_000,
     );
   }
 }

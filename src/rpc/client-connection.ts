@@ -94,17 +94,20 @@ export class ClientConnection implements Disposable {
     else this.#idleTimer = this.#options.clock.after(RETIRED_MS, () => this[Symbol.dispose]());
   }
 
+  /** @param isConsul whether the server is known to run Consul */
   async call<M extends RemoteMethodName>(
     method: M,
     args: RemoteMethods[M]["args"],
     options: CallOptions,
+    isConsul: boolean,
   ): Promise<RemoteMethods[M]["reply"]> {
     this.#idleTimer?.[Symbol.dispose]();
     this.#calls += 1;
     try {
-      if (options.timeoutMs === undefined) return await this.#call(method, args, options.signal);
+      if (options.timeoutMs === undefined)
+        return await this.#call(method, args, options.signal, isConsul);
       using deadline = new Deadline(this.#options.clock, options, options.timeoutMs);
-      return await this.#call(method, args, deadline.signal);
+      return await this.#call(method, args, deadline.signal, isConsul);
     } finally {
       this.#calls -= 1;
       if (this.#calls === 0) {
@@ -167,6 +170,7 @@ export class ClientConnection implements Disposable {
     method: M,
     args: RemoteMethods[M]["args"],
     signal: AbortSignal | undefined,
+    isConsul: boolean,
   ): Promise<RemoteMethods[M]["reply"]> {
     const definition = METHODS[method] as Encoding<typeof args, RemoteMethods[M]["reply"]> &
       Pick<Method<typeof args, RemoteMethods[M]["reply"]>, "fallback">;
@@ -188,7 +192,7 @@ export class ClientConnection implements Disposable {
           },
         },
       );
-    if (this.#grpcMethods.has(method)) return callInstead();
+    if (this.#grpcMethods.has(method) || (isConsul && "grpc" in definition)) return callInstead();
     return this.#send(method, definition, args, signal).catch((error: unknown) => {
       if (!isUnknownMethod(error)) throw error;
       return callInstead();

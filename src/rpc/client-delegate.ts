@@ -93,17 +93,13 @@ export interface ServerListOptions {
   readonly ping: (server: RemoteServer) => Promise<void>;
 }
 
-interface ListedServer extends RemoteServer {
-  readonly tags?: { readonly NonVoter: boolean };
-}
-
 /**
  * The servers of a client's datacenter. Calls are sent to the first one, over one connection, until that server fails
  * or the list is rebalanced. Writes skip read replicas, so that a slow one does not delay them.
  */
 export class ServerList implements Disposable {
   readonly #options: ServerListOptions;
-  #servers: readonly ListedServer[] = [];
+  #servers: readonly RemoteServer[] = [];
   #timer: Disposable | undefined;
   /** Defined during the first join. */
   #joinListeners: Set<() => void> | undefined;
@@ -150,7 +146,7 @@ export class ServerList implements Disposable {
   }
 
   /** Adds a server, or changes its address. */
-  add(server: ListedServer): void {
+  add(server: RemoteServer): void {
     const at = this.#servers.findIndex(({ name }) => name === server.name);
     if (at < 0) {
       // At a random position, so that clients that learn of the servers in the same order use different ones.

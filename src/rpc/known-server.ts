@@ -19,12 +19,18 @@ export interface RemoteServer {
   readonly address: string;
   /** Default: the caller's. */
   readonly datacenter?: string;
+  /** Absent if the caller does not know them. */
+  readonly tags?: Partial<ConsulServer>;
 }
 export interface KnownServer extends RemoteServer {
   readonly id: string;
   readonly status: PoolMember["status"];
   readonly tags: ConsulServer;
 }
+
+/** Returns whether the tags of a server show that it runs Consul; false if they are unknown. */
+export const isConsul = ({ tags }: RemoteServer): boolean =>
+  tags?.Features !== undefined && tags.Features["pv"] === undefined;
 
 /** @returns undefined for a member that is not a server */
 export function knownServer({ name, address, status, tags }: PoolMember): KnownServer | undefined {

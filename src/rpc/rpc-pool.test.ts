@@ -116,6 +116,21 @@ test("uses one connection for all calls to a server", async () => {
   expect(arrived).toHaveLength(1);
 });
 
+test.each([
+  { program: "Consul", Features: {}, first: "PreparedQuery.List" },
+  { program: "Rollcall", Features: { pv: 1 }, first: "Peering.List" },
+])("sends $program no RPC for peerings that it does not have", async ({ Features, first }) => {
+  const methods: string[] = [];
+  const { clock, pool } = await startPool(async (method) => {
+    methods.push(method);
+    throw new RollcallError("net/dial", "failed");
+  });
+  // This server closes connections for gRPC, as Consul 1.8 does.
+  const server = { ...SERVER, tags: { Features } };
+  await clock.until(errorOf(pool.call(server, "Peering.List", DEFAULT_QUERY)));
+  expect(methods).toEqual([first]);
+});
+
 test("thousands of blocking queries leave streams for other calls", async () => {
   const { clock, pool, arrived } = await startPool(
     async (_, { MinQueryIndex }: KeyQuery) => (MinQueryIndex > 0 ? new Promise(() => {}) : nothing),

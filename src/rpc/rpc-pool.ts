@@ -4,7 +4,7 @@ import type { Clock, Logger, Scheduler } from "../platform/index.ts";
 import { notSent, outcomeOf } from "./call-failure.ts";
 import { ClientConnection, type CallOptions } from "./client-connection.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
-import type { RemoteServer } from "./known-server.ts";
+import { isConsul, type RemoteServer } from "./known-server.ts";
 import type { RemoteMethodName, RemoteMethods } from "./methods/table.ts";
 import type { DialServer, RpcTls } from "./rpc-tls.ts";
 
@@ -80,12 +80,12 @@ export class RpcPool implements AsyncDisposable {
     const connection = this.#connection(server, method, args);
     const wasOpen = connection.isOpen;
     try {
-      return await connection.call(method, args, options);
+      return await connection.call(method, args, options, isConsul(server));
     } catch (error) {
       // The connection was already closed: the server may accept a new one.
       const canRetry = wasOpen && outcomeOf(error) === "not sent" && !this.#isClosed;
       if (!canRetry) throw error;
-      return this.#connection(server, method, args).call(method, args, options);
+      return this.#connection(server, method, args).call(method, args, options, isConsul(server));
     }
   }
 

@@ -443,7 +443,7 @@ for (const program of ENVOYS)
     });
 
     test("a terminating gateway serves subsets, and rewrites the host unless it is disabled", async () => {
-      for (const [index, version] of ["v1", "v2"].entries()) {
+      for (const version of ["v1", "v2"]) {
         const Port = nextPort();
         const server = createHttpServer(({ headers }, response) =>
           response.end(`${version} ${headers.host}`),

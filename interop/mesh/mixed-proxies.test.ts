@@ -1,26 +1,35 @@
 /**
  * Real Envoys as sidecars and gateways of client agents of one program, whose servers run the other. Two datacenters, with ACLs that
- * deny. Needs `envoy` in PATH. `src/server/endpoints/mesh-topology.test.ts` replays the calls of such agents.
+ * deny. `src/server/endpoints/mesh-topology.test.ts` replays the calls of such agents.
+ * @module-tag envoy
+ * @module-tag consul-1_16
+ * @module-tag curl
  */
 import { createServer, type Server } from "node:http";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
-import { ServerFleet } from "../harness/server-fleet.ts";
-import { eventually, http, Program, ROLLCALL, run } from "../harness/testkit.ts";
+import {
+  Cluster,
+  eventually,
+  http,
+  nextAddress,
+  nextPort,
+  run,
+  type Program,
+} from "../harness/index.ts";
+import { startEnvoy } from "./envoy-process.ts";
+import { waitForMesh } from "./mesh-agent.ts";
 
 const CLUSTERS = [
-  { clients: "consul-1.16", servers: "rollcall-1.16", network: "127.0.26.6" },
-  { clients: "rollcall-1.16", servers: "consul-1.16", network: "127.0.26.7" },
+  { clients: "consul-1.16", servers: "rollcall" },
+  { clients: "rollcall", servers: "consul-1.16" },
 ] as const;
 const MANAGEMENT = "11111111-2222-3333-4444-555555555555";
-const LIMIT_MS = 120_000;
 const PASSING = [{ Name: "up", TTL: "1h", Status: "passing" }];
 const READS = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 const writes = (...services: readonly string[]): string =>
   services.map((name) => `service "${name}" { policy = "write" }`).join(" ");
 
-const agentFlags = (datacenter: string): readonly string[] => [
-  `-datacenter=${datacenter}`,
+const FLAGS = [
   `-hcl=primary_datacenter = "dc1" ports { grpc = 8502 } connect { enabled = true }
    acl { enabled = true default_policy = "deny" tokens { agent = "${MANAGEMENT}" } }`,
 ];
@@ -38,23 +47,17 @@ async function send<T>(address: string, path: string, json?: object): Promise<T>
 const curl = async (url: string, ...flags: readonly string[]): Promise<string> =>
   (await run(["curl", "-qs", "--noproxy", "*", "-m", "5", ...flags, url])).stdout;
 
-describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
+describe.each(CLUSTERS)(
   "proxies of $clients agents on $servers servers",
-  { timeout: 4 * LIMIT_MS },
-  ({ clients, servers, network }) => {
-    const [SERVER, FAR_SERVER, CLIENT, FAR_CLIENT] = [
-      `${network}1`,
-      `${network}2`,
-      `${network}3`,
-      `${network}4`,
-    ] as const;
-    const fleet = new ServerFleet(["-bootstrap"]);
+  ({ clients, servers }) => {
+    const [SERVER, CLIENT, FAR_CLIENT] = [nextAddress(), nextAddress(), nextAddress()];
+    const clusters: Cluster[] = [];
     const envoys: Program[] = [];
     const services: Server[] = [];
     afterAll(async () => {
       await Promise.all(envoys.map((envoy) => envoy.kill("SIGTERM")));
       for (const service of services) service.close();
-      await fleet[Symbol.asyncDispose]();
+      await Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]()));
     });
 
     const putEntry = (entry: object) => send(CLIENT, "/v1/config", entry);
@@ -69,7 +72,6 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
         `${url} responds with "${String(expected)}"`,
         () => curl(url, ...flags),
         (text) => (typeof expected === "string" ? text === expected : expected.test(text)),
-        LIMIT_MS,
       );
 
     function serve(name: string, host: string, port: number): void {
@@ -89,23 +91,12 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
         Policies: [{ Name }],
       });
       await send(host, "/v1/agent/service/register", { Address: host, ...service });
-      const isConsul = clients === "consul-1.16";
-      envoys.push(
-        new Program([
-          isConsul ? (CONSUL_1_16 ?? "") : ROLLCALL,
-          "connect",
-          "envoy",
-          `-http-addr=${host}:8500`,
-          `-grpc-addr=${host}:8502`,
-          `-token=${SecretID}`,
-          `-admin-bind=${host}:${adminPort}`,
-          `-proxy-id=${Kind === undefined ? `${Name}-sidecar-proxy` : Name}`,
-          ...(isConsul ? ["-ignore-envoy-compatibility"] : []),
-          "--",
-          "--concurrency",
-          "1",
-        ]),
-      );
+      const id = Kind === undefined ? `${Name}-sidecar-proxy` : Name;
+      const read = () =>
+        http(host, `/v1/agent/service/${id}`, { headers: { "X-Consul-Token": SecretID } });
+      await eventually(`${host} knows the token`, read, ({ status }) => status === 200);
+      const flags = [`-grpc-addr=${host}:8502`, `-token=${SecretID}`, `-proxy-id=${id}`];
+      envoys.push(startEnvoy(host, adminPort, flags, { implementation: clients }));
     }
     const startSidecar = (host: string, Name: string, Port: number, settings: object = {}) =>
       startProxy(host, Port + 14_000, writes(Name, `${Name}-sidecar-proxy`), {
@@ -123,43 +114,35 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
     });
 
     beforeAll(async () => {
-      fleet.start({ name: "s1", address: SERVER, implementation: servers }, [
-        ...agentFlags("dc1"),
-        `-hcl=acl { tokens { initial_management = "${MANAGEMENT}" } }`,
-      ]);
-      await eventually(
-        "dc1 has a CA",
-        () => send(SERVER, "/v1/discovery-chain/a"),
-        Boolean,
-        LIMIT_MS,
+      const dc1 = new Cluster({
+        servers: [{ address: SERVER, implementation: servers }],
+        clients: [{ address: CLIENT, implementation: clients }],
+        flags: FLAGS,
+        serverFlags: [`-hcl=acl { tokens { initial_management = "${MANAGEMENT}" } }`],
+        token: MANAGEMENT,
+      });
+      clusters.push(dc1);
+      await waitForMesh(dc1.agent("s1"));
+      clusters.push(
+        new Cluster({
+          datacenter: "dc2",
+          servers: [servers],
+          clients: [{ address: FAR_CLIENT, implementation: clients }],
+          flags: FLAGS,
+          serverFlags: [
+            `-hcl=acl { enable_token_replication = true tokens { replication = "${MANAGEMENT}" } }`,
+          ],
+          joinWan: dc1,
+        }),
       );
-      fleet.start({ name: "s2", address: FAR_SERVER, implementation: servers }, [
-        ...agentFlags("dc2"),
-        `-retry-join-wan=${SERVER}`,
-        `-hcl=acl { enable_token_replication = true tokens { replication = "${MANAGEMENT}" } }`,
-      ]);
-      fleet.startClient({ name: "c1", address: CLIENT, implementation: clients }, [
-        ...agentFlags("dc1"),
-        `-retry-join=${SERVER}`,
-      ]);
-      fleet.startClient({ name: "c2", address: FAR_CLIENT, implementation: clients }, [
-        ...agentFlags("dc2"),
-        `-retry-join=${FAR_SERVER}`,
-      ]);
       for (const client of [CLIENT, FAR_CLIENT]) {
         await eventually(
           `${client} has a CA`,
           () => send(client, "/v1/agent/connect/ca/leaf/a"),
           Boolean,
-          LIMIT_MS,
         );
       }
-      await eventually(
-        "intentions can be written",
-        () => allow("api", "web", "edge"),
-        Boolean,
-        LIMIT_MS,
-      );
+      await allow("api", "web", "edge");
       const Defaults = { Limits: { MaxConnections: 77 }, PassiveHealthCheck: { MaxFailures: 9 } };
       for (const entry of [
         { Kind: "service-defaults", Name: "api", Protocol: "http" },
@@ -183,7 +166,7 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
         upstream("far", 9003, { Datacenter: "dc2", MeshGateway: { Mode: "remote" } }),
       ];
       await startSidecar(CLIENT, "web", 5000, { Upstreams });
-    }, 5 * LIMIT_MS);
+    });
 
     test("a sidecar reaches another, until an intention denies it", async () => {
       const url = `http://${CLIENT}:9001/`;
@@ -251,14 +234,12 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
     });
 
     test("a transparent proxy gets the virtual IPs of the services that it may reach", async () => {
-      await startSidecar(CLIENT, "dialer", 5004, { Mode: "transparent" });
+      await startSidecar(CLIENT, "dialer", 5004, {
+        Mode: "transparent",
+        TransparentProxy: { OutboundListenerPort: nextPort() },
+      });
       const registered = () => send<unknown[]>(CLIENT, "/v1/catalog/service/dialer-sidecar-proxy");
-      await eventually(
-        "the catalog has the proxy",
-        registered,
-        ({ length }) => length === 1,
-        LIMIT_MS,
-      );
+      await eventually("the catalog has the proxy", registered, ({ length }) => length === 1);
       await putEntry({ Kind: "service-resolver", Name: "alias", Redirect: { Service: "web" } });
       const url = `http://${CLIENT}:19004/config_dump?resource=dynamic_listeners&mask=active_state`;
       for (const name of ["api", "alias"]) {
@@ -273,10 +254,8 @@ describe.skipIf(CONSUL_1_16 === undefined).each(CLUSTERS)(
     });
 
     test("no agent panics, or calls a method that its servers do not have", () => {
-      for (const { name } of fleet.specs) {
-        expect(fleet.program(name).output).not.toMatch(
-          /panic|can't find (method|service)|Unimplemented/i,
-        );
+      for (const { output } of clusters.flatMap(({ agents }) => agents)) {
+        expect(output).not.toMatch(/panic|can't find (method|service)|Unimplemented/i);
       }
     });
   },

@@ -59,7 +59,13 @@ const NAMES = TRANSCRIPTS.filter((name) =>
   readCommonSteps(name).some(({ kind }) => kind === "run"),
 );
 
-test.each(NAMES)("%s", async (name) => {
+/** The others are long: each command starts Consul twice. */
+const SHORT = /^(acl-token|catalog|config-entry|intention|legacy-acl)\./;
+
+for (const name of NAMES)
+  test(name, { tags: SHORT.test(name) ? [] : ["long"] }, () => compare(name));
+
+async function compare(name: string): Promise<void> {
   const replay = (options: Omit<ReplayOptions, "address">) =>
     replayTranscript(readCommonSteps(name), { ...options, address: ADDRESS });
   const expected = await replay({ commands: "consul", agent: "consul" });
@@ -84,4 +90,4 @@ test.each(NAMES)("%s", async (name) => {
     if (difference === undefined) expect.soft(mask(outcome), step.command).toBe(old);
     else expect.soft(mask(outcome), `${step.command}: ${difference}`).not.toBe(old);
   }
-});
+}

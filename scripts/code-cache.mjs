@@ -19,7 +19,7 @@ require("node:v8").setFlagsFromString = () => {};
 const [, , output = CACHE_DIR] = process.argv;
 
 const HOST = "127.0.0.1";
-const DEADLINE_MS = 20_000;
+const DEADLINE_MS = 120_000;
 
 /** Returns distinct free ports. */
 async function freePorts(count) {

@@ -1,5 +1,9 @@
-/** `npm run docs`: builds the documentation as HTML pages in dist/docs. scripts/site/ has the generator. */
-import { mkdtempSync, rmSync } from "node:fs";
+/**
+ * `npm run docs`: builds the documentation as HTML pages in dist/docs. scripts/site/ has the generator.
+ *
+ *   node scripts/docs.mjs [DIRECTORY]     writes them to DIRECTORY/docs
+ */
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { rolldown } from "rolldown";
@@ -13,11 +17,12 @@ const bundle = await rolldown({
   logLevel: "warn",
 });
 // Inside the checkout, so that the generator finds its packages.
-const dir = mkdtempSync(join(root, "node_modules/.docs-"));
+mkdirSync(join(root, ".cache"), { recursive: true });
+const dir = mkdtempSync(join(root, ".cache/docs-"));
 try {
   await bundle.write({ dir, format: "esm", entryFileNames: "build.mjs" });
   const { buildDocs } = await import(pathToFileURL(join(dir, "build.mjs")).href);
-  const { pages, folder } = buildDocs(root);
+  const { pages, folder } = buildDocs(root, process.argv[2] && join(process.argv[2], "docs"));
   console.log(`${pages} pages: ${join(folder, "index.html")}`);
 } finally {
   await bundle.close();

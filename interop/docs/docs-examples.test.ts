@@ -1,24 +1,28 @@
 /** Runs every command of README.md and `docs/`, and compares its output with the page. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
-import { CONSUL_1_16 } from "../harness/consul-1.16.ts";
+import { test } from "vitest";
+import { CONSUL_1_16 } from "../harness/index.ts";
 import { isExamplePage, parsePage, type Block } from "./page-blocks.ts";
-import { PageShell, findMissingRequirement } from "./page-shell.ts";
-import { parseSecureGuide } from "./secure-guide.ts";
+import { PageShell, SHELL_TAGS } from "./page-shell.ts";
+import { parseSecureGuide, prepare } from "./secure-guide.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const docs = readdirSync(`${root}docs`).map((name) => `docs/${name}`);
 const pages = ["README.md", "client/README.md", "examples/README.md", ...docs].filter(
   isExamplePage,
 );
-const missing = await findMissingRequirement();
-const skipReason = missing === undefined ? "" : ` (skipped: this machine has ${missing})`;
-/** Pages that need further programs. */
-const MISSING_FOR: Readonly<Record<string, string | undefined>> = {
-  "docs/envoy.md": await findMissingRequirement("envoy"),
-  "docs/api-gateway.md": await findMissingRequirement("envoy"),
+const MOVING = "docs/moving-from-consul.md";
+
+/** The tags of the pages that need further programs. */
+const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
+  "README.md": ["consul-1_8"],
+  "examples/README.md": ["haproxy", "prometheus"],
+  "docs/envoy.md": ["envoy"],
+  "docs/api-gateway.md": ["envoy"],
+  [MOVING]: ["consul-1_8"],
 };
+const tagsOfPage = (page: string): string[] => [...SHELL_TAGS, ...(PROGRAMS_OF[page] ?? [])];
 
 /** Guides that also run in the secure configuration. */
 const GUIDES = [
@@ -31,10 +35,11 @@ const GUIDES = [
   "api-gateway",
 ].map((name) => `docs/${name}.md`);
 
-const read = (page: string): string => readFileSync(`${root}${page}`, "utf8");
+/** Returns the text of a page. Its commands do not use /tmp, which all test runs share. */
+const read = (page: string): string =>
+  readFileSync(`${root}${page}`, "utf8").replaceAll("/tmp/", "./");
 
-/** The guide shows Consul 1.16.4. With Consul 1.8.7, which all machines have, it runs as its section for that version says. */
-const MOVING = "docs/moving-from-consul.md";
+/** The guide shows Consul 1.16.4. With Consul 1.8.7, it runs as its section for that version says. */
 const forConsul18 = (text: string): string =>
   text
     .replaceAll(/Rollcall (?= +follower)/g, "Rollcall") // The column is narrower.
@@ -43,53 +48,32 @@ const forConsul18 = (text: string): string =>
 
 async function runBlocks(blocks: readonly Block[]): Promise<void> {
   using shell = new PageShell();
-  for (const block of blocks) {
-    if (block.runBy !== undefined) continue;
-    if (block.kind === "file") shell.write(block.name, block.text);
-    if (block.kind !== "command") continue;
-    const mismatch = await shell.runCommand(block);
-    const { command, output } = block;
-    // The summary of a run shows only the message, in which the compared texts are shortened.
-    expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
-  }
+  await shell.runBlocks(blocks);
 }
 
-const options = { timeout: 300_000 };
-test.concurrent.for(pages)(`%s${skipReason}`, options, async (page, { skip }) => {
-  const blocks = parsePage(page === MOVING ? forConsul18(read(page)) : read(page));
-  const notRun = blocks.filter((block) => block.kind === "not run");
-  if (notRun.length > 0) {
-    const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
-    console.log(`Blocks of ${page} that are not run:\n${lines.join("\n")}`);
-  }
-  const lacking = missing ?? MISSING_FOR[page];
-  if (lacking !== undefined) return skip(`this machine has ${lacking}`);
-  await runBlocks(blocks);
-});
-
-test.skipIf(CONSUL_1_16 === undefined || missing !== undefined)(
-  `${MOVING} with Consul 1.16.4`,
-  options,
-  async () => {
-    const command = `mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`;
-    const first: Block = {
-      kind: "command",
-      command,
-      output: "",
-      until: "exit code 0",
-      order: "same",
-    };
-    await runBlocks([first, ...parsePage(read(MOVING))]);
-  },
-);
-
-test.concurrent.for(GUIDES)(
-  `%s with only HTTPS, client certificates and its own tokens${skipReason}`,
-  options,
-  async (page, { skip }) => {
-    const blocks = parseSecureGuide(read(page));
-    const lacking = missing ?? MISSING_FOR[page];
-    if (lacking !== undefined) return skip(`this machine has ${lacking}`);
+for (const page of pages) {
+  test.concurrent(page, { tags: tagsOfPage(page) }, async () => {
+    const blocks = parsePage(page === MOVING ? forConsul18(read(page)) : read(page));
+    const notRun = blocks.filter((block) => block.kind === "not run");
+    if (notRun.length > 0) {
+      const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);
+      console.log(`Blocks of ${page} that are not run:\n${lines.join("\n")}`);
+    }
     await runBlocks(blocks);
-  },
+  });
+}
+
+test.concurrent(`${MOVING} with Consul 1.16.4`, { tags: [...SHELL_TAGS, "consul-1_16"] }, () =>
+  runBlocks([
+    prepare(`mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`),
+    ...parsePage(read(MOVING)),
+  ]),
 );
+
+for (const page of GUIDES) {
+  test.concurrent(
+    `${page} with only HTTPS, client certificates and its own tokens`,
+    { tags: tagsOfPage(page) },
+    () => runBlocks(parseSecureGuide(read(page))),
+  );
+}

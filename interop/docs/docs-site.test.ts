@@ -2,11 +2,11 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { run } from "../harness/programs.ts";
+import { createDirectory, run } from "../harness/index.ts";
 
 test("builds the documentation site", async () => {
   const script = fileURLToPath(new URL("../../scripts/docs.mjs", import.meta.url));
-  const { code, stdout, stderr } = await run([process.execPath, script]);
+  const { code, stdout, stderr } = await run([process.execPath, script, createDirectory()]);
   expect(stderr).toBe("");
   expect(code).toBe(0);
   const [, pages, index = ""] = /^(\d+) pages: (.+)\n$/.exec(stdout) ?? [];

@@ -7,51 +7,38 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { expect } from "vitest";
 import { outputMatches, type Block } from "./page-blocks.ts";
-import { run } from "../harness/programs.ts";
+import { DEADLINE_MS } from "../harness/index.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Entries of the repository that the commands use. */
 const LINKED_ENTRIES = ["bin", "examples", "interop"];
-/** Maximum time until the output of a command matches. Long enough for a busy machine. */
-const LIMIT_MS = 60_000;
-const RETRY_DELAY_MS = 150;
+/** One command can restart a whole cluster. */
+const COMMAND_DEADLINE_MS = 3 * DEADLINE_MS;
+
+/** Writes that a page shows. They must succeed as soon as the cluster receives them. */
+const WRITE =
+  /^(curl .*-X PUT|\S+ (kv (put|delete)|config write|services (register|export)|intention create|acl \w+ create|backup restore))/;
+/** Errors of an agent that a page has started in the background, and that is not ready yet. */
+const NOT_READY =
+  /connection refused|Failed to connect|No cluster leader|No path to datacenter|ACL not found/;
 
 const NAMESPACES = ["unshare", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const UNSHARE = process.getuid?.() === 0 ? NAMESPACES : [...NAMESPACES, "--map-root-user"];
 /** Brings up the loopback interface (SIOCSIFFLAGS); not every machine has `ip`. */
 const LOOPBACK_UP = `socket(S, 2, 2, 0) && ioctl(S, 0x8914, $_ = pack("a16s", "lo", 1)) or die $!`;
 
-/** Programs that the pages use without installing them. */
-const TOOLS = ["curl", "dig", "jq", "openssl", "consul", "haproxy", "prometheus"];
-
-/**
- * Returns what this machine lacks to run pages: a program, or namespaces, which containers may forbid.
- * @param tools programs that only some pages use
- */
-export async function findMissingRequirement(
-  ...tools: readonly string[]
-): Promise<string | undefined> {
-  const required = [...TOOLS, ...tools];
-  const found = await run(["bash", "-c", `command -v ${required.join(" ")}; true`]);
-  const missing = required.filter((tool) => !found.stdout.includes(`/${tool}\n`));
-  if (missing.length > 0) return `no ${missing.join(", ")}`;
-  try {
-    const { code } = await run([...UNSHARE, "perl", "-e", LOOPBACK_UP]);
-    return code === 0 ? undefined : "no network namespaces";
-  } catch {
-    return "no unshare";
-  }
-}
+/** The tags of a test with a shell: its namespaces, and the programs that most pages use without installing them. */
+export const SHELL_TAGS = ["user-namespaces", "perl", "curl", "dig", "jq", "openssl"];
 
 type Command = Extract<Block, { kind: "command" }>;
 
-mkdirSync(join(root, ".cache"), { recursive: true });
-
 export class PageShell implements Disposable {
   /** Inside the repository, so that Node resolves its packages, and `rollcall` itself. */
-  readonly #home = mkdtempSync(join(root, ".cache/page-"));
+  readonly #home = createHome();
   readonly #workingDirectory = join(this.#home, "rollcall");
   readonly #shell: ChildProcess;
   /** Exit codes of the commands, from file descriptor 3. */
@@ -82,12 +69,26 @@ export class PageShell implements Disposable {
     writeFileSync(path, text);
   }
 
+  /** Writes the files, runs the commands, and compares their output. */
+  async runBlocks(blocks: readonly Block[]): Promise<void> {
+    for (const block of blocks) {
+      if (block.runBy !== undefined) continue;
+      if (block.kind === "file") this.write(block.name, block.text);
+      if (block.kind !== "command") continue;
+      const mismatch = await this.#runCommand(block);
+      const { command, output } = block;
+      // The summary of a run shows only the message, in which the compared texts are shortened.
+      expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
+    }
+  }
+
   /**
-   * Repeats a command until its result is the expected one, since its effect may need some time.
+   * Repeats a command until its result is the expected one, since the effect of earlier commands may need some time.
+   * Repeats a write only while the agent is not ready.
    * @returns the last output if it never matched
    */
-  async runCommand({ command, output, until, order }: Command): Promise<string | undefined> {
-    const end = performance.now() + LIMIT_MS;
+  async #runCommand({ command, output, until, order }: Command): Promise<string | undefined> {
+    const began = performance.now();
     const backgroundOutput = until === "output begins" ? this.#start(command) : undefined;
     for (;;) {
       const { code, printed } =
@@ -103,8 +104,11 @@ export class PageShell implements Disposable {
         };
         if (outputMatches(printed, { expected: expected[until], order })) return undefined;
       }
-      if (performance.now() > end) return `${printed}(exit code ${code})`;
-      await pause(RETRY_DELAY_MS);
+      const waitedMs = performance.now() - began;
+      const isFailedWrite = WRITE.test(command) && !NOT_READY.test(printed);
+      if (isFailedWrite || waitedMs > DEADLINE_MS) return `${printed}(exit code ${code})`;
+      // Each attempt starts programs, so a long wait makes fewer of them.
+      await sleep(Math.min(150 + waitedMs / 4, 1000));
     }
   }
 
@@ -121,7 +125,10 @@ export class PageShell implements Disposable {
     this.#send(
       `jobs >/dev/null 2>&1\n{ ${command}\n} >${output} 2>&1 </dev/null 3>&-\necho $? >&3`,
     );
-    const exitCode = await Promise.race([this.#exitCodes.next(), pause(LIMIT_MS)]);
+    const exitCode = await Promise.race([
+      this.#exitCodes.next(),
+      sleep(COMMAND_DEADLINE_MS, undefined, { ref: false }),
+    ]);
     const printed = read(output);
     if (exitCode === undefined) throw new Error(`timed out: ${command}\n${printed}`);
     return { code: Number(exitCode.value), printed };
@@ -145,5 +152,8 @@ export class PageShell implements Disposable {
 }
 
 const read = (path: string): string => readFileSync(path, "utf8");
-const pause = (ms: number): Promise<undefined> =>
-  new Promise((resolve) => setTimeout(resolve, ms, undefined));
+
+function createHome(): string {
+  mkdirSync(join(root, ".cache"), { recursive: true });
+  return mkdtempSync(join(root, ".cache/page-"));
+}

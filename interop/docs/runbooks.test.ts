@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parsePage, type Block } from "./page-blocks.ts";
-import { findMissingRequirement, PageShell } from "./page-shell.ts";
+import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { parseTokenTable, prepare } from "./secure-guide.ts";
 
 const FOLDER = new URL("../../docs/runbooks/", import.meta.url);
@@ -26,7 +26,7 @@ const WITHOUT_OUTAGE: Readonly<Record<string, string>> = {
 /** Only shortens waits. */
 const TIMING = `
 retry_interval = "500ms"
-performance { raft_multiplier = 2, leave_drain_time = "100ms" }
+performance { raft_multiplier = 3, leave_drain_time = "100ms" }
 gossip_lan { probe_interval = "500ms", probe_timeout = "300ms" }
 `;
 /** The settings that docs/monitoring.md and docs/backups.md add. */
@@ -108,27 +108,18 @@ test("each runbook runs on a cluster", () => {
   expect(readdirSync(FOLDER).toSorted()).toEqual(pages.toSorted());
 });
 
-const missing = await findMissingRequirement();
-
 test.concurrent.for(CLUSTERS.map((pages) => [pages.join(", "), pages] as const))(
   "%s",
-  { timeout: 400_000 },
-  async ([, pages], { skip }) => {
-    if (missing !== undefined) return skip(`this machine has ${missing}`);
+  { tags: SHELL_TAGS },
+  async ([, pages]) => {
     using shell = new PageShell();
     shell.write("timing.hcl", TIMING);
     shell.write("more.hcl", SERVER_SETTINGS);
-    const blocks = [
+    await shell.runBlocks([
       ...CREATE_CLUSTER.map(prepare),
       ...parsePage(read("README")),
       ...CREATE_CLIENT.map(prepare),
       ...pages.flatMap(withRequests),
-    ];
-    for (const block of blocks) {
-      if (block.kind !== "command") continue;
-      const mismatch = await shell.runCommand(block);
-      const { command, output } = block;
-      expect(`$ ${command}\n${mismatch ?? output}`, mismatch).toBe(`$ ${command}\n${output}`);
-    }
+    ]);
   },
 );

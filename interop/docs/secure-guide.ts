@@ -28,8 +28,6 @@ cd secure
 rollcall tls ca create
 rollcall tls cert create -server -additional-ipaddress=127.0.0.21
 rollcall tls cert create -cli
-# A guide waits for a process with the name curl.
-ln -sf "$(command -v curl)" request
 export CONSUL_HTTP_ADDR=localhost:8501 CONSUL_HTTP_SSL=true CONSUL_GRPC_ADDR=https://localhost:8503 CONSUL_CACERT=$PWD/consul-agent-ca.pem
 export CONSUL_CLIENT_CERT=$PWD/dc1-cli-consul-0.pem CONSUL_CLIENT_KEY=$PWD/dc1-cli-consul-0-key.pem
 printf '%s = %s\\n' cacert $CONSUL_CACERT cert $CONSUL_CLIENT_CERT key $CONSUL_CLIENT_KEY >>~/.curlrc
@@ -138,7 +136,7 @@ function tokenScript(tokens: readonly GuideToken[]): string {
 create token/${token.AccessorID} '${JSON.stringify(token)}'`;
   });
   return `set -e
-acl() { secure/request --fail-with-body -H X-Consul-Token:${MANAGEMENT} "https://$CONSUL_HTTP_ADDR/v1/acl/$@"; }
+acl() { curl --fail-with-body -H X-Consul-Token:${MANAGEMENT} "https://$CONSUL_HTTP_ADDR/v1/acl/$@"; }
 create() { acl $1 >/dev/null 2>&1 || acl \${1%%/*} -X PUT -d "$2"; }
 if acl token/${tokens.at(-1)?.secret.replace(/^2/, "3")}; then exit; fi
 ${lines.join("\n")}

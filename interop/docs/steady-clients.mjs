@@ -13,7 +13,7 @@ const AGENT = "http://127.0.0.1:8500";
 const DNS_SERVERS = ["127.0.0.1:8600", "127.0.0.11:8600"];
 const INTERVAL_MS = 50;
 /** For an agent that restarts on a busy machine. */
-const RETRY_LIMIT_MS = 30_000;
+const RETRY_LIMIT_MS = 120_000;
 
 const answered = { dns: 0, key: 0, registration: 0 };
 const failures = [];

@@ -21,11 +21,11 @@ export interface BuiltDocs {
 }
 
 /**
- * Writes the pages to `dist/docs`.
+ * Writes the pages to `folder`, and deletes its earlier content.
  *
  * @throws {Error} that lists all broken links and all pages missing from the table of contents
  */
-export function buildDocs(root: string): BuiltDocs {
+export function buildDocs(root: string, folder = join(root, "dist/docs")): BuiltDocs {
   const contents = readFileSync(join(root, CONTENTS), "utf8");
   const sections = readContents(contents);
   const pages = [START, ...sections.flatMap((section) => section.pages)];
@@ -62,7 +62,6 @@ export function buildDocs(root: string): BuiltDocs {
   }
   if (faults.length > 0) throw new Error(faults.join("\n"));
 
-  const folder = join(root, "dist/docs");
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   cpSync(join(root, "docs/drawings"), join(folder, "drawings"), { recursive: true });
